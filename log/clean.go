@@ -98,7 +98,7 @@ func (l *Log) firstDirty(list segments) int64 {
 
 // cleanEnd is the number of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
-	if l.rebuild.Load() != nil {
+	if l.rebuild.Load() != nil || len(l.Losses()) > 0 { // merged segments would leave no place for a lost one
 		return 0, nil
 	}
 	end := max(min(list.find(l.LastStable()), len(list)-1), 0)

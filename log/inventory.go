@@ -61,6 +61,9 @@ func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	if name == tierDir {
 		return l.readTierMark()
 	}
+	if name == LossFile {
+		return l.readLosses()
+	}
 	switch filepath.Ext(name) {
 	case deletedExt, cleanedExt, ".tmp":
 		l.logger.Info("removing a file that an earlier process left", "file", path)

@@ -59,6 +59,8 @@ type Log struct {
 	// rebuild is the copy that is to replace the log, or nil. Stored under files.
 	rebuild      atomic.Pointer[Rebuild]
 	needsRebuild atomic.Bool
+	// losses is the content of LossFile. Stored under files.
+	losses atomic.Pointer[[]Loss]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 

@@ -309,7 +309,7 @@ func (m *Move) complete(ctx context.Context) (segments, error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(m.writeEpochs(), m.copyFile(rebuildMark), m.writeTierMark()); err != nil {
+	if err := errors.Join(m.writeEpochs(), m.copyFile(rebuildMark), m.copyFile(LossFile), m.writeTierMark()); err != nil {
 		return nil, err
 	}
 	base := old.active().base

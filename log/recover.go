@@ -33,7 +33,10 @@ func Open(o Options) (*Log, error) {
 	l.snapshots.offsets = r.inv.snapshots
 	l.purges.add(l.EndOffset(), nil)
 	l.changed = l.changed || !r.clean
-	if err := r.proveUnsynced(); err != nil {
+	if err = r.proveUnsynced(); err == nil {
+		err = r.skipLostEnd()
+	}
+	if err != nil {
 		l.Abandon()
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
@@ -76,6 +79,8 @@ type recovery struct {
 	stored epochList // the checkpoint; nil: none
 	epoch  epochList // with the epochs of the batches that were read
 
+	reached mark // see reach
+
 	replayed []*segment // whose transaction index comes from the replay
 
 	redo   *commitlog.Replay // what the commit log has above the recovery point
@@ -91,6 +96,9 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	if r.stored, err = r.readEpochs(r.inv); err != nil {
+		return err
+	}
+	if err := r.reviewLosses(); err != nil {
 		return err
 	}
 	r.epoch = r.stored

@@ -69,6 +69,9 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 
 // acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
 func (r *recovery) acceptsGap(base int64) bool {
+	if r.lostUpTo(base) {
+		return true
+	}
 	compacted := r.cfg.Load().Compacted
 	if !r.replicated {
 		return r.keepGaps || compacted || base-r.end >= wideGap

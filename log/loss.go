@@ -1,0 +1,139 @@
+package log
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/log/vfs"
+)
+
+// LossFile is the file in a log's directory that lists its losses. Deleting it while the log is closed accepts them.
+const LossFile = "gregor-missing-offsets"
+
+// UnknownEnd is the To of a Loss that may have taken any number of records, or none.
+const UnknownEnd = -1
+
+const (
+	maxLossFile = 16 << 20
+	lossLine    = "%d %d %d %d %q\n" // frozen: this is on disk
+)
+
+// Loss says that a log lacks the records from offset From up to, but not including, To.
+type Loss struct {
+	From, To int64
+	// Reason says what was found, such as "00000000000000000100.log is gone".
+	Reason string
+
+	// file is the segment whose return ends the loss, although compaction has left gaps in it. It may be zero.
+	file segmentFile
+}
+
+// String names the offsets and the reason.
+func (m Loss) String() string {
+	if m.To == UnknownEnd {
+		return fmt.Sprintf("offsets from %d on may be missing (%s)", m.From, m.Reason)
+	}
+	return fmt.Sprintf("offsets %d to %d are missing (%s)", m.From, m.To-1, m.Reason)
+}
+
+// contains reports whether other adds nothing to m.
+func (m Loss) contains(other Loss) bool {
+	return m.From <= other.From && other.To <= m.To && (m.To == UnknownEnd) == (other.To == UnknownEnd)
+}
+
+// Losses returns what the log is known to lack, by ascending offset. The caller must not change the slice. A loss
+// lasts until AcceptLosses, or until Open finds its records again.
+func (l *Log) Losses() []Loss {
+	if losses := l.losses.Load(); losses != nil {
+		return *losses
+	}
+	return nil
+}
+
+// ReportLoss durably adds to Losses, and logs what it adds.
+func (l *Log) ReportLoss(losses ...Loss) error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	all := slices.Clone(l.Losses())
+	for _, m := range losses {
+		if slices.ContainsFunc(all, func(known Loss) bool { return known.contains(m) }) {
+			continue
+		}
+		l.logLoss(m)
+		all = append(all, m)
+	}
+	slices.SortStableFunc(all, func(a, b Loss) int { return cmp.Compare(a.From, b.From) })
+	return l.storeLosses(all)
+}
+
+// AcceptLosses durably empties Losses.
+func (l *Log) AcceptLosses() error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	return l.storeLosses(nil)
+}
+
+func (l *Log) logLoss(m Loss) {
+	l.logger.Error("log lacks records; unless another replica has them, stop the broker and put the files back, or "+
+		"accept the loss by deleting "+LossFile+" in its directory", "dir", l.Dir(), "loss", m.String())
+}
+
+// storeLosses replaces the list. Log.files must be held.
+func (l *Log) storeLosses(all []Loss) (err error) {
+	if slices.Equal(all, l.Losses()) {
+		return nil
+	}
+	path := filepath.Join(l.Dir(), LossFile)
+	if len(all) > 0 {
+		err = replaceSynced(l.fs, path, encodeLosses(all))
+	} else if err = l.fs.Remove(path); errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	if err == nil {
+		err = l.fs.SyncDir(l.Dir())
+	}
+	if err != nil {
+		return fmt.Errorf("recording the missing offsets of %s: %w", l.Dir(), err)
+	}
+	l.losses.Store(&all)
+	return nil
+}
+
+// readLosses is called by Open for a log that has LossFile.
+func (l *Log) readLosses() error {
+	b, err := vfs.ReadFile(l.fs, filepath.Join(l.Dir(), LossFile), maxLossFile)
+	if err != nil {
+		return err
+	}
+	all := decodeLosses(string(b))
+	l.losses.Store(&all)
+	return nil
+}
+
+// encodeLosses returns a line for each loss, and one with their checksum.
+func encodeLosses(all []Loss) (b []byte) {
+	for _, m := range all {
+		b = fmt.Appendf(b, lossLine, m.From, m.To, m.file.base, m.file.size, m.Reason)
+	}
+	return fmt.Appendf(b, "%08x\n", crc32.ChecksumIEEE(b))
+}
+
+// decodeLosses reverses encodeLosses. A damaged list still shows that something was lost.
+func decodeLosses(text string) (all []Loss) {
+	for line := range strings.Lines(text) {
+		var m Loss
+		if _, err := fmt.Sscanf(line, lossLine, &m.From, &m.To, &m.file.base, &m.file.size, &m.Reason); err == nil {
+			all = append(all, m)
+		}
+	}
+	if string(encodeLosses(all)) != text {
+		return []Loss{{To: UnknownEnd, Reason: LossFile + " is damaged"}}
+	}
+	return all
+}

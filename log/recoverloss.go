@@ -1,0 +1,206 @@
+package log
+
+import (
+	"errors"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"gregor/log/batch"
+)
+
+// segmentFile identifies one version of a segment's file.
+type segmentFile struct{ base, size int64 }
+
+// fileSize returns the size of the segment at base, or -1 if there is none.
+func (r *recovery) fileSize(base int64) (int64, error) {
+	if _, found := slices.BinarySearch(r.inv.bases, base); !found {
+		return -1, nil
+	}
+	info, err := r.fs.Stat(filepath.Join(r.Dir(), fileName(base, logExt)))
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// fileEnd reads the headers of the segment at base, and returns the end of its last whole batch.
+func (r *recovery) fileEnd(base int64) (mark, error) {
+	end := mark{offset: base, segment: base}
+	file, err := r.openRead(fileName(base, logExt))
+	if err != nil {
+		return end, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return end, err
+	}
+	buf := r.handles.blocks.get()
+	defer r.handles.blocks.put(buf)
+	scan := scanner{file: file, end: size, buf: buf.b}
+	for err = scan.next(); err == nil; err = scan.next() {
+		end.offset, end.pos = scan.entry.LastOffset+1, scan.pos
+	}
+	if err == io.EOF || isDamage(err) {
+		return end, nil
+	}
+	return end, err
+}
+
+// uncovered returns the parts of m that no segment spans. It goes by the batches and not by the names of the files,
+// because a copy from another replica may be divided differently.
+func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
+	above, _ := slices.BinarySearch(r.inv.bases, m.From+1)
+	for _, base := range r.inv.bases[max(above-1, 0):] {
+		if base >= m.To || m.From >= m.To {
+			break
+		}
+		end, err := r.reach(base)
+		if err != nil {
+			return nil, err
+		}
+		if end.pos == 0 || end.pos == fillerSize && base == m.To-1 {
+			continue
+		}
+		if base > m.From {
+			part := m
+			part.To = base
+			parts = append(parts, part)
+		}
+		m.From = max(m.From, end.offset)
+	}
+	if m.From < m.To {
+		parts = append(parts, m)
+	}
+	return parts, nil
+}
+
+// reach is fileEnd, but remembers the last result: a run of missing segments asks for the same file each time.
+func (r *recovery) reach(base int64) (_ mark, err error) {
+	if r.reached.segment != base || r.reached.pos == 0 {
+		r.reached, err = r.fileEnd(base)
+	}
+	return r.reached, err
+}
+
+// reviewLosses ends the losses whose records are back, and logs the others.
+func (r *recovery) reviewLosses() error {
+	if err := r.removeFillers(); err != nil {
+		return err
+	}
+	var left []Loss
+	for _, m := range r.Losses() {
+		parts, err := r.stillMissing(m)
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(parts, []Loss{m}) {
+			r.logger.Info("missing records are back", "dir", r.Dir(), "from", m.From)
+			r.stored = nil // the leader epochs of these records may have been dropped
+		}
+		left = append(left, parts...)
+	}
+	for _, m := range left {
+		r.logLoss(m)
+	}
+	return r.storeLosses(left)
+}
+
+func (r *recovery) stillMissing(m Loss) ([]Loss, error) {
+	if m.To == UnknownEnd {
+		return []Loss{m}, nil
+	}
+	if m.file.size > 0 {
+		if size, err := r.fileSize(m.file.base); err != nil || size == m.file.size {
+			return nil, err
+		}
+	}
+	return r.uncovered(m)
+}
+
+// lostUpTo reports whether a loss explains why the log has nothing just below base.
+func (r *recovery) lostUpTo(base int64) bool {
+	return slices.ContainsFunc(r.Losses(), func(m Loss) bool { return m.From <= base && base <= m.To })
+}
+
+// fillerSize is the size of a segment that has only an empty batch.
+const fillerSize = batch.HeaderSize
+
+// skipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. A
+// filler, which is an empty batch with the last of them, takes consumers to the new end. It has a segment of its own,
+// so the lost files can be put back. A replica fetches the records instead.
+func (r *recovery) skipLostEnd() error {
+	end := r.end
+	for _, m := range r.Losses() {
+		end = max(end, m.To)
+	}
+	if r.replicated || end == r.end {
+		return nil
+	}
+	if err := r.writeFiller(end - 1); err != nil {
+		return err
+	}
+	return r.Flush()
+}
+
+func (l *Log) writeFiller(offset int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if active := l.list.Load().active(); active.base < offset {
+		if _, err := l.rollAt(active, offset); err != nil {
+			return err
+		}
+	}
+	epoch, _ := l.LatestEpoch()
+	filler := batch.AppendEmpty(nil, &batch.Header{
+		LeaderEpoch: epoch, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+	})
+	h, err := batch.ReadHeader(filler)
+	if err != nil {
+		return err
+	}
+	if _, err := l.write(filler, &h, l.now().UnixMilli(), nil, false); err != nil {
+		return err
+	}
+	_, err = l.roll(l.list.Load().active())
+	return err
+}
+
+// removeFillers removes the fillers whose offsets the segment before them has again.
+func (r *recovery) removeFillers() error {
+	for i := len(r.inv.bases) - 2; i > 0; i-- {
+		base := r.inv.bases[i]
+		if r.inv.bases[i+1] != base+1 {
+			continue
+		}
+		size, err := r.fileSize(base)
+		if err != nil {
+			return err
+		}
+		if size != fillerSize {
+			continue
+		}
+		before, err := r.fileEnd(r.inv.bases[i-1])
+		if err != nil {
+			return err
+		}
+		if before.offset != base+1 {
+			continue
+		}
+		r.removeSnapshotsFrom(base) // they know nothing of the batches that are back
+		if err := errors.Join(r.fs.SyncDir(r.Dir()), r.removeSynced(segments{newSegment(r.Log, base)})); err != nil {
+			return err
+		}
+		r.inv.bases = slices.Delete(r.inv.bases, i, i+1)
+	}
+	return nil
+}
+
+func (r *recovery) removeSnapshotsFrom(offset int64) {
+	first, _ := slices.BinarySearch(r.inv.snapshots, offset)
+	for _, at := range r.inv.snapshots[first:] {
+		r.removeSnapshot(at, nil)
+	}
+	r.inv.snapshots = r.inv.snapshots[:first]
+}
