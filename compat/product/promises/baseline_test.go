@@ -18,6 +18,7 @@ var baseline = flag.String("baseline", "", "source directory of the baseline: re
 const (
 	firstRelease  = "4f2363c"
 	secondRelease = "739ad72"
+	thirdRelease  = "1bcb46a5"
 )
 
 // recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.

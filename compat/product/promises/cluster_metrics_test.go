@@ -56,13 +56,13 @@ func TestClusterMetrics(t *testing.T) {
 		return !slices.ContainsFunc([]string{"group_lag_seconds", "replica_lag_seconds", "quorum_member_lag"},
 			func(name string) bool { return len(metrics["gregor_"+name]) == 0 })
 	})
-	metrics.requireBaseline(t, "cluster-metrics.txt", secondRelease)
+	metrics.requireBaseline(t, "cluster-metrics.txt", secondRelease, thirdRelease)
 }
 
 func metricsInSource(t *testing.T) names {
 	dir := "broker/internal/observe/monitoring"
-	if *baseline != "" {
-		dir = "broker/internal/monitoring" // where the releases have it
+	if recordedRelease() == secondRelease {
+		dir = "broker/internal/monitoring" // where that release has it
 	}
 	files, err := filepath.Glob(filepath.Join(sourceDir(), dir, "*.go"))
 	check(t, err)
