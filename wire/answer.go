@@ -257,6 +257,10 @@ func (c *conn) encode(s *slot) *ending {
 		t.SetThrottle(int32(min(s.reply.Mute.Milliseconds(), math.MaxInt32)))
 	}
 	s.reply.Body.Encode(&c.out, s.req.Version)
+	if c.out.err != nil {
+		c.out.Buf = c.out.Buf[:start]
+		return &ending{reasonHandler, "the response cannot be encoded: " + c.out.err.Error(), s.req.Key, s.req.Version}
+	}
 	size := int64(len(c.out.Buf) - start - 4)
 	for _, sec := range c.out.sections[sections:] {
 		size += int64(sec.Len)

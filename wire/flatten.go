@@ -5,6 +5,9 @@ import "fmt"
 // Flatten returns the whole payload as bytes, sections read into memory, and releases the sections. It is for tests of bodies.
 func (p *Payload) Flatten() ([]byte, error) {
 	defer p.release()
+	if p.err != nil {
+		return nil, p.err
+	}
 	var out []byte
 	from := 0
 	for i := range p.sections {

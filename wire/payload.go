@@ -7,6 +7,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 type Payload struct {
 	Buf      []byte
 	sections []placed
+	err      error // why a body could not be encoded
 }
 
 // placed is a section that goes out after Buf[:at].
@@ -30,7 +31,7 @@ func (p *Payload) sectionBytes() int {
 // release lets go of all sections and empties the payload. Buf is the caller's to put back.
 func (p *Payload) release() {
 	sections := p.sections
-	p.Buf, p.sections = nil, p.sections[:0]
+	p.Buf, p.sections, p.err = nil, p.sections[:0], nil
 	for i := range sections {
 		free := sections[i].Release
 		sections[i] = placed{}
@@ -76,7 +77,12 @@ func (m message) Encode(p *Payload, version int16) {
 			r.Brokers = nil
 		}
 	}
-	p.Buf = m.AppendTo(p.Buf)
+	encoded := m.AppendTo(p.Buf)
+	if encoded == nil {
+		p.err = errLongString
+		return
+	}
+	p.Buf = encoded
 }
 
 // clearLeaders takes out what Produce has from version 10 on.

@@ -151,6 +151,9 @@ func (c *conn) parse(s *slot, frame []byte) error {
 	if body.ReadFrom(rest) != nil {
 		return errNotEnough // the only error there is; its text speaks of responses
 	}
+	if hasLongString(body, len(rest)) {
+		return errLongString
+	}
 	if av, ok := body.(*kmsg.ApiVersionsRequest); ok {
 		c.noteSoftware(av)
 	}

@@ -263,6 +263,9 @@ func (c *Conn) roundTrip(ctx, abandon context.Context, req kmsg.Request, buf *[]
 	defer stop()
 	c.correlation++
 	c.buf = appendRequest(c.buf[:0], req, c.correlation, c.clientID)
+	if c.buf == nil {
+		return nil, errors.New("the request has a string of more than 32767 bytes; use a shorter name or value")
+	}
 	_, err := c.conn.Write(c.buf)
 	if cap(c.buf) > firstStep {
 		c.buf = nil // large ones are rare

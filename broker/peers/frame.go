@@ -10,6 +10,7 @@ import (
 )
 
 // appendRequest writes a request with its size and header: version 0 of the header for ControlledShutdown 0, 2 for flexible versions, else 1.
+// Like kmsg, it returns nil if a string is too long.
 func appendRequest(dst []byte, req kmsg.Request, correlation int32, clientID string) []byte {
 	from := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
@@ -24,6 +25,9 @@ func appendRequest(dst []byte, req kmsg.Request, correlation int32, clientID str
 		dst = append(dst, 0) // no tags
 	}
 	dst = req.AppendTo(dst)
+	if dst == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(dst[from:], uint32(len(dst)-from-4))
 	return dst
 }

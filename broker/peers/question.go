@@ -1,6 +1,8 @@
 package peers
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,6 +47,9 @@ func (r *QuestionRequest) ResponseKind() kmsg.Response { return &QuestionRespons
 // AppendTo implements kmsg.Request.
 func (r *QuestionRequest) AppendTo(dst []byte) []byte {
 	for _, s := range []string{r.Name, r.PrincipalType, r.PrincipalName, r.Address, r.ClientID} {
+		if len(s) > math.MaxInt16 {
+			return nil // kbin would omit it, and the next field would be read in its place
+		}
 		dst = kbin.AppendCompactString(dst, s)
 	}
 	return kbin.AppendBytes(dst, r.Body)

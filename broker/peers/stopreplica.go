@@ -29,7 +29,7 @@ func NewBody(key, version int16) kmsg.Request {
 func (r *StopReplicaRequest) AppendTo(dst []byte) []byte {
 	from := len(dst)
 	dst = r.StopReplicaRequest.AppendTo(dst)
-	if r.Version >= swappedFirst {
+	if dst != nil && r.Version >= swappedFirst {
 		b := dst[from+swappedFrom : from+swappedTo]
 		kraft := b[4]
 		copy(b[1:], b[:4])

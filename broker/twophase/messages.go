@@ -1,6 +1,8 @@
 package twophase
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -54,6 +56,9 @@ func (r *Request) ResponseKind() kmsg.Response { return NewResponse(r.Version) }
 func (r *Request) AppendTo(dst []byte) []byte {
 	if r.Version < Version {
 		return r.InitProducerIDRequest.AppendTo(dst)
+	}
+	if r.TransactionalID != nil && len(*r.TransactionalID) > math.MaxInt16 {
+		return nil // as kmsg does
 	}
 	dst = kbin.AppendCompactNullableString(dst, r.TransactionalID)
 	dst = kbin.AppendInt32(dst, r.TransactionTimeoutMillis)

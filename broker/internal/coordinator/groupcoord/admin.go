@@ -2,7 +2,6 @@ package groupcoord
 
 import (
 	"context"
-	"fmt"
 	"sort"
 	"strings"
 
@@ -60,11 +59,11 @@ func (c *Coordinator) describeGroup(id string, version int16) kmsg.DescribeGroup
 	}
 	out.State = group.Dead.String()
 	if version >= describeNotFoundVersion {
-		text := fmt.Sprintf("Group %s not found.", id)
+		err := kafkaerr.New(kerr.GroupIDNotFound, "Group %s not found.", id)
 		if found {
-			text = fmt.Sprintf("Group %s is not a classic group.", id)
+			err = kafkaerr.New(kerr.GroupIDNotFound, "Group %s is not a classic group.", id)
 		}
-		out.ErrorCode, out.ErrorMessage = kerr.GroupIDNotFound.Code, &text
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
 	return out
 }

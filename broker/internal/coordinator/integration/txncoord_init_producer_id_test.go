@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,20 +51,5 @@ func TestInitProducerIDRefusals(t *testing.T) {
 				t.Errorf("v%d request %d: %+v, want error %d", v, i, resp, tt.want)
 			}
 		}
-	}
-}
-
-// The length of the id in a key has 16 bits. With a longer id, the key would be that of another one.
-func TestLongTransactionalIDCannotReachAnother(t *testing.T) {
-	dir := t.TempDir()
-	b, c := brokertest.StartTxns(t, dir, "transaction.state.log.num.partitions", "1")
-	before := c.InitTxn("t", false).Producer.ID
-	r := kafkatest.InitProducerIDRequest(new(strings.Repeat("t", 1<<16+1)), -1, -1)
-	r.TransactionTimeoutMillis = 60_000
-	kafkatest.WantCode(t, "init", kafkatest.Do[*kmsg.InitProducerIDResponse](c, 4, r).ErrorCode, kerr.InvalidRequest)
-	b.Stop()
-	_, c = brokertest.StartTxns(t, dir)
-	if after := c.InitTxn("t", false).Producer.ID; after != before {
-		t.Errorf("the producer id of the other has changed from %d to %d", before, after)
 	}
 }

@@ -3,6 +3,8 @@ package kafkaerr
 import (
 	"errors"
 	"fmt"
+	"math"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,11 +26,21 @@ func Message(err error) *string {
 		if refused.Message == "" {
 			return nil
 		}
-		return &refused.Message
+		return shorten(refused.Message)
 	}
 	text := err.Error()
 	if k, ok := err.(*kerr.Error); ok {
 		text = k.Description
+	}
+	return shorten(text)
+}
+
+// shorten makes a message fit into a string of the protocol. It removes the middle, because the cause and the fix
+// stand around the long name.
+func shorten(text string) *string {
+	const kept = 500
+	if len(text) > math.MaxInt16 {
+		text = strings.ToValidUTF8(text[:kept]+"..."+text[len(text)-kept:], "")
 	}
 	return &text
 }

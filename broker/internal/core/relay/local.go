@@ -14,7 +14,11 @@ import (
 func SendLocal[R kmsg.Response](ctx context.Context, c Caller, req kmsg.Request) (resp R, err error) {
 	_, highest, _ := c.registry.config.Router.Supports(req.Key())
 	req.SetVersion(min(highest, req.MaxVersion()))
-	body, err := c.run(ctx, req, len(req.AppendTo(nil)))
+	encoded, err := encode(req)
+	if err != nil {
+		return resp, err
+	}
+	body, err := c.run(ctx, req, len(encoded))
 	if err != nil {
 		return resp, err
 	}

@@ -47,7 +47,11 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 		_, highest, _ := c.registry.config.Router.Supports(req.Key())
 		req.SetVersion(min(highest, req.MaxVersion()))
 	}
-	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), req.AppendTo(nil)})
+	encoded, err := encode(req)
+	if err != nil {
+		return resp, err
+	}
+	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded})
 	if s, ok := errors.AsType[Unreachable](err); ok && s.Reason == notGregor && c.Request().Unrestricted() {
 		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
 		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
@@ -61,6 +65,15 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 	}
 	resp = req.ResponseKind().(R)
 	return resp, resp.ReadFrom(body)
+}
+
+// encode returns the body of a request, and refuses the strings that a connection would refuse.
+func encode(req kmsg.Request) ([]byte, error) {
+	encoded := req.AppendTo([]byte{})
+	if encoded == nil {
+		return nil, kafkaerr.New(kerr.InvalidRequest, "a name or value is longer than 32767 bytes; use a shorter one")
+	}
+	return encoded, nil
 }
 
 // SendToController is Send to the active controller.
@@ -107,6 +120,9 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 	body.SetVersion(in.Version)
 	if err := body.ReadFrom(in.Body); err != nil {
 		return nil, kafkaerr.New(kerr.InvalidRequest, "the forwarded %s is incomplete", kmsg.NameForKey(in.Key))
+	}
+	if _, err := encode(body); err != nil {
+		return nil, err
 	}
 	return r.Caller(sender).run(ctx, body, len(in.Body))
 }

@@ -36,11 +36,7 @@ func (h *Handler) handleDescribeProducers(
 			one := kmsg.NewDescribeProducersResponseTopicPartition()
 			one.Partition = number
 			if err != nil {
-				text := err.Error()
-				if kafka := kafkaerr.Of(err); err == error(kafka) {
-					text = kafka.Description
-				}
-				one.ErrorCode, one.ErrorMessage = kafkaerr.Code(err), &text
+				one.ErrorCode, one.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 			} else if err := describeProducers(t, &one); err != nil {
 				one.ErrorCode = kafkaerr.Code(err)
 			}

@@ -37,9 +37,8 @@ func (c *Client) Send(r kmsg.Request) {
 	f := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.ID))
 	c.CorrelationID++
 	frame := f.AppendRequest(nil, r, c.CorrelationID)
-	if r.Key() == 7 && r.GetVersion() == 0 { // ControlledShutdown, which kmsg writes the header of and nothing else
-		frame = r.AppendTo(frame)
-		binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	if frame == nil {
+		c.T.Fatalf("key %d v%d: a string is too long to be sent", r.Key(), r.GetVersion())
 	}
 	if _, err := c.Conn.Write(frame); err != nil {
 		c.T.Fatal(err)
