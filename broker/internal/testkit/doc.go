@@ -9,6 +9,7 @@
 //	tickettest   writes keytabs and makes Kerberos tickets without a KDC
 //	memstore     is an object store in memory that fails, stalls and repeats
 //	tieredtest   runs a broker with tiered storage, and fills its topics
+//	filefaults   damages every kind of file in a data directory, and checks the records
 //	simnet       is a network with cuts and a name server in memory, for virtual time
 //	simulation   runs a cluster through seeded faults on virtual time, and checks its records and availability
 //

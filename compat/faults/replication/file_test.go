@@ -25,25 +25,30 @@ type upload struct {
 	sent  []byte
 }
 
-// TestFileComesBackWhole does what a new user does, on XFS with a volatile write cache. Each event comes right after a
-// part of the file was acknowledged.
-func TestFileComesBackWhole(t *testing.T) {
-	t.Parallel()
+func newUpload(c *cluster, parts int) *upload {
+	t := c.t
 	kcat, err := deps.Kcat(t.Context())
 	must(t, err)
 	file, err := os.ReadFile(filepath.Join(harness.CompatDir(t), "go.sum")) // has no empty line, which kcat would drop
 	must(t, err)
+	u := &upload{cluster: c, kcat: kcat}
+	lines := slices.Collect(bytes.Lines(file))
+	for i := range parts {
+		u.parts = append(u.parts, bytes.Join(lines[i*len(lines)/parts:(i+1)*len(lines)/parts], nil))
+	}
+	return u
+}
+
+// TestFileComesBackWhole does what a new user does, on XFS with a volatile write cache. Each event comes right after a
+// part of the file was acknowledged.
+func TestFileComesBackWhole(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterConfig{software: gregor, store: quorum{}, xfs: true,
 		settings: []string{"controlled.shutdown.retry.backoff.ms=500"}})
 	defer c.close()
 	defer c.killAll(nil)
 	c.create(topic{name: fileTopic, replicas: 3})
-	u := &upload{cluster: c, kcat: kcat}
-	lines := slices.Collect(bytes.Lines(file))
-	const parts = 9
-	for i := range parts {
-		u.parts = append(u.parts, bytes.Join(lines[i*len(lines)/parts:(i+1)*len(lines)/parts], nil))
-	}
+	u := newUpload(c, 9)
 
 	for _, order := range [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
 		u.sendPart()
@@ -77,8 +82,8 @@ func TestFileComesBackWhole(t *testing.T) {
 
 	u.sendPart()
 	u.awaitWhole("the last part")
-	if !bytes.Equal(u.sent, file) {
-		t.Errorf("the test sent %d of %d bytes", len(u.sent), len(file))
+	if len(u.parts) > 0 {
+		t.Errorf("the test has not sent %d parts", len(u.parts))
 	}
 	c.awaitEqualReplicas()
 }

@@ -1,0 +1,119 @@
+package filefaults_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"gregor/broker/internal/testkit/brokertest"
+)
+
+var (
+	seed = flag.Uint64("seed", 1, "chooses the bits that change and where files are cut")
+	all  = flag.Bool("all", false, "give each file of the cluster every damage, instead of one that the seed chooses")
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestEveryKindOfFile(t *testing.T) {
+	for _, v := range []variant{{1, false}, {1, true}, {3, false}, {3, true}} {
+		t.Run(v.String(), func(t *testing.T) { damageEveryKind(t, v) })
+	}
+}
+
+func damageEveryKind(t *testing.T, v variant) {
+	sample := prepare(t, v)
+	sample.StopAll()
+	// The cases mostly wait for timers, so more run at once than t.Parallel would allow.
+	slots := make(chan struct{}, 8)
+	var cases sync.WaitGroup
+	defer cases.Wait()
+	for i, kind := range slices.Sorted(maps.Keys(filesByKind(t, sample.Dirs[victim]))) {
+		rule, known := rules()[kind]
+		if !known {
+			t.Errorf("%s is a new kind of file; decide what damage to it may do, and add it to rules", kind)
+			continue
+		}
+		damages := []string{"remove", "empty", "shorten", "change", "outdate"}
+		switch {
+		case kind == "partition":
+			damages = damages[:1]
+		case testing.Short() || v.nodes > 1 && !*all:
+			damages = damages[(i+int(*seed))%len(damages):][:1]
+		}
+		for _, damage := range damages {
+			slots <- struct{}{}
+			cases.Go(func() {
+				defer func() { <-slots }()
+				t.Run(kind+"/"+damage, func(t *testing.T) { runCase(t, v, kind, damage, rule) })
+			})
+		}
+	}
+}
+
+// runCase damages all files of a kind at once, and so each type of topic.
+func runCase(t *testing.T, v variant, kind, damage string, rule rule) {
+	s := prepare(t, v)
+	random := rand.New(rand.NewPCG(*seed, uint64(len(t.Name()))))
+	for _, path := range filesByKind(t, s.Dirs[victim])[kind] {
+		t.Log(path, s.damage(path, damage, random))
+	}
+	if v.nodes > 1 {
+		s.wantHealed()
+	} else {
+		s.wantWholeOrNamed(kind, rule)
+	}
+}
+
+// damage changes one file of the victim, and says how.
+func (s *scene) damage(name, damage string, random *rand.Rand) (how string) {
+	path := filepath.Join(s.Dirs[victim], name)
+	if damage == "remove" {
+		brokertest.Must(s.T, os.RemoveAll(path))
+		return "is removed"
+	}
+	content, err := os.ReadFile(path)
+	brokertest.Must(s.T, err)
+	at, used := usedByte(content, random)
+	older := slices.IndexFunc(s.copies[name], func(old []byte) bool { return !bytes.Equal(old, content) })
+	switch {
+	case damage == "empty":
+		content, how = nil, "is emptied"
+	case damage == "shorten" && used:
+		content, how = content[:at], fmt.Sprintf("is cut at byte %d of %d", at, len(content))
+	case damage == "change" && used:
+		bit := random.IntN(8)
+		content[at] ^= 1 << bit
+		how = fmt.Sprintf("has bit %d of byte %d of %d changed", bit, at, len(content))
+	case damage == "outdate" && older >= 0:
+		content, how = s.copies[name][older], "is replaced by an older copy"
+	default:
+		return "is empty or has never changed"
+	}
+	brokertest.Must(s.T, os.WriteFile(path, content, 0o644))
+	return how
+}
+
+// usedByte chooses a byte other than zero, because most of a preallocated file has no meaning.
+func usedByte(content []byte, random *rand.Rand) (at int, found bool) {
+	seen := 0
+	for i, b := range content {
+		if b == 0 {
+			continue
+		}
+		seen++
+		if random.IntN(seen) == 0 {
+			at = i
+		}
+	}
+	return at, seen > 0
+}

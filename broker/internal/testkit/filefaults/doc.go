@@ -1,0 +1,9 @@
+// Package filefaults has the test that damages every kind of file in a data directory, on a single broker and on one
+// node of three, after a stop and after a kill. The cluster must lose nothing and need nobody. The single broker must
+// be whole, or say exactly what is missing.
+//
+// The cases are generated from the files that a broker leaves, so a new kind of file fails until rules_test.go has a
+// rule for it. To run one case with the brokers' logs:
+//
+//	go test ./broker/internal/testkit/filefaults -all -v -run 'Kind/cluster/kill/gregor-commitlog/change'
+package filefaults

@@ -1,0 +1,96 @@
+package filefaults_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/broker/internal/testkit/brokertest"
+)
+
+// A rule is the worst that damage to a kind of file may do to a single broker.
+type rule int
+
+const (
+	staysWhole   rule = iota + 1 // it serves every record
+	namesOffsets                 // it serves the other records, and names the missing offsets
+	refusesStart                 // it names the file, and serves every record once that is moved away
+)
+
+// rules has the kinds as filesByKind names them.
+func rules() map[string]rule {
+	return map[string]rule{
+		".kafka_cleanshutdown":             staysWhole,
+		".lock":                            staysWhole,
+		"cleaner-offset-checkpoint":        staysWhole,
+		"log-start-offset-checkpoint":      staysWhole,
+		"meta.properties":                  staysWhole,
+		"recovery-point-offset-checkpoint": staysWhole,
+		"replication-offset-checkpoint":    staysWhole,
+
+		"gregor-commitlog":  namesOffsets,
+		"gregor-meta.db":    refusesStart,
+		"gregor-run.json":   staysWhole,
+		"gregor-scrub.json": staysWhole,
+
+		"gregor-quorum:identity.json":             staysWhole,
+		"gregor-quorum:original":                  staysWhole,
+		"gregor-quorum:raft.db":                   staysWhole,
+		"gregor-quorum:snapshots:N-N-N:meta.json": staysWhole,
+		"gregor-quorum:snapshots:N-N-N:state.bin": staysWhole,
+
+		"partition":                         namesOffsets,
+		"partition:oldest.log":              namesOffsets,
+		"partition:middle.log":              namesOffsets,
+		"partition:newest.log":              namesOffsets,
+		"partition:N.batches":               staysWhole,
+		"partition:N.index":                 staysWhole,
+		"partition:N.keyindex":              staysWhole,
+		"partition:N.snapshot":              staysWhole,
+		"partition:N.timeindex":             staysWhole,
+		"partition:N.txnindex":              staysWhole,
+		"partition:leader-epoch-checkpoint": staysWhole,
+		"partition:partition.metadata":      staysWhole,
+
+		"partition:tiered-needs-newer-gregor.cleaned:start-and-epochs": staysWhole,
+	}
+}
+
+// filesByKind returns the relative paths of the files and the partitions in a data directory.
+func filesByKind(t *testing.T, dir string) map[string][]string {
+	kinds := map[string][]string{}
+	partition, number := regexp.MustCompile(`^\w+-\d+\b`), regexp.MustCompile(`\d+`)
+	brokertest.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		kind := number.ReplaceAllString(partition.ReplaceAllString(path, "partition"), "N")
+		if err != nil || entry.IsDir() && kind != "partition" || isTemporary(path) {
+			return err
+		}
+		if kind == "partition/N.log" {
+			kind = "partition/" + positionOf(filepath.Join(dir, path)) + ".log"
+		}
+		kind = strings.ReplaceAll(kind, "/", ":") // a slash would separate subtests
+		kinds[kind] = append(kinds[kind], path)
+		return nil
+	}))
+	return kinds
+}
+
+// isTemporary reports whether a file exists only during a change. The tests that cut the power cover those.
+func isTemporary(path string) bool {
+	return slices.Contains([]string{".tmp", ".new", ".deleted", ".cleaned", ".swap"}, filepath.Ext(path))
+}
+
+func positionOf(segment string) string {
+	all, _ := filepath.Glob(filepath.Join(filepath.Dir(segment), "*.log"))
+	switch segment {
+	case all[len(all)-1]:
+		return "newest"
+	case all[0]:
+		return "oldest"
+	}
+	return "middle"
+}
