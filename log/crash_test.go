@@ -451,9 +451,14 @@ func TestCorruptBelowRecoveryPoint(t *testing.T) {
 		must(t, err)
 		again, err := Open(reopened(o, l, false))
 		var corrupt *CorruptError
-		// The leader epoch is outside the checksum.
-		if err == nil && pos%(size/5) >= batch.LeaderEpochPos && pos%(size/5) < batch.MagicPos {
+		// What is outside the checksum may be corrected. The last leader epoch has no witness without a sync point.
+		if field := pos % (size / 5); err == nil && field <= batch.MagicPos {
 			again.Abandon()
+			_, err = f.ReadAt(flipped[:], pos)
+			must(t, err)
+			if isEpoch := field >= batch.LeaderEpochPos && field < batch.MagicPos; flipped != old && !isEpoch {
+				t.Fatalf("byte %d is accepted, and not corrected", pos)
+			}
 		} else if !errors.As(err, &corrupt) || corrupt.File != path || corrupt.Pos != pos/(size/5)*(size/5) {
 			t.Fatalf("byte %d: %v", pos, err)
 		}

@@ -85,6 +85,7 @@ type recovery struct {
 
 	redo   *commitlog.Replay // what the commit log has above the recovery point
 	redone int               // how many of its entries are in the segments
+	tailEvidence
 }
 
 func (r *recovery) run(logStart int64) error {
@@ -102,7 +103,13 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	r.epoch = r.stored
+	if err := r.recreateSegments(); err != nil {
+		return err
+	}
 	if err := r.loadAll(logStart); err != nil {
+		return err
+	}
+	if err := r.checkEnd(); err != nil {
 		return err
 	}
 	if r.end < r.point && !r.fast {

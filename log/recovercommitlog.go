@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
+	"sort"
 
 	"gregor/internal/syserr"
 	"gregor/log/internal/commitlog"
@@ -23,9 +25,10 @@ func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 	if err != nil {
 		return err
 	}
-	r.redo = redo
+	r.redo, r.shared = redo, p
 	redo.Entries = slices.DeleteFunc(redo.Entries, func(e commitlog.Entry) bool { return e.End <= r.point })
-	if len(redo.Entries) > 0 {
+	r.findProvenEnd()
+	if len(redo.Entries) > 0 || redo.Loss != nil {
 		r.clean, r.trust, r.fast = false, false, false
 	}
 	return nil
@@ -74,13 +77,85 @@ func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
 	return end > valid, nil
 }
 
+// recreateSegments gives the entries of a durable segment that is gone a file to be replayed into.
+func (r *recovery) recreateSegments() error {
+	for _, e := range r.redo.Entries {
+		i, found := slices.BinarySearch(r.inv.bases, e.Segment)
+		mayBeExpired := i == 0 && len(r.inv.bases) > 0
+		if found || mayBeExpired || e.Segment < r.visible || e.End > r.provenEnd {
+			continue
+		}
+		if err := writeFile(r.fs, filepath.Join(r.Dir(), fileName(e.Segment, logExt)), nil); err != nil {
+			return err
+		}
+		r.inv.bases = slices.Insert(r.inv.bases, i, e.Segment)
+	}
+	return nil
+}
+
+// replayBehindDamage writes the durable appends that lie beyond the valid batches of s, for salvage to find.
+func (r *recovery) replayBehindDamage(s *segment) error {
+	for i, e := range r.redo.Entries {
+		if e.Segment != s.base || e.Position <= s.size.Load() || e.End > r.provenEnd {
+			continue
+		}
+		b, err := r.redo.Bytes(&r.redo.Entries[i])
+		if err != nil {
+			return err
+		}
+		if _, err := s.data.file.WriteAt(b, e.Position); err != nil {
+			return fmt.Errorf("replaying the commit log into %s: %w", s.path(logExt), err)
+		}
+	}
+	return nil
+}
+
+// keepUnreplayed saves the durable appends for which the log has no place.
+func (r *recovery) keepUnreplayed() error {
+	var batches bytes.Buffer
+	for i, e := range r.redo.Entries {
+		if e.End <= r.end || e.End > r.provenEnd {
+			continue
+		}
+		b, err := r.redo.Bytes(&r.redo.Entries[i])
+		if err != nil {
+			return err
+		}
+		batches.Write(b)
+	}
+	if batches.Len() == 0 {
+		return nil
+	}
+	return r.keepDamaged(&batches)
+}
+
+// loggedAt returns the bytes of s from pos to the end of their append, if the commit log has them.
+func (r *recovery) loggedAt(s *segment, pos int64) []byte {
+	if r.redo == nil {
+		return nil
+	}
+	entries := r.redo.Entries
+	i := sort.Search(len(entries), func(i int) bool {
+		e := &entries[i]
+		return e.Segment > s.base || e.Segment == s.base && e.Position+int64(e.Size) > pos
+	})
+	if i == len(entries) || entries[i].Segment != s.base || entries[i].Position > pos {
+		return nil
+	}
+	b, err := r.redo.Bytes(&entries[i])
+	if err != nil {
+		return nil // the replay fails for the same reason
+	}
+	return b[pos-entries[i].Position:]
+}
+
 // joinCommitLog attaches the opened log. An entry that was not replayed names offsets that other records will get, so
 // it must be void before the first append.
 func (r *recovery) joinCommitLog(p *commitlog.Partition) {
 	if p == nil {
 		return
 	}
-	if last := len(r.redo.Entries) - 1; last >= 0 && r.redo.Entries[last].End > r.end {
+	if last := len(r.redo.Entries) - 1; last >= 0 && r.redo.Entries[last].End > max(r.end, r.provenEnd) {
 		r.logger.Warn("the last records in the commit log do not continue the log and are dropped; they were not "+
 			"acknowledged, unless the commit log was damaged or a segment has been deleted or replaced", "dir", r.Dir(), "end", r.end,
 			"commit log's end", r.redo.Entries[last].End)

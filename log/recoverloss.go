@@ -154,7 +154,7 @@ func (l *Log) writeFiller(offset int64) error {
 	}
 	epoch, _ := l.LatestEpoch()
 	filler := batch.AppendEmpty(nil, &batch.Header{
-		LeaderEpoch: epoch, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+		Magic: 2, LeaderEpoch: epoch, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
 	})
 	h, err := batch.ReadHeader(filler)
 	if err != nil {

@@ -48,10 +48,18 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 	if damage != nil && r.end < r.point && !r.fast {
 		return false, &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: damage}
 	}
+	if salvaged, err := r.salvage(i, damage); err != nil {
+		return false, err
+	} else if salvaged {
+		damage = nil
+	}
 	if i < len(r.list)-1 {
 		next := r.list[i+1]
 		if r.end > next.base {
 			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
+		}
+		if damage != nil && r.end == next.base { // no offset is missing, so the later segments stay
+			return true, r.cutTail(s, damage)
 		}
 		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
 			return true, nil
@@ -69,7 +77,7 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 
 // acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
 func (r *recovery) acceptsGap(base int64) bool {
-	if r.lostUpTo(base) {
+	if r.lostUpTo(base) || base <= r.provenEnd {
 		return true
 	}
 	compacted := r.cfg.Load().Compacted
@@ -153,7 +161,8 @@ func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
 	scan := scanner{file: s.data.file, pos: from.pos, end: size, buf: buf.b, verify: !r.trust}
 	s.size.Store(from.pos)
 	r.end = max(from.offset, s.base)
-	for err = scan.next(); err == nil; err = scan.next() {
+	check := headerCheck{recovery: r, segment: s, scan: &scan}
+	for err = check.next(); err == nil; err = check.next() {
 		if damage := r.take(s, &scan); damage != nil {
 			return damage, nil
 		}
@@ -182,7 +191,7 @@ func (r *recovery) take(s *segment, scan *scanner) error {
 	r.note(s)
 	s.account(scan.at, e)
 	s.size.Store(scan.pos)
-	r.end = e.LastOffset + 1
+	r.end, r.lastEpoch = e.LastOffset+1, e.LeaderEpoch
 	if r.replicated && e.LastOffset >= r.point {
 		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
 	} else {

@@ -1,29 +1,74 @@
 package log
 
 import (
+	"cmp"
+	"errors"
 	"io"
+	"math"
 	"slices"
 
+	"gregor/internal/syserr"
 	"gregor/log/batch"
 )
+
+// tornExt names the copy of a tail that looks like a torn write. A power cut can take the sync point that would have
+// shown it to be damage.
+const tornExt = ".torn"
 
 // cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may
 // be records beyond the first hole in it, which later appends must not link up with.
 func (r *recovery) cutTail(s *segment, damage error) error {
-	keep := s.size.Load()
-	size, err := s.data.file.Size()
+	t, err := r.openTail(s)
 	if err != nil {
 		return err
 	}
-	if !isPadding(s.data.file, keep, size) {
-		r.logger.Warn("cutting a torn tail off the log", "file", s.path(logExt), "position", keep, "bytes", size-keep,
-			"offset", r.end, "reason", damage)
+	if !isPadding(s.data.file, t.start, t.scan.end) {
+		name, err := t.keep(damage)
+		if err != nil {
+			return err
+		}
+		r.logger.Warn("cutting a torn tail off the log", "file", s.path(logExt), "position", t.start,
+			"bytes", t.scan.end-t.start, "offset", r.end, "reason", damage, "copy", cmp.Or(name, "none"))
 	}
+	return r.cutSegment(s)
+}
+
+// keep copies a torn tail to a file, unless it is only zeros or the start of a batch. A full disk is an error only if
+// the tail has intact batches.
+func (t *segmentTail) keep(damage error) (name string, err error) {
+	_, hasBatches := t.nextIntact(math.MaxInt64)
+	if _, ok := t.batchAt(t.start, true); ok {
+		hasBatches = true
+	}
+	incomplete := errors.Is(damage, errCutOff) || errors.Is(damage, batch.ErrShort)
+	if !hasBatches && (incomplete || t.isBlank()) || t.err != nil {
+		return "", t.err
+	}
+	t.pruneSaved(tornExt)
+	name = t.savedName(t.end, tornExt)
+	if err = t.copyAside(name, t.section(t.start, t.scan.end)); syserr.NoSpace(err) && !hasBatches {
+		return "", nil
+	}
+	return name, err
+}
+
+func (t *segmentTail) isBlank() bool {
+	step := int64(len(t.scan.buf))
+	for pos := t.start; pos < t.scan.end; pos += step {
+		if !isZeros(t.bytes(pos, step)) {
+			return false
+		}
+	}
+	return true
+}
+
+// cutSegment durably ends the file of s after its last valid batch.
+func (r *recovery) cutSegment(s *segment) error {
 	r.cut = true
 	if err := r.cutIndexes(s); err != nil {
 		return err
 	}
-	if err := s.data.file.Truncate(keep); err != nil {
+	if err := s.data.file.Truncate(s.size.Load()); err != nil {
 		return err
 	}
 	return s.data.file.Sync()
@@ -53,7 +98,7 @@ func isPadding(file io.ReaderAt, pos, size int64) bool {
 	}
 	b := make([]byte, size-pos)
 	n, _ := file.ReadAt(b, pos)
-	return n == len(b) && !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
+	return n == len(b) && isZeros(b)
 }
 
 // endsInPadding reports whether the newest segment may have padding. A failure to tell is left to the reading of it.

@@ -226,6 +226,10 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 		_ = l.setOffline(err) // logged, kept, and told to the next writer
 		return false
 	}
+	end := mark{offset: t.Offset, segment: t.Segment, pos: t.Position}
+	if end.offset > l.synced.Load() {
+		l.advanceSyncPoint(end)
+	}
 	f := &l.flush
 	f.Lock()
 	done := f.pending[:f.covered]
@@ -244,7 +248,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	}
 	f.covered = 0
 	l.synced.Store(max(l.synced.Load(), t.Offset))
-	return l.raiseDurable(l.closeGaps(mark{offset: t.Offset, segment: t.Segment, pos: t.Position}))
+	return l.raiseDurable(l.closeGaps(end))
 }
 
 // unsynced says that there is something to sync.

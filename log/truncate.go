@@ -117,7 +117,7 @@ func (l *Log) change(allowed, f func() error) error {
 	if err := allowed(); err != nil {
 		return err
 	}
-	return f()
+	return l.withoutSyncPoint(f)
 }
 
 // reserveCut writes the index entries that a truncation at cut needs in their files. A full disk then stops the

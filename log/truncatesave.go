@@ -25,8 +25,8 @@ func (l *Log) saveCommitted(cut mark) {
 		return
 	}
 	logger := l.logger.With("dir", l.Dir(), "offset", cut.offset, "high_watermark", high, "end", l.EndOffset())
-	path := filepath.Join(l.Dir(), fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(cut.offset, savedExt)))
-	l.pruneSaved()
+	path := filepath.Join(l.Dir(), l.savedName(cut.offset, savedExt))
+	l.pruneSaved(savedExt)
 	saved, whole, err := l.copyFrom(cut, path)
 	if err != nil {
 		_ = l.fs.Remove(path) // it may not exist
@@ -35,6 +35,11 @@ func (l *Log) saveCommitted(cut mark) {
 	}
 	logger.Warn("truncating committed records that the leader lacks, as after an unclean election; "+
 		"a copy is kept, delete it if you do not need it", "copy", path, "bytes", saved, "complete", whole)
+}
+
+// savedName returns a name for a copy of the records from offset on.
+func (l *Log) savedName(offset int64, ext string) string {
+	return fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(offset, ext))
 }
 
 // copyFrom durably copies up to maxSavedBytes of the log, from the given mark on, into a new file.
@@ -70,11 +75,11 @@ func (s *segment) copyTo(w io.Writer, pos, size int64) (int64, error) {
 }
 
 // pruneSaved makes room for one more copy by removing the oldest.
-func (l *Log) pruneSaved() {
+func (l *Log) pruneSaved(ext string) {
 	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
 	var names []string
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), savedExt) {
+		if strings.HasSuffix(e.Name(), ext) {
 			names = append(names, e.Name())
 		}
 	}

@@ -78,7 +78,7 @@ func TestChangesByHand(t *testing.T) {
 			script: killed + `rm a/t-0/${z}2.*; mv a/t-0 b; printf '0\n0\n' >b/recovery-point-offset-checkpoint`},
 		{name: "checkpoints deleted", script: killed + "rm a/t-0/${z}2.* a/*checkpoint", want: "0134"},
 		{name: "gap above the recovery point", want: "01", warning: "deleted or truncated",
-			script: killed + `rm a/t-0/${z}2.*; printf '0\n0\n' >a/recovery-point-offset-checkpoint`,
+			script: killed + `rm a/gregor-sync-points a/t-0/${z}2.*; printf '0\n0\n' >a/recovery-point-offset-checkpoint`,
 			check:  "test -s a/t-0/${z}3.log.*.cut; test -s a/t-0/${z}4.log.*.cut"},
 		{name: "oldest deleted", script: "rm a/t-0/${z}0.log", want: "1234"},
 		{name: "indexes deleted", script: "rm a/t-0/*index a/t-0/*snapshot", want: "01234"},

@@ -220,6 +220,7 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 			errs = append(errs, err)
 			continue
 		}
+		d.syncPoints.Retract(tp.String())
 		renamed, shared = append(renamed, path), append(shared, d.commitLog.Partition(tp.String()))
 	}
 	if len(renamed) > 0 {

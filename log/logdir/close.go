@@ -114,6 +114,9 @@ func (d *Dir) drop() error {
 	if d.ownCommit != nil {
 		d.ownCommit.Close()
 	}
+	if d.syncPoints != nil {
+		d.syncPoints.Close()
+	}
 	if d.ownHandle != nil {
 		d.ownHandle.Close()
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -42,10 +43,14 @@ func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 
 // readCommitLog comes before the marker of a clean stop is taken.
 func (d *Dir) readCommitLog() (*commitlog.Contents, error) {
+	d.syncPoints = syncpoint.Read(d.opts.FS, d.Path())
+	if d.clean && d.syncPoints.CommitLog().InUse {
+		d.syncPoints.Discard()
+	}
 	if d.clean {
 		return commitlog.Empty(), d.setAsideStaleCommitLog()
 	}
-	found, err := commitlog.Read(d.opts.FS, d.Path())
+	found, err := commitlog.Recover(d.opts.FS, d.Path(), d.syncPoints.CommitLog())
 	if errors.Is(err, fs.ErrPermission) {
 		// The cause is not wrapped, because the usual advice is about the directory.
 		return nil, fmt.Errorf("%v; give everything in %s to the broker's user (chown -R)", err, d.Path())
@@ -77,10 +82,22 @@ func (d *Dir) openCommitLog(found *commitlog.Contents) {
 	if c, ok := d.committer.(*commit.Committer); ok {
 		wrote = c.CountWrite
 	}
+	d.syncPoints.Open(d.opts.Logger)
 	d.commitLog = commitlog.Open(commitlog.Options{
 		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch, Wrote: wrote,
-		Memory: debug.SetMemoryLimit(-1) / int64(max(len(d.siblings), 1)), // a negative value only reads the limit
+		Memory:     debug.SetMemoryLimit(-1) / int64(max(len(d.siblings), 1)), // a negative value only reads the limit
+		SyncPoints: d.syncPoints,
 	}, found)
+}
+
+// retractOtherSyncPoints frees the sync points of partitions that have left the directory.
+func (d *Dir) retractOtherSyncPoints(present []TopicPartition) error {
+	names := make([]string, len(present))
+	for i, tp := range present {
+		names[i] = tp.String()
+	}
+	d.syncPoints.RetractOthers(names)
+	return d.syncPoints.Sync()
 }
 
 // startCommitLog follows loadAll.
@@ -108,12 +125,13 @@ func (d *Dir) settle(p *Partition) {
 	}
 }
 
-// voidEarlier removes what earlier partitions of the same names have left in the commit log.
+// voidEarlier removes what earlier partitions of the same names have left in the commit log and the sync points.
 func (d *Dir) voidEarlier(specs []Spec) error {
 	for _, s := range specs {
 		if _, err := d.opts.FS.Stat(filepath.Join(d.Path(), s.String())); err == nil {
 			continue // it is in the way, and may need its records
 		}
+		d.syncPoints.Retract(s.String())
 		p := d.commitLog.Partition(s.String())
 		if !p.InFile() {
 			continue
@@ -126,7 +144,7 @@ func (d *Dir) voidEarlier(specs []Spec) error {
 			return err
 		}
 	}
-	return nil
+	return d.syncPoints.Sync()
 }
 
 // drainCommitLog waits until the segments have everything that is in the commit log now.

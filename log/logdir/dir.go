@@ -14,6 +14,7 @@ import (
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -36,7 +37,8 @@ type Dir struct {
 	ownCommit *commit.Committer // nil if the committer was handed in
 	ownHandle *log.HandleCache  // nil if the cache was handed in
 
-	commitLog *commitlog.Log // nil before openLogs
+	commitLog  *commitlog.Log  // nil before openLogs
+	syncPoints *syncpoint.File // likewise
 	// replayedElsewhere were moved to other directories by hand, and have got their records from this commit log.
 	replayedElsewhere []TopicPartition
 
@@ -243,6 +245,9 @@ func (d *Dir) share(found *commitlog.Contents) {
 func (d *Dir) loadAll() error {
 	names, err := d.list()
 	if err != nil {
+		return err
+	}
+	if err := d.retractOtherSyncPoints(names); err != nil {
 		return err
 	}
 	loaded := make([]*Partition, len(names))

@@ -97,6 +97,9 @@ func (d *Dir) replayAll(h homes) error {
 	if err != nil || found.Path == "" {
 		return err
 	}
+	if found.Loss != nil {
+		return found.Loss // only a start looks at every partition
+	}
 	r := d.newReplayer(found)
 	defer r.release()
 	var orphans []string
@@ -150,7 +153,7 @@ func (d *Dir) replayMoved(h homes) error {
 	if len(moved) == 0 {
 		return nil
 	}
-	found, err := commitlog.Read(d.opts.FS, d.Path())
+	found, err := d.readCommitLog()
 	if errors.Is(err, commitlog.ErrDamaged) {
 		return nil // d reports the loss when it fails to open, and the other directories can be served
 	} else if err != nil {
@@ -174,7 +177,7 @@ type replayer struct {
 }
 
 func (d *Dir) newReplayer(found *commitlog.Contents) *replayer {
-	r := &replayer{Dir: &Dir{opts: d.opts, read: d.read, siblings: d.siblings, lock: noLock{}}}
+	r := &replayer{Dir: &Dir{opts: d.opts, read: d.read, siblings: d.siblings, syncPoints: d.syncPoints, lock: noLock{}}}
 	r.opts.CommitLogBytes, r.opts.Handles, r.opts.Committer, r.opts.Offline = -1, nil, nil, nil
 	r.SetParallel(r.opts.Parallel)
 	r.share(found)

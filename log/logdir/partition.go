@@ -66,6 +66,7 @@ func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, e
 	o.Replicated, o.HighWatermark = d.opts.Replicated != nil && d.opts.Replicated(tp), p.hw
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
 	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), checkLink
+	d.commitLog.Partition(tp.String()).Suspect()
 	d.open(p, o)
 	if mayOpenLater(p.err) {
 		p.retry = &reopening{options: o}

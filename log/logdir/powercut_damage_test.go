@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"gregor/log/internal/commitlog"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
+	"gregor/log/vfs/faultfs"
 )
 
 const commitLogPath = "/d1/" + commitLogName
@@ -63,7 +67,7 @@ func TestDamageInEachBlockOfTheCommitLog(t *testing.T) {
 					c.promises = earlier
 					h.verify(c)
 				default:
-					h.expectRefusal(c)
+					h.expectReport(c)
 				}
 			}
 		}
@@ -77,16 +81,22 @@ func flipped(file []byte, at int) byte {
 	return file[at] ^ 1
 }
 
-// expectRefusal expects that a damaged commit log keeps its directory from opening until the loss is accepted.
-func (h *history) expectRefusal(c powerCut) {
+// expectReport expects that a start names every offset that a damaged commit log has lost, and that it reports nothing
+// once the file has been renamed to accept the loss.
+func (h *history) expectReport(c powerCut) {
 	h.t.Helper()
-	for range 2 {
-		err := h.start(c, false)
-		if !errors.Is(err, commitlog.ErrDamaged) || !strings.Contains(err.Error(), commitlog.DamagedName) ||
-			!strings.Contains(err.Error(), "plain-0") && !strings.Contains(err.Error(), "compacted-0") &&
-				!strings.Contains(err.Error(), "any partition") {
-			h.t.Fatalf("%s: the error is %v", c.when, err)
-		}
+	err := logdir.Replay(c.disk, h.options.Dirs, nil)
+	if err == nil { // the segments have proved to hold the damaged frame
+		h.verify(c)
+		return
+	}
+	if !errors.Is(err, commitlog.ErrDamaged) || !strings.Contains(err.Error(), commitlog.DamagedName) {
+		h.t.Fatalf("%s: the error of a replay without a start is %v", c.when, err)
+	}
+	reported := h.mayReportLoss(c)
+	h.verify(reported, reported)
+	if _, err := reported.disk.Stat("/d1/" + commitlog.StaleName); err != nil {
+		h.t.Errorf("%s: the damaged file is not set aside: %v", c.when, err)
 	}
 	h.must(c.disk.Rename(commitLogPath, "/d1/"+commitlog.DamagedName))
 	for i, r := range h.all {
@@ -100,18 +110,18 @@ func (h *history) expectRefusal(c powerCut) {
 	}
 }
 
-func TestCommitLogWithoutHeadersOrItsEndIsRefused(t *testing.T) {
+func TestCommitLogWithoutHeadersOrItsEndIsReported(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		_, last, _ := h.writeFrames()
 		c := h.cut(crashfs.LoseAll())
 		h.overwrite(c, 0, make([]byte, 2*block))
-		h.expectRefusal(c)
+		h.expectReport(c)
 		for _, size := range []int{0, last} {
 			c = h.cut(crashfs.LoseAll())
 			f, err := c.disk.Open(commitLogPath)
 			h.must(err)
 			h.must(errors.Join(f.Truncate(int64(size)), f.Close()))
-			h.expectRefusal(c)
+			h.expectReport(c)
 		}
 	})
 }
@@ -160,6 +170,74 @@ func TestOnlyTheLastFrameCanBeTorn(t *testing.T) {
 		for _, at := range []int{last - block + 100, last + 100} {
 			h.overwrite(c, at, []byte{flipped(file, at)})
 		}
-		h.expectRefusal(c)
+		h.expectReport(c)
+	})
+}
+
+// mayReportLoss returns a copy of c in which the partitions of /d1 may lack the records that they name.
+func (h *history) mayReportLoss(c powerCut) powerCut {
+	c.disk, c.promises = c.disk.CrashClone(h.dice, crashfs.KeepAll()), slices.Clone(c.promises)
+	for i, r := range h.all {
+		c.promises[i].mayReportLoss = h.dirOf(r) == "/d1"
+	}
+	return c
+}
+
+func TestDeletedCommitLogIsReported(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.writeFrames()
+		c := h.mayReportLoss(h.cut(crashfs.LoseAll()))
+		h.must(errors.Join(c.disk.Remove(commitLogPath), c.disk.SyncDir("/d1")))
+		h.must(h.start(c, true))
+	})
+}
+
+func TestDeletedCommitLogIsReportedByALogThatOpensLater(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.writeFrames()
+		c := h.mayReportLoss(h.cut(crashfs.LoseAll()))
+		h.must(c.disk.Remove(commitLogPath))
+		failing := faultfs.New(c.disk)
+		failing.Add(faultfs.Rule{Path: plainSegments, Err: syscall.EIO})
+		set, err := h.openOn(failing)
+		h.must(err)
+		h.must(set.Close())
+		h.verify(c)
+	})
+}
+
+func TestOutdatedCommitLogIsReported(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		runHistory(t, 1, nil, func(h *history) {
+			h.writeFrames()
+			old, err := vfs.ReadFile(h.disk, commitLogPath, 2*smallCommitLog)
+			h.must(err)
+			if restart {
+				h.must(h.set.Close())
+				h.open()
+			}
+			h.relyOnCommitLog(h.plain)
+			if !restart { // the kernel writes the sync points back
+				h.wait(time.Second)
+				f, err := h.disk.Open("/d1/" + syncPointsName)
+				h.must(err)
+				h.must(errors.Join(f.Sync(), f.Close()))
+			}
+			c := h.cut(crashfs.LoseAll())
+			h.overwrite(c, 0, old)
+			h.expectReport(c)
+		})
+	}
+}
+
+func TestSegmentsProveADamagedFrameHarmlessAfterAKill(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		file, last, _ := h.writeFrames()
+		h.wait(time.Second)
+		for _, at := range []int{last - block + 150, last + 150} {
+			c := h.cut(crashfs.KeepAll())
+			h.overwrite(c, at, []byte{flipped(file, at)})
+			h.must(h.start(c, true))
+		}
 	})
 }

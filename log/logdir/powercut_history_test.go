@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	commitLogName = "gregor-commitlog"
-	block         = 4 << 10
+	commitLogName  = "gregor-commitlog"
+	syncPointsName = "gregor-sync-points"
+	block          = 4 << 10
 	// smallCommitLog is the least size. It has room for 256 rounds of one block.
 	smallCommitLog = 1 << 20
 )
@@ -337,6 +338,9 @@ func (h *history) needsCommitLog(r *replica) bool {
 		if err := c.disk.Remove(dir + "/" + commitLogName); !errors.Is(err, fs.ErrNotExist) {
 			h.must(err)
 		}
+	}
+	for _, dir := range h.options.Dirs {
+		h.must(c.disk.RemoveAll(dir + "/" + syncPointsName)) // or every partition would report a loss
 	}
 	err := h.start(c, false)
 	return err != nil && strings.Contains(err.Error(), r.tp.String()+": ")

@@ -30,6 +30,8 @@ type promise struct {
 	acked int64
 	// optional batches are being removed or installed. A batch in neither list must not be there.
 	optional []*stored
+	// mayReportLoss allows any batch to be missing, provided that the log names its offset.
+	mayReportLoss bool
 }
 
 // remove makes the batches for which goes is true optional.
@@ -60,6 +62,8 @@ func (p *promise) check(set *logdir.Set, tp logdir.TopicPartition) ([]*stored, e
 		return nil, part.Err()
 	case part.TopicID() != p.topicID && part.TopicID() != [16]byte{}: // the broker writes a missing one again
 		return nil, fmt.Errorf("the topic id is %x, want %x", part.TopicID(), p.topicID)
+	case len(part.Log().Losses()) > 0 && !p.mayReportLoss:
+		return nil, fmt.Errorf("a loss is reported: %v", part.Log().Losses())
 	case part.MissingRecords() > 0:
 		return nil, fmt.Errorf("%d records count as missing", part.MissingRecords())
 	}
@@ -68,12 +72,21 @@ func (p *promise) check(set *logdir.Set, tp logdir.TopicPartition) ([]*stored, e
 		return nil, err
 	}
 	for _, s := range p.kept {
+		if isReported(part.Log(), s.offset) {
+			continue
+		}
 		if !slices.Contains(found, s) && (s.offset < p.acked || s.offset < part.Log().EndOffset()) {
 			return nil, fmt.Errorf("offset %d is lost; the log has [%d, %d), and %d was acknowledged",
 				s.offset, part.Log().StartOffset(), part.Log().EndOffset(), p.acked)
 		}
 	}
 	return found, checkDerivedState(part.Log(), found)
+}
+
+func isReported(l *log.Log, offset int64) bool {
+	return slices.ContainsFunc(l.Losses(), func(m log.Loss) bool {
+		return m.From <= offset && (offset < m.To || m.To == log.UnknownEnd)
+	})
 }
 
 // match returns the batches of a log, all of which must be known and in order.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -22,6 +23,8 @@ type Options struct {
 	// Memory is the limit of the process in bytes, or 0. The file takes no more appends than can be replayed within it.
 	Memory int64
 	Logger *slog.Logger
+	// SyncPoints are those of the directory.
+	SyncPoints *syncpoint.File
 	// InUse is called when a partition gets records that its segment may lack. Locks are held.
 	InUse func()
 	// Wrote is called after each write of a frame.
@@ -58,6 +61,7 @@ type Log struct {
 	changed sync.Cond // a segment was synced, a log has gone, or a round that somebody waits for has ended
 	closed  bool
 	stats   Stats
+	loss    *Loss // what Open has found
 
 	partitions map[string]*Partition
 	// present are the partitions that may have entries which a replay would find, now or after the next round.
@@ -85,6 +89,8 @@ func Open(opts Options, found *Contents) *Log {
 	}
 	if found.Path != "" {
 		l.resume(found)
+	} else {
+		l.next = max(l.next, opts.SyncPoints.CommitLog().Next)
 	}
 	return l
 }
@@ -177,14 +183,24 @@ func (l *Log) await(done func() bool) {
 
 // removeFile removes the file durably. A damaged one is set aside instead.
 func (l *Log) removeFile() error {
+	recorded := l.opts.SyncPoints.CommitLog()
 	l.mu.Lock()
 	never := l.path == "" && !l.littered
+	// The next file begins above this one, so that a copy of this one cannot pass for it.
+	l.next = max(l.next, recorded.Next) + 1
+	next, damaged := l.next, DamagedName
+	if l.damaged {
+		damaged = filepath.Base(l.path)
+	}
 	l.mu.Unlock()
 	if never {
 		return nil
 	}
+	if err := l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{Next: next}); err != nil {
+		return err
+	}
 	fsys, in := l.opts.FS, func(name string) string { return filepath.Join(l.opts.Dir, name) }
-	for _, err := range []error{fsys.Rename(in(DamagedName), in(StaleName)), fsys.Remove(in(newName))} {
+	for _, err := range []error{fsys.Rename(in(damaged), in(StaleName)), fsys.Remove(in(newName))} {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

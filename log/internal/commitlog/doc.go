@@ -11,6 +11,8 @@
 //
 //	format     the header, frames and entries on the disk
 //	read       what a file holds after a crash
+//	loss       what a damaged, outdated or missing one means for the logs
+//	syncpoints the evidence that is kept outside the file
 //	commitlog  opening and closing
 //	partition  the calls of one log
 //	write      rounds

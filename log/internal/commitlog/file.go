@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -62,6 +63,9 @@ func (l *Log) createFile(h header, path string) (syncedFile, error) {
 		return syncedFile{}, err
 	}
 	if err := fsys.SyncDir(l.opts.Dir); err != nil {
+		return syncedFile{}, err
+	}
+	if err := l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: h.tail}); err != nil {
 		return syncedFile{}, err
 	}
 	return openSynced(fsys, path)

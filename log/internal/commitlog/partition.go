@@ -46,6 +46,7 @@ type Partition struct {
 	receipt int
 	// inherited are the entries that Open found, until a log is attached.
 	inherited []Entry
+	loss      *Loss // see Suspect; it lasts as long
 	// stale says that some of them were not replayed.
 	stale bool
 	// forgotten says that nobody has asked for the name since Forget, so that it can go with its last entry.
@@ -60,11 +61,11 @@ func (p *Partition) unsynced() bool { return p.first != 0 }
 // inFile reports whether a replay might find entries of p.
 func (p *Partition) inFile() bool { return p.frame != nil || p.newest >= p.log.tail }
 
-// InFile reports whether Void would have anything to do.
+// InFile reports whether Forget or Void would have anything to do.
 func (p *Partition) InFile() bool {
 	p.log.mu.Lock()
 	defer p.log.mu.Unlock()
-	return p.inFile()
+	return p.inFile() || p.loss != nil
 }
 
 // SetTopicID sets the id that new entries have, and that those of a replay must have. Zeros match any id.
@@ -81,7 +82,7 @@ func (p *Partition) Replay() (*Replay, error) {
 	entries, unsynced, path, id := p.inherited, p.unsynced(), l.path, p.topicID
 	r := &Replay{Incomplete: p.inFile()} // an earlier attempt may have left stale entries
 	if unsynced {
-		r.End = p.end
+		r.End, r.Loss = p.end, p.loss
 	}
 	l.mu.Unlock()
 	if !unsynced {
@@ -93,10 +94,11 @@ func (p *Partition) Replay() (*Replay, error) {
 			return nil, err
 		}
 	}
-	r.Entries = slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool {
-		return e.TopicID != id && e.TopicID != [16]byte{} && id != [16]byte{}
-	})
+	r.Entries = slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !sameTopic(e.TopicID, id) })
 	r.Incomplete = len(r.Entries) < len(entries)
+	if len(r.Entries) == 0 {
+		return r, nil
+	}
 	if r.file, err = l.opts.FS.OpenRead(path); err != nil {
 		return nil, err
 	}
@@ -108,7 +110,7 @@ func (p *Partition) Attach(owner Owner, end int64) {
 	l := p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.owner, p.inherited, p.end = owner, nil, min(p.end, end)
+	p.owner, p.inherited, p.loss, p.end = owner, nil, nil, min(p.end, end)
 	p.forgotten, l.partitions[p.name] = false, p
 	l.unstick()
 }
@@ -222,7 +224,7 @@ func (p *Partition) Forget() {
 	if p.owner != nil { // the name has a new log already
 		return
 	}
-	p.first, p.inherited = 0, nil
+	p.first, p.inherited, p.loss = 0, nil, nil
 	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
 		delete(l.partitions, p.name)
 	}

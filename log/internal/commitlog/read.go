@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -52,7 +53,10 @@ type Contents struct {
 	Path string
 	// Entries are those that are not void, by partition and oldest first.
 	Entries map[string][]Entry
+	// Loss is set by Recover if frames are missing.
+	Loss *Loss
 
+	damaged bool // the file must take no more frames
 	header
 	next   uint64   // the sequence number after the last frame
 	newest []uint64 // for each chunk, the sequence number of its last frame that counts, or 0
@@ -60,8 +64,21 @@ type Contents struct {
 
 // Read examines the commit log of dir, and changes nothing. The last frame may be torn: it was never acknowledged.
 func Read(fsys vfs.FS, dir string) (*Contents, error) {
+	c, err := read(fsys, dir, readOptions{})
+	if err == nil && c.Loss != nil {
+		return nil, c.Loss
+	}
+	return c, err
+}
+
+type readOptions struct {
+	recorded syncpoint.CommitLog
+	segments vfs.FS // if set, damaged frames are compared with the segments
+}
+
+func read(fsys vfs.FS, dir string, o readOptions) (*Contents, error) {
 	for _, name := range []string{FileName, DamagedName} {
-		if c, err := readFile(fsys, filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
+		if c, err := readFile(fsys, filepath.Join(dir, name), o); !errors.Is(err, fs.ErrNotExist) {
 			return c, err
 		}
 	}
@@ -77,8 +94,9 @@ const maxBrokenRun = chunkSize / blockSize
 // reader collects the frames of a file.
 type reader struct {
 	Contents
+	readOptions
 	file    vfs.File
-	lenient bool // the loss is accepted
+	failure error // of a read
 	frames  []readFrame
 	broken  map[uint64][]string // the names that can be read in frames with a wrong checksum
 	names   map[string]string   // so that each name is allocated once
@@ -95,7 +113,7 @@ type namedEntry struct {
 	Entry
 }
 
-func readFile(fsys vfs.FS, path string) (*Contents, error) {
+func readFile(fsys vfs.FS, path string, o readOptions) (*Contents, error) {
 	file, err := fsys.OpenRead(path)
 	if err != nil {
 		return nil, err
@@ -103,11 +121,19 @@ func readFile(fsys vfs.FS, path string) (*Contents, error) {
 	defer file.Close()
 	r := &reader{
 		Contents: Contents{Path: path, Entries: map[string][]Entry{}},
-		file:     file, lenient: filepath.Base(path) == DamagedName,
+		file:     file, readOptions: o,
 		broken: map[uint64][]string{}, names: map[string]string{},
 	}
-	if err := r.read(); err != nil && (!r.lenient || !errors.Is(err, ErrDamaged)) {
+	if err := r.read(); err != nil && !errors.As(err, &r.Loss) {
 		return nil, err
+	}
+	if filepath.Base(path) == DamagedName {
+		r.Loss, r.damaged = nil, true
+	}
+	if r.Loss != nil && r.failure != nil {
+		return nil, fmt.Errorf("%w: %s: %w; check the disk. Restore the directory, or on a node of a cluster empty it so "+
+			"that it is copied from the others. To accept the loss of the last acknowledged records, rename the file to %s",
+			ErrDamaged, path, r.failure, DamagedName)
 	}
 	c := r.Contents
 	return &c, nil
@@ -127,15 +153,19 @@ func (r *reader) read() error {
 	for chunk := 0; chunk < r.chunks && chunkStart(chunk) < size; chunk++ {
 		damage = cmp.Or(damage, r.readChunk(chunk, buf))
 	}
+	r.failure = damage
 	if size < chunkStart(r.chunks) {
 		damage = fmt.Errorf("it has %d bytes instead of %d", size, chunkStart(r.chunks))
 	}
-	missing, suspects := r.apply()
+	missing, before, suspects := r.apply()
 	switch {
 	case damage != nil:
-		return r.damaged(damage, nil)
+		return r.lost(damage, 0, nil)
+	case r.recorded.InUse && r.next < r.recorded.Next:
+		return r.lost(errors.New("its last writes are damaged, or it is an old copy"), 0, suspects)
 	case missing > 0:
-		return r.damaged(fmt.Errorf("%d of its writes cannot be read, and only the last can be torn by a crash", missing), suspects)
+		cause := fmt.Errorf("%d of its writes cannot be read, and only the last can be torn by a crash", missing)
+		return r.lost(cause, before, suspects)
 	}
 	return nil
 }
@@ -145,7 +175,10 @@ func (r *reader) readHeader() error {
 	found, failure := false, errNoHeader
 	for i := range int64(headerCount) {
 		b := make([]byte, headerSize)
-		n, _ := r.file.ReadAt(b, i*blockSize) // a copy that cannot be read is a damaged one
+		n, err := r.file.ReadAt(b, i*blockSize)
+		if err != nil && !errors.Is(err, io.EOF) {
+			r.failure = err // the other copy may do
+		}
 		h, err := decodeHeader(b[:n])
 		if err == nil && (!found || h.tail > r.tail || h.chunks > r.chunks) {
 			r.header, found = h, true
@@ -154,7 +187,7 @@ func (r *reader) readHeader() error {
 		}
 	}
 	if !found {
-		return r.damaged(failure, nil)
+		return r.lost(failure, 0, nil)
 	}
 	return nil
 }
@@ -172,6 +205,12 @@ func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
 			continue
 		}
 		decoded, whole := r.decode(entries, sequence, start+int64(at+frameHeaderSize))
+		if !intact && whole && r.segments != nil && r.inSegments(buf[at:n]) {
+			intact, r.damaged = true, true
+			for i := range decoded {
+				decoded[i].Size, decoded[i].crc = 0, checksum(nil) // there is nothing to replay
+			}
+		}
 		if intact && whole {
 			r.frames = append(r.frames, readFrame{sequence, decoded})
 			r.newest[chunk] = max(r.newest[chunk], sequence)
@@ -207,13 +246,16 @@ func (r *reader) decode(b []byte, sequence uint64, at int64) (entries []namedEnt
 	return entries, true
 }
 
-// apply fills Entries. It returns the number of missing frames, and their partitions if those can all be read.
-func (r *reader) apply() (missing uint64, suspects []string) {
+// apply fills Entries. It returns the number of missing frames, the sequence number after the last of them, and their
+// partitions if those can all be read.
+func (r *reader) apply() (missing, before uint64, suspects []string) {
 	slices.SortFunc(r.frames, func(a, b readFrame) int { return cmp.Compare(a.sequence, b.sequence) })
 	r.next = max(r.tail, 1)
 	known := true
 	skipTo := func(sequence uint64) {
-		missing += max(sequence, r.next) - r.next
+		if sequence > r.next {
+			missing, before = missing+sequence-r.next, sequence
+		}
 		for s := r.next; known && s < sequence; s++ {
 			suspects, known = append(suspects, r.broken[s]...), len(r.broken[s]) > 0
 		}
@@ -238,22 +280,21 @@ func (r *reader) apply() (missing uint64, suspects []string) {
 		}
 	}
 	if !known {
-		return missing, nil
+		return missing, before, nil
 	}
-	return missing, suspects
+	return missing, before, suspects
 }
 
-// damaged returns the error for an operator. Without suspects, any partition may be affected.
-func (r *reader) damaged(cause error, suspects []string) error {
-	affected := "any partition in that directory"
+// lost describes missing frames. Without suspects, any partition may be affected.
+func (r *reader) lost(cause error, before uint64, suspects []string) *Loss {
+	r.damaged = true
+	loss := &Loss{path: r.Path, cause: cause, before: before}
 	if len(suspects) > 0 {
-		affected = listNames(suspects)
+		loss.suspects = listNames(suspects)
 	} else if len(r.Entries) > 0 {
-		affected = listNames(slices.Collect(maps.Keys(r.Entries))) + ", or of other partitions,"
+		loss.suspects = listNames(slices.Collect(maps.Keys(r.Entries))) + ", or of other partitions,"
 	}
-	return fmt.Errorf("%w: %s: %w; the last acknowledged records of %s may be missing. Restore the directory, or on a "+
-		"node of a cluster empty it so that it is copied from the others. To accept the loss, rename the file to %s",
-		ErrDamaged, r.Path, cause, affected, DamagedName)
+	return loss
 }
 
 func listNames(names []string) string {
@@ -277,6 +318,8 @@ type Replay struct {
 	End int64
 	// Incomplete says that the file has other entries too, such as those of an earlier topic with the same name.
 	Incomplete bool
+	// Loss is set if frames are missing that may have had entries of the partition.
+	Loss *Loss
 
 	file vfs.File
 	buf  []byte

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"path/filepath"
 	"time"
+
+	"gregor/log/internal/syncpoint"
 )
 
 // The file starts small and grows under load, since most directories never need its full size.
@@ -46,6 +48,7 @@ type space struct {
 	growAt   time.Time // after a failure, the file does not grow before
 	// retiring says that the file takes no more frames, and is removed when the segments are synced.
 	retiring bool
+	damaged  bool // it is renamed instead
 
 	next       uint64   // sequence number
 	newest     []uint64 // for each chunk, the sequence number of its last frame, or 0 if it is free
@@ -71,13 +74,20 @@ func (l *Log) resume(found *Contents) {
 			l.free = append(l.free, chunk)
 		}
 	}
-	damaged := filepath.Base(l.path) == DamagedName
-	if damaged {
+	l.damaged, l.loss = found.damaged, found.Loss
+	switch {
+	case filepath.Base(l.path) == DamagedName:
 		l.opts.Logger.Warn("the loss in a damaged commit log is accepted; what can be read is replayed, and the file is "+
 			"then renamed; delete it when you no longer need it", "file", l.path, "readable partitions", len(found.Entries),
 			"renamed", StaleName)
+	case l.loss != nil:
+		l.opts.Logger.Error("the commit log has lost writes; what is left of it is replayed and renamed, and each partition "+
+			"reports the offsets that it may lack", "file", l.path, "reason", l.loss.cause, "renamed", StaleName)
+	case l.damaged:
+		l.opts.Logger.Warn("the commit log is damaged, but the segments have those records; check the disk, and delete "+
+			"the renamed file", "file", l.path, "renamed", StaleName)
 	}
-	if l.retiring = damaged || l.maxChunks < max(minChunks, len(l.newest)); l.retiring {
+	if l.retiring = l.damaged || l.maxChunks < max(minChunks, len(l.newest)); l.retiring {
 		return
 	}
 	// The last frame or header of a killed process may be only in the page cache, and later frames depend on both.
@@ -85,6 +95,9 @@ func (l *Log) resume(found *Contents) {
 	if err == nil {
 		l.file = file
 		err = errors.Join(file.Sync(), l.opts.FS.SyncDir(l.opts.Dir), writeHeaders(file, l.header))
+	}
+	if err == nil {
+		err = l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: l.next})
 	}
 	if err != nil {
 		l.fail(err)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -53,7 +54,8 @@ const memory = 64 << 20
 // startOnSink returns a commit log that has been asked for its file. It runs in a bubble.
 func startOnSink(t *testing.T, free int64, partitions int) (*Log, []*fakeLog) {
 	l := Open(Options{
-		FS: sink{faultfs.New(crashfs.New()), vfs.Usage{Total: free, Free: free}}, Dir: "/", MaxBytes: 96 << 20,
+		SyncPoints: syncpoint.Read(crashfs.New(), "/"),
+		FS:         sink{faultfs.New(crashfs.New()), vfs.Usage{Total: free, Free: free}}, Dir: "/", MaxBytes: 96 << 20,
 		Memory: memory, Logger: slog.New(slog.DiscardHandler), InUse: func() {}, Wrote: func(Write) {},
 	}, Empty())
 	l.Start()
@@ -145,7 +147,8 @@ func TestAppendsAreBoundedWhileAPassHangs(t *testing.T) {
 func TestFileAboveALoweredLimitIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		opts := Options{
-			FS: crashfs.New(), Dir: "/", MaxBytes: 8 << 20,
+			SyncPoints: syncpoint.Read(crashfs.New(), "/"),
+			FS:         crashfs.New(), Dir: "/", MaxBytes: 8 << 20,
 			Logger: slog.New(slog.DiscardHandler), InUse: func() {}, Wrote: func(Write) {},
 		}
 		sizeAfterLoad := func() int64 {

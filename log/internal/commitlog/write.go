@@ -17,6 +17,8 @@ type rounds struct {
 	waiters    int // in Log.await
 
 	roundsBegun, roundsEnded uint64
+	// progress is the sequence number that recordProgress is about to record, or 0.
+	progress uint64
 
 	frames sync.Pool
 	// snapshot is what reread has found, kept until the next pass because logs tend to fail together.
@@ -155,6 +157,7 @@ func (l *Log) commit(f *frame) {
 	if err != nil {
 		l.fail(err)
 	} else if placed {
+		l.noteProgress()
 		for _, p := range f.voided {
 			p.newest = 0
 		}

@@ -37,6 +37,8 @@ func rules() map[string]rule {
 		"gregor-run.json":   staysWhole,
 		"gregor-scrub.json": staysWhole,
 
+		"gregor-sync-points": staysWhole,
+
 		"gregor-quorum:identity.json":             staysWhole,
 		"gregor-quorum:original":                  staysWhole,
 		"gregor-quorum:raft.db":                   staysWhole,

@@ -1,0 +1,236 @@
+package log
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"gregor/log/batch"
+)
+
+// damagedExt names the copy of bytes that recovery has removed although they were durable. Only an operator deletes it.
+const damagedExt = ".damaged"
+
+// sectorSize is the least that a disk writes as a whole.
+const sectorSize = 512
+
+// salvage handles a segment whose valid batches end early, if a power cut cannot explain that. It reports the offsets
+// that are missing, sets the damaged bytes aside, and gives the intact batches behind them a segment of their own.
+//
+// The segment is cut last. So after a crash, or on a full disk, the next Open finds the same damage.
+func (r *recovery) salvage(i int, damage error) (done bool, err error) {
+	s, limit := r.list[i], int64(math.MaxInt64)
+	if i < len(r.list)-1 {
+		limit = r.list[i+1].base
+	}
+	durable := r.end < min(r.provenEnd, limit)
+	if damage == nil && (!durable || r.explainsGap(limit)) {
+		return false, nil
+	}
+	if durable {
+		if err := r.replayBehindDamage(s); err != nil {
+			return false, err
+		}
+	}
+	t, err := r.openTail(s)
+	if err != nil {
+		return false, err
+	}
+	if !durable && (r.end >= limit || !t.isChangedBatch()) {
+		return false, t.err
+	}
+	next, found := t.nextIntact(limit)
+	if t.err != nil {
+		return false, t.err
+	}
+	if !found {
+		next = place{pos: t.scan.end, offset: limit}
+		if durable {
+			next.offset = min(r.provenEnd, limit)
+		}
+	}
+	reason := s.name(logExt) + " was shortened, or the segment after it is gone"
+	if damage != nil {
+		reason = fmt.Sprintf("%s was damaged at byte %d: %v", s.name(logExt), t.start, damage)
+	}
+	if err := r.reportUpTo(next.offset, reason); err != nil {
+		return false, err
+	}
+	return true, r.split(i, t, next)
+}
+
+// explainsGap reports whether a segment above the recovery point may end below the next one, which begins at base.
+func (r *recovery) explainsGap(base int64) bool {
+	return base != math.MaxInt64 && (base-r.end >= wideGap || r.end < max(r.point, r.cleanBelow.Load()) || r.NeedsRebuild())
+}
+
+// reportUpTo reports the offsets between the end of the log so far and end as missing.
+func (r *recovery) reportUpTo(end int64, reason string) error {
+	if from := max(r.end, r.visible); from < end {
+		return r.ReportLoss(Loss{From: from, To: end, Reason: reason})
+	}
+	return nil
+}
+
+// split ends segment i before its tail, of which the part from next on becomes a new segment.
+func (r *recovery) split(i int, t *segmentTail, next place) error {
+	s := r.list[i]
+	if next.pos < t.scan.end {
+		rest := newSegment(r.Log, next.offset)
+		if err := r.copyAside(rest.name(logExt), t.section(next.pos, t.scan.end)); err != nil {
+			return err
+		}
+		r.list = slices.Insert(r.list, i+1, rest)
+	}
+	if next.pos > t.start {
+		if err := r.keepDamaged(t.section(t.start, next.pos)); err != nil {
+			return err
+		}
+	}
+	return r.cutSegment(s)
+}
+
+func (r *recovery) keepDamaged(content io.Reader) error {
+	name := r.savedName(r.end, damagedExt)
+	if err := r.copyAside(name, content); err != nil {
+		return err
+	}
+	r.logger.Warn("what is left of the missing records is kept in a file; delete it if you do not need it",
+		"file", filepath.Join(r.Dir(), name))
+	return nil
+}
+
+// copyAside durably creates a file in the log's directory.
+func (r *recovery) copyAside(name string, content io.Reader) error {
+	path := filepath.Join(r.Dir(), name)
+	out, err := r.fs.Create(path + ".tmp")
+	if err == nil {
+		_, err = io.Copy(io.NewOffsetWriter(out, 0), content)
+		err = errors.Join(err, out.Sync(), out.Close())
+	}
+	if err == nil {
+		err = r.fs.Rename(path+".tmp", path)
+	}
+	if err != nil {
+		_ = r.fs.Remove(path + ".tmp") // else the next Open removes it
+		return fmt.Errorf("saving the bytes after offset %d before the segment is cut: %w", r.end, err)
+	}
+	return r.fs.SyncDir(r.Dir())
+}
+
+// segmentTail is the bytes of a segment after its last valid batch.
+type segmentTail struct {
+	*recovery
+	segment *segment
+	start   int64
+	scan    scanner
+	err     error // the first read that has failed, after which no result counts
+}
+
+func (r *recovery) openTail(s *segment) (*segmentTail, error) {
+	size, err := s.data.file.Size()
+	scan := scanner{file: s.data.file, end: size, buf: make([]byte, smallSegment)}
+	return &segmentTail{recovery: r, segment: s, start: s.size.Load(), scan: scan}, err
+}
+
+func (t *segmentTail) section(from, to int64) io.Reader {
+	return io.NewSectionReader(t.scan.file, from, to-from)
+}
+
+// bytes returns up to n bytes at pos.
+func (t *segmentTail) bytes(pos, n int64) []byte {
+	b, err := t.scan.bytes(pos, int(min(n, t.scan.end-pos)))
+	t.err = cmp.Or(t.err, err)
+	return b
+}
+
+// batchAt returns the whole batch at pos, if there is one.
+func (t *segmentTail) batchAt(pos int64, verify bool) (batch.Entry, bool) {
+	t.scan.pos, t.scan.verify = pos, verify
+	err := t.scan.next()
+	if err != io.EOF && !isDamage(err) {
+		t.err = cmp.Or(t.err, err)
+	}
+	return t.scan.entry, err == nil
+}
+
+// isChangedBatch reports whether the tail begins with a batch that no power cut can have torn: it fits exactly between
+// two intact ones, and none of its sectors ends in zeros.
+func (t *segmentTail) isChangedBatch() bool {
+	e, ok := t.batchAt(t.start, false)
+	if !ok || e.BaseOffset != t.end {
+		return false
+	}
+	end := t.start + int64(e.Size)
+	if next, ok := t.batchAt(end, true); !ok || next.BaseOffset != e.LastOffset+1 {
+		return false
+	}
+	const run = 16
+	for pos := (t.start+run)&^(sectorSize-1) + sectorSize; pos <= end; pos += sectorSize {
+		if isZeros(t.bytes(pos-run, run)) {
+			return false
+		}
+	}
+	return true
+}
+
+func isZeros(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
+
+// nextIntact finds the first batch behind the damage, with offsets below limit. It tries every byte, because a damaged
+// length leads nowhere.
+func (t *segmentTail) nextIntact(limit int64) (place, bool) {
+	from, claimed := t.start+1, int64(-1)
+	if e, ok := t.batchAt(t.start, false); ok {
+		claimed = t.start + int64(e.Size)
+	}
+	if _, ok := t.batchAt(t.start, true); ok {
+		from = t.skipOverlap(claimed)
+		claimed = from
+	}
+	for pos := from; t.err == nil && t.scan.end-pos >= batch.MinEntrySize; pos++ {
+		offset, size, magic, _ := batch.ReadOverhead(t.bytes(pos, batch.MagicPos+1)) // zeros if the read has failed
+		if offset <= t.end || offset >= limit || !t.segment.fits(offset) || size <= 0 || magic < 0 || magic > 2 {
+			continue
+		}
+		if _, ok := t.batchAt(pos, true); !ok {
+			continue
+		}
+		// A record may hold a copy of batches, but those lead to no place where a batch of this log is known to end.
+		end, known := t.follow(pos)
+		if known || pos == claimed {
+			return place{pos: pos, offset: offset}, true
+		}
+		pos = end
+	}
+	return place{}, false
+}
+
+// skipOverlap is called with the end of a first batch of which only the offset is in doubt. If the second overlaps it,
+// either may be the wrong one. It returns the end of the second too, unless what follows confirms it.
+func (t *segmentTail) skipOverlap(pos int64) int64 {
+	c := headerCheck{recovery: t.recovery, segment: t.segment, scan: &t.scan}
+	second, ok := t.batchAt(pos, true)
+	if b, _ := c.boundaryAt(pos); ok && !b.confirmed {
+		return pos + int64(second.Size)
+	}
+	return pos
+}
+
+// follow goes from the batch at pos to the following ones, until it reaches a known end of a batch or finds no header.
+func (t *segmentTail) follow(pos int64) (end int64, known bool) {
+	for {
+		if pos == t.scan.end || t.isSyncPoint(t.segment, pos) || t.loggedAt(t.segment, pos) != nil {
+			return pos, true
+		}
+		e, ok := t.batchAt(pos, false)
+		if !ok {
+			return pos, false
+		}
+		pos += int64(e.Size)
+	}
+}

@@ -1,0 +1,248 @@
+package log
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math/bits"
+	"slices"
+
+	"gregor/log/batch"
+)
+
+// A batch's checksum does not cover its offset, length, leader epoch and magic. Recovery checks them against the batch's
+// neighbours, the sync point and the commit log, and corrects a field whose value those prove.
+
+// prefix is the bytes of those fields.
+type prefix [batch.MagicPos + 1]byte
+
+// headerCheck reads the batches of one segment for a recovery.
+type headerCheck struct {
+	*recovery
+	segment *segment
+	scan    *scanner
+	// afterGap says that the previous batch began above the end of the one before it.
+	afterGap bool
+}
+
+// next is scanner.next, with the header checked and, where possible, corrected in the file.
+func (c *headerCheck) next() error {
+	pos := c.scan.pos
+	err := c.scan.next()
+	if e := &c.scan.entry; err == nil && c.clean && !c.fast && e.Magic < 2 {
+		// No checksum has been verified, and one wrong bit makes a batch look like a message of magic 0.
+		c.scan.pos, c.scan.verify = pos, true
+		err = c.scan.next()
+	}
+	if isDamage(err) || err == nil && c.isUnexpected(&c.scan.entry) {
+		err = c.correct(pos, err)
+	}
+	if err != nil {
+		return err
+	}
+	e := &c.scan.entry
+	if c.afterGap = e.BaseOffset > c.end; !c.afterGap {
+		return nil
+	}
+	if after, ok := c.boundaryAt(c.scan.pos); ok && after.synced && after.offset > c.end && after.offset <= e.LastOffset {
+		return fmt.Errorf("%w: offset %d is followed by %d", batch.ErrCorrupt, e.LastOffset, after.offset)
+	}
+	return nil
+}
+
+func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
+	epoch, known := c.stored.at(e.BaseOffset)
+	contradicted := c.isSyncPoint(c.segment, c.scan.pos) && e.LastOffset+1 != c.syncPoint.Offset
+	return e.BaseOffset != c.end || contradicted || known && e.Magic >= 2 && e.LeaderEpoch != epoch
+}
+
+// correct rewrites the prefix of the batch at pos and reads the batch again. If it knows no better prefix, it returns
+// damage, which may be nil.
+func (c *headerCheck) correct(pos int64, damage error) error {
+	if c.scan.end-pos < batch.MinEntrySize {
+		return damage
+	}
+	b, err := c.scan.bytes(pos, len(prefix{}))
+	if err != nil {
+		return err
+	}
+	stored := prefix(b)
+	right := c.fromCommitLog(pos, stored)
+	if right == stored {
+		right = c.fromNeighbours(pos, stored)
+	}
+	if right != stored && !c.isIntact(pos, right) {
+		right = stored
+	}
+	if right == stored && damage != nil {
+		right = c.fromChecksum(pos, stored)
+	}
+	if right == stored {
+		return damage
+	}
+	file := c.segment.data.file
+	if _, err = file.WriteAt(right[:], pos); err == nil {
+		err = file.Sync()
+	}
+	if err != nil {
+		return &readError{fmt.Errorf("correcting the header at byte %d: %w", pos, err)}
+	}
+	c.logger.Warn("the damaged header of a batch is corrected, and no record is lost; check the disk",
+		"file", c.segment.path(logExt), "position", pos, "stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
+	c.scan.pos, c.scan.have = pos, 0
+	return c.scan.next()
+}
+
+// fromCommitLog returns the prefix that the same batch has in the commit log, or else p.
+func (c *headerCheck) fromCommitLog(pos int64, p prefix) prefix {
+	logged := c.loggedAt(c.segment, pos)
+	if len(logged) < len(p) {
+		return p
+	}
+	n := min(len(logged), batch.HeaderSize, int(c.scan.end-pos))
+	if head, err := c.scan.bytes(pos, n); err != nil || !bytes.Equal(head[len(p):], logged[len(p):n]) {
+		return p
+	}
+	return prefix(logged)
+}
+
+// fromNeighbours returns p with the offset or the leader epoch for which alone there is room.
+func (c *headerCheck) fromNeighbours(pos int64, p prefix) prefix {
+	moved := p
+	binary.BigEndian.PutUint64(moved[:], uint64(c.end))
+	e, ok := c.peek(pos, moved[:])
+	if !ok {
+		return p
+	}
+	after, ok := c.boundaryAt(pos + int64(e.Size))
+	if ok && after.isSyncPoint && after.offset > e.LastOffset+1 { // it follows a gap, but its end is known
+		base := uint64(after.offset - 1 - (e.LastOffset - e.BaseOffset))
+		if bits.OnesCount64(base^binary.BigEndian.Uint64(p[:])) == 1 {
+			binary.BigEndian.PutUint64(p[:], base)
+		}
+		return p
+	}
+	if !ok || after.offset != e.LastOffset+1 {
+		return p
+	}
+	if moved != p {
+		// Where gaps are usual, the damaged offset may be that of the previous batch or of the next.
+		if after.isSyncPoint || !c.afterGap && (after.confirmed || !c.replicated && !c.pointMayBeInGap()) {
+			return moved
+		}
+		return p
+	}
+	if epoch, wrong := c.rightEpoch(&e, after); wrong {
+		binary.BigEndian.PutUint32(p[batch.LeaderEpochPos:], uint32(epoch))
+	}
+	return p
+}
+
+// rightEpoch returns the checkpoint's leader epoch for e, and whether that overrules the one in e. The checkpoint may be
+// wrong itself, so it needs a witness: leader epochs never fall.
+func (c *headerCheck) rightEpoch(e *batch.Entry, after boundary) (epoch int32, wrong bool) {
+	epoch, known := c.stored.at(e.BaseOffset)
+	if !known || e.Magic < 2 {
+		return 0, false
+	}
+	if after.isSyncPoint {
+		return epoch, after.leaderEpoch == epoch && e.LeaderEpoch != -1
+	}
+	previous, _ := c.stored.at(max(e.BaseOffset-1, c.stored[0].Start))
+	next, _ := c.stored.at(after.offset)
+	oneBit := bits.OnesCount32(uint32(e.LeaderEpoch^epoch)) == 1
+	falls := e.LeaderEpoch > next || e.LeaderEpoch < previous && c.lastEpoch == previous || e.LeaderEpoch < -1
+	return epoch, oneBit && after.leaderEpoch == next && falls
+}
+
+// fromChecksum returns p with the bit of its length or magic flipped that makes the checksum right, or else p.
+func (c *headerCheck) fromChecksum(pos int64, p prefix) prefix {
+	if p == (prefix{}) {
+		return p
+	}
+	for _, i := range []int{batch.MagicPos, batch.LengthPos + 3, batch.LengthPos + 2, batch.LengthPos + 1, batch.LengthPos} {
+		for bit := range 8 {
+			flipped := p
+			flipped[i] ^= 1 << bit
+			if c.isIntact(pos, flipped) {
+				return flipped
+			}
+		}
+	}
+	return p
+}
+
+// boundary is what is known of a position at which a batch ends.
+type boundary struct {
+	offset int64 // the batch ends at or below it
+	// leaderEpoch is that of the batch itself at a sync point, else that of the next batch, or -1.
+	leaderEpoch int32
+	isSyncPoint bool
+	confirmed   bool // the offset is not the word of one header alone
+	synced      bool // no torn write can have changed it
+}
+
+func (c *headerCheck) boundaryAt(pos int64) (boundary, bool) {
+	b, next, ok := c.claimAt(pos)
+	if ok && !b.confirmed && next.Size > 0 {
+		after, _, known := c.claimAt(pos + int64(next.Size))
+		b.confirmed = known && after.offset == next.LastOffset+1
+	}
+	b.synced = b.confirmed || next.Size > 0 && c.isBelowSyncPoint(c.segment, pos)
+	return b, ok
+}
+
+// claimAt asks the best single witness. If that is the next batch, it returns its header too.
+func (c *headerCheck) claimAt(pos int64) (b boundary, next batch.Entry, ok bool) {
+	if p := &c.syncPoint; c.isSyncPoint(c.segment, pos) {
+		return boundary{offset: p.Offset, leaderEpoch: p.LeaderEpoch, isSyncPoint: true, confirmed: true}, next, true
+	}
+	if pos < c.scan.end {
+		next, ok = c.peek(pos, nil)
+		return boundary{offset: next.BaseOffset, leaderEpoch: next.LeaderEpoch}, next, ok
+	}
+	if i := slices.Index(c.list, c.segment); i >= 0 && i < len(c.list)-1 {
+		return boundary{offset: c.list[i+1].base, leaderEpoch: -1, confirmed: true}, next, true
+	}
+	return boundary{offset: c.point, leaderEpoch: -1}, next, c.clean
+}
+
+// peek reads the header at pos as if it began with start, without moving the scanner.
+func (c *headerCheck) peek(pos int64, start []byte) (batch.Entry, bool) {
+	var head [batch.EntryHeaderSize]byte
+	b, err := c.scan.bytes(pos, int(min(c.scan.end-pos, batch.EntryHeaderSize)))
+	if err != nil {
+		return batch.Entry{}, false
+	}
+	copy(head[:], b)
+	copy(head[:], start)
+	e, err := batch.ReadEntry(head[:len(b)])
+	return e, err == nil && int64(e.Size) <= c.scan.end-pos
+}
+
+// isIntact reports whether the batch at pos would have the right checksum with the prefix p.
+func (c *headerCheck) isIntact(pos int64, p prefix) bool {
+	if _, ok := c.peek(pos, p[:]); !ok {
+		return false
+	}
+	buf := c.handles.chunks.get()
+	defer c.handles.chunks.put(buf)
+	scan := scanner{file: withPrefix{c.scan.file, pos, p}, pos: pos, end: c.scan.end, buf: buf.b, verify: true}
+	return scan.next() == nil
+}
+
+// withPrefix is a file as it would be with another prefix at pos. It is not read below pos.
+type withPrefix struct {
+	file   io.ReaderAt
+	pos    int64
+	prefix prefix
+}
+
+func (w withPrefix) ReadAt(b []byte, pos int64) (int, error) {
+	n, err := w.file.ReadAt(b, pos)
+	if skip := pos - w.pos; skip < int64(len(w.prefix)) {
+		copy(b[:n], w.prefix[skip:])
+	}
+	return n, err
+}

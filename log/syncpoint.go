@@ -1,0 +1,92 @@
+package log
+
+import (
+	"gregor/log/internal/commitlog"
+	"gregor/log/internal/syncpoint"
+)
+
+// advanceSyncPoint records that the segments are synced up to end. It runs while no other sync can.
+func (l *Log) advanceSyncPoint(end mark) {
+	c := l.commitLog.Load()
+	if c == nil || end.offset == 0 {
+		return
+	}
+	epoch, known := l.epochs().at(end.offset - 1)
+	if !known {
+		epoch = -1
+	}
+	c.AdvanceSyncPoint(syncpoint.Point{Offset: end.offset, Segment: end.segment, Position: end.pos, LeaderEpoch: epoch})
+}
+
+// withoutSyncPoint runs change, which may cut off or replace synced records, and leaves the log synced. A crash
+// meanwhile does not look like a loss.
+func (l *Log) withoutSyncPoint(change func() error) error {
+	if c := l.commitLog.Load(); c != nil {
+		if err := c.RetractSyncPoint(); err != nil {
+			return err
+		}
+	}
+	if err := change(); err != nil {
+		return err
+	}
+	if end := l.end.load(); end.pos > 0 && end.offset == l.synced.Load() {
+		l.advanceSyncPoint(end)
+	}
+	return nil
+}
+
+// tailEvidence is what a recovery knows of the records above the recovery point.
+type tailEvidence struct {
+	shared    *commitlog.Partition // nil without a commit log
+	syncPoint syncpoint.Point
+	// provenEnd is the offset below which no power cut can have taken a record.
+	provenEnd int64
+	lastEpoch int32 // of the last batch that was read
+}
+
+// findProvenEnd follows the commit log from the sync point on. If it has lost frames, those explain its holes.
+func (r *recovery) findProvenEnd() {
+	point := r.shared.SyncPoint()
+	// Compaction may have moved the batches below the recovery point.
+	if point.Offset < r.point || r.keepGaps {
+		point = syncpoint.Point{}
+	}
+	r.syncPoint, r.provenEnd = point, point.Offset
+	for _, e := range r.redo.Entries {
+		if r.redo.Loss != nil || point.Offset > 0 && e.Segment == point.Segment && e.Position == point.Position {
+			point.Position += int64(e.Size)
+			r.provenEnd = max(r.provenEnd, e.End)
+		}
+	}
+}
+
+// checkEnd reports what the recovered log lacks at its end, or may lack.
+func (r *recovery) checkEnd() error {
+	if r.shared == nil {
+		return nil
+	}
+	if err := r.reportUpTo(r.provenEnd, "the newest segment is gone"); err != nil {
+		return err
+	}
+	if err := r.keepUnreplayed(); err != nil {
+		return err
+	}
+	usesCommitLog := r.cfg.Load().FlushMessages == 1 || len(r.redo.Entries) > 0
+	if lost := r.redo.Loss; lost != nil && usesCommitLog && lost.HidesEnd(r.redo.Entries) {
+		if err := r.ReportLoss(Loss{From: r.end, To: UnknownEnd, Reason: lost.Reason()}); err != nil {
+			return err
+		}
+	}
+	if r.end < r.shared.SyncPoint().Offset { // a loss that is accepted must not be found again
+		return r.shared.RetractSyncPoint()
+	}
+	return nil
+}
+
+func (r *recovery) isSyncPoint(s *segment, pos int64) bool {
+	return pos > 0 && s.base == r.syncPoint.Segment && pos == r.syncPoint.Position
+}
+
+func (r *recovery) isBelowSyncPoint(s *segment, pos int64) bool {
+	return s.base < r.syncPoint.Segment || s.base == r.syncPoint.Segment && pos < r.syncPoint.Position
+}
