@@ -49,6 +49,7 @@ func (b *Broker) startSteps() []step {
 		b.openMonitor,
 		b.createServer,
 		b.openStore,
+		b.createFileWatcher,
 
 		// Build the areas. The server takes two steps: the control plane must not change topics before the stored
 		// features are known to be supported, and the server's handlers change topics through the control plane.
@@ -106,6 +107,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	s.records.delivery.Start()
 	b.onStop(b.replicas.RetryFailures(membership.LogFailureReporter(b.store.Events)))
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
+	b.onStop(s.storage.files.Start())
 	b.attachMonitor(s)
 	b.server.Serve()
 	b.http.Serve()

@@ -46,6 +46,7 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 	b.connectController(active, s)
 	repairer := b.newRepairer(session)
 	s.storage.scrubber.Rebuild = repairer.Rebuild
+	s.storage.files.Rebuild = repairer.Rebuild
 	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)
 	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
 	s.replication.fetchers = b.startFetchers(fence, repairer, s)

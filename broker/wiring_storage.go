@@ -9,14 +9,17 @@ import (
 	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/filewatch"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/logdirapi"
+	"gregor/broker/meta"
 )
 
 // storageParts holds what watches the disks, and what is derived from the logs.
 type storageParts struct {
 	diskAlarm  *replica.DiskAlarm
 	disks      *diskspace.Guard
+	files      *filewatch.Watcher
 	keyIndexes *keyindex.Indexer
 	archiver   *archiver.Archiver
 	scrubber   *scrub.Scrubber
@@ -36,6 +39,39 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	b.replicas.Observe(replica.Observer{Repaired: b.maintenance.Repaired})
 	testhook.Visit(ctx, &s.storage.scrubber, &s.storage.disks)
 	return nil
+}
+
+// createFileWatcher notes which files the broker has opened. They are watched from serve on.
+func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
+	s.storage.files, err = filewatch.New(filewatch.Config{
+		NodeID:           b.store.NodeID,
+		FS:               b.fs,
+		Dirs:             b.store.Dirs,
+		LogDirs:          b.conf.LogDirs,
+		Catalog:          b.replicas.Catalog(),
+		LogFailures:      b.store.LogFailures.Load,
+		MetadataFile:     b.store.DatabaseFile(),
+		MetadataVanished: b.stopMetadataWrites,
+		Logger:           b.logger,
+	})
+	if err != nil {
+		return err
+	}
+	b.checks.Add(s.storage.files.Problems)
+	return nil
+}
+
+// stopMetadataWrites leaves a single broker running, because its open files may be the last copy of its records. A node
+// of the quorum halts, because the others would count on its votes.
+func (b *Broker) stopMetadataWrites(cause error) {
+	if local, ok := b.store.Tree.(*meta.Local); ok {
+		local.Fail(cause)
+		return
+	}
+	go func() {
+		<-b.life.startEnded
+		b.halt(cause)
+	}()
 }
 
 // startDiskGuard enforces the disk watermarks, and serves the requests about log directories.

@@ -36,7 +36,7 @@
 //	           aborted, txnindex
 //	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*, mirror*
 //	recover    recover*, inventory, replay, survey
-//	verify     damage, scrub, scrubindex, patch
+//	verify     damage, scrub, scrubindex, patch, checkfiles
 //	retain     retention, verdict, forecast, discard
 //	tier       tier, tiermark, tierseed
 //	compact    clean*

@@ -82,6 +82,7 @@ type Log struct {
 	epochsAhead bool
 	role        role
 	firstTerm   term
+	fileChecks  fileChecks
 
 	// txnIndexCheckMu is held while a transaction index is compared with the log.
 	txnIndexCheckMu sync.Mutex

@@ -3,7 +3,6 @@ package log
 import (
 	"cmp"
 	"container/list"
-	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -193,15 +192,13 @@ func (s *segment) openForWrite() error {
 	if s.writer.pinned {
 		// The write that opens a file does not count, or one request to all partitions would evict the busy ones.
 		s.writer.written = true
-		return nil
+		return s.checkFileIfDue()
 	}
 	if err := s.reopen(); err != nil {
 		return s.log.storageFailed(fmt.Errorf("reopening %s: %w", s.path(logExt), err))
 	}
-	return nil
+	return s.checkFileIfDue()
 }
-
-var errShrunk = errors.New("another program has truncated or replaced the file")
 
 func (s *segment) reopen() error {
 	handles := s.log.handles
@@ -211,7 +208,7 @@ func (s *segment) reopen() error {
 	}
 	size, err := file.Size()
 	if err == nil && size < s.size.Load() {
-		err = fmt.Errorf("%w: it has %d bytes, not %d", errShrunk, size, s.size.Load())
+		err = s.shrunkTo(size)
 	}
 	if err = cmp.Or(s.log.Err(), err); err != nil { // the handle of an offline log may be read-only
 		handles.release(&s.data)

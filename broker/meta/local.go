@@ -264,6 +264,13 @@ func (l *Local) publish(s *stage) {
 	}
 }
 
+// Fail makes every later change fail with cause. The tree can still be read.
+func (l *Local) Fail(cause error) {
+	l.write.Lock()
+	defer l.write.Unlock()
+	l.failed = cause
+}
+
 // Close implements Tree. Ephemeral nodes end here. A Multi that is being written is waited for.
 func (l *Local) Close() error {
 	l.write.Lock()

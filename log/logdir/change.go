@@ -251,6 +251,9 @@ func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 	} else {
 		err = d.opts.FS.Rename(p.dir, path)
 	}
+	if errors.Is(err, fs.ErrNotExist) && d.checkFiles() == nil { // another program has removed the partition's directory
+		err = nil
+	}
 	if err == nil && p.store != nil {
 		p.store.Abandon()
 	}

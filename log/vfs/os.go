@@ -213,6 +213,8 @@ func (f *osFile) Size() (int64, error) {
 	return fi.Size(), nil
 }
 
+func (f *osFile) Stat() (fs.FileInfo, error) { return f.f.Stat() }
+
 func (f *osFile) Sync() error { return datasync(f.f, f.raw) }
 
 func (f *osFile) Preallocate(size int64) error { return preallocate(f.f, f.raw, size) }

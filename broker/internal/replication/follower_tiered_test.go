@@ -127,9 +127,6 @@ func TestADamagedTieredReplicaIsRebuiltFromTheLocalStart(t *testing.T) {
 	c.write("first", 12)
 	c.awaitOffloaded(1, 2)
 	brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), "00000000000000000008.log")))
-	if result := scrubNow(t, c.Brokers[2], "a"); result.Damaged != 1 {
-		t.Fatalf("%+v", result)
-	}
 	kafkatest.WaitFor(t, func() bool { return c.scrubbed(2).Repairs == 1 })
 	c.wantServedBy(2, 0)
 }

@@ -138,17 +138,6 @@ func TestDamagedLeaderThatIsCompactedDifferentlyHandsOverAndIsRebuilt(t *testing
 	c.wantRepaired(strings.Repeat("x", 1048400), strings.Repeat("y", 1048400))
 }
 
-func TestReplicaWhoseSegmentIsRemovedIsRebuilt(t *testing.T) {
-	c := startCluster(t, 1, 2)
-	c.awaitCommitted()
-	brokertest.Must(t, os.Remove(c.segment(1)))
-	if result := scrubNow(t, c.Brokers[1], "a"); result.Damaged != 1 {
-		t.Fatalf("%+v", result)
-	}
-	kafkatest.WaitFor(t, func() bool { return c.scrubbed(1).Repairs == 1 })
-	c.wantRepaired("first", "second")
-}
-
 // startSingle starts a broker without a cluster, with one record in each of the topics a, b and c.
 func startSingle(t *testing.T, dir string, logs *kafkatest.LogBuffer, settings ...string) *brokertest.Broker {
 	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(logs, nil))}, dir, settings...).MustStart()

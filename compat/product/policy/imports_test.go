@@ -12,7 +12,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/budget", "internal/deferred"},
-		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/recordhook", "internal/syserr",
+		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/openfile", "internal/recordhook", "internal/syserr",
 			"internal/tierlog"},
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},

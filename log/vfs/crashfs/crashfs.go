@@ -357,6 +357,7 @@ func (f *FS) Usage(dir string) (vfs.Usage, error) {
 
 // info is a snapshot of a file's description.
 type info struct {
+	node  *inode
 	name  string
 	size  int64
 	mtime time.Time
@@ -364,7 +365,7 @@ type info struct {
 }
 
 func infoOf(name string, n *inode) info {
-	return info{name: name, size: n.now.size, mtime: n.mtime, dir: n.isDir}
+	return info{node: n, name: name, size: n.now.size, mtime: n.mtime, dir: n.isDir}
 }
 
 func (i info) Name() string       { return i.name }
@@ -378,4 +379,10 @@ func (i info) Mode() fs.FileMode {
 		return fs.ModeDir | 0o755
 	}
 	return 0o644
+}
+
+// SameFile is os.SameFile for this file system.
+func (i info) SameFile(other fs.FileInfo) bool {
+	o, ok := other.(info)
+	return ok && o.node == i.node
 }

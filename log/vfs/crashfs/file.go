@@ -2,6 +2,7 @@ package crashfs
 
 import (
 	"io/fs"
+	"path/filepath"
 	"syscall"
 
 	"gregor/log/vfs"
@@ -87,6 +88,14 @@ func (h *handle) Size() (int64, error) {
 	}
 	defer h.fs.mu.Unlock()
 	return h.node.now.size, nil
+}
+
+func (h *handle) Stat() (fs.FileInfo, error) {
+	if err := h.begin("stat", false); err != nil {
+		return nil, err
+	}
+	defer h.fs.mu.Unlock()
+	return infoOf(filepath.Base(h.name), h.node), nil
 }
 
 func (h *handle) Sync() error {

@@ -1,8 +1,10 @@
 package faultfs
 
 import (
+	"io/fs"
 	"syscall"
 
+	"gregor/internal/openfile"
 	"gregor/log/vfs"
 )
 
@@ -108,3 +110,5 @@ func (f *file) Close() error {
 	}
 	return err
 }
+
+func (f *file) Stat() (fs.FileInfo, error) { return openfile.Stat(f.inner) }

@@ -23,6 +23,7 @@ type disk struct {
 
 	short, long lane
 	failure     atomic.Pointer[error] // the latest, until a probe succeeds
+	fence       atomic.Pointer[error] // see FS.Fence
 	watermark   atomic.Uint32         // a Level
 	probing     atomic.Bool
 
@@ -38,7 +39,7 @@ type operation struct {
 
 // begin starts an operation. A long one may take many seconds on a good disk. d may be nil.
 func (d *disk) begin(long bool) operation {
-	if d == nil {
+	if d == nil || d.fs.timeout <= 0 {
 		return operation{}
 	}
 	l := &d.short
@@ -94,6 +95,9 @@ func countWhile(ticks *int, holds bool) bool {
 
 // probe finds out whether the directory can store a file.
 func (d *disk) probe() {
+	if d.fenced() != nil {
+		return
+	}
 	defer d.short.begin().Add(-1)
 	before, size := d.failure.Load(), smallProbeBytes
 	if before != nil && syserr.NoSpace(*before) {
@@ -102,7 +106,7 @@ func (d *disk) probe() {
 	if err := storeAndRemove(d.fs.inner, filepath.Join(d.path, probeName), size); err != nil {
 		d.fail(err)
 	} else {
-		d.failure.Store(nil)
+		d.failure.Store(d.fence.Load()) // nil, unless it was fenced meanwhile
 	}
 }
 

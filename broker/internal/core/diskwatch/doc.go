@@ -8,6 +8,8 @@
 // a process that was paused does not blame its disk. An idle disk is left alone: it is probed with a small file only
 // after a failure, beside a long operation, and when another broker has trouble that may be common to all.
 //
+// [FS.Fence] keeps the broker away from the path of a log directory that was removed or replaced.
+//
 // There are no locks.
 //
 // Goroutines, which the function that Start returns ends:

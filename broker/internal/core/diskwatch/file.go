@@ -1,8 +1,10 @@
 package diskwatch
 
 import (
+	"io/fs"
 	"sync/atomic"
 
+	"gregor/internal/openfile"
 	"gregor/log/vfs"
 )
 
@@ -67,3 +69,5 @@ func (f *file) writeback(call func(vfs.Writeback, int64, int64) error, off, leng
 	op := f.disk.begin(long)
 	return op.end(call(inner, off, length))
 }
+
+func (f *file) Stat() (fs.FileInfo, error) { return openfile.Stat(f.File) }

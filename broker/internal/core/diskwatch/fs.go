@@ -36,9 +36,6 @@ type root struct {
 func New(inner vfs.FS, dirs []string, timeout time.Duration) *FS {
 	f := &FS{inner: inner, timeout: timeout, woken: make(chan struct{}, 1)}
 	f.report.Store(new(Report))
-	if timeout <= 0 {
-		return f
-	}
 	f.quorumLog = &disk{fs: f, probedAgo: probeTicks}
 	for _, dir := range dirs {
 		d := &disk{fs: f, path: filepath.Clean(dir), probedAgo: probeTicks}
@@ -64,15 +61,22 @@ func (f *FS) diskOf(name string) *disk {
 const short, long = false, true
 
 func (f *FS) watch(name string, isLong bool, call func(string) error) error {
-	op := f.diskOf(name).begin(isLong)
+	d := f.diskOf(name)
+	if err := d.fenced(); err != nil {
+		return err
+	}
+	op := d.begin(isLong)
 	return op.end(call(name))
 }
 
 func (f *FS) open(name string, call func(string) (vfs.File, error)) (vfs.File, error) {
 	d := f.diskOf(name)
+	if err := d.fenced(); err != nil {
+		return nil, err
+	}
 	op := d.begin(short)
 	opened, err := call(name)
-	if op.end(err) != nil || d == nil {
+	if op.end(err) != nil || op.disk == nil {
 		return opened, err
 	}
 	return watchFile(opened, d), nil
@@ -85,7 +89,7 @@ func (f *FS) Create(name string) (vfs.File, error) { return f.open(name, f.inner
 func (f *FS) Open(name string) (vfs.File, error) { return f.open(name, f.inner.Open) }
 
 // OpenRead implements vfs.FS.
-func (f *FS) OpenRead(name string) (vfs.File, error) { return f.inner.OpenRead(name) }
+func (f *FS) OpenRead(name string) (vfs.File, error) { return unlessFenced(f, name, f.inner.OpenRead) }
 
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error { return f.watch(name, long, f.inner.Remove) }
@@ -102,10 +106,10 @@ func (f *FS) Rename(oldName, newName string) error {
 func (f *FS) MkdirAll(name string) error { return f.watch(name, short, f.inner.MkdirAll) }
 
 // List implements vfs.FS.
-func (f *FS) List(dir string) ([]fs.DirEntry, error) { return f.inner.List(dir) }
+func (f *FS) List(dir string) ([]fs.DirEntry, error) { return unlessFenced(f, dir, f.inner.List) }
 
 // Stat implements vfs.FS.
-func (f *FS) Stat(name string) (fs.FileInfo, error) { return f.inner.Stat(name) }
+func (f *FS) Stat(name string) (fs.FileInfo, error) { return unlessFenced(f, name, f.inner.Stat) }
 
 // SyncDir implements vfs.FS.
 func (f *FS) SyncDir(dir string) error { return f.watch(dir, short, f.inner.SyncDir) }
@@ -120,7 +124,7 @@ func (f *FS) Lock(name string) (io.Closer, error) { return f.inner.Lock(name) }
 func (f *FS) Usage(dir string) (vfs.Usage, error) {
 	op := f.diskOf(dir).begin(long) // producers wait for it, and it hangs with a network file system
 	defer op.end(nil)
-	return f.inner.Usage(dir)
+	return unlessFenced(f, dir, f.inner.Usage)
 }
 
 // OpenSync implements vfs.SyncOpener.

@@ -46,7 +46,7 @@ func (f *FS) SetWatermark(dir string, l Level) {
 // WriteQuorumLog watches a write of the quorum's log, which does not go through the file system. A failure counts until
 // a write succeeds. f may be nil.
 func (f *FS) WriteQuorumLog(write func() error) error {
-	if f == nil || f.quorumLog == nil {
+	if f == nil || f.timeout <= 0 {
 		return write()
 	}
 	op := f.quorumLog.begin(short)

@@ -25,6 +25,7 @@ func (s *Store) openLogDirs(options logdir.SetOptions) (err error) {
 
 // logsFailed tells the replicas, and in a cluster the controller, that a log or a directory has gone offline.
 func (s *Store) logsFailed() {
+	s.LogFailures.Add(1)
 	s.config.Replicas.LogsChanged()
 	membership.LogFailureReporter(s.Events)()
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/adopt"
@@ -16,6 +17,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum"
+	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
@@ -52,6 +54,8 @@ type Store struct {
 	Topics []controller.Topic
 	// Events is the queue of changes in the cluster, to which Dirs reports failed logs. It is nil for a single broker.
 	Events *metatree.Queue
+	// LogFailures counts the reports of Dirs that a log has gone offline or is open again.
+	LogFailures atomic.Uint64
 	// Fit reports whether a registered broker can take new partitions. The caller sets it before the broker joins its
 	// cluster. Without it, all can.
 	Fit func(broker int32) bool
@@ -185,6 +189,17 @@ func (s *Store) DataDir() string { return cmp.Or(s.metadataDir, s.config.Initial
 
 // metaFile returns the path of the embedded metadata.
 func (s *Store) metaFile() string { return filepath.Join(s.DataDir(), meta.FileName) }
+
+// DatabaseFile returns the path of the open file to which the metadata is written, or "" on ZooKeeper.
+func (s *Store) DatabaseFile() string {
+	switch {
+	case s.config.Initial.InQuorum():
+		return store.DatabasePath(s.DataDir())
+	case s.config.Initial.InCluster():
+		return ""
+	}
+	return s.metaFile()
+}
 
 // Where says where the topics and settings are: a file, the built-in quorum or ZooKeeper.
 func (s *Store) Where() string {

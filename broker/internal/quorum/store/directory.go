@@ -32,6 +32,9 @@ const (
 	reviewedFile = "reviewed" // only in a directory that was set aside
 )
 
+// DatabasePath returns the path of raft's log for the quorum directory in dir.
+func DatabasePath(dir string) string { return filepath.Join(dir, DirName, databaseFile) }
+
 // Find returns the one of dirs that has a quorum directory, or "" if none has. It passes over those that cannot be
 // read: a broker runs without a failed disk, and reports by itself a directory that it cannot do without.
 func Find(dirs ...string) (string, error) {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/log"
 )
 
 // checkInterval is how often suspended replicas are looked at. It is also the least time that one stays suspended, in
@@ -59,6 +60,9 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 	defer r.config.Replicas.Locks().Lock(p.Topic.Name)()
 	if r.find(p.Topic.Name, p.Index) != p {
 		return false
+	}
+	if errors.Is(damage, log.ErrOffline) {
+		return r.suspendVanished(p)
 	}
 	l, live := p.Leadership(), r.config.Cluster.Snapshot()
 	others := slices.DeleteFunc(slices.Clone(l.ISR), func(id int32) bool {

@@ -1,0 +1,69 @@
+package log
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"gregor/internal/openfile"
+)
+
+// fileCheckInterval is how long appends rely on the last check of the active segment.
+const fileCheckInterval = time.Second
+
+// fileChecks is the progress of the search for files that another program has removed. Guarded by Log.mu.
+type fileChecks struct {
+	last       time.Duration // when the writer's handle was last checked, counted from Log.opened
+	nextSealed int
+}
+
+// CheckFiles takes the log offline if another program has removed or replaced its active segment or its directory.
+// Appends do the same once a second. Each call also looks for one of the older segments, in turn, and reports a missing
+// one to OnDamage's function.
+func (l *Log) CheckFiles() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	list := *l.list.Load()
+	if l.writable() != nil || list.active().checkFile() != nil || len(list) == 1 {
+		return
+	}
+	l.fileChecks.nextSealed = (l.fileChecks.nextSealed + 1) % (len(list) - 1)
+	sealed := list[l.fileChecks.nextSealed]
+	if err := openfile.Check(l.fs.Stat, sealed.path(logExt), nil); err != nil {
+		_ = sealed.corrupt(0, err) // Scrub tells whether retention or compaction did that
+	}
+}
+
+// checkFileIfDue is checkFile for appends, which cannot afford a system call each.
+func (s *segment) checkFileIfDue() error {
+	l := s.log
+	if time.Since(l.opened)-l.fileChecks.last < fileCheckInterval {
+		return nil
+	}
+	if filepath.Base(l.Dir()) == rebuildDir { // it is not told when the log that it is to replace is moved or deleted
+		return nil
+	}
+	return s.checkFile()
+}
+
+// checkFile takes the log offline unless s, the active segment, is still the file at its path. Log.mu must be held, as
+// it is whenever the log itself renames, cuts or replaces that file.
+func (s *segment) checkFile() error {
+	l := s.log
+	var open fs.FileInfo
+	if s.writer.pinned {
+		l.fileChecks.last = time.Since(l.opened)
+		open = openfile.Describe(s.data.file)
+	}
+	if open != nil && open.Size() < s.size.Load() {
+		return l.setOffline(s.shrunkTo(open.Size()))
+	}
+	return l.offlineIf(openfile.Check(l.fs.Stat, s.path(logExt), open))
+}
+
+// shrunkTo is the error for a file that another program has truncated, or overwritten with an older copy.
+func (s *segment) shrunkTo(size int64) error {
+	return fmt.Errorf("%s has %d bytes instead of %d: its content was %w", s.path(logExt), size, s.size.Load(),
+		openfile.ErrVanished)
+}

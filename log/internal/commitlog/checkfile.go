@@ -1,0 +1,21 @@
+package commitlog
+
+import "gregor/internal/openfile"
+
+// CheckFile gives up the file if another program has removed or replaced it. Nothing is lost, because the segments have
+// all its records and are synced at once.
+func (l *Log) CheckFile() {
+	l.mu.Lock()
+	path, file, id := l.path, l.file.File, l.id
+	l.mu.Unlock()
+	if path == "" {
+		return
+	}
+	err := openfile.Check(l.opts.FS.Stat, path, openfile.Describe(file))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	stillInUse := l.path == path && l.id == id && !l.retiring && !l.closed
+	if err != nil && stillInUse {
+		l.fail(err)
+	}
+}
