@@ -7,6 +7,7 @@
 // Promise. Append returns after the bytes are written to the operating system; they become visible to consumers when the high watermark passes
 // them. With FlushMessages 1 (the default) the high watermark moves only over synced bytes: nobody reads what a power cut could take back. After a
 // crash Open cuts a torn tail at the last whole, valid batch above the recovery point; damage below it is a *CorruptError, never a silent loss.
+// In a directory of package logdir, the end of the last sync tells damage from a torn tail, and it becomes a Loss.
 // Indexes, snapshots and checkpoints are hints, checked against the log and rebuilt when wrong.
 //
 // Replication. The high watermark is the smaller of the durable end and a limit, and only truncation lowers it. A log
@@ -31,7 +32,7 @@
 // All files share the private state of [Log]. Start with api.go, options.go, log.go and segment.go.
 //
 //	append     append, appendset, marker, roll, producers, backfill, clock
-//	sync       sync, commitlog, writeback, mark, watch, life, handles, writers, reclaim
+//	sync       sync, syncpoint, commitlog, writeback, mark, watch, life, handles, writers, reclaim
 //	read       read, entries, headers, scan, sparse, lastseek, load, timestamp, offsetsbefore, segmentid
 //	           aborted, txnindex
 //	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*, mirror*

@@ -55,7 +55,7 @@ func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
 		s.times.reset(0)
 		return place{}, err
 	}
-	_, pos := offsetEntry(entry.entry[:])
+	indexed, pos := offsetEntry(entry.entry[:])
 	s.size.Store(size)
 	if err := s.checkNewest(s.data.file, ts, relative); err != nil {
 		return place{}, err
@@ -67,6 +67,9 @@ func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
 	e, err := s.entryAt(s.data.file, pos)
 	if err != nil {
 		return place{}, err
+	}
+	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only the batches before it can show which is wrong
+		return place{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
 	}
 	s.offsets.reset(entry.number + 1)
 	s.maxTime.Store(ts)

@@ -16,6 +16,9 @@ import (
 // The replay of the commit log only continues a segment where its valid batches end, and never changes one of those.
 // So it can be repeated, and does no harm if another broker has used the directory since the crash.
 
+// unreplayedExt names the copy of entries that do not continue the log.
+const unreplayedExt = ".unreplayed"
+
 // readCommitLog finds the appends that the segments may have lost. The caller closes r.redo.
 func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 	if r.redo = new(commitlog.Replay); p == nil {
@@ -93,28 +96,31 @@ func (r *recovery) recreateSegments() error {
 	return nil
 }
 
-// replayBehindDamage writes the durable appends that lie beyond the valid batches of s, for salvage to find.
-func (r *recovery) replayBehindDamage(s *segment) error {
-	for i, e := range r.redo.Entries {
-		if e.Segment != s.base || e.Position <= s.size.Load() || e.End > r.provenEnd {
+// replayBehindDamage writes the appends that lie beyond the valid batches, for nextIntact to find. The damage hides
+// whether they continued the log, so they count as acknowledged.
+func (t *segmentTail) replayBehindDamage() error {
+	for i, e := range t.redo.Entries {
+		if e.Segment != t.segment.base || e.Position <= t.start || e.Size == 0 {
 			continue
 		}
-		b, err := r.redo.Bytes(&r.redo.Entries[i])
+		b, err := t.redo.Bytes(&t.redo.Entries[i])
 		if err != nil {
 			return err
 		}
-		if _, err := s.data.file.WriteAt(b, e.Position); err != nil {
-			return fmt.Errorf("replaying the commit log into %s: %w", s.path(logExt), err)
+		if _, err := t.segment.data.file.WriteAt(b, e.Position); err != nil {
+			return fmt.Errorf("replaying the commit log into %s: %w", t.segment.path(logExt), err)
 		}
+		t.provenEnd = max(t.provenEnd, e.End)
+		t.scan.end, t.scan.have = max(t.scan.end, e.Position+int64(e.Size)), 0
 	}
 	return nil
 }
 
-// keepUnreplayed saves the durable appends for which the log has no place.
+// keepUnreplayed saves the appends for which the log has no place.
 func (r *recovery) keepUnreplayed() error {
 	var batches bytes.Buffer
 	for i, e := range r.redo.Entries {
-		if e.End <= r.end || e.End > r.provenEnd {
+		if e.End <= r.end {
 			continue
 		}
 		b, err := r.redo.Bytes(&r.redo.Entries[i])
@@ -126,7 +132,13 @@ func (r *recovery) keepUnreplayed() error {
 	if batches.Len() == 0 {
 		return nil
 	}
-	return r.keepDamaged(&batches)
+	name := r.savedName(r.end, unreplayedExt)
+	if err := r.copyAside(name, &batches); err != nil {
+		return err
+	}
+	r.logger.Warn("the last records in the commit log do not continue the log and are saved in a file; they were not "+
+		"acknowledged, unless a file was damaged, deleted or replaced", "file", filepath.Join(r.Dir(), name), "end", r.end)
+	return nil
 }
 
 // loggedAt returns the bytes of s from pos to the end of their append, if the commit log has them.
@@ -155,12 +167,10 @@ func (r *recovery) joinCommitLog(p *commitlog.Partition) {
 	if p == nil {
 		return
 	}
-	if last := len(r.redo.Entries) - 1; last >= 0 && r.redo.Entries[last].End > max(r.end, r.provenEnd) {
-		r.logger.Warn("the last records in the commit log do not continue the log and are dropped; they were not "+
-			"acknowledged, unless the commit log was damaged or a segment has been deleted or replaced", "dir", r.Dir(), "end", r.end,
-			"commit log's end", r.redo.Entries[last].End)
-	}
 	r.attach(p)
+	if end := r.Log.end.load(); end.offset == r.point && r.syncPoint.Offset == 0 {
+		r.advanceSyncPoint(end) // an idle log would never get one
+	}
 	if r.redo.Incomplete || r.redone < len(r.redo.Entries) || r.end < r.redo.End {
 		p.MarkStale()
 	}

@@ -32,17 +32,15 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 	if damage == nil && (!durable || r.explainsGap(limit)) {
 		return false, nil
 	}
-	if durable {
-		if err := r.replayBehindDamage(s); err != nil {
-			return false, err
-		}
-	}
 	t, err := r.openTail(s)
 	if err != nil {
 		return false, err
 	}
 	if !durable && (r.end >= limit || !t.isChangedBatch()) {
 		return false, t.err
+	}
+	if err := t.replayBehindDamage(); err != nil {
+		return false, err
 	}
 	next, found := t.nextIntact(limit)
 	if t.err != nil {

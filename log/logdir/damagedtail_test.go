@@ -206,6 +206,40 @@ func TestEveryBitOutsideTheChecksumIsCorrected(t *testing.T) {
 	}
 }
 
+// A start after a stop reads a large segment only from its last index entry.
+func TestWrongOffsetOfTheLastIndexedBatch(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		var last int
+		for i := range int64(11) {
+			var w batch.Builder
+			w.Reset(batch.Options{})
+			for range 20 {
+				w.Append(1_700_000_000_000+i, nil, make([]byte, 1000))
+			}
+			b, err := w.Finish(nil)
+			h.must(err)
+			header, err := batch.ReadHeader(b)
+			h.must(err)
+			last = int(h.plain.log.Size())
+			_, err = h.plain.log.Append(b, header, h.plain.epoch)
+			h.must(err)
+		}
+		h.must(h.set.Close())
+		for bit := range 64 {
+			c := h.cut(crashfs.KeepAll())
+			h.edit(c, plainSegment(0), flipBit(last+7-bit/8, bit%8))
+			set, err := h.openOn(c.disk)
+			h.must(err)
+			p, _ := set.Get(h.plain.tp)
+			set.Abandon()
+			h.must(p.Err())
+			if l := p.Log(); l.EndOffset() != 220 || len(l.Losses()) > 0 {
+				t.Errorf("with bit %d flipped the log ends at %d and reports %v", bit, l.EndOffset(), l.Losses())
+			}
+		}
+	})
+}
+
 // A follower's log has gaps where its leader has compacted. No wrong offset may move a record into one.
 func TestWrongOffsetAmongGaps(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
