@@ -79,6 +79,7 @@ func (c repairCluster) killAll() {
 // a real checkpoint would have emptied it; its replay would undo the damage that these tests are about.
 func (c repairCluster) checkpoint(id int32, name, offset string) {
 	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-commitlog")))
+	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-sync-points")))
 	path := filepath.Join(c.Dirs[id], name+"-offset-checkpoint")
 	brokertest.Must(c.T, os.WriteFile(path, []byte("0\n1\n"+topic+" 0 "+offset+"\n"), 0o644))
 }
