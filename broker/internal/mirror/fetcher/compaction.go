@@ -3,9 +3,13 @@ package fetcher
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/emptyfetch"
 )
 
 const (
@@ -64,7 +68,7 @@ func (f *fetcher) probeUnserved(ctx context.Context, req kmsg.FetchRequest, now 
 func (f *fetcher) probe(ctx context.Context, req kmsg.FetchRequest, c *cursor, now time.Time) error {
 	c.probeAt = now.Add(probeInterval)
 	c.AddTo(&req, req.MaxBytes)
-	// Tiered storage can respond without records while it loads a segment, but it has the end of the log at hand.
+	// A source may have tiered storage without telling its first local offset. It usually has the end of the log at hand.
 	last := c.probes == probesToSkip-1 && c.probeEnd > c.At.Offset
 	if last {
 		req.Topics[0].Partitions[0].FetchOffset, req.MaxWaitMillis = c.probeEnd-1, int32(maxWait.Milliseconds())
@@ -77,7 +81,19 @@ func (f *fetcher) probe(ctx context.Context, req kmsg.FetchRequest, c *cursor, n
 	case r.ErrorCode != 0 || r.PreferredReadReplica >= 0 || f.session.Find(&resp.Topics[0], r.Partition) != c:
 		c.probes = 0 // the session will get the same
 	case len(r.RecordBatches) == 0:
-		err = f.probedEmpty(c, r.HighWatermark, now)
+		var end int64
+		end, err = emptyfetch.GapEnd(ctx, f.conn, &req, r)
+		_, refused := errors.AsType[*kerr.Error](err)
+		switch {
+		case refused, errors.Is(err, emptyfetch.ErrRemote):
+			c.probes = 0
+			c.setReason(fmt.Errorf("the source sends no records: %w", err))
+			return nil
+		case err != nil:
+			return err
+		case end == r.HighWatermark:
+			err = f.probedEmpty(c, end, now)
+		}
 	default:
 		if c.probes = 0; !last {
 			err = f.apply(c, r, now)

@@ -3,6 +3,7 @@ package fetcher
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestASlowFirstCopyKeepsNoDeletedKey(t *testing.T) {
@@ -14,6 +15,26 @@ func TestASlowFirstCopyKeepsNoDeletedKey(t *testing.T) {
 		w.start()
 		if r := w.report(0); r.End != 1 || !strings.Contains(r.Failure, "delete.retention.ms=100") {
 			w.t.Fatalf("got %+v, want a failure before the gap", r)
+		}
+	})
+}
+
+func TestSlowTieredStorageDoesNotEndAComparison(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		l := w.logs[0]
+		w.listOffsetsVersion = 8
+		l.write("copied")
+		w.start()
+		w.then(func() {
+			l.batches, l.end = nil, 0
+			l.write("other")
+			l.remoteBelow, w.epoch = 1, 1
+		})
+		elapse(time.Minute)
+		w.wantHeld(1, "tiered storage")
+		w.then(func() { l.remoteBelow = 0 })
+		if r := w.report(0); !strings.Contains(r.Failure, "other records") {
+			w.t.Fatalf("got %+v, want a failure", r)
 		}
 	})
 }

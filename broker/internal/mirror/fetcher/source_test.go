@@ -32,6 +32,8 @@ type mockSource struct {
 	throttleMs   int32
 	garble       func(frame []byte) []byte // changes the responses to Fetch
 
+	listOffsetsVersion int16 // from 8 on, the source tells its first local offset
+
 	fetches, named int // requests, and the partitions in them
 }
 
@@ -117,14 +119,17 @@ func (s *mockSource) respond(req kmsg.Request, session *[]*sessionPartition) kms
 	case *kmsg.ListOffsetsRequest:
 		t := kmsg.ListOffsetsResponseTopic{Topic: "t"}
 		for _, p := range req.Topics[0].Partitions {
-			t.Partitions = append(t.Partitions,
-				kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, Offset: s.logs[p.Partition].start})
+			offset := s.logs[p.Partition].start
+			if p.Timestamp == -4 {
+				offset = max(offset, s.logs[p.Partition].remoteBelow)
+			}
+			t.Partitions = append(t.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: p.Partition, Offset: offset})
 		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{t}}
 	}
 	return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{
 		{ApiKey: int16(kmsg.Fetch), MaxVersion: s.fetchVersion},
-		{ApiKey: int16(kmsg.ListOffsets), MaxVersion: 4},
+		{ApiKey: int16(kmsg.ListOffsets), MaxVersion: max(4, s.listOffsetsVersion)},
 		{ApiKey: int16(kmsg.Metadata), MaxVersion: 12},
 	}}
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/emptyfetch"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -75,15 +76,11 @@ func (s *Scrubber) fetch(ctx context.Context, p *replica.Partition, id int32, of
 	fetch.Topics = []kmsg.FetchRequestTopic{
 		{Topic: p.Topic.Name, TopicID: p.Topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
 	}
-	var req kmsg.Request = fetch
-	if p.Topic.ID == [16]byte{} {
-		req = fetchByName{fetch}
-	}
-	answer, err := s.config.Peers.Request(ctx, id, req)
+	source := sourceBroker{s.config.Peers, id}
+	resp, err := fetch.RequestWith(ctx, source)
 	if err != nil {
 		return nil, 0, err
 	}
-	resp := answer.(*kmsg.FetchResponse)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return nil, 0, errors.Join(errNoCopy, kerr.ErrorForCode(resp.ErrorCode))
 	}
@@ -92,7 +89,11 @@ func (s *Scrubber) fetch(ctx context.Context, p *replica.Partition, id int32, of
 		return nil, 0, err
 	}
 	want := expectation{gaps: p.Topic.Config().CleanupPolicy.Compact, epochs: !slices.Contains(l.ISR, id)}
-	if len(got.RecordBatches) == 0 && want.gaps && got.HighWatermark >= end && got.PreferredReadReplica < 0 {
+	if len(got.RecordBatches) == 0 && want.gaps {
+		gapEnd, err := emptyfetch.GapEnd(ctx, source, fetch, &got)
+		if gapEnd < end {
+			return nil, 0, errors.Join(errNoCopy, err)
+		}
 		return nil, end, nil // compaction has removed them all
 	}
 	batches, next := want.intact(got.RecordBatches, offset, end)
@@ -100,6 +101,19 @@ func (s *Scrubber) fetch(ctx context.Context, p *replica.Partition, id int32, of
 		return nil, 0, errNoCopy
 	}
 	return batches, next, nil
+}
+
+// sourceBroker is the kmsg.Requestor for one broker.
+type sourceBroker struct {
+	peers cluster.Client
+	id    int32
+}
+
+func (b sourceBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if fetch, ok := req.(*kmsg.FetchRequest); ok && fetch.Topics[0].TopicID == [16]byte{} {
+		req = fetchByName{fetch}
+	}
+	return b.peers.Request(ctx, b.id, req)
 }
 
 // fetchByName is a Fetch for a topic that has no id.

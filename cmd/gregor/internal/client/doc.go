@@ -9,6 +9,7 @@
 //
 // These read from the cluster:
 //
+//	fetch      reads records without a consumer
 //	inventory  lists topics
 //	position   resolves positions such as 10m to offsets
 //	question   the private request for what only gregor can answer

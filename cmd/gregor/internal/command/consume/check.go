@@ -17,6 +17,9 @@ var errUnavailable = errors.New("unavailable")
 // check does the periodic work between polls. The client retries silently and without end, so this is also what
 // tells a cluster that has gone away from a quiet topic.
 func (r *Reader) check(ctx context.Context, idle bool) error {
+	if !idle {
+		r.stall = stall{}
+	}
 	findEnds := idle && r.to != nil
 	if r.finished() || !findEnds && time.Since(r.checkedAt) < checkInterval {
 		return nil
@@ -26,9 +29,12 @@ func (r *Reader) check(ctx context.Context, idle bool) error {
 	var first error // says more than the timeout that follows it
 	for {
 		err := r.refresh(limited, findEnds)
-		if err == nil || ctx.Err() != nil {
-			r.checkedAt = time.Now()
+		if ctx.Err() != nil {
 			return nil
+		}
+		if err == nil {
+			r.checkedAt = time.Now()
+			return r.stall.check(r.cluster.Timeout)
 		}
 		if first = cmp.Or(first, err); limited.Err() != nil {
 			return r.unavailable(first)

@@ -53,7 +53,13 @@ func (r *Reader) resume(ctx context.Context, offsets groupOffsets) (groupOffsets
 		for index, committed := range partitions {
 			next, partition := committed.EpochOffset().Offset, partitionID{topic, index}
 			// An offset beyond the end is from an earlier topic of the same name, or from before a loss of data.
-			if end, ok := ends.Lookup(topic, index); next < 0 || ok && end.Err == nil && next > end.Offset {
+			end, ok := ends.Lookup(topic, index)
+			beyond := ok && end.Err == nil && next > end.Offset
+			if beyond {
+				r.warn(fmt.Errorf("group %q has committed offset %d of %s, which ends at %d; reading from offset %d",
+					r.Group, next, partition, end.Offset, r.from[partition]))
+			}
+			if next < 0 || beyond {
 				next = r.from[partition]
 				partitions[index] = kgo.NewOffset().At(next)
 			}

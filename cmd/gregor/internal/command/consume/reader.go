@@ -63,6 +63,7 @@ type Reader struct {
 	complete bool          // Run has written the whole selection
 
 	checkedAt time.Time
+	stall     stall
 	refused   atomic.Pointer[error] // why the broker did not take an acknowledgement
 }
 

@@ -2,11 +2,11 @@ package consume
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/cmd/gregor/internal/client/fetch"
 )
 
 // probeBytes is small because one record settles the question. A broker returns the first batch whatever its size.
@@ -15,54 +15,62 @@ const probeBytes = 64 << 10
 // skipEmptyTails finishes partitions whose remaining offsets hold nothing to print, because the records there were
 // compacted, deleted or aborted. kgo passes over such offsets without saying so, and silence alone proves nothing:
 // the broker may just be slow. So the remaining range is fetched directly.
-func (r *Reader) skipEmptyTails(ctx context.Context, bounds topicBounds) (err error) {
+func (r *Reader) skipEmptyTails(ctx context.Context, bounds topicBounds) error {
 	for partition, next := range r.cursors.snapshot() {
 		if next == unknownOffset {
 			continue
 		}
 		start := bounds[partition.topic][partition.index].Start
 		r.skipDeleted(partition, start)
-		for next = max(next, start); next < r.end(partition); {
-			before := next
-			if next, err = r.probe(ctx, r.topics[partition.topic], partition.index, next); err != nil || next == before {
-				return err // or a record is on its way, and there is no hurry for the other partitions
-			}
+		if empty, err := r.isEmptyFrom(ctx, partition, max(next, start)); !empty {
+			return err // or a record is on its way, and there is no hurry for the other partitions
 		}
 		r.cursors.skipTo(partition, r.end(partition))
 	}
+	r.stall = stall{}
 	return nil
 }
 
-// probe fetches once, and returns the offset up to which the partition has no records from offset on.
-func (r *Reader) probe(ctx context.Context, topic kadm.TopicDetail, partition int32, offset int64) (int64, error) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, probeBytes
-	request := kmsg.NewPtrFetchRequest()
-	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+// isEmptyFrom reports whether the selection provably has no records of a partition from offset on.
+func (r *Reader) isEmptyFrom(ctx context.Context, partition partitionID, offset int64) (bool, error) {
+	source := fetch.PartitionOf(r.control, r.topics[partition.topic], partition.index, probeBytes)
+	source.Committed = !r.Uncommitted
+	for offset < r.end(partition) {
+		records, next, err := source.Read(ctx, offset)
+		if errors.Is(err, fetch.ErrPending) {
+			r.stall.note(fmt.Errorf("offset %d of %s: %w", offset, partition, err))
+			return false, nil
+		}
+		r.stall = stall{}
+		switch {
+		case err != nil || next == offset:
+			return false, err
+		case len(records) > 0:
+			return records[0].Offset >= r.end(partition), nil
+		}
+		offset = next
 	}
-	if !r.Uncommitted {
-		request.IsolationLevel = 1
+	return true, nil
+}
+
+// stall is a period in which the brokers respond, but send none of the remaining records. The zero value is none.
+type stall struct {
+	since time.Time
+	cause error
+}
+
+func (s *stall) note(cause error) {
+	if s.cause == nil {
+		s.since = time.Now()
 	}
-	response, err := request.RequestWith(ctx, r.control.Broker(int(topic.Partitions[partition].Leader)))
-	if err != nil {
-		return offset, err
+	s.cause = cause
+}
+
+// check returns an error once the stall has lasted for timeout.
+func (s *stall) check(timeout time.Duration) error {
+	if s.cause == nil || time.Since(s.since) < timeout {
+		return nil
 	}
-	if response.ThrottleMillis > 0 || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return offset, kerr.ErrorForCode(response.ErrorCode) // a throttled response is empty whatever the log holds
-	}
-	raw := &response.Topics[0].Partitions[0]
-	opts := kgo.ProcessFetchPartitionOpts{Offset: offset, IsolationLevel: r.isolation()}
-	fetched, next := kgo.ProcessFetchPartition(opts, raw, kgo.DefaultDecompressor(), nil)
-	switch {
-	case fetched.Err != nil:
-		return offset, fetched.Err
-	case len(fetched.Records) > 0:
-		return fetched.Records[0].Offset, nil
-	case len(raw.RecordBatches) > 0:
-		return next, nil
-	case r.Uncommitted || raw.LastStableOffset < 0:
-		return max(offset, raw.HighWatermark), nil
-	}
-	return max(offset, raw.LastStableOffset), nil
+	return fmt.Errorf("stopped before the end, after waiting %v for %w; see gregor health, or raise --timeout",
+		timeout, s.cause)
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/client/fetch"
+	"gregor/cmd/gregor/internal/client/position"
 )
 
 // originalBytes is the size of a fetch for one job. The jobs after it are often needed next.
@@ -48,44 +50,37 @@ func (o *originals) read(ctx context.Context, l *letter) (*kgo.Record, error) {
 	return o.last[i], nil
 }
 
+// fetch sets last to the records from offset on. It returns nil only if a job that is not among them is gone.
 func (o *originals) fetch(ctx context.Context, partition int32, offset int64) error {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, originalBytes
-	request := kmsg.NewPtrFetchRequest()
-	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: o.topic.Topic, TopicID: o.topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
-	}
-	for {
-		response, err := request.RequestWith(ctx, o.client.Broker(int(o.topic.Partitions[partition].Leader)))
-		if err == nil {
-			err = kerr.ErrorForCode(response.ErrorCode)
-		}
-		if err != nil {
-			return fmt.Errorf("reading the job from %s-%d: %w", o.topic.Topic, partition, err)
-		}
-		if len(response.Topics) == 1 && len(response.Topics[0].Partitions) == 1 {
-			raw := &response.Topics[0].Partitions[0]
-			// An empty response proves nothing if it was throttled, or if a new leader has not caught up.
-			if raw.ErrorCode != 0 || len(raw.RecordBatches) > 0 || response.ThrottleMillis == 0 && raw.HighWatermark >= offset {
-				return o.decode(raw, offset)
+	source := fetch.PartitionOf(o.client, o.topic, partition, originalBytes)
+	var pending error // says more than the timeout that follows it
+	for ctx.Err() == nil {
+		records, next, err := source.Read(ctx, offset)
+		o.last = records
+		switch {
+		case next > offset, errors.Is(err, kerr.OffsetOutOfRange):
+			return nil
+		case errors.Is(err, fetch.ErrUnreadable), errors.Is(err, kerr.CorruptMessage):
+			return fmt.Errorf("%w in a form that can be read (%v)", errGone, err)
+		case errors.Is(err, fetch.ErrPending):
+			if o.endsBefore(ctx, partition, offset) {
+				return nil
 			}
+			pending = err
+		case err != nil && ctx.Err() == nil:
+			return fmt.Errorf("reading the job from %s-%d: %w", o.topic.Topic, partition, err)
 		}
 		select {
 		case <-time.After(retryInterval):
 		case <-ctx.Done():
-			return fmt.Errorf("reading the job from %s-%d: %w", o.topic.Topic, partition, ctx.Err())
 		}
 	}
+	return fmt.Errorf("reading the job from %s-%d: %w", o.topic.Topic, partition, cmp.Or(pending, ctx.Err()))
 }
 
-func (o *originals) decode(raw *kmsg.FetchResponseTopicPartition, offset int64) error {
-	opts := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: o.topic.Topic, Partition: raw.Partition}
-	fetched, _ := kgo.ProcessFetchPartition(opts, raw, kgo.DefaultDecompressor(), nil)
-	switch o.last = fetched.Records; {
-	case fetched.Err == nil || len(o.last) > 0 || errors.Is(fetched.Err, kerr.OffsetOutOfRange):
-		return nil
-	case raw.ErrorCode == 0 || raw.ErrorCode == kerr.CorruptMessage.Code:
-		return fmt.Errorf("%w in a form that can be read (%v)", errGone, fetched.Err)
-	}
-	return fmt.Errorf("reading the job from %s-%d: %w", o.topic.Topic, raw.Partition, fetched.Err)
+// endsBefore reports whether a partition is known to end before offset. The high watermark in a fetch does not tell,
+// because that of a new leader can be too low.
+func (o *originals) endsBefore(ctx context.Context, partition int32, offset int64) bool {
+	bounds, err := position.ListBounds(ctx, kadm.NewClient(o.client), o.topic.Topic, []int32{partition}, false)
+	return err == nil && bounds[partition].End <= offset
 }

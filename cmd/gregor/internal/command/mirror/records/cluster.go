@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/fetch"
 )
 
 const retryInterval = 100 * time.Millisecond
@@ -97,7 +98,7 @@ func (c *Cluster) Do(ctx context.Context, action string, request func(context.Co
 
 func mayPass(err error) bool {
 	return kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err) || errors.Is(err, io.EOF) ||
-		errors.Is(err, kerr.ConcurrentTransactions) || errors.As(err, new(*net.OpError))
+		errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, fetch.ErrPending) || errors.As(err, new(*net.OpError))
 }
 
 // Describe returns the present state of those of the topics that exist.

@@ -101,7 +101,7 @@ func (c *Copy) write(ctx context.Context, records []*kgo.Record) error {
 			return err
 		}
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return errMalformed
+			return errors.New("the response lacks the partition")
 		}
 		return checkStored(resp.Topics[0].Partitions[0], at)
 	})

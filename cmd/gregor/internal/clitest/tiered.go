@@ -1,0 +1,60 @@
+package clitest
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// TieredBroker is a Broker whose remote store is a folder.
+type TieredBroker struct {
+	*Broker
+	store string
+}
+
+// StartTieredBroker is StartBroker with a remote store.
+func StartTieredBroker(t testing.TB, settings ...string) *TieredBroker {
+	t.Helper()
+	store := filepath.Join(t.TempDir(), "store")
+	Check(t, os.Mkdir(store, 0o700))
+	settings = append(settings, "gregor.remote.url=file://"+store, "remote.fetch.max.wait.ms=10",
+		"log.initial.task.delay.ms=0", "log.retention.check.interval.ms=20", "remote.log.manager.task.interval.ms=20",
+		"rlmm.config.remote.log.metadata.topic.num.partitions=1")
+	return &TieredBroker{StartBroker(t, settings...), store}
+}
+
+// Offload turns tiering on for a topic, and waits until all its records are only in the store.
+func (b *TieredBroker) Offload(topic string) {
+	b.t.Helper()
+	ctx := b.t.Context()
+	altered, err := b.Admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{
+		{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.ms", Value: new("1")},
+	}, topic)
+	Check(b.t, err)
+	Check(b.t, altered[0].Err)
+	ends, err := b.Admin.ListEndOffsets(ctx, topic)
+	Check(b.t, err)
+	sameOffset := func(a, b kadm.ListedOffset) bool { return a.Offset == b.Offset }
+	deadline := time.Now().Add(time.Minute)
+	for now := range time.Tick(10 * time.Millisecond) {
+		local, err := b.Admin.ListLocalLogStartOffsets(ctx, topic)
+		if err == nil && maps.EqualFunc(local[topic], ends[topic], sameOffset) {
+			return
+		}
+		if now.After(deadline) {
+			b.t.Fatalf("topic %s was not offloaded: %v, %v", topic, local, err)
+		}
+	}
+}
+
+// DuringOutage calls f while the store cannot be reached.
+func (b *TieredBroker) DuringOutage(f func()) {
+	b.t.Helper()
+	Check(b.t, os.Rename(b.store, b.store+".away"))
+	f()
+	Check(b.t, os.Rename(b.store+".away", b.store))
+}
