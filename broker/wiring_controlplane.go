@@ -13,20 +13,16 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/controlplane/topics"
-	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/sharecoord"
-	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/quorum/roster"
-	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/logdirapi"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/tiered/metastore"
 )
 
 // controlPlaneParts holds what changes topics, and what makes the broker a member of its cluster.
@@ -57,13 +53,11 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 		Policy: topics.Policy{
 			AutoCreate: b.conf.AutoCreateTopics,
 			Delete:     b.conf.DeleteTopics,
-			Internal: []controller.NewTopic{
-				groupcoord.Topic(b.conf), txncoord.Topic(b.conf), sharecoord.Topic(b.conf), deliverystate.Topic(b.conf),
-				metastore.Topic(b.conf),
-			},
+			Define:     func(name string) controller.NewTopic { return coordinator.Definition(name, b.conf) },
 		},
 	})
 	b.router.Add(admin.Routes()...)
+	b.checks.Add(admin.InternalTopicProblems)
 	s.controlPlane = controlPlaneParts{peers: peers, topics: admin}
 	testhook.Visit(ctx, &admin, &s.controlPlane.member)
 	if b.conf.InCluster() {

@@ -56,6 +56,7 @@ func (b *Broker) startShareCoordinator(ctx context.Context, s *services) *sharec
 	local.Start()
 	b.onStop(local.Stop)
 	b.router.Add(local.Routes()...)
+	b.checks.Add(coordinator.GrowthCheck(local.Runtime, "set the position of share groups with gregor group reset"))
 
 	// A busy share group keeps all its connections in use, so transaction markers must not have to share them.
 	client := sharecoord.NewClient(local, b.cluster, b.newPeerPool())
@@ -95,6 +96,8 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 	b.onStop(groups.Stop, txns.Stop)
 	b.router.Add(groups.Routes()...)
 	b.router.Add(txns.Routes()...)
+	b.checks.Add(coordinator.GrowthCheck(groups.Runtime, "check the offsets of groups, and set them with gregor group reset"))
+	b.checks.Add(coordinator.GrowthCheck(txns.Runtime, "look for open transactions with gregor explain txn"))
 	s.coordinators.groups, s.coordinators.txns = groups, txns
 	testhook.Visit(ctx, &groups, &txns)
 }

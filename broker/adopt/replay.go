@@ -10,6 +10,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -25,13 +26,13 @@ func (in *inspection) replayInternal() error {
 		var each func(h *batch.Header, rec *batch.Record)
 		var done func()
 		switch {
-		case t.Name == "__consumer_offsets" && in.Full:
+		case t.Name == systemtopic.Offsets && in.Full:
 			r := newOffsetsReplay(&in.plan.Groups)
 			each, done = r.record, r.count
-		case t.Name == "__transaction_state":
+		case t.Name == systemtopic.Transactions:
 			r := &txnReplay{in: in, states: map[string]int8{}}
 			each, done = r.record, r.count
-		case t.Name == "__share_group_state" && in.image == nil:
+		case t.Name == systemtopic.ShareState && in.image == nil:
 			r := &shareReplay{plan: in.plan, epochs: map[sharestate.Key]int32{}}
 			each, done = r.record, r.raiseEpochs
 		default:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/kraft"
 	"gregor/internal/tierlog"
 )
@@ -89,24 +90,17 @@ func (in *inspection) mergeConfig(t *Topic) {
 	}
 }
 
-// internal is what Kafka configures its own topics with.
+// internal returns the keys of an internal topic, or nil for any other.
 func internal(name string) map[string]string {
-	switch name {
-	case "__consumer_offsets":
-		return map[string]string{"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "104857600"}
-	case "__transaction_state":
-		return map[string]string{"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": "104857600",
-			"min.insync.replicas": "1", "unclean.leader.election.enable": "false"}
-	case "__share_group_state":
-		return map[string]string{"cleanup.policy": "delete", "compression.type": "producer", "segment.bytes": "104857600",
-			"retention.ms": "-1", "retention.bytes": "-1"}
-	case "__remote_log_metadata":
-		return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
-	case "__gregor_delivery": // an ordinary topic to Kafka
-		return map[string]string{"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "16777216",
-			"flush.messages": "1", "unclean.leader.election.enable": "false"}
+	t := systemtopic.Named(name)
+	if t == nil || !t.Internal {
+		return nil
 	}
-	return nil
+	keys := t.Keys()
+	if name == systemtopic.Transactions {
+		keys["min.insync.replicas"] = "1" // Kafka always stores this key, and an import has one replica
+	}
+	return keys
 }
 
 // wasCleaned reports if Kafka compacted a partition of the topic: only those are in its checkpoint.

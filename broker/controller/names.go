@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/systemtopic"
 )
 
 // maxNameLength is Kafka's limit for topic names, in characters: the name and "-<partition>" must fit into a file name.
@@ -14,11 +16,8 @@ const clusterMetadata = "__cluster_metadata"
 
 // IsInternal reports if a topic is the broker's own.
 func IsInternal(name string) bool {
-	switch name {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__gregor_delivery", "__remote_log_metadata":
-		return true
-	}
-	return false
+	t := systemtopic.Named(name)
+	return t != nil && t.Internal
 }
 
 // CheckName says what is wrong with a topic name: nil or an *Error.

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -68,12 +69,14 @@ func TestUncleanElection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, 3, []int32{1, 2})
+			c.CreateTopic(systemtopic.Offsets, []int32{1, 2})
 			c.elect(2, 1, kerr.ElectionNotNeeded)
 			c.Brokers[2].Stop()
+			c.WaitForISR(systemtopic.Offsets, 0, 1)
 			c.WaitForISR("a", 0, 1)
 			c.produce("lost")
 			c.Brokers[1].Kill()
-			kafkatest.WaitFor(t, func() bool { return c.active().Stats().OfflinePartitions == 1 })
+			kafkatest.WaitFor(t, func() bool { return c.active().Stats().OfflinePartitions == 2 })
 			c.elect(2, 1, kerr.EligibleLeadersNotAvailable)
 			c.Start(2, broker.Config{})
 			if state := c.State("a", 0); state.Leader != -1 {
@@ -84,6 +87,9 @@ func TestUncleanElection(t *testing.T) {
 			c.waitForLeader(2, "first")
 			if state := c.State("a", 0); state.LeaderRecoveryState != 1 || c.active().Stats().UncleanElections != 1 {
 				t.Errorf("state %+v, stats %+v", state, c.active().Stats())
+			}
+			if state := c.State(systemtopic.Offsets, 0); state.Leader != -1 {
+				t.Errorf("the state of the internal topic is %+v", state)
 			}
 			c.Start(1, broker.Config{})
 			c.WaitForISR("a", 0, 1, 2)

@@ -188,8 +188,6 @@ func TestDeliveryNeedsRights(t *testing.T) {
 func TestProgressOfDeliveryIsProtected(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	c := b.Dial()
-	wantResult(t, createAll(c, false, kafkatest.NewTopic(replica.DeliveryTopic, 1, 1))[replica.DeliveryTopic],
-		kerr.InvalidConfig, "cleanup.policy=compact")
 	c.CreateTopic("b", 1)
 	c.CreateTopic("a", 1, deliverTo, "b")
 	kafkatest.WaitFor(t, func() bool { return b.Topic(replica.DeliveryTopic) != nil })

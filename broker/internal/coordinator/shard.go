@@ -36,6 +36,8 @@ type Shard[M Machine[I, E], I ~Instant, E any] struct {
 
 	mu    sync.Mutex
 	slots map[string]*Slot[M, I, E]
+	// suspects are the loaded keys that misplaced has not ruled out yet.
+	suspects []string
 }
 
 // NewShard returns an empty shard. apply carries out the effects of an event while the slot is locked.
@@ -70,6 +72,7 @@ func (s *Shard[M, I, E]) findOrAdd(key string) *Slot[M, I, E] {
 func (s *Shard[M, I, E]) Restore(key string, m M) *Slot[M, I, E] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.suspects = append(s.suspects, key)
 	return s.add(key, m)
 }
 

@@ -8,10 +8,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/config"
+	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 )
+
+// Definition returns how a topic of package systemtopic is created.
+func Definition(name string, s *config.Server) controller.NewTopic {
+	t := systemtopic.Named(name)
+	layout, keys := t.Layout(s), map[string]*string{}
+	for key, value := range t.KeysFor(s) {
+		keys[key] = &value
+	}
+	return controller.NewTopic{Name: name, Partitions: layout.Partitions, Replication: layout.Replication, Config: keys}
+}
 
 // creation is one attempt to create the topic.
 type creation struct {

@@ -21,6 +21,7 @@
 // The rest are small, and independent of each other:
 //
 //	health    the problems that only a broker itself can see
+//	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
 //	sessioncache  the fetch sessions of clients and followers
 //	throttle  rates for quotas, and the limit for replicas that catch up

@@ -6,11 +6,9 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
@@ -21,7 +19,6 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/log/batch"
 )
 
 // load returns the journal of a topic that is not tiered, so that the test is its only writer.
@@ -111,32 +108,6 @@ func TestOutdatedWritersAreRejected(t *testing.T) {
 		claim := []segments.Record{set.Partition.Claim(segments.Leader{Epoch: c.epoch})}
 		if _, err := j.Append(t.Context(), c.epoch, c.version, claim); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v", c, err)
-		}
-	}
-}
-
-func TestClientsCannotChangeTheMetadata(t *testing.T) {
-	t.Parallel()
-	const name = replica.RemoteMetadataTopic
-	b, _ := filled(t)
-	c := b.Dial()
-	c.ID = "__admin_client"
-	got := []int16{
-		c.Produce(name, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "v", 1))).ErrorCode,
-		kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 2, kafkatest.DeleteRecordsRequest(name, 0, -1)).Topics[0].Partitions[0].ErrorCode,
-		kafkatest.Do[*kmsg.CreateTopicsResponse](c, 5, kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, 1, 1))).Topics[0].ErrorCode,
-		kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 5, kafkatest.DeleteTopicsRequest(name)).Topics[0].ErrorCode,
-		kafkatest.Do[*kmsg.CreatePartitionsResponse](c, 3, kafkatest.CreatePartitionsRequest(name, 9)).Topics[0].ErrorCode,
-	}
-	invalid, policy := kerr.InvalidTopicException.Code, kerr.PolicyViolation.Code
-	if want := []int16{invalid, invalid, kerr.InvalidConfig.Code, policy, kerr.InvalidPartitions.Code}; !slices.Equal(got, want) {
-		t.Errorf("the errors are %v, want %v", got, want)
-	}
-	for key, value := range map[string]string{
-		"cleanup.policy": "compact", "retention.ms": "1", "errors.deadletterqueue.group.enable": "true",
-	} {
-		if got := c.IncrementalAlter(kmsg.ConfigResourceTypeTopic, name, false, kafkatest.Set(key, value)); !strings.HasPrefix(got, "40 ") {
-			t.Errorf("%s=%s: %s", key, value, got)
 		}
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/compat/harness"
 	"gregor/compat/jars"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // TestKafkaTransactions: the tool of Kafka 4.4.0 lists and describes transactions, finds one that no coordinator knows of any more, and aborts it.
@@ -21,7 +21,7 @@ func TestKafkaTransactions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := harness.Start(t, harness.Config{})
+	b := harness.Start(t, harness.Config{Set: []string{"transaction.state.log.num.partitions=1"}})
 	tool := func(args ...string) string {
 		t.Helper()
 		cmd := jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.TransactionsCommand", append([]string{"--bootstrap-server", b.Addr()}, args...)...)
@@ -49,10 +49,14 @@ func TestKafkaTransactions(t *testing.T) {
 	if out := tool("describe-producers", "--topic", topic, "--partition", "0"); !regexp.MustCompile(`\n\d+\s+0\s+-?\d+\s+0\s+\d+\s+0\s*\n`).MatchString(out) {
 		t.Errorf("describe-producers:\n%s", out)
 	}
-	adm := kadm.NewClient(b.Client(t))
-	if _, err := adm.DeleteTopics(t.Context(), "__transaction_state"); err != nil {
+	// A tombstone makes the coordinator forget the transaction at its next start.
+	tombstone := &kgo.Record{Topic: "__transaction_state", Key: (&kmsg.TxnMetadataKey{TransactionalID: id}).AppendTo(nil)}
+	writer := b.Client(t, kgo.ClientID("__admin_client"), kgo.DisableIdempotentWrite())
+	if err := writer.ProduceSync(t.Context(), tombstone).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
+	b.Stop(t)
+	b.Up(t)
 	await(t, func() string { // it must be older than no time at all, in milliseconds
 		if out := tool("find-hanging", "--broker-id", "0", "--max-transaction-timeout", "0"); !regexp.MustCompile(regexp.QuoteMeta(topic) + `\s+0\s+\d+\s+0`).MatchString(out) {
 			return "find-hanging:\n" + out

@@ -119,7 +119,7 @@ func (t *term) decideISRs(
 		}
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
-			next, err := t.nextISR(r, topic, p, t.conditions(brokers, &effective, nil))
+			next, err := t.nextISR(r, topic, p, t.conditions(brokers, topic.Name, &effective, nil))
 			if errs[p] = err; next == nil {
 				continue
 			}
@@ -129,7 +129,7 @@ func (t *term) decideISRs(
 			}
 			changed[topic.states[p.Partition]] = true
 			d := newISRDecision(topic, p.Partition)
-			d.Next = t.conditions(brokers, &effective, nil).ChangeISR(d.Next, next)
+			d.Next = t.conditions(brokers, topic.Name, &effective, nil).ChangeISR(d.Next, next)
 			d.Next.Recovering = p.LeaderRecoveryState != 0
 			d.reasons = []string{"the leader has changed the ISR"}
 			decisions = append(decisions, d)

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/liveness"
@@ -64,7 +65,7 @@ func (t *term) elect(ctx context.Context, stored []controller.Topic, offline off
 			return err
 		}
 		for n := range int32(len(topic.Partitions)) {
-			if d := t.decide(topic, n, t.conditions(brokers, &effective, offline(topic, n))); d.reasons != nil {
+			if d := t.decide(topic, n, t.conditions(brokers, topic.Name, &effective, offline(topic, n))); d.reasons != nil {
 				decisions = append(decisions, d)
 			}
 		}
@@ -131,7 +132,10 @@ func (t *term) statuses() map[int32]election.Status {
 	return statuses
 }
 
-func (t *term) conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
+func (t *term) conditions(
+	brokers map[int32]election.Status, name string, topic *config.Topic, offline []int32,
+) election.Conditions {
+	topic = systemtopic.Protected(t.settings(), name).Restrict(topic)
 	if tierconfig.Of(topic).Enabled {
 		offline = slices.Concat(offline, t.withoutTieredLogs())
 	}
@@ -169,7 +173,7 @@ func (t *term) cachedOf(p *replica.Partition, brokers map[int32]election.Status)
 	moving := t.reassigning[p.Topic.Name][p.Index]
 	t.mu.Unlock()
 	state.Adding, state.Removing = moving.Adding, moving.Removing
-	return cached{p.ID(), state, t.conditions(brokers, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
+	return cached{p.ID(), state, t.conditions(brokers, p.Topic.Name, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
 }
 
 // cachedPartitions yields the partitions of topics from the catalog. A list of them all would take tens of megabytes.

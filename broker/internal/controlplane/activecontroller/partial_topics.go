@@ -210,7 +210,7 @@ func (t *term) anyUnsettled(topic *partialTopic) bool {
 	}
 	brokers := t.statuses()
 	for n, p := range topic.states {
-		c := cached{state: *p, conditions: t.conditions(brokers, &effective, t.offline(&topic.Topic, n))}
+		c := cached{state: *p, conditions: t.conditions(brokers, topic.Name, &effective, t.offline(&topic.Topic, n))}
 		if c.unsettled() {
 			return true
 		}

@@ -33,8 +33,8 @@ type Config struct {
 type Policy struct {
 	AutoCreate bool // auto.create.topics.enable
 	Delete     bool // delete.topic.enable
-	// Internal defines the coordinators' topics, for a client that asks for one by name.
-	Internal []controller.NewTopic
+	// Define returns the definition of an internal topic, for a client that asks for one by name.
+	Define func(name string) controller.NewTopic
 }
 
 // Announcer tells the other brokers of a cluster about changes. The calls for one topic come in the order of its

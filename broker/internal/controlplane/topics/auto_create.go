@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,10 +26,9 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 	if err := cmp.Or(req.CheckTopicOrCluster(api.Create, name), invalid); err != nil {
 		return err
 	}
-	isNamed := func(t controller.NewTopic) bool { return t.Name == name }
 	var err error
-	if i := slices.IndexFunc(a.policy.Internal, isNamed); i >= 0 {
-		err = a.createInternal(ctx, a.policy.Internal[i], req.Sender())
+	if controller.IsInternal(name) {
+		err = a.createInternal(ctx, a.policy.Define(name), req.Sender())
 	} else {
 		err = a.createAtController(ctx, controller.NewTopic{Name: name, Partitions: -1, Replication: -1}, req.Sender())
 	}
@@ -55,6 +53,9 @@ func (a *Admin) createAtController(ctx context.Context, t controller.NewTopic, b
 }
 
 func (a *Admin) createIfMissing(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
+	if err := a.prepareInternal(&t); err != nil {
+		return err
+	}
 	results, err := a.create(ctx, []controller.NewTopic{t}, false, "automatic", true, by)
 	if err == nil && kafkaerr.Of(results[0].Err) != kerr.TopicAlreadyExists {
 		err = results[0].Err

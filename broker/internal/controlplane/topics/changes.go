@@ -75,10 +75,7 @@ func (a *Admin) grow(
 	if t == nil {
 		return kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have their own message
 	}
-	if err := a.checkRegistryPartitions(name, int(count)); err != nil {
-		return err
-	}
-	if err := a.checkRemoteMetadata(name, kerr.InvalidPartitions, "add partitions"); err != nil {
+	if err := a.protected(name).CheckGrow(); err != nil {
 		return err
 	}
 	if tierconfig.Of(t.Config()).Enabled {
@@ -140,6 +137,9 @@ func (a *Admin) AlterConfig(
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
+		}
+		if err := a.protected(name).CheckAlter(a.settings(), stored, overrides); err != nil {
+			return err
 		}
 		if err := a.checkDeliveryChange(ctx, req, t, before, &validated, read); err != nil {
 			return err

@@ -96,9 +96,7 @@ func (d *deleteRequest) add(in *kmsg.DeleteTopicsRequestTopic) {
 		d.respond(in, err)
 		return
 	}
-	err = cmp.Or(d.req.CheckTopicOrCluster(api.Delete, t.Name), d.admin.checkRegistryDeletion(t),
-		d.admin.checkRemoteMetadata(t.Name, kerr.PolicyViolation, "delete it"))
-	if err != nil {
+	if err := d.req.CheckTopicOrCluster(api.Delete, t.Name); err != nil {
 		d.respond(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: in.TopicID}, err)
 		return
 	}
@@ -149,6 +147,7 @@ func (d *deleteRequest) hidden(topic api.Resource) bool {
 // run deletes what is on the list.
 func (d *deleteRequest) run(ctx context.Context) {
 	d.keepNeeded()
+	d.keepInternal()
 	if len(d.topics) == 0 {
 		return
 	}

@@ -123,9 +123,6 @@ func (a *Admin) checkDeliveryChange(
 	ctx context.Context, req api.Request, t *replica.Topic, before config.Delivery, next *config.Topic,
 	read controller.ReadTopicConfig,
 ) error {
-	if err := checkProgressTopic(t.Name, next); err != nil {
-		return err
-	}
 	if next.Magic < 2 && t.Config().Magic >= 2 {
 		for _, source := range a.catalog.Unsorted() {
 			if source.Config().Delivery.To == t.Name {
@@ -140,21 +137,13 @@ func (a *Admin) checkDeliveryChange(
 	return a.checkRoute(ctx, route{req: req, source: t.Name, target: next.Delivery.To, overrides: a.existing(read)})
 }
 
-// checkProgressTopic rejects a configuration under which the progress of delivery would expire.
-func checkProgressTopic(name string, c *config.Topic) error {
-	if name == replica.DeliveryTopic && c.CleanupPolicy.Delete {
-		return invalidRoute("with retention on %s records would be delivered twice: set cleanup.policy=compact", name)
-	}
-	return nil
-}
-
 // checkNewRoutes returns the new topics that do not deliver or whose route is good, and adds the others to resp. A
 // target may be one of the new topics; if it delivers too, it must come first.
 func (a *Admin) checkNewRoutes(
 	ctx context.Context, req api.Request, wanted []controller.NewTopic, resp *kmsg.CreateTopicsResponse,
 ) (left []controller.NewTopic, err error) {
 	if !slices.ContainsFunc(wanted, func(t controller.NewTopic) bool {
-		return t.Config["gregor.deliver.to"] != nil || t.Name == replica.DeliveryTopic
+		return t.Config["gregor.deliver.to"] != nil
 	}) {
 		return wanted, nil
 	}
@@ -178,10 +167,6 @@ func (a *Admin) checkNewRoutes(
 	}
 	for i, p := range planned {
 		name, err := wanted[i].Name, p.Err
-		conf, _ := a.settings().Topic(p.Topic.Config) // if the keys are invalid, err says so
-		if err == nil {
-			err = checkProgressTopic(name, &conf)
-		}
 		if to := config.DeliveryOf(p.Topic.Config).To; err == nil && to != "" {
 			if err = a.checkRoute(ctx, route{req: req, source: name, target: to, overrides: overrides}); err == nil {
 				accepted[name] = p.Topic.Config
@@ -202,22 +187,19 @@ func (d *deleteRequest) keepNeeded() {
 	for _, t := range d.topics {
 		going[t.Name] = t
 	}
-	keep := func(t, source *replica.Topic, need string) {
+	keep := func(t, source *replica.Topic) {
 		delete(going, t.Name)
-		err := kafkaerr.New(kerr.PolicyViolation, "topic %s cannot be deleted while %s %s: "+
-			"delete that too, or remove its gregor.deliver.to", t.Name, nameFor(d.req, source.Name), need)
+		err := kafkaerr.New(kerr.PolicyViolation, "topic %s cannot be deleted while %s delivers to it: "+
+			"delete that too, or remove its gregor.deliver.to", t.Name, nameFor(d.req, source.Name))
 		out := &d.resp.Topics[d.position[t]]
 		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
 	for _, source := range d.admin.catalog.Unsorted() {
 		// A topic that stays keeps its target, and that keeps its own.
 		for source != nil && going[source.Name] == nil && source.Config().Delivery.To != "" {
-			if progress := going[replica.DeliveryTopic]; progress != nil {
-				keep(progress, source, "keeps the progress of its delivery there")
-			}
 			target := going[source.Config().Delivery.To]
 			if target != nil {
-				keep(target, source, "delivers to it")
+				keep(target, source)
 			}
 			source = target
 		}

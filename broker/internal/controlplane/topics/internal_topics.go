@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/core/systemtopic"
 )
 
 // Ensure creates a topic that the broker itself needs, unless it exists. If another broker is the controller, the
@@ -47,14 +48,8 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 // replicationKey returns the setting for the replication factor of an internal topic, and whether it must be met.
 func (a *Admin) replicationKey(topic string) (key string, required bool) {
 	s := a.settings()
-	key, set := "offsets.topic.replication.factor", s.OffsetsTopicReplicationSet
-	switch topic {
-	case replica.TransactionsTopic:
-		key, set = "transaction.state.log.replication.factor", s.TransactionReplicationSet
-	case replica.ShareStateTopic:
-		key, set = "share.coordinator.state.topic.replication.factor", s.ShareCoordinator.ReplicationSet
-	}
-	return key, s.InQuorum() || s.InCluster() && set
+	t := cmp.Or(systemtopic.Named(topic), systemtopic.Named(systemtopic.Offsets)) // a dead-letter topic has no row
+	return t.ReplicationKey, s.InQuorum() || s.InCluster() && t.Layout(s).ReplicationSet
 }
 
 // awaitBrokers logs why a topic is not created yet, and returns an error on which clients ask again.

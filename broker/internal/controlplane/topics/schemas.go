@@ -11,53 +11,29 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/core/systemtopic"
 )
 
-// This file protects the schema registry's topic, and has the rules for topics that validate schemas.
+// This file has the rules for topics that validate schemas.
 
 // RegistryCapability is what a broker registers while its schema registry is on; see meta.BrokerNode.
 const RegistryCapability = "registry"
 
 // holdsRegistry reports whether a topic belongs to a registry that is on.
 func (a *Admin) holdsRegistry(name string) bool {
-	return name == replica.SchemasTopic && a.settings().Registry.Address != ""
-}
-
-// checkRegistryDeletion lets only a mirror be deleted, which can be copied again.
-func (a *Admin) checkRegistryDeletion(t *replica.Topic) error {
-	if !a.holdsRegistry(t.Name) || t.Config().Mirror != "" {
-		return nil
-	}
-	return kafkaerr.New(kerr.PolicyViolation, "topic %s holds the schema registry, without which records cannot be "+
-		"decoded: to delete it, restart the brokers without gregor.registry.listener", t.Name)
-}
-
-func (a *Admin) checkRegistryPartitions(name string, count int) error {
-	if !a.holdsRegistry(name) || count <= 1 {
-		return nil
-	}
-	return kafkaerr.New(kerr.InvalidPartitions, "topic %s holds the schema registry and must have 1 partition, not %d",
-		name, count)
+	return name == systemtopic.Schemas && a.protected(name) != nil
 }
 
 func validatesSchemas(c *config.Topic) bool { return c.KeySchemaValidation || c.ValueSchemaValidation }
 
 // checkNewSchemaSettings is checkSchemaSettings for a topic that a client creates.
 func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t controller.NewTopic) error {
-	if !a.holdsRegistry(t.Name) && len(t.Config) == 0 {
+	if len(t.Config) == 0 {
 		return nil
 	}
 	conf, err := a.settings().Topic(givenKeys(t))
 	if err != nil {
 		return nil // the creation reports it
-	}
-	count := max(int(t.Partitions), len(t.Assignment))
-	if count <= 0 {
-		count = int(a.settings().NumPartitions)
-	}
-	if err := a.checkRegistryPartitions(t.Name, count); err != nil {
-		return err
 	}
 	return a.checkSchemaSettings(ctx, req, t.Name, new(config.Topic), &conf)
 }
@@ -66,12 +42,6 @@ func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t c
 func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name string, before, next *config.Topic) error {
 	refuse := func(format string, args ...any) error { return kafkaerr.New(kerr.InvalidConfig, format, args...) }
 	switch {
-	case a.holdsRegistry(name) && next.CleanupPolicy.Delete && !before.CleanupPolicy.Delete:
-		return refuse("retention on %s would delete the registry's schemas: set cleanup.policy=compact", name)
-	case a.holdsRegistry(name) && next.UncleanElection && !before.UncleanElection:
-		return refuse("an unclean election on %s could give an id out twice: set unclean.leader.election.enable=false", name)
-	case a.holdsRegistry(name) && next.AcceptsDeadLetters:
-		return refuse("only the schema registry writes to %s: remove errors.deadletterqueue.group.enable", name)
 	case a.holdsRegistry(next.Delivery.To):
 		return refuse("only the schema registry writes to %s: choose another gregor.deliver.to", next.Delivery.To)
 	case validatesSchemas(next) && next.AcceptsDeadLetters:

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
-// Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
+// Only tests use this file. They run in packages of their own, so it cannot be an export_test.go.
 
 // Delete deletes a topic that the caller has looked up, however long ago.
 func (a *Admin) Delete(ctx context.Context, t *replica.Topic) error {

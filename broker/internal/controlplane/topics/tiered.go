@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -30,7 +31,7 @@ func invalidTiering(format string, args ...any) error {
 
 // checkNewTiering is checkTiering for a topic that a client creates.
 func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) error {
-	if t.Config["remote.storage.enable"] == nil && t.Name != replica.RemoteMetadataTopic {
+	if t.Config["remote.storage.enable"] == nil {
 		return nil
 	}
 	conf, err := a.settings().Topic(givenKeys(t))
@@ -52,7 +53,7 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
 	case !tierconfig.Of(next).Enabled:
-		return checkRemoteMetadataConfig(name, next)
+		return nil
 	case !tierconfig.Of(&before).Enabled && !tierconfig.Of(a.settings()).Enabled:
 		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
@@ -68,7 +69,7 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 
 func whyNotTiered(name string, c *config.Topic) string {
 	switch {
-	case controller.IsInternal(name) || name == replica.SchemasTopic:
+	case systemtopic.Named(name) != nil: // also while the registry is off
 		return "it is internal, and has to be readable without the store"
 	case c.Archive:
 		return "the archive takes only local segments: remove gregor.archive, and raise retention.ms instead"

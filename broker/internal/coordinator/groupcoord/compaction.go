@@ -45,8 +45,7 @@ func (p *shard) compact(ctx context.Context) error {
 	if p.Err() != nil {
 		return nil // groups that are not loaded yet would be lost; a later append asks again
 	}
-	l := p.Partition.Log
-	start, size := l.EndOffset(), int64(0)
+	start, size := p.Partition.Log.EndOffset(), int64(0)
 	for _, s := range p.Slots() {
 		n, err := p.rewrite(s)
 		if err != nil {
@@ -57,15 +56,7 @@ func (p *shard) compact(ctx context.Context) error {
 	if p.foreign.Load() {
 		return nil // a transaction began meanwhile, and its offsets were not rewritten
 	}
-	// The rewrite leaves out what has a tombstone in flight, so those must be committed too.
-	if !p.AwaitCommitted(l.EndOffset(), func() bool { return ctx.Err() != nil }) {
-		return l.Err()
-	}
-	if err := l.Flush(); err != nil { // flush.messages may be above 1
-		return err
-	}
-	defer l.WakeAll() // fetch sessions pass the new start on
-	if err := l.AdvanceStart(start); err != nil {
+	if err := p.PruneBelow(ctx, start); err != nil {
 		return err
 	}
 	p.grown.Store(size)

@@ -2,7 +2,6 @@ package groupcoord
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -56,7 +56,7 @@ func New(conf Config) *Coordinator {
 		topics:    newTopicCache(conf.Catalog, conf.Cluster),
 		resolvers: make(chan struct{}, maxResolvers),
 	}
-	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
+	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Offsets, conf.Settings), c.newShard)
 	return c
 }
 
@@ -67,20 +67,6 @@ func groupConfig(s *config.Server) group.Config {
 		InitialDelay: s.GroupInitialDelay,
 		MaxSize:      int(s.GroupMaxSize),
 		Retention:    s.OffsetsRetention,
-	}
-}
-
-// Topic returns the definition of __consumer_offsets, which is the same as Kafka's.
-func Topic(s *config.Server) controller.NewTopic {
-	return controller.NewTopic{
-		Name:        replica.OffsetsTopic,
-		Partitions:  s.OffsetsTopicPartitions,
-		Replication: s.OffsetsTopicReplication,
-		Config: map[string]*string{
-			"cleanup.policy":   new("compact"),
-			"compression.type": new("producer"),
-			"segment.bytes":    new(strconv.Itoa(int(s.OffsetsTopicSegmentBytes))),
-		},
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/kafkaerr"
@@ -178,7 +179,8 @@ func TestOffsetsTopicDeleted(t *testing.T) {
 	parked.SetVersion(3)
 	again.Send(parked)
 	kafkatest.WaitFor(t, func() bool { return len(c.DescribeGroup("g", 0).Members) == 2 })
-	b.DeleteTopic(replica.OffsetsTopic)
+	// Clients are refused, but the controller of Apache Kafka deletes it.
+	brokertest.Must(t, brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic(replica.OffsetsTopic)))
 	if got := again.Receive(parked, again.CorrelationID).(*kmsg.JoinGroupResponse).ErrorCode; got != kerr.NotCoordinator.Code {
 		t.Errorf("parked join: error %d", got)
 	}

@@ -1,17 +1,15 @@
 package sharecoord
 
 import (
-	"strconv"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -40,29 +38,8 @@ func New(conf Config) *Coordinator {
 		UpdatesPerSnapshot: int(conf.Settings.ShareCoordinator.UpdatesPerSnapshot),
 		WriteTimeout:       conf.Settings.ShareCoordinator.WriteTimeout,
 	}}
-	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
+	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.ShareState, conf.Settings), c.newShard)
 	return c
-}
-
-// Topic returns the definition of __share_group_state, which is the same as Kafka's. An update record does not replace
-// earlier ones, so the topic cannot be compacted, and nothing in it may expire. The coordinator prunes it.
-func Topic(s *config.Server) controller.NewTopic {
-	t := controller.NewTopic{
-		Name:        replica.ShareStateTopic,
-		Partitions:  s.ShareCoordinator.Partitions,
-		Replication: s.ShareCoordinator.Replication,
-		Config: map[string]*string{
-			"cleanup.policy":   new("delete"),
-			"compression.type": new("producer"),
-			"retention.ms":     new("-1"),
-			"retention.bytes":  new("-1"), // Kafka leaves this to log.retention.bytes, which can then delete live state
-			"segment.bytes":    new(strconv.Itoa(int(s.ShareCoordinator.SegmentBytes))),
-		},
-	}
-	if s.InCluster() {
-		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.ShareCoordinator.MinISR)))
-	}
-	return t
 }
 
 // LeaderFor implements coordinator.Locator.

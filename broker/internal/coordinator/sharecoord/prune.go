@@ -64,14 +64,7 @@ func (p *shard) prune(ctx context.Context) error {
 			}
 		}
 	}
-	if !p.IsCommitted(start) { // the leadership has ended, and the slots may have been unloaded before they were listed
-		return kerr.NotCoordinator
-	}
-	if err := p.Partition.Log.Flush(); err != nil { // flush.messages may be above 1
-		return err
-	}
-	defer p.Partition.Log.WakeAll() // fetch sessions pass the new start on
-	if err := p.Partition.Log.AdvanceStart(start); err != nil {
+	if err := p.PruneBelow(ctx, start); err != nil {
 		return err
 	}
 	p.size.Add(-obsolete)

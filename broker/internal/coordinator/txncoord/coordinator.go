@@ -2,18 +2,17 @@ package txncoord
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/twophase"
 	"gregor/broker/txn"
@@ -55,7 +54,7 @@ func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
 	c.limits.Clock = earliestFunc(conf.Earliest)
 	c.markers.brokers = make(map[int32]*brokerQueue)
-	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings()), c.newShard)
+	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Transactions, conf.Settings()), c.newShard)
 	return c
 }
 
@@ -74,25 +73,6 @@ func txnConfig(s *config.Server) txn.Config {
 
 		PreferVersion0: s.InCluster(), // the next coordinator may be an old Kafka, even after an export
 	}
-}
-
-// Topic returns the definition of __transaction_state, which is the same as Kafka's.
-func Topic(s *config.Server) controller.NewTopic {
-	t := controller.NewTopic{
-		Name:        replica.TransactionsTopic,
-		Partitions:  s.TransactionTopicPartitions,
-		Replication: s.TransactionReplication,
-		Config: map[string]*string{
-			"cleanup.policy":                 new("compact"),
-			"compression.type":               new("uncompressed"),
-			"unclean.leader.election.enable": new("false"),
-			"segment.bytes":                  new(strconv.Itoa(int(s.TransactionSegmentBytes))),
-		},
-	}
-	if s.InCluster() {
-		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.TransactionMinISR)))
-	}
-	return t
 }
 
 // Start begins to load the stored transactions, and completes those that were decided.

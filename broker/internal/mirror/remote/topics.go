@@ -62,7 +62,7 @@ func (c *Client) Topics(ctx context.Context, names []string) (map[string]Topic, 
 }
 
 func copyable(name string) bool {
-	return controller.CheckName(name) == nil && !controller.IsInternal(name) && name != "__remote_log_metadata"
+	return controller.CheckName(name) == nil && !controller.IsInternal(name)
 }
 
 // Deleted returns those of the topics that every broker of the source calls unknown. One broker may be out of date, and

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/layout"
-	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/meta"
 	"gregor/internal/mirrorapi"
 )
@@ -89,9 +89,11 @@ func (p *plan) readTopics() error {
 	if err != nil {
 		return err
 	}
-	// These describe work in progress, and are created again when they are needed.
-	delete(nodes, replica.TransactionsTopic)
-	delete(nodes, replica.DeliveryTopic)
+	for _, t := range systemtopic.All() {
+		if t.Transient {
+			delete(nodes, t.Name)
+		}
+	}
 	p.addMetadataTopic(nodes)
 	var mirrors []string
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
@@ -174,17 +176,15 @@ func (p *plan) rewriteTopics() (err error) {
 
 // addMetadataTopic adds __remote_log_metadata to a backup that is older than the first copy.
 func (p *plan) addMetadataTopic(nodes map[string]meta.TopicNode) {
-	definition := metastore.Topic(p.Settings)
-	if _, exists := nodes[definition.Name]; exists {
+	t := systemtopic.Named(systemtopic.RemoteMetadata)
+	if _, exists := nodes[t.Name]; exists {
 		return
 	}
+	size := t.Layout(p.Settings)
 	node := meta.TopicNode{ID: controller.NewID(), Replicas: meta.Replicas{}}
-	for n := range definition.Partitions {
-		node.Replicas[n] = p.nodes.spread(int(definition.Replication), int(n))
+	for n := range size.Partitions {
+		node.Replicas[n] = p.nodes.spread(int(size.Replication), int(n))
 	}
-	keys := map[string]string{}
-	for key, value := range definition.Config {
-		keys[key] = *value
-	}
-	nodes[definition.Name], p.backup.Tree[meta.TopicConfigPath(definition.Name)] = node, meta.EncodeConfig(keys)
+	nodes[t.Name] = node
+	p.backup.Tree[meta.TopicConfigPath(t.Name)] = meta.EncodeConfig(t.KeysFor(p.Settings))
 }

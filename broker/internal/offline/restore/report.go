@@ -8,10 +8,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/core/tierconfig"
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 )
 
@@ -40,7 +39,7 @@ func (p *plan) describe() string {
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "TOPIC\tPARTITIONS\tOFFSETS\tSIZE\tRECORDS UP TO")
 	for _, t := range p.topics {
-		if !controller.IsInternal(t.name) && t.name != replica.SchemasTopic {
+		if systemtopic.Named(t.name) == nil {
 			fmt.Fprintln(table, t.describe())
 		}
 	}

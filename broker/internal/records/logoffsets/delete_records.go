@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/wire"
@@ -124,8 +125,8 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 // request arrives, so that records written while it waits are kept.
 func (h *Handler) newLogStart(name string, number int32, offset int64) (*replica.Partition, int64, error) {
 	t := h.catalog.ByName(name)
-	if t != nil && t.Internal {
-		return nil, 0, fmt.Errorf("records of internal topic %s: %w", name, kerr.InvalidTopicException)
+	if err := systemtopic.Protected(h.Settings(), name).CheckTrim(); t != nil && err != nil {
+		return nil, 0, err
 	}
 	p, err := replica.Leader(t, number, -1)
 	if err != nil {

@@ -20,7 +20,7 @@ type Handler struct {
 	logger      *slog.Logger
 	// Workspace, if set, bounds the memory of searches by time, each of which reads and decompresses a batch.
 	Workspace *workspace.Pool
-	// Settings returns the settings in effect. It is needed only for tiered topics.
+	// Settings returns the settings in effect.
 	Settings func() *config.Server
 }
 

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/workspace"
@@ -172,9 +173,7 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 	if t == nil {
 		return nil, unknown
 	}
-	// Kafka's tools may write to Kafka's internal topics. A write to these two could drop records.
-	sealed := t.Name == replica.DeliveryTopic || t.Name == replica.RemoteMetadataTopic
-	if t.Internal && (req.ClientID != "__admin_client" || sealed) {
+	if t.Internal && (req.ClientID != "__admin_client" || !systemtopic.Named(t.Name).ClientsMayWrite) {
 		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
 	}
 	return t, nil

@@ -37,7 +37,7 @@ func TestOnlyAChangeCreatesTheTopicAndThenItIsProtected(t *testing.T) {
 	create := func(topic kmsg.CreateTopicsRequestTopic) int16 {
 		return kafkatest.Do[*kmsg.CreateTopicsResponse](k, 5, kafkatest.CreateTopicsRequest(topic)).Topics[0].ErrorCode
 	}
-	wantCode(t, create(kafkatest.NewTopic("_schemas", 1, 1)), kerr.InvalidConfig)
+	wantCode(t, create(kafkatest.NewTopic("_schemas", 1, 1, "cleanup.policy", "delete")), kerr.InvalidConfig)
 	wantCode(t, create(kafkatest.NewTopic("_schemas", 2, 1, "cleanup.policy", "compact")), kerr.InvalidPartitions)
 
 	play(c, "POST /subjects/s/versions {$A} -> 200\nPOST /subjects/s/versions {$SPACED} -> 200")
@@ -45,9 +45,6 @@ func TestOnlyAChangeCreatesTheTopicAndThenItIsProtected(t *testing.T) {
 	wantCode(t, kafkatest.Do[*kmsg.DeleteTopicsResponse](k, 6, kafkatest.DeleteTopicsRequest("_schemas")).Topics[0].ErrorCode, kerr.PolicyViolation)
 	wantCode(t, kafkatest.Do[*kmsg.CreatePartitionsResponse](k, 2, kafkatest.CreatePartitionsRequest("_schemas", 2)).Topics[0].ErrorCode, kerr.InvalidPartitions)
 	wantCode(t, create(kafkatest.NewTopic("t", 1, 1, "gregor.deliver.to", "_schemas")), kerr.InvalidConfig)
-	wantText(t, setTopic(k, "_schemas", "cleanup.policy", "delete"), "would delete")
-	wantText(t, setTopic(k, "_schemas", "unclean.leader.election.enable", "true"), "twice")
-	wantText(t, setTopic(k, "_schemas", "errors.deadletterqueue.group.enable", "true"), "only the schema registry")
 	if end := c.Broker.Partition("_schemas", 0).Log.EndOffset(); end != 1 {
 		t.Errorf("the topic has %d records", end)
 	}

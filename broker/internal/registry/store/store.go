@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
@@ -58,19 +57,8 @@ type View interface {
 func Start(c Config) *Store {
 	s := &Store{config: c, syncing: newLock()}
 	s.absent = absent{s, model.NewState()}
-	definition := controller.NewTopic{Name: topic, Partitions: 1, Replication: 1, Config: map[string]*string{
-		"cleanup.policy":                 new("compact"),
-		"compression.type":               new("producer"),
-		"flush.messages":                 new("1"),
-		"max.message.bytes":              new("8388608"), // a schema grows when it is escaped in JSON
-		"segment.bytes":                  new("104857600"),
-		"unclean.leader.election.enable": new("false"),
-	}}
-	if c.Settings.InCluster() {
-		definition.Replication = c.Settings.OffsetsTopicReplication
-	}
 	c.Gate = nil // requests are forwarded to the leader, so there is no client to send elsewhere
-	s.runtime = coordinator.New(c.Config, definition, s.newShard)
+	s.runtime = coordinator.New(c.Config, coordinator.Definition(topic, c.Settings), s.newShard)
 	s.runtime.Start()
 	return s
 }

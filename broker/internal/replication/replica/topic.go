@@ -9,25 +9,18 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/systemtopic"
 )
 
-// OffsetsTopic is where groups are stored.
-const OffsetsTopic = "__consumer_offsets"
-
-// TransactionsTopic is where transactional ids are stored.
-const TransactionsTopic = "__transaction_state"
-
-// ShareStateTopic is where the progress of share groups is stored.
-const ShareStateTopic = "__share_group_state"
-
-// DeliveryTopic is where the progress of delayed delivery is stored.
-const DeliveryTopic = "__gregor_delivery"
-
-// RemoteMetadataTopic is where the segments in tiered storage are recorded.
-const RemoteMetadataTopic = "__remote_log_metadata"
-
-// SchemasTopic holds the schema registry while that is on. Otherwise it is an ordinary topic.
-const SchemasTopic = "_schemas"
+// The topics that package systemtopic describes.
+const (
+	OffsetsTopic        = systemtopic.Offsets
+	TransactionsTopic   = systemtopic.Transactions
+	ShareStateTopic     = systemtopic.ShareState
+	DeliveryTopic       = systemtopic.Delivery
+	RemoteMetadataTopic = systemtopic.RemoteMetadata
+	SchemasTopic        = systemtopic.Schemas
+)
 
 // Topic is one topic and its partitions on this broker.
 type Topic struct {

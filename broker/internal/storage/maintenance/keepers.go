@@ -27,9 +27,6 @@ func (m *Manager) protect(p *replica.Partition, conf *config.Topic, r log.Retent
 	if conf.Mirror != "" {
 		return r.Keeping(0, KeepForSource)
 	}
-	if p.Topic.Name == replica.RemoteMetadataTopic { // one that Apache Kafka has created inherits log.retention.bytes
-		return log.Forever()
-	}
 	if from := p.FirstUndelivered(); from < math.MaxInt64 {
 		r = r.Keeping(from, KeepUndelivered)
 	}

@@ -44,7 +44,7 @@ type Manager struct {
 
 // New returns a manager that is not started yet. now is the wall clock.
 func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.Logger, now func() time.Time) *Manager {
-	shared := new(policies)
+	shared := &policies{settings: settings}
 	return &Manager{
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		topicsChanged: newSignal(),

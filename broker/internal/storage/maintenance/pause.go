@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -17,6 +18,8 @@ func (m *Manager) SetPaused(paused bool) {
 
 // policies hands out the configurations that records may be deleted by.
 type policies struct {
+	settings func() *config.Server
+
 	mu     sync.Mutex
 	paused bool
 }
@@ -34,5 +37,5 @@ func (p *policies) of(t *replica.Topic) *config.Topic {
 func (p *policies) state(t *replica.Topic) (conf *config.Topic, paused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return t.Config(), p.paused
+	return systemtopic.Protected(p.settings(), t.Name).Restrict(t.Config()), p.paused
 }

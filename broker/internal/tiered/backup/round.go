@@ -9,14 +9,19 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 
-// stateTopics are those whose records a backup has. Transactions do not outlast a restore, and it finds the segments by
-// listing the bucket.
-func stateTopics() []string {
-	return []string{replica.OffsetsTopic, replica.ShareStateTopic, replica.SchemasTopic}
+// stateTopics are those whose records a backup has.
+func stateTopics() (names []string) {
+	for _, t := range systemtopic.All() {
+		if t.InBackup {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 // round is one attempt to make a backup.

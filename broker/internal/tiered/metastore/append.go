@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
@@ -30,7 +31,7 @@ func (j *Journal) Append(ctx context.Context, epoch int32, version int64, record
 	}
 	broker, err := s.runtime.LeaderOf(s.indexOf(j.partition), live)
 	if err == nil {
-		version, err = ask(ctx, s, broker, appendQuestion, s.serveAppend, req)
+		version, err = coordinator.Ask(ctx, s.config.Self(), broker, appendQuestion, s.serveAppend, req)
 	}
 	return version, unavailable(err)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/tombstone"
@@ -34,7 +35,7 @@ func (s *Store) AnnounceDeletions(ctx context.Context) error {
 	for index := range int32(count) {
 		broker, failure := s.runtime.LeaderOf(index, live)
 		if failure == nil && !silent[broker] {
-			_, failure = ask(ctx, s, broker, deleteQuestion, s.serveDelete, index)
+			_, failure = coordinator.Ask(ctx, s.config.Self(), broker, deleteQuestion, s.serveDelete, index)
 			_, silent[broker] = errors.AsType[relay.Unreachable](failure)
 		}
 		err = cmp.Or(err, unavailable(failure))

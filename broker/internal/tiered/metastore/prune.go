@@ -47,19 +47,15 @@ func (p *shard) pruneIfDue(end int64) {
 }
 
 func (p *shard) prune(ctx context.Context) error {
-	start, end, err := p.rewrite()
-	if err == nil {
-		err = p.await(ctx, end)
-	}
+	start, err := p.rewrite()
 	if err != nil {
 		return err
 	}
-	defer p.Partition.Log.WakeAll() // fetch sessions pass the new start on
-	return p.Partition.Log.AdvanceStart(start)
+	return p.PruneBelow(ctx, start)
 }
 
-// rewrite appends the whole state, and returns where it is in the log.
-func (p *shard) rewrite() (start, end int64, err error) {
+// rewrite appends the whole state, and returns where it begins in the log.
+func (p *shard) rewrite() (start int64, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	start = p.Partition.Log.EndOffset()
@@ -68,7 +64,7 @@ func (p *shard) rewrite() (start, end int64, err error) {
 		for group := range e.latest.Records() {
 			if len(pending) >= pruneBatch {
 				if _, err := p.write(pending); err != nil {
-					return 0, 0, err
+					return 0, err
 				}
 				pending = pending[:0]
 			}
@@ -77,9 +73,8 @@ func (p *shard) rewrite() (start, end int64, err error) {
 			}
 		}
 	}
-	if len(pending) == 0 {
-		return start, start, nil
+	if len(pending) > 0 {
+		_, err = p.write(pending)
 	}
-	end, err = p.write(pending)
-	return start, end, err
+	return start, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/segments"
@@ -57,7 +58,7 @@ func (s *Store) readFrom(ctx context.Context, broker int32, waiting []*Journal) 
 		for i := range cursors {
 			cursors[i] = waiting[i].cursor()
 		}
-		results, err := ask(ctx, s, broker, readQuestion, s.serveRead, cursors)
+		results, err := coordinator.Ask(ctx, s.config.Self(), broker, readQuestion, s.serveRead, cursors)
 		if err == nil && len(results) != len(cursors) {
 			err = fmt.Errorf("broker %d has answered for %d partitions instead of %d", broker, len(results), len(cursors))
 		}

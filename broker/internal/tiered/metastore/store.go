@@ -1,25 +1,19 @@
 package metastore
 
 import (
-	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/broker/meta"
 )
-
-// requestTimeout is short because a repeated request does no harm, and there may be another coordinator by then.
-const requestTimeout = 4 * time.Second
 
 // Config is what a Store needs.
 type Config struct {
@@ -37,30 +31,10 @@ type Store struct {
 	runtime *coordinator.Runtime[*shard]
 }
 
-// Topic returns the definition of the internal topic.
-func Topic(s *config.Server) controller.NewTopic {
-	return controller.NewTopic{
-		Name:        replica.RemoteMetadataTopic,
-		Partitions:  tierconfig.Of(s).MetadataPartitions,
-		Replication: s.OffsetsTopicReplication,
-		Config: map[string]*string{
-			"cleanup.policy":                 new("delete"),
-			"compression.type":               new("producer"),
-			"flush.messages":                 new("1"),
-			"max.message.bytes":              new("8388608"),
-			"min.insync.replicas":            new("2"),
-			"retention.bytes":                new("-1"),
-			"retention.ms":                   new("-1"),
-			"segment.bytes":                  new("16777216"),
-			"unclean.leader.election.enable": new("false"),
-		},
-	}
-}
-
 // Start returns a running Store. The topic is created when a Journal is first used.
 func Start(c Config) *Store {
 	s := &Store{config: c}
-	s.runtime = coordinator.New(c.Config, Topic(c.Settings), s.newShard)
+	s.runtime = coordinator.New(c.Config, coordinator.Definition(systemtopic.RemoteMetadata, c.Settings), s.newShard)
 	s.runtime.Start()
 	return s
 }
@@ -73,29 +47,9 @@ func (s *Store) Stop() { s.runtime.Stop() }
 
 // Register lets other brokers use this coordinator.
 func (s *Store) Register(r *relay.Registry) {
-	answerBrokers(r, readQuestion, s.serveRead)
-	answerBrokers(r, appendQuestion, s.serveAppend)
-	answerBrokers(r, deleteQuestion, s.serveDelete)
-}
-
-func answerBrokers[In, Out any](r *relay.Registry, q relay.Question[In, Out], f func(context.Context, In) (Out, error)) {
-	relay.AnswerBrokers(r, q, func(ctx context.Context, in In) (Out, error) {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		return f(ctx, in)
-	})
-}
-
-// ask puts a question to a broker. If that is this one, local answers it.
-func ask[In, Out any](
-	ctx context.Context, s *Store, broker int32, q relay.Question[In, Out], local func(context.Context, In) (Out, error), in In,
-) (Out, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	if self := s.config.Self(); broker != self.Cluster().Self {
-		return relay.Ask(ctx, self, broker, q, in)
-	}
-	return local(ctx, in)
+	coordinator.Answer(r, readQuestion, s.serveRead)
+	coordinator.Answer(r, appendQuestion, s.serveAppend)
+	coordinator.Answer(r, deleteQuestion, s.serveDelete)
 }
 
 // indexOf returns the partition of the internal topic that has the records of p, or -1 if that is not known yet.

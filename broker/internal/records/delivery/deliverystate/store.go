@@ -6,21 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
-
-// requestTimeout is short because a repeated request does no harm, and the topic may have another leader by then.
-const requestTimeout = 4 * time.Second
 
 // Key names a partition that delivers.
 type Key struct {
@@ -65,24 +61,8 @@ type Store struct {
 // New returns a Store. It costs nothing until its topic exists.
 func New(c Config) *Store {
 	s := &Store{config: c}
-	s.runtime = coordinator.New(c.Config, Topic(c.Settings), s.newShard)
+	s.runtime = coordinator.New(c.Config, coordinator.Definition(systemtopic.Delivery, c.Settings), s.newShard)
 	return s
-}
-
-// Topic returns the definition of the internal topic.
-func Topic(s *config.Server) controller.NewTopic {
-	return controller.NewTopic{
-		Name:        replica.DeliveryTopic,
-		Partitions:  1,
-		Replication: s.OffsetsTopicReplication,
-		Config: map[string]*string{
-			"cleanup.policy":                 new("compact"),
-			"compression.type":               new("producer"),
-			"flush.messages":                 new("1"),
-			"segment.bytes":                  new("16777216"), // a new leader reads all that is not compacted
-			"unclean.leader.election.enable": new("false"),
-		},
-	}
 }
 
 // Observer returns the observer that follows the internal topic, and removes the values of deleted topics.
@@ -136,14 +116,7 @@ type response struct {
 const question = relay.Question[request, response]("delivery.state")
 
 // Register lets other brokers use the values that this one stores.
-func (s *Store) Register(r *relay.Registry) {
-	relay.AnswerWaiting(r, question, func(ctx context.Context, req api.Request, in request) (response, error) {
-		if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
-			return response{}, err
-		}
-		return s.serve(ctx, in)
-	})
-}
+func (s *Store) Register(r *relay.Registry) { coordinator.Answer(r, question, s.serve) }
 
 // Load returns the value of a key.
 func (s *Store) Load(ctx context.Context, key Key) (Value, error) {
@@ -170,17 +143,12 @@ func (s *Store) send(ctx context.Context, req request) (resp response, err error
 	if err := s.runtime.EnsureTopic(ctx); err != nil {
 		return resp, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	self := s.config.Self()
 	leader, err := s.runtime.LeaderFor("", self.Cluster()) // the empty key is in partition 0 even if the topic grows
-	switch {
-	case err != nil:
+	if err != nil {
 		return resp, err
-	case leader == self.Cluster().Self:
-		return s.serve(ctx, req)
 	}
-	return relay.Ask(ctx, self, leader, question, req)
+	return coordinator.Ask(ctx, self, leader, question, s.serve, req)
 }
 
 func (s *Store) serve(ctx context.Context, req request) (response, error) {
@@ -192,8 +160,6 @@ func (s *Store) serve(ctx context.Context, req request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	if !p.AwaitCommitted(end, func() bool { return ctx.Err() != nil }) {
 		return response{}, kerr.CoordinatorNotAvailable
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -117,6 +118,9 @@ func (o *trimming) plan(ctx context.Context, topic string) ([]cut, error) {
 
 // checkPolicy anticipates the broker's refusal, which gives no reason and would not show in a dry run.
 func (o *trimming) checkPolicy(ctx context.Context, topic string) error {
+	if detail, _ := connect.Topic(ctx, o.Admin, topic); detail.IsInternal {
+		return fmt.Errorf("topic %q is internal; the brokers delete its records when they are obsolete", topic)
+	}
 	settings, _ := configs.Topic(topic).Describe(ctx, o.Session) // trimming needs no permission to read them
 	for _, s := range settings {
 		if s.Key == "cleanup.policy" && s.Value != nil && *s.Value == "compact" {
