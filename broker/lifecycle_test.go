@@ -171,7 +171,7 @@ func TestDeleteUnderLoad(t *testing.T) {
 		t.Errorf("the new topic has records: %+v", got)
 	}
 	b.Stop()
-	left, err := filepath.Glob(filepath.Join(dir, "*-delete"))
+	left, err := filepath.Glob(filepath.Join(dir, "gone-*-delete"))
 	if err != nil || len(left) > 1 { // a removal that the stop interrupted goes on at the next start
 		t.Errorf("left behind: %v, %v", left, err)
 	}

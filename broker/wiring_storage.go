@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/storage/archive/archiver"
@@ -28,6 +29,7 @@ type storageParts struct {
 // startStorage starts the work on the logs, except retention and compaction, which wait for serve.
 func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
+	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard()
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
 	s.storage.archiver = b.startArchiver()

@@ -29,6 +29,10 @@ func (c *clean) swap(out *output, old segments) error {
 	if c.truncated() || !c.holds(old) {
 		return c.giveUp(out, errSegmentGone)
 	}
+	if err := c.withdraw(baseRange{old[0].base, old.active().base + 1}); err != nil {
+		return c.giveUp(out, c.cannotWrite(err))
+	}
+	defer c.reinstate()
 	fresh, err := out.publishable(old[0])
 	if err != nil {
 		return c.giveUp(out, c.cannotWrite(err))

@@ -49,6 +49,9 @@ func (l *Log) discard(list []*segment) error {
 	}
 	l.mu.Unlock()
 	l.discards.segments = append(l.discards.segments, list...)
+	if err := l.recordContents(true); err != nil {
+		return l.storageFailed(fmt.Errorf("recording the deletion of segments of %s: %w", l.Dir(), err))
+	}
 	for ; len(l.discards.segments) > 0; l.discards.renamed = true {
 		var err error
 		if l.discards.renamed {

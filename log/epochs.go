@@ -44,6 +44,13 @@ func (list epochList) follow(e *batch.Entry) epochList {
 	return list
 }
 
+// contradicts reports whether the list gives an offset of the batch e another epoch than e does, or none.
+func (list epochList) contradicts(e *batch.Entry) bool {
+	first, known := list.at(e.BaseOffset)
+	last, _ := list.at(e.LastOffset)
+	return e.LeaderEpoch >= 0 && (!known || first != e.LeaderEpoch || last != e.LeaderEpoch)
+}
+
 // truncateEnd drops the epochs that start at end or above: they have no record.
 func (list epochList) truncateEnd(end int64) epochList {
 	return list[:sort.Search(len(list), func(i int) bool { return list[i].Start >= end })]

@@ -61,6 +61,8 @@ type Log struct {
 	needsRebuild atomic.Bool
 	// losses is the content of LossFile. Stored under files.
 	losses atomic.Pointer[[]Loss]
+	// changing are the segments that Contents leaves out, or nil. Stored under files.
+	changing atomic.Pointer[baseRange]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 

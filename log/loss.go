@@ -42,6 +42,22 @@ func (m Loss) String() string {
 	return fmt.Sprintf("offsets %d to %d are missing (%s)", m.From, m.To-1, m.Reason)
 }
 
+// DescribeLosses names ascending losses in one line, and joins those that touch.
+func DescribeLosses(all []Loss) string {
+	var texts []string
+	for len(all) > 0 {
+		run, n := all[0], 1
+		for ; n < len(all) && all[n].From <= run.To && all[n].To != UnknownEnd; n++ {
+			run.To = max(run.To, all[n].To)
+		}
+		if n > 1 {
+			run.Reason += fmt.Sprintf(", and %d more", n-1)
+		}
+		texts, all = append(texts, run.String()), all[n:]
+	}
+	return strings.Join(texts, ", ")
+}
+
 // contains reports whether other adds nothing to m.
 func (m Loss) contains(other Loss) bool {
 	return m.From <= other.From && other.To <= m.To && (m.To == UnknownEnd) == (other.To == UnknownEnd)
@@ -56,18 +72,23 @@ func (l *Log) Losses() []Loss {
 	return nil
 }
 
+// LostOnlyNewest reports whether fetching from the log end makes up for all Losses. That is not so if a segment that
+// was checkpointed has changed: it may be an old copy, with records that were truncated since.
+func (l *Log) LostOnlyNewest() bool {
+	return !slices.ContainsFunc(l.Losses(), func(m Loss) bool {
+		return m.From < l.EndOffset() || m.file != segmentFile{}
+	})
+}
+
 // ReportLoss durably adds to Losses, and logs what it adds.
 func (l *Log) ReportLoss(losses ...Loss) error {
 	l.files.Lock()
 	defer l.files.Unlock()
-	all := slices.Clone(l.Losses())
-	for _, m := range losses {
-		if slices.ContainsFunc(all, func(known Loss) bool { return known.contains(m) }) {
-			continue
-		}
-		l.logLoss(m)
-		all = append(all, m)
-	}
+	added := slices.DeleteFunc(slices.Clone(losses), func(m Loss) bool {
+		return slices.ContainsFunc(l.Losses(), func(known Loss) bool { return known.contains(m) })
+	})
+	l.logLosses(added)
+	all := slices.Concat(l.Losses(), added)
 	slices.SortStableFunc(all, func(a, b Loss) int { return cmp.Compare(a.From, b.From) })
 	return l.storeLosses(all)
 }
@@ -79,9 +100,12 @@ func (l *Log) AcceptLosses() error {
 	return l.storeLosses(nil)
 }
 
-func (l *Log) logLoss(m Loss) {
+func (l *Log) logLosses(all []Loss) {
+	if len(all) == 0 {
+		return
+	}
 	l.logger.Error("log lacks records; unless another replica has them, stop the broker and put the files back, or "+
-		"accept the loss by deleting "+LossFile+" in its directory", "dir", l.Dir(), "loss", m.String())
+		"accept the loss by deleting "+LossFile+" in its directory", "dir", l.Dir(), "loss", DescribeLosses(all))
 }
 
 // storeLosses replaces the list. Log.files must be held.

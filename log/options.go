@@ -68,7 +68,9 @@ type Options struct {
 	Handles *HandleCache
 	// Committer is told when there are bytes to sync; nil: the caller uses Flush. If it has a method
 	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held. If it has a
-	// method Hurry(), that is called when a writer waits for a sync in order to close a file.
+	// method Hurry(), that is called when a writer waits for a sync in order to close a file. If it has a
+	// method RecordContents(durably bool) error, that is called with locks held to store Log.Contents: durably before
+	// files are removed or replaced, and again after a replacement.
 	Committer interface{ Dirty(commit.Source) }
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now
@@ -88,6 +90,8 @@ type Options struct {
 	// checkpointed one, and stays there until Lead or Follow.
 	Replicated    bool
 	HighWatermark int64
+	// Contents is the last stored Log.Contents, or empty. What the files lack of it becomes the log's Losses.
+	Contents string
 	// Clean says that the last stop was clean: everything was synced, only cheap checks are made.
 	Clean bool
 	// FastBoot skips validation: the files are taken as they are up to the last whole entry. A log that ends in

@@ -17,7 +17,7 @@ func Open(o Options) (*Log, error) {
 	l.fs = l.handles.Reclaiming(l.fs)
 	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
 		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
-		replicated: o.Replicated, committed: o.HighWatermark}
+		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents}
 	shared := commitLogOf(o.Committer)
 	err := r.readCommitLog(shared)
 	defer r.redo.Close()
@@ -79,7 +79,9 @@ type recovery struct {
 	stored epochList // the checkpoint; nil: none
 	epoch  epochList // with the epochs of the batches that were read
 
-	reached mark // see reach
+	contents string          // Options.Contents
+	sizes    map[int64]int64 // see fileSize
+	reached  mark            // see reach
 
 	replayed []*segment // whose transaction index comes from the replay
 
@@ -100,6 +102,12 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	if err := r.reviewLosses(); err != nil {
+		return err
+	}
+	if err := r.checkContents(); err != nil {
+		return err
+	}
+	if err := r.allowForLostEnd(); err != nil {
 		return err
 	}
 	r.epoch = r.stored
@@ -158,7 +166,7 @@ func (r *recovery) loadAll(logStart int64) error {
 }
 
 const missingAdvice = "restore the missing data, or accept the loss: stop the broker and delete " +
-	"recovery-point-offset-checkpoint in the log directory"
+	"recovery-point-offset-checkpoint and gregor-manifest in the log directory"
 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")
@@ -196,11 +204,11 @@ func (r *recovery) loadSegments() error {
 // loadSealed takes a segment below the recovery point as it is. Its indexes are looked at when they are needed, unless the last
 // stop was unclean.
 func (r *recovery) loadSealed(s *segment) error {
-	info, err := r.fs.Stat(s.path(logExt))
+	size, err := r.fileSize(s.base)
 	if err != nil {
 		return err
 	}
-	s.size.Store(info.Size())
+	s.size.Store(size)
 	if r.trust && (r.fast || r.inv.hasIndexes(s.base)) {
 		return nil
 	}

@@ -12,14 +12,28 @@ import (
 // segmentFile identifies one version of a segment's file.
 type segmentFile struct{ base, size int64 }
 
-// fileSize returns the size of the segment at base, or -1 if there is none.
+func (r *recovery) hasSegment(base int64) bool {
+	_, found := slices.BinarySearch(r.inv.bases, base)
+	return found
+}
+
+// fileSize returns the size that the segment at base had when it was first asked for, or -1 if there is none.
 func (r *recovery) fileSize(base int64) (int64, error) {
-	if _, found := slices.BinarySearch(r.inv.bases, base); !found {
+	if !r.hasSegment(base) {
 		return -1, nil
+	}
+	if size, ok := r.sizes[base]; ok {
+		return size, nil
 	}
 	info, err := r.fs.Stat(filepath.Join(r.Dir(), fileName(base, logExt)))
 	if err != nil {
 		return 0, err
+	}
+	if r.sizes == nil && len(r.inv.bases) > 1 {
+		r.sizes = make(map[int64]int64, len(r.inv.bases))
+	}
+	if r.sizes != nil {
+		r.sizes[base] = info.Size()
 	}
 	return info.Size(), nil
 }
@@ -101,22 +115,30 @@ func (r *recovery) reviewLosses() error {
 		}
 		left = append(left, parts...)
 	}
-	for _, m := range left {
-		r.logLoss(m)
-	}
+	r.logLosses(left)
 	return r.storeLosses(left)
 }
 
 func (r *recovery) stillMissing(m Loss) ([]Loss, error) {
-	if m.To == UnknownEnd {
-		return []Loss{m}, nil
-	}
 	if m.file.size > 0 {
 		if size, err := r.fileSize(m.file.base); err != nil || size == m.file.size {
 			return nil, err
 		}
 	}
+	if m.To == UnknownEnd {
+		return []Loss{m}, nil
+	}
 	return r.uncovered(m)
+}
+
+// allowForLostEnd lowers the recovery point of a log that is known to have lost the records before it.
+func (r *recovery) allowForLostEnd() error {
+	if len(r.inv.bases) == 0 || !r.lostUpTo(r.point) {
+		return nil
+	}
+	end, err := r.fileEnd(slices.Max(r.inv.bases))
+	r.point = min(r.point, end.offset)
+	return err
 }
 
 // lostUpTo reports whether a loss explains why the log has nothing just below base.

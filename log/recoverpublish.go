@@ -15,6 +15,7 @@ func (r *recovery) publish(start int64) {
 	end := mark{offset: r.end, segment: s.base, pos: s.size.Load()}
 	r.Log.end.store(end)
 	r.start.Store(start)
+	r.flush.syncedAt = end
 	if r.clean {
 		r.synced.Store(r.end)
 	} else {

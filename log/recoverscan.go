@@ -192,6 +192,9 @@ func (r *recovery) take(s *segment, scan *scanner) error {
 	s.account(scan.at, e)
 	s.size.Store(scan.pos)
 	r.end, r.lastEpoch = e.LastOffset+1, e.LeaderEpoch
+	if e.LastOffset >= r.point && r.epoch.contradicts(e) {
+		r.epoch = r.epoch.truncateEnd(e.BaseOffset) // no checksum covers this part of the checkpoint
+	}
 	if r.replicated && e.LastOffset >= r.point {
 		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
 	} else {

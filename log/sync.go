@@ -43,6 +43,8 @@ type flushState struct {
 	files     []commit.Syncer // memory of Target.Files
 	collected int64           // Log.written when the last sync began
 
+	syncedAt mark // the recovery point with its position, if their offsets are equal
+
 	gaps gaps
 	// highRose says that the commit log has raised the high watermark, and the waiters have not been woken yet.
 	highRose bool
@@ -248,6 +250,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	}
 	f.covered = 0
 	l.synced.Store(max(l.synced.Load(), t.Offset))
+	f.syncedAt = end
 	return l.raiseDurable(l.closeGaps(end))
 }
 

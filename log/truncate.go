@@ -117,6 +117,10 @@ func (l *Log) change(allowed, f func() error) error {
 	if err := allowed(); err != nil {
 		return err
 	}
+	if err := l.withdraw(allSegments()); err != nil {
+		return err
+	}
+	defer l.reinstate()
 	return l.withoutSyncPoint(f)
 }
 
@@ -202,6 +206,7 @@ func (l *Log) install(list segments, end mark) {
 	f.Lock()
 	l.truncations.Add(1)
 	l.synced.Store(end.offset)
+	f.syncedAt = end
 	l.setDurable(end)
 	f.ends = nil
 	if high := l.HighWatermark(); high >= end.offset || high < l.localStart() {

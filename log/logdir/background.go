@@ -75,7 +75,7 @@ func (d *Dir) runCheckpoints() {
 	}
 }
 
-// Checkpoint writes what moved since the last time. The checkpoints save work at the next start; nothing depends on them.
+// Checkpoint writes what moved since the last time.
 func (d *Dir) Checkpoint() error {
 	if err := d.begin(); err != nil {
 		return err
@@ -116,7 +116,11 @@ func (d *Dir) writeCheckpoints(set checkpointSet) error {
 			old[i] = offsets{{}: -1} // differs from everything, so the file is written
 		}
 	}
-	written, err := set.write(d.opts.FS, d.opts.Dir, old)
+	d.noteOffsets(set, old)
+	written, err := old, d.manifest.Commit(true)
+	if err == nil {
+		written, err = set.write(d.opts.FS, d.opts.Dir, old)
+	}
 	for i := range set {
 		if c.unsure[i] = !written[i].equal(set[i]); !c.unsure[i] {
 			c.onDisk[i] = set[i]
@@ -125,8 +129,14 @@ func (d *Dir) writeCheckpoints(set checkpointSet) error {
 	return err
 }
 
+// isOnDisk reports whether the files are known to have set. The caller holds checkpoints.
+func (d *Dir) isOnDisk(set checkpointSet) bool {
+	c := &d.checkpoints
+	return !slices.Contains(c.unsure[:], true) && slices.EqualFunc(set[:], c.onDisk[:], offsets.equal)
+}
+
 // collect returns old with the given files replaced by what all logs say now. A partition that is offline keeps what it
-// had.
+// had. The contents of a log are noted along with its recovery point or a new start.
 func (d *Dir) collect(old checkpointSet, files ...int) checkpointSet {
 	d.mu.RLock()
 	all := slices.AppendSeq(make([]*Partition, 0, len(d.mu.partitions)), maps.Values(d.mu.partitions))
@@ -138,6 +148,11 @@ func (d *Dir) collect(old checkpointSet, files ...int) checkpointSet {
 			if offset, ok := p.checkpointEntry(file, old[file]); ok {
 				fresh[file][p.id] = offset
 			}
+		}
+	}
+	for _, p := range all {
+		if fresh[recoveryPoints] != nil || fresh[logStarts] != nil && fresh[logStarts][p.id] != old[logStarts][p.id] {
+			d.noteContents(p)
 		}
 	}
 	d.ceilings.apply(&fresh)
@@ -155,8 +170,6 @@ func (p *Partition) checkpointEntry(file int, old offsets) (offset int64, ok boo
 		return offset, ok
 	case file == recoveryPoints:
 		return p.store.RecoveryPoint(), true
-	case file == highWatermarks && p.MissingRecords() > 0:
-		return p.hw, true
 	case file == highWatermarks:
 		return p.store.HighWatermark(), true
 	case file == logStarts:

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/log"
+	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -63,7 +64,10 @@ func servedOffsets(t *testing.T, o SetOptions) (offsets string) {
 	for next := p.Log().StartOffset(); next < p.Log().EndOffset(); {
 		slice, err := p.Log().Read(next, 1, log.ToLogEnd, true)
 		must(t, err)
-		offsets, next = offsets+fmt.Sprint(slice.Offset), max(next, slice.Offset)+1
+		if slice.FirstBatch > batch.HeaderSize {
+			offsets += fmt.Sprint(slice.Offset)
+		}
+		next = max(next, slice.Offset) + 1
 		slice.Release()
 	}
 	return offsets
@@ -78,14 +82,15 @@ func TestChangesByHand(t *testing.T) {
 			script: killed + `rm a/t-0/${z}2.*; mv a/t-0 b; printf '0\n0\n' >b/recovery-point-offset-checkpoint`},
 		{name: "checkpoints deleted", script: killed + "rm a/t-0/${z}2.* a/*checkpoint", want: "0134"},
 		{name: "gap above the recovery point", want: "01", warning: "deleted or truncated",
-			script: killed + `rm a/gregor-sync-points a/t-0/${z}2.*; printf '0\n0\n' >a/recovery-point-offset-checkpoint`,
+			script: killed + `rm a/t-0/${z}2.* a/gregor-*; printf '0\n0\n' >a/recovery-point-offset-checkpoint`,
 			check:  "test -s a/t-0/${z}3.log.*.cut; test -s a/t-0/${z}4.log.*.cut"},
 		{name: "oldest deleted", script: "rm a/t-0/${z}0.log", want: "1234"},
 		{name: "indexes deleted", script: "rm a/t-0/*index a/t-0/*snapshot", want: "01234"},
 		{name: "emptied", script: ": >a/t-0/${z}1.log", want: "0234"},
 		{name: "compressed", script: "mv a/t-0/${z}2.log a/t-0/${z}2.log.gz", want: "0134", warning: "2.log.gz"},
-		{name: "newest deleted", script: "rm a/t-0/${z}4.*", want: "offline", warning: "accept the loss"},
-		{name: "loss accepted", script: killed + "rm a/t-0/${z}4.* a/recovery-point*", want: "0123"},
+		{name: "newest deleted", script: "rm a/t-0/${z}4.*", want: "0123", warning: "offsets 4 to 4 are missing"},
+		{name: "newest deleted, no manifest", script: "rm a/t-0/${z}4.* a/gregor-*", want: "offline", warning: "accept the loss"},
+		{name: "loss accepted", script: killed + "rm a/t-0/${z}4.* a/recovery-point* a/gregor-manifest", want: "0123"},
 		{name: "backup", script: "cp -R a/t-0 a/t-0.bak; mkdir a/lost+found", want: "01234", warning: "t-0.bak"},
 		{name: "copied, then trimmed", script: "cp -R a/* b; rm a/t-0/${z}0.*", want: "01234"},
 		{name: "split", script: "mkdir b/t-0; cp a/t-0/${z}1.log b/t-0; mv a/t-0/${z}0.log b/t-0", want: "1234",
@@ -125,7 +130,7 @@ func TestOldestSegmentComesBack(t *testing.T) {
 }
 
 func TestUnreadableSegmentIsNamedOnce(t *testing.T) {
-	for before, during := range map[string]string{"echo cut >a/t-0/${z}1.log": "", "": "rm a/t-0/${z}1.log"} {
+	for before, during := range map[string]string{"rm a/gregor-*; echo cut >a/t-0/${z}1.log": "", "": "rm a/t-0/${z}1.log"} {
 		o, warnings := stoppedSet(t)
 		shell(t, before)
 		s := mustOpenSet(t, o)
@@ -170,6 +175,7 @@ func TestTextFilesSavedOnWindows(t *testing.T) {
 	} {
 		o, warnings := stoppedSet(t)
 		shell(t, `printf '0\n1\nt 0 2\n' >a/log-start-offset-checkpoint; printf '0\n1\n0 0\n' >a/t-0/leader-epoch-checkpoint`)
+		shell(t, "rm -r a/.gregor-*")
 		files, err := filepath.Glob("a/*checkpoint")
 		must(t, err)
 		for _, file := range append(files, "a/"+metaFile, "a/t-0/"+topicIDFile, "a/t-0/leader-epoch-checkpoint") {

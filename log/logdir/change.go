@@ -36,6 +36,9 @@ func (d *Dir) Create(specs ...Spec) ([]*Partition, error) {
 	if err == nil {
 		err = d.makeAll(specs, made)
 	}
+	if err == nil {
+		_ = d.recordContents(false, made...) // the next checkpoint tries again
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i, s := range specs {
@@ -87,6 +90,9 @@ func (d *Dir) forget(specs []Spec) error {
 	if err := d.createRecoveryPoints(); err != nil {
 		return err
 	}
+	for _, s := range specs {
+		d.dropContents(s.TopicPartition)
+	}
 	fresh := d.checkpoints.onDisk
 	for i := range fresh {
 		cloned := false
@@ -99,6 +105,9 @@ func (d *Dir) forget(specs []Spec) error {
 			}
 			delete(fresh[i], s.TopicPartition)
 		}
+	}
+	if d.isOnDisk(fresh) && !d.manifest.HasChanges() {
+		return nil
 	}
 	return d.writeCheckpoints(fresh)
 }
@@ -256,6 +265,9 @@ func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 	}
 	if err == nil && p.store != nil {
 		p.store.Abandon()
+	}
+	if err == nil {
+		d.disown(tp)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

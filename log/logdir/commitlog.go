@@ -44,7 +44,7 @@ func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 // readCommitLog comes before the marker of a clean stop is taken.
 func (d *Dir) readCommitLog() (*commitlog.Contents, error) {
 	d.syncPoints = syncpoint.Read(d.opts.FS, d.Path())
-	if d.clean && d.syncPoints.CommitLog().InUse {
+	if !d.manifest.Trusted() || d.clean && d.syncPoints.CommitLog().InUse {
 		d.syncPoints.Discard()
 	}
 	if d.clean {
@@ -121,7 +121,7 @@ func (d *Dir) settle(p *Partition) {
 	if p.err = d.commitLog.Partition(p.id.String()).Settle(); p.err != nil {
 		d.opts.Logger.Error("partition is offline: the replay of the commit log cannot be completed", "dir", p.dir, "error", p.err)
 		p.store.Abandon()
-		p.store, p.lossAccepted = nil, nil
+		p.store = nil
 	}
 }
 
@@ -164,13 +164,14 @@ func (d *Dir) commitLogStats() commit.Stats {
 // partitionCommitter is the Committer of one log.
 type partitionCommitter struct {
 	*gate
+	id     TopicPartition
 	shared *commitlog.Partition
 }
 
 func (d *Dir) committerOf(p *Partition, together *gate) partitionCommitter {
 	shared := d.commitLog.Partition(p.id.String())
 	shared.SetTopicID(p.topicID)
-	return partitionCommitter{together, shared}
+	return partitionCommitter{together, p.id, shared}
 }
 
 // CommitLog returns the log's place in the commit log.

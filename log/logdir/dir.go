@@ -14,6 +14,7 @@ import (
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
+	"gregor/log/internal/manifest"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
@@ -30,7 +31,8 @@ type Dir struct {
 	unnamed, fresh bool
 	lock           io.Closer
 	read           checkpointSet // as found by Open
-	siblings       []*Dir        // all directories of the Set, including this one
+	manifest       *manifest.Manifest
+	siblings       []*Dir // all directories of the Set, including this one
 
 	handles   *log.HandleCache
 	committer Committer
@@ -173,8 +175,11 @@ func (d *Dir) look() (err error) {
 		d.fresh = errors.Is(err, fs.ErrNotExist)
 	}
 	d.read, err = readCheckpoints(fsys, dir, func(file string, err error) {
-		d.opts.Logger.Warn("checkpoint is ignored, logs are recovered from their start", "file", file, "error", err)
+		d.opts.Logger.Warn("checkpoint is ignored", "file", file, "error", err)
 	})
+	if err == nil {
+		err = d.readManifest()
+	}
 	if err != nil {
 		return err
 	}
@@ -212,7 +217,7 @@ func (d *Dir) openLogs() error {
 	}
 	d.syncAtStart()
 	d.startCommitLog()
-	d.restoreRecoveryPoints()
+	d.updateManifest()
 	offline := 0
 	for _, p := range d.mu.partitions {
 		if p.err != nil {
@@ -287,7 +292,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 			names = append(names, tp)
 		case deleted:
 			d.removal.add(path, d.opts.Now())
-		case metadata, quorum:
+		case metadata, quorum, seal:
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:

@@ -233,7 +233,7 @@ func TestBackgroundCheckpoints(t *testing.T) {
 		}
 		var renamed int
 		for _, op := range f.Transcript() {
-			if op.Kind == faultfs.Rename {
+			if op.Kind == faultfs.Rename && strings.HasSuffix(op.String(), "-checkpoint") {
 				renamed++
 			}
 		}
@@ -260,6 +260,7 @@ func TestTranscriptOfAStop(t *testing.T) {
 	f := faultfs.New(crashfs.New())
 	d := mustOpen(t, serial(f))
 	mustCreate(t, d, spec("a", 0))
+	must(t, d.Checkpoint())
 	fake(t, d, "a", 0).append(t)
 	must(t, d.ownCommit.Flush(t.Context()))
 	f.Record()
@@ -272,6 +273,9 @@ func TestTranscriptOfAStop(t *testing.T) {
 	}
 	want := `sync /data/a-0/00000000000000000000.log
 syncall /data
+write /data/gregor-manifest 78+61
+sync /data/gregor-manifest
+rename /data/.gregor-0.00000000000000000000000000000000-delete/1 /data/.gregor-0.00000000000000000000000000000000-delete/2
 create /data/recovery-point-offset-checkpoint.tmp
 write /data/recovery-point-offset-checkpoint.tmp 0+10
 sync /data/recovery-point-offset-checkpoint.tmp

@@ -62,6 +62,9 @@ func (d *Dir) lowerCheckpoints() error {
 	defer d.checkpoints.Unlock()
 	set := d.checkpoints.onDisk
 	d.ceilings.apply(&set)
+	if d.isOnDisk(set) {
+		return nil
+	}
 	if err := d.writeCheckpoints(set); err != nil {
 		return advise(fmt.Errorf("lowering the checkpoints in %s before a truncation: %w", d.Path(), err))
 	}

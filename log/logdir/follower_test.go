@@ -253,6 +253,7 @@ func TestLossIsRememberedUntilItIsAccepted(t *testing.T) {
 	f := startFollower(t, disk, false)
 	f.commit(3)
 	must(t, f.set.Close())
+	must(t, disk.Remove("/d1/gregor-manifest"))
 	writeFile(t, disk, "/d1/replication-offset-checkpoint", "0\n1\na 0 5\n")
 	for i, want := range []int64{2, 2, 0} {
 		f.set = mustOpenSet(t, f.options)

@@ -3,26 +3,44 @@ package logdir
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"gregor/log"
 	"gregor/log/vfs"
 )
 
-// MissingRecords returns how many committed records a replicated log has lost: how far it ends below the high watermark
-// that was checkpointed when it was opened. Until AcceptLoss, that checkpoint is kept, so a restart finds the same.
-// It is 0 with FlushMessages above 1, where a crash may take committed records.
-func (p *Partition) MissingRecords() int64 {
-	if p.lossAccepted == nil || p.lossAccepted.Load() {
-		return 0
+// MissingRecords returns how many records a replicated log has lost at its end. [log.Log.Losses] names them, and those
+// that it has lost elsewhere. Until AcceptLoss, a restart finds the same.
+func (p *Partition) MissingRecords() (missing int64) {
+	if l := p.Log(); l != nil {
+		for _, m := range l.Losses() {
+			missing = max(missing, m.To-l.EndOffset())
+		}
 	}
-	return max(p.hw-p.Log().EndOffset(), 0)
+	return missing
 }
 
-// AcceptLoss lets the checkpoint follow the log again, once the replica is no longer relied on to have those records.
+// AcceptLoss is [log.Log.AcceptLosses], for a replica that is no longer relied on to have those records. If that
+// fails, the losses stay.
 func (p *Partition) AcceptLoss() {
-	if p.lossAccepted != nil {
-		p.lossAccepted.Store(true)
+	if l := p.Log(); l != nil {
+		_ = l.AcceptLosses()
 	}
+}
+
+// Incomplete returns the partitions whose logs have losses, sorted by topic and number.
+func (s *Set) Incomplete() (all []*Partition) {
+	for _, d := range s.live() {
+		d.mu.RLock()
+		for _, p := range d.mu.partitions {
+			if l := p.Log(); l != nil && len(l.Losses()) > 0 {
+				all = append(all, p)
+			}
+		}
+		d.mu.RUnlock()
+	}
+	slices.SortFunc(all, func(a, b *Partition) int { return compareNames(a.id, b.id) })
+	return all
 }
 
 // promisesHighWatermark reports whether everything below a log's checkpointed high watermark was durable.

@@ -196,8 +196,7 @@ func (s *Set) promote(m *move) (dir string, err error) {
 	old := filepath.Join(m.from.opts.Dir, deletedName(m.id))
 	err = fsys.SyncDir(m.to.opts.Dir)
 	if err == nil {
-		m.to.enlist(&Partition{id: p.id, dir: dir, topicID: p.topicID, hw: p.hw, store: p.store,
-			lossAccepted: p.lossAccepted})
+		m.to.enlist(&Partition{id: p.id, dir: dir, topicID: p.topicID, hw: p.hw, store: p.store})
 		err = m.to.checkpoint() // the log start and the recovery point go with it
 	}
 	if err == nil {
@@ -226,6 +225,7 @@ func (d *Dir) enlist(p *Partition) {
 
 // unlist forgets a partition that stays on the disk.
 func (d *Dir) unlist(p *Partition) {
+	defer d.disown(p.id)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.mu.partitions, p.id)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"gregor/log/internal/manifest"
 )
 
 // TopicPartition names a log.
@@ -42,6 +44,7 @@ const (
 	stray
 	metadata  // KRaft's own log, which is Kafka's alone
 	quorum    // the built-in quorum's files
+	seal      // of the manifest
 	oldQuorum // those that it has set aside
 )
 
@@ -57,6 +60,8 @@ func parseName(name string) (TopicPartition, dirKind) {
 	switch name {
 	case metadataDir:
 		return TopicPartition{}, metadata
+	case manifest.SealName:
+		return TopicPartition{}, seal
 	case quorumDir:
 		return TopicPartition{}, quorum
 	}

@@ -29,6 +29,9 @@ func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
 		if d.read, err = readCheckpoints(fsys, path, func(string, error) {}); err != nil {
 			return advise(err)
 		}
+		if err := d.readManifest(); err != nil {
+			return advise(err)
+		}
 		d.lookForMarker()
 		all[i] = d
 	}
@@ -177,7 +180,9 @@ type replayer struct {
 }
 
 func (d *Dir) newReplayer(found *commitlog.Contents) *replayer {
-	r := &replayer{Dir: &Dir{opts: d.opts, read: d.read, siblings: d.siblings, syncPoints: d.syncPoints, lock: noLock{}}}
+	r := &replayer{Dir: &Dir{
+		opts: d.opts, read: d.read, siblings: d.siblings, syncPoints: d.syncPoints, manifest: d.manifest, lock: noLock{},
+	}}
 	r.opts.CommitLogBytes, r.opts.Handles, r.opts.Committer, r.opts.Offline = -1, nil, nil, nil
 	r.SetParallel(r.opts.Parallel)
 	r.share(found)

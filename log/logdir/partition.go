@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 
 	"gregor/log"
@@ -21,8 +20,8 @@ type Partition struct {
 	err     error
 	// storedStart is the checkpointed log start at Open, and openedStart the one that the segments gave.
 	storedStart, openedStart int64
-	// lossAccepted is set for a log that was opened with less than its checkpointed high watermark promised.
-	lossAccepted *atomic.Bool
+	// checked says that the log was compared with the manifest when it was opened.
+	checked bool
 	// retry is set while the log is closed for a reason that may pass.
 	retry *reopening
 	// created says that the Dir has made the partition, and not found it.
@@ -60,6 +59,7 @@ func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, e
 		d.opts.Logger.Warn("topic id cannot be read", "file", filepath.Join(p.dir, topicIDFile), "error", err)
 	}
 	p.topicID = topicID
+	d.checkTopicID(p)
 	o := d.logOptions(p, together)
 	o.RecoveryPoint, o.LogStart = d.read[recoveryPoints][tp], noOffset(d.read[logStarts], tp)
 	o.CleanBelow = d.read[cleanOffsets][tp]
@@ -85,6 +85,8 @@ func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, e
 
 // open gives p, which is not published yet, its log or the reason why it has none.
 func (d *Dir) open(p *Partition, o log.Options) {
+	o.Contents = d.expectedContents(p)
+	p.checked = o.Contents != ""
 	if p.err = checkLink(p.dir); p.err == nil {
 		p.store, p.err = d.opts.open(o)
 	}
@@ -92,7 +94,11 @@ func (d *Dir) open(p *Partition, o log.Options) {
 		p.storedStart, p.openedStart = o.LogStart, p.store.StartOffset()
 	}
 	if l := p.Log(); l != nil && promisesHighWatermark(&o) && l.EndOffset() < p.hw {
-		p.lossAccepted = new(atomic.Bool)
+		p.err = l.ReportLoss(log.Loss{From: l.EndOffset(), To: p.hw, Reason: "the log ends below its high watermark"})
+		if p.err != nil {
+			l.Abandon()
+			p.store = nil
+		}
 	}
 }
 

@@ -1,9 +1,6 @@
 package logdir
 
-import (
-	"context"
-	"slices"
-)
+import "slices"
 
 // Recovery takes a gap between segments above the recovery point for a power cut, and ends the log there. That is
 // right for a new partition, but not for one whose recovery point an operator deleted or left in another directory.
@@ -26,22 +23,6 @@ func (s *Set) CheckpointedRecoveryPoint(tp TopicPartition) int64 {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	return d.checkpoints.onDisk[recoveryPoints][tp]
-}
-
-// restoreRecoveryPoints checkpoints such partitions at once, because after a crash they could look new.
-func (d *Dir) restoreRecoveryPoints() {
-	lost := func(p *Partition) bool { return p.store != nil && d.lostRecoveryPoint(p.id) }
-	if !slices.ContainsFunc(d.Partitions(), lost) {
-		return
-	}
-	err := d.Sync(context.Background())
-	if err == nil {
-		err = d.checkpoint()
-	}
-	if err != nil {
-		d.opts.Logger.Warn("missing recovery points were not written, trying again later", "dir", d.Path(), "error", err)
-		d.Touch()
-	}
 }
 
 // createRecoveryPoints writes an empty checkpoint before the first partition is created, so that a missing file means

@@ -136,6 +136,8 @@ func (d *Dir) reopen(old *Partition) bool {
 	if l := p.Log(); l != nil {
 		if missing := p.MissingRecords(); missing > 0 { // only a start can keep such a replica from being elected
 			p.err = fmt.Errorf("log %s lacks %d committed records; restart the broker", p.dir, missing)
+		} else if len(l.Losses()) > 0 && o.Replicated && d.opts.Replicated(p.id) {
+			p.err = fmt.Errorf("log %s: %s; restart the broker", p.dir, log.DescribeLosses(l.Losses()))
 		} else if retry.rewrite && l.EndOffset() < retry.keep { // only a start begins a new leader epoch
 			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
 				p.dir, retry.keep-l.EndOffset())
@@ -144,7 +146,7 @@ func (d *Dir) reopen(old *Partition) bool {
 		}
 		if p.err != nil {
 			l.Abandon()
-			p.store, p.lossAccepted = nil, nil
+			p.store = nil
 		}
 	}
 	switch {

@@ -63,6 +63,7 @@ func OpenSet(o SetOptions) (*Set, error) {
 		return nil, advise(err)
 	}
 	s.chooseTwins()
+	s.dropAbsent()
 	s.resume()
 	s.reopenDue.Store(false)
 	s.scheduleIfWaiting()
@@ -205,6 +206,9 @@ func (s *Set) share() {
 
 // openAll opens the logs of all directories at a time.
 func (s *Set) openAll() error {
+	if err := s.replaceVanished(); err != nil {
+		return err
+	}
 	if err := s.replayMoved(); err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (s *Survey) lookAtDirectories(fsys vfs.FS) error {
 		if err := checkLink(path); err != nil && (kind == live || kind == metadata) {
 			return err
 		}
-		if kind == quorum || kind == oldQuorum {
+		if kind == quorum || kind == oldQuorum || kind == seal {
 			continue
 		}
 		if kind != live {

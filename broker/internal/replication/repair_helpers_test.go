@@ -80,6 +80,7 @@ func (c repairCluster) killAll() {
 func (c repairCluster) checkpoint(id int32, name, offset string) {
 	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-commitlog")))
 	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-sync-points")))
+	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-manifest")))
 	path := filepath.Join(c.Dirs[id], name+"-offset-checkpoint")
 	brokertest.Must(c.T, os.WriteFile(path, []byte("0\n1\n"+topic+" 0 "+offset+"\n"), 0o644))
 }

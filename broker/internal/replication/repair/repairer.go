@@ -108,6 +108,7 @@ const (
 	missing      kind = iota // there is no log
 	foreign                  // the directory is that of an earlier topic of the same name
 	short                    // the log is valid, but ends too early
+	incomplete               // the log has lost segments, or parts of them
 	replaced                 // the log is an old copy among the checkpoints of a newer one
 	unreadable               // the log is damaged and did not open
 	unavailable              // the log did not open, for a reason that may pass
@@ -120,8 +121,8 @@ func (r *Repairer) release(l *loss) error {
 	dir, found := r.config.Dirs.Get(l.id)
 	switch {
 	case !found:
-	case l.kind == short:
-		dir.AcceptLoss()
+	case l.kind == short && dir.Log() != nil:
+		return dir.Log().AcceptLosses()
 	case l.kind == damagedInUse && dir.Log() != nil && dir.Log().Err() == nil:
 		// The log stays until the copy is complete, since the other replicas may turn out to be damaged elsewhere.
 		return dir.Log().Follow(replica.NoEpoch).SetNeedsRebuild(true)

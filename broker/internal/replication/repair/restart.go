@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/internal/syserr"
+	"gregor/log"
 	"gregor/log/logdir"
 )
 
@@ -108,7 +109,7 @@ func (r *Repairer) settle(one local) bool {
 			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))
 		return false
 	}
-	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed
+	if one.loss.kind == replaced || one.loss.kind == incomplete { // the catalog has its log, which is about to be closed
 		r.config.Replicas.Suspend(one.id, one.loss.cause)
 	}
 	err := r.release(one.loss)
@@ -190,9 +191,12 @@ func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 		l.kind, l.cause = unreadable, dir.Err()
 	case dir.Err() != nil && !syserr.NoSpace(dir.Err()): // a suspension would keep StopReplica from making room
 		l.kind, l.cause = unavailable, dir.Err()
-	case dir.MissingRecords() > 0:
-		l.kind, l.cause = short, fmt.Errorf("log %s ends at offset %d, but everything below %d was committed",
-			dir.Dir(), dir.Log().EndOffset(), dir.CheckpointedHighWatermark())
+	case dir.Log() != nil && len(dir.Log().Losses()) > 0:
+		losses := dir.Log().Losses()
+		l.kind, l.cause = incomplete, fmt.Errorf("log %s: %s", dir.Dir(), log.DescribeLosses(losses))
+		if dir.Log().LostOnlyNewest() && r.runs.of(id) != election.Lost {
+			l.kind = short
+		}
 	case r.runs.of(id) == election.Lost:
 		l.kind, l.cause = replaced, fmt.Errorf("log %s is older than the one that this broker stopped with", dir.Dir())
 	default:

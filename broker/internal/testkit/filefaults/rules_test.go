@@ -39,6 +39,9 @@ func rules() map[string]rule {
 
 		"gregor-sync-points": staysWhole,
 
+		"gregor-manifest":      staysWhole,
+		".gregor-N.N-delete:N": staysWhole,
+
 		"gregor-quorum:identity.json":             staysWhole,
 		"gregor-quorum:original":                  staysWhole,
 		"gregor-quorum:raft.db":                   staysWhole,

@@ -1,0 +1,32 @@
+package repair
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"gregor/broker/internal/core/health"
+	"gregor/log"
+	"gregor/log/logdir"
+)
+
+// maxProblems bounds the report. The broker's log names every partition.
+const maxProblems = 100
+
+// MissingOffsets returns the health check that names what the logs of a broker have lost, in a cluster or not.
+func MissingOffsets(nodeID int32, dirs *logdir.Set) func() []health.Problem {
+	return func() (problems []health.Problem) {
+		add := func(format string, args ...any) {
+			problems = append(problems, health.Problem{Kind: "missing_offsets", Text: fmt.Sprintf(format, args...)})
+		}
+		all := dirs.Incomplete()
+		for _, p := range all[:min(len(all), maxProblems)] {
+			add("partition %s on broker %d: %s; put the files back while the broker is stopped, or accept the loss: "+
+				"delete %s and restart the broker",
+				p.ID(), nodeID, log.DescribeLosses(p.Log().Losses()), filepath.Join(p.Dir(), log.LossFile))
+		}
+		if more := len(all) - maxProblems; more > 0 {
+			add("%d more partitions on broker %d lack offsets; its log names them", more, nodeID)
+		}
+		return problems
+	}
+}

@@ -1,0 +1,158 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"strconv"
+	"strings"
+
+	"gregor/internal/tierlog"
+)
+
+// contents is what the files of a log must hold. It names only what is durable, so no crash makes it untrue.
+type contents struct {
+	start, end int64  // the log start and the recovery point
+	epochs     uint32 // the checksum of the leader epochs between them
+	segments   []segmentSpan
+	tier       *tierMark // nil unless the log is tiered
+}
+
+// segmentSpan says that a file has the records from its base up to next, in its first size bytes.
+type segmentSpan struct {
+	segmentFile
+	next int64
+}
+
+// baseRange selects the segments whose base offsets are in [from, to).
+type baseRange struct{ from, to int64 }
+
+func allSegments() baseRange { return baseRange{0, math.MaxInt64} }
+
+// Contents describes the durable part of the log in one line, for Options.Contents. It is empty while the log is being
+// truncated or replaced. It does not wait for I/O.
+func (l *Log) Contents() string {
+	var changing baseRange
+	if r := l.changing.Load(); r != nil {
+		changing = *r
+	}
+	if changing == allSegments() {
+		return ""
+	}
+	end := l.syncedEnd()
+	list := *l.list.Load()
+	c := contents{start: l.StartOffset(), end: end.offset}
+	epochs := l.epochs().between(c.start, c.end)
+	c.epochs = epochs.checksum()
+	for i := max(list.find(c.start), 0); i < len(list) && (i == 0 || list[i].base < c.end); i++ {
+		s := list[i]
+		span := segmentSpan{segmentFile{base: s.base}, max(c.end, s.base)}
+		if i+1 < len(list) && list[i+1].base <= c.end {
+			span.size, span.next = s.size.Load(), list[i+1].base
+		} else if s.base == end.segment {
+			span.size = end.pos
+		}
+		if s.base < changing.from || s.base >= changing.to {
+			c.segments = append(c.segments, span)
+		}
+	}
+	if m := l.tierMark.Load(); m != nil {
+		c.tier = &tierMark{c.start, epochs, m.open}
+	} else if tierlog.Enabled(&l.cfg.Load().tierSetting) {
+		c.tier = &tierMark{start: c.start, epochs: epochs}
+	}
+	return c.encode()
+}
+
+// syncedEnd returns the recovery point. Its position is 0 if that is not known, as before the first sync after a crash.
+func (l *Log) syncedEnd() mark {
+	l.flush.Lock()
+	defer l.flush.Unlock()
+	if at := l.flush.syncedAt; at.offset == l.synced.Load() {
+		return at
+	}
+	return mark{offset: l.synced.Load()}
+}
+
+func (list epochList) checksum() uint32 { return crc32.ChecksumIEEE(list.encode()) }
+
+// contentsRecorder is a committer that stores Contents; see Options.Committer.
+type contentsRecorder interface{ RecordContents(durably bool) error }
+
+// recordContents must succeed durably before a file that Contents has named is removed or made shorter.
+func (l *Log) recordContents(durably bool) error {
+	l.flush.Lock()
+	source := l.flush.source
+	l.flush.Unlock()
+	if source == nil {
+		return nil
+	}
+	if recorder, ok := source.committer.(contentsRecorder); ok {
+		return recorder.RecordContents(durably)
+	}
+	return nil
+}
+
+// withdraw takes segments out of the stored Contents, so that they can be replaced. Log.files is held until reinstate.
+func (l *Log) withdraw(r baseRange) error {
+	l.changing.Store(&r)
+	err := l.recordContents(true)
+	if err != nil {
+		l.changing.Store(nil)
+	}
+	return err
+}
+
+// reinstate ends withdraw once the new files are durable. Those of a log that went offline stay in doubt.
+func (l *Log) reinstate() {
+	if l.Err() == nil {
+		l.changing.Store(nil)
+		_ = l.recordContents(false) // the next checkpoint tries again
+	}
+}
+
+// encode returns "START END EPOCHS", " BASE SIZE NEXT" for each segment, and the lines of a tier mark, each after a
+// semicolon. Frozen: this is on disk.
+func (c *contents) encode() string {
+	b := make([]byte, 0, 32*(1+len(c.segments)))
+	add := func(numbers ...int64) {
+		for _, n := range numbers {
+			b = strconv.AppendInt(append(b, ' '), n, 10)
+		}
+	}
+	add(c.start, c.end, int64(c.epochs))
+	for _, s := range c.segments {
+		add(s.base, s.size, s.next)
+	}
+	if c.tier != nil {
+		b = append(b, ';')
+		b = append(b, strings.ReplaceAll(string(c.tier.encode()), "\n", ";")...)
+	}
+	return string(b[1:])
+}
+
+var errContents = errors.New("not a result of Log.Contents")
+
+func decodeContents(text string) (c contents, err error) {
+	head, tier, tiered := strings.Cut(text, ";")
+	numbers := make([]int64, 0, 12)
+	for field := range strings.SplitSeq(head, " ") {
+		n, err := strconv.ParseInt(field, 10, 64)
+		if err != nil || n < 0 {
+			return c, fmt.Errorf("%.60q is %w", text, errContents)
+		}
+		numbers = append(numbers, n)
+	}
+	if len(numbers)%3 != 0 {
+		return c, fmt.Errorf("%.60q is %w", text, errContents)
+	}
+	c = contents{start: numbers[0], end: numbers[1], epochs: uint32(numbers[2])}
+	for n := numbers[3:]; len(n) > 0; n = n[3:] {
+		c.segments = append(c.segments, segmentSpan{segmentFile{n[0], n[1]}, n[2]})
+	}
+	if tiered {
+		c.tier, err = decodeTierMark([]byte(strings.ReplaceAll(tier, ";", "\n")))
+	}
+	return c, err
+}

@@ -1,0 +1,165 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+)
+
+// checkContents compares the files with Options.Contents, reports what they lack, and leaves them so that the rest can
+// be loaded. Unless something is wrong, it reads no segment.
+func (r *recovery) checkContents() error {
+	if r.contents == "" {
+		return nil
+	}
+	c, err := decodeContents(r.contents)
+	if err != nil {
+		return err
+	}
+	r.point, r.visible = max(r.point, c.end), max(r.visible, c.end)
+	if err := r.checkSegments(&c); err != nil {
+		return err
+	}
+	if len(r.inv.bases) == 0 {
+		if err := r.replaceLastSegment(&c); err != nil {
+			return err
+		}
+	}
+	if r.stored != nil && r.stored.between(c.start, c.end).checksum() != c.epochs {
+		r.logger.Warn("leader epoch checkpoint is not the one that was written, the batches are read instead",
+			"file", filepath.Join(r.Dir(), epochFile))
+		r.stored = nil
+	}
+	if r.stored == nil && c.start < c.end {
+		r.fast = false // a fast boot would go on without epochs
+	}
+	return r.checkTierMark(c.tier)
+}
+
+func (r *recovery) checkSegments(c *contents) error {
+	var losses []Loss
+	var shortened []int64
+	for i, want := range c.segments {
+		size, err := r.fileSize(want.base)
+		if err != nil {
+			return err
+		}
+		if size == want.size || want.size == 0 && size > 0 {
+			continue
+		}
+		var found []Loss
+		switch last := i == len(c.segments)-1 && want.next >= c.end; {
+		case size < want.size:
+			found, err = r.missingOf(want, size, c.start, last)
+		case want.next < c.end || r.hasSegment(want.next):
+			found, err = r.replacedOf(want, size)
+		}
+		if err != nil {
+			return err
+		}
+		if len(found) > 0 && size > 0 && size < want.size {
+			shortened = append(shortened, want.base)
+		}
+		losses = append(losses, found...)
+	}
+	if err := r.ReportLoss(losses...); err != nil {
+		return err
+	}
+	for _, base := range shortened {
+		if err := r.cutPartialBatch(base); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// missingOf returns what is lost with a segment that is gone or too short. The last one may have grown since it was
+// recorded.
+func (r *recovery) missingOf(want segmentSpan, size, start int64, last bool) ([]Loss, error) {
+	name := fileName(want.base, logExt)
+	m := Loss{From: max(want.base, start), To: want.next, Reason: name + " is gone", file: want.segmentFile}
+	if size >= 0 {
+		m.Reason = fmt.Sprintf("%s has %d of its %d bytes", name, size, want.size)
+	}
+	if !last && want.size == 0 {
+		return nil, nil // compaction had left nothing in it
+	}
+	if above, _ := slices.BinarySearch(r.inv.bases, want.next); last && above < len(r.inv.bases) {
+		m.To = r.inv.bases[above]
+	}
+	return r.uncovered(m)
+}
+
+// replacedOf judges a sealed segment that is larger than it was. In a compacted log that is a version from before a
+// compaction, which lacks the segments that were merged into it, and may have records whose tombstones are gone.
+func (r *recovery) replacedOf(want segmentSpan, size int64) ([]Loss, error) {
+	m := Loss{From: want.base, To: want.next, file: want.segmentFile,
+		Reason: fmt.Sprintf("%s has %d bytes instead of %d", fileName(want.base, logExt), size, want.size)}
+	parts, err := r.uncovered(m)
+	if err != nil || len(parts) > 0 || !r.cfg.Load().Compacted {
+		return parts, err
+	}
+	m.To = UnknownEnd
+	return []Loss{m}, nil
+}
+
+// cutPartialBatch moves what follows the last whole batch of a segment to another file, since no reader could pass it.
+func (r *recovery) cutPartialBatch(base int64) error {
+	end, err := r.fileEnd(base)
+	if err != nil {
+		return err
+	}
+	file, err := r.fs.Open(filepath.Join(r.Dir(), fileName(base, logExt)))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil || size == end.pos {
+		return err
+	}
+	r.end = end.offset
+	if err := r.keepDamaged(io.NewSectionReader(file, end.pos, size-end.pos)); err != nil {
+		return err
+	}
+	delete(r.sizes, base)
+	return errors.Join(file.Truncate(end.pos), file.Sync())
+}
+
+// replaceLastSegment gives a log that has lost all its segments an empty one, for the commit log to continue.
+func (r *recovery) replaceLastSegment(c *contents) error {
+	base := c.end
+	if n := len(c.segments); n > 0 {
+		base = c.segments[n-1].base
+	}
+	if !r.clean && len(r.redo.Entries) == 0 {
+		err := r.ReportLoss(Loss{From: c.end, To: UnknownEnd, Reason: "all segments are gone after an unclean stop"})
+		if err != nil {
+			return err
+		}
+	}
+	if err := writeFile(r.fs, filepath.Join(r.Dir(), fileName(base, logExt)), nil); err != nil {
+		return err
+	}
+	r.inv.bases = []int64{base}
+	return r.fs.SyncDir(r.Dir())
+}
+
+// checkTierMark writes the mark again if it is lost or wrong. The log start would rise otherwise, and the remote
+// segments below it would be deleted.
+func (r *recovery) checkTierMark(want *tierMark) error {
+	found, first := r.tierMark.Load(), r.inv.bases[0]
+	if want == nil || found == nil && want.start >= first {
+		return nil
+	}
+	if found != nil && found.start <= want.start && bytes.Equal(found.open.encode(), want.open.encode()) &&
+		slices.Equal(found.epochs.between(want.start, first), want.epochs.between(want.start, first)) {
+		return nil
+	}
+	r.logger.Info("writing the mark of a tiered log again", "dir", r.Dir())
+	r.tierMark.Store(want)
+	return want.write(r.fs, r.Dir())
+}
