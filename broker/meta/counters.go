@@ -24,8 +24,8 @@ func counter(bucket *bbolt.Bucket, key string) (n int64, ok bool) {
 	return int64(binary.BigEndian.Uint64(value)), true
 }
 
-func putCounter(bucket *bbolt.Bucket, key string, n int64) error {
-	return bucket.Put([]byte(key), binary.BigEndian.AppendUint64(nil, uint64(n)))
+func (s *stage) putCounter(key string, n int64) error {
+	return s.putEntry(s.counters, []byte(key), binary.BigEndian.AppendUint64(nil, uint64(n)))
 }
 
 // sequenceSize is how many digits ZooKeeper puts behind the name of a sequential node.
@@ -55,5 +55,5 @@ func (s *stage) nextSequence(path string) error {
 	if err != nil {
 		return err
 	}
-	return putCounter(s.counters, parent, n+1)
+	return s.putCounter(parent, n+1)
 }

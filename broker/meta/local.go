@@ -26,6 +26,7 @@ type Local struct {
 	write  sync.Mutex // one Multi at a time
 	failed error      // guarded by write
 	born   int64      // the number of the last Multi, see Born; guarded by write
+	sum    uint64     // see checksum.go; guarded by write
 
 	state     sync.RWMutex
 	closed    bool
@@ -200,6 +201,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 			}))
 		})
 	}
+	s.sum = l.sum
 	var refused error
 	err := l.guard(func() error {
 		return closedAs(l.db.Update(func(tx *bbolt.Tx) error {
@@ -214,12 +216,18 @@ func (l *Local) run(s *stage, ops []Op) error {
 			if refused = s.apply(ops); refused != nil {
 				return refused
 			}
-			return putCounter(s.counters, bornKey, s.born)
+			if err := s.putCounter(bornKey, s.born); err != nil {
+				return err
+			}
+			return s.putChecksum(tx)
 		}))
 	})
 	err = l.unwrapResize(err)
 	switch {
-	case err == nil || refused != nil || errors.Is(err, ErrClosed):
+	case err == nil:
+		l.sum = s.sum
+		return nil
+	case refused != nil || errors.Is(err, ErrClosed):
 		return err
 	case !canRetry(err):
 		l.failed = fmt.Errorf("%w: %w", ErrFailed, err)

@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -23,8 +22,12 @@ func OpenLocal(path string) (*Local, error) {
 	if err := createIfMissing(path); err != nil {
 		return nil, err
 	}
+	checked, err := checkFile(path)
+	if err != nil {
+		return nil, openError(path, err)
+	}
 	l := &Local{path: path, now: time.Now, ephemeral: map[string]node{}, watchers: map[string]map[*watcher]struct{}{}}
-	err := l.guard(func() (err error) {
+	err = l.guard(func() (err error) {
 		l.db, err = bbolt.Open(path, 0o600, &bbolt.Options{
 			Timeout:      time.Nanosecond, // try once: whoever has the file open keeps it
 			FreelistType: bbolt.FreelistMapType,
@@ -35,7 +38,7 @@ func OpenLocal(path string) (*Local, error) {
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	if err := l.check(); err != nil {
+	if err := l.resume(checked); err != nil {
 		return nil, openError(path, errors.Join(err, l.db.Close()))
 	}
 	_ = reserve(path) // see there: the tree works without
@@ -43,9 +46,11 @@ func OpenLocal(path string) (*Local, error) {
 }
 
 // createIfMissing creates the file under another name first, so that a power cut or a full disk never leaves a
-// partial one.
+// partial one. An empty file counts as missing.
 func createIfMissing(path string) error {
-	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+	info, err := os.Lstat(path)
+	empty := err == nil && info.Mode().IsRegular() && info.Size() == 0
+	if _, err := os.Stat(path); !empty && !errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if target, err := os.Readlink(path); err == nil {
@@ -76,24 +81,15 @@ func create(path string) error {
 	return syncDir(filepath.Dir(path))
 }
 
-// check reads every node, so that damage is met here and not in the middle of something.
-func (l *Local) check() error {
-	return l.guard(func() error {
-		return l.db.View(func(tx *bbolt.Tx) error {
-			bucket := tx.Bucket(bucketName())
-			if bucket == nil {
-				return nil
-			}
-			l.born, _ = counter(tx.Bucket(countersName()), bornKey)
-			return bucket.ForEach(func(k, v []byte) error {
-				n, err := decodeNode(v)
-				if err != nil || bytes.IndexByte(k, 0) < 0 {
-					return fmt.Errorf("%w: node %q is malformed", ErrDamaged, k)
-				}
-				l.born = max(l.born, n.born)
-				return nil
-			})
-		})
+// resume continues from what checkFile has read, unless another process has had the file in between.
+func (l *Local) resume(c contents) error {
+	l.sum = c.sum
+	l.born = c.born
+	return l.db.View(func(tx *bbolt.Tx) error {
+		if uint64(tx.ID()) != c.transaction {
+			return bolterrors.ErrTimeout
+		}
+		return nil
 	})
 }
 

@@ -15,6 +15,7 @@ type stage struct {
 	bucket    *bbolt.Bucket // nil in a new file
 	counters  *bbolt.Bucket // nil unless the transaction writes
 	born      int64         // the number of the transaction
+	sum       uint64        // the checksum of the file with the changes so far
 	ephemeral map[string]node
 	overlay   map[string]*node // nil for deleted
 	changed   []string
@@ -229,7 +230,7 @@ func (s *stage) put(path string, n node, life Kind) error {
 		s.overlay[path] = &n
 		return nil
 	}
-	return s.bucket.Put(keyOf(path), encodeNode(n))
+	return s.putEntry(s.bucket, keyOf(path), encodeNode(n))
 }
 
 func (s *stage) remove(path string, life Kind) error {
@@ -239,8 +240,8 @@ func (s *stage) remove(path string, life Kind) error {
 		s.overlay[path] = nil
 		return nil
 	}
-	if err := s.counters.Delete([]byte(path)); err != nil {
+	if err := s.deleteEntry(s.counters, []byte(path)); err != nil {
 		return err
 	}
-	return s.bucket.Delete(keyOf(path))
+	return s.deleteEntry(s.bucket, keyOf(path))
 }

@@ -1,0 +1,64 @@
+package meta
+
+import (
+	"encoding/hex"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.etcd.io/bbolt"
+)
+
+func succeed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestChangedBitIsFoundOrHarmless(t *testing.T) {
+	path := filepath.Join(t.TempDir(), FileName)
+	good := fill(t, path, 8) // enough for a branch page
+	want, err := checkFile(path)
+	succeed(t, err)
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	succeed(t, err)
+	defer f.Close()
+	for at, b := range good {
+		if b == 0 && at%os.Getpagesize() > 256 {
+			continue // mostly padding
+		}
+		_, errChange := f.WriteAt([]byte{b ^ 1<<(at%7)}, int64(at))
+		if got, err := checkFile(path); err == nil && (got.sum != want.sum || got.transaction != want.transaction) {
+			t.Errorf("a change of byte %d goes unnoticed", at)
+		}
+		_, errUndo := f.WriteAt([]byte{b}, int64(at))
+		succeed(t, errChange, errUndo)
+	}
+}
+
+func TestFileChangedByAnEarlierRelease(t *testing.T) {
+	path := filepath.Join(t.TempDir(), FileName)
+	fill(t, path, 1)
+	db, err := bbolt.Open(path, 0o600, nil)
+	succeed(t, err)
+	succeed(t, db.Update(func(tx *bbolt.Tx) error {
+		return tx.Bucket(bucketName()).Put(keyOf("/old"), encodeNode(node{}))
+	}), db.Close())
+
+	l, err := OpenLocal(path)
+	succeed(t, err)
+	succeed(t, l.Multi(t.Context(), DeleteOp("/old", 0)), l.Close())
+	c, err := checkFile(path)
+	if err != nil || string(c.stored) != string(encodeChecksum(c.transaction, c.sum)) {
+		t.Errorf("the next change has not renewed the checksum: %v", err)
+	}
+}
+
+func TestChecksumFormat(t *testing.T) {
+	const want = "000000000000000740a4756de8008944a0d5f3de"
+	if got := hex.EncodeToString(encodeChecksum(7, entrySum([]byte("key"), []byte("value")))); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
