@@ -93,7 +93,7 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	}
 	if d.hasQuorum {
 		contents, err := store.ReadOffline(d.metadata.Dir)
-		if _, copied := store.IsCopy(d.metadata.Dir); copied && errors.Is(err, meta.ErrDamaged) {
+		if errors.Is(err, meta.ErrDamaged) {
 			return view(nil, nodeID) // the node joins as a new member
 		}
 		if err != nil {
@@ -107,6 +107,9 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 		return view(nil, nodeID)
 	}
 	embedded, err := d.metadata.Open(d.fs)
+	if d.hasQuorum && errors.Is(err, meta.ErrDamaged) {
+		return view(nil, nodeID) // the quorum has replaced that file
+	}
 	if err != nil {
 		return err
 	}

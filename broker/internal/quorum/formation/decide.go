@@ -57,9 +57,10 @@ type situation struct {
 	discarded bool
 	// frozen is why the quorum directory cannot be opened, if its metadata is being moved elsewhere.
 	frozen error
-	// copyMark is the file that shows the quorum directory to be a copy, and damaged is why that copy cannot be opened.
+	// copyMark is the file that shows the quorum directory to be a copy.
 	copyMark string
-	damaged  error
+	// damaged is set if the quorum directory is damaged. The node is then in no quorum.
+	damaged *damage
 	// diverged is why this node must not follow a leader that it has met.
 	diverged error
 }
@@ -70,6 +71,8 @@ func decide(s situation) decision {
 		return a.inQuorum() && a.Process != s.self.Process && !s.hasEnded(a.Quorum)
 	})
 	switch {
+	case s.damaged != nil:
+		return s.decideAsDamaged(members)
 	case s.self.inQuorum():
 		return s.decideAsMember(members)
 	case len(members) > 0:

@@ -17,10 +17,6 @@ func (s situation) decideAsCopy(d decision, own []answer) decision {
 	if d.leader != (rpc.Server{}) {
 		return d // checkIn discards the directory
 	}
-	if s.damaged != nil {
-		return waitf("waiting for the other nodes to elect a leader, because the quorum directory is a damaged copy: %v",
-			s.damaged)
-	}
 	all := append(slices.Clone(own), answer{hello: s.self, asked: s.self.Address})
 	best := slices.MaxFunc(all, func(a, b answer) int { return a.ballot().Compare(b.ballot()) })
 	var voters, originals int

@@ -11,6 +11,7 @@
 //   - A member that resumes first asks the leader, if there is one, whether it has been removed, replaced, copied or
 //     restored from a backup.
 //   - A member whose directory is a copy does not vote until all voters have answered, and then only for the best log.
+//   - A node whose directory is damaged neither votes nor founds a quorum. It joins as a new member.
 //   - A member with committed entries that the leader lacks keeps its directory, and waits for a recovery.
 //
 // greeter.mu is the only lock, and is a leaf. A [Member] has one goroutine, which keeps asking these questions while

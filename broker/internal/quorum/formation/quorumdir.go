@@ -21,11 +21,17 @@ func (s *starter) inspect(ctx context.Context) error {
 	if err := s.inspectLogDirs(&h, &ids); err != nil {
 		return err
 	}
-	if err := s.withEmbedded(func(tree meta.Tree) error { return s.inspectEmbedded(ctx, tree, &h, &ids) }); err != nil {
+	err := s.withEmbedded(func(tree meta.Tree) error { return s.inspectEmbedded(ctx, tree, &h, &ids) })
+	if errors.Is(err, meta.ErrDamaged) && (s.store != nil || s.damaged != nil) {
+		s.Logger.Warn("the metadata from before this node joined its cluster is damaged; it is not needed, so delete it",
+			"file", s.metadataFile())
+	} else if err != nil {
 		return err
 	}
 	h.Node, h.Cluster = ids.node, ids.cluster
 	switch {
+	case s.damaged != nil:
+		h.Metadata, h.Users = false, false
 	case !h.inQuorum():
 	case h.succeeds(h.Quorum):
 		h.Quorum, h.Member, h.Servers, s.frozen = rpc.Quorum{}, rpc.Member{}, nil, nil
@@ -41,27 +47,40 @@ func (s *starter) inspect(ctx context.Context) error {
 	return nil
 }
 
-func (s *starter) inspectQuorum(h *hello, ids *claims) error {
-	id, err := store.ReadIdentity(s.MetadataDir)
-	if errors.Is(err, store.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	h.Quorum, h.Member = id.Quorum, id.Self
-	s.copyMark, h.Copied = store.IsCopy(s.MetadataDir)
+func (s *starter) inspectQuorum(h *hello, ids *claims) (err error) {
+	var damaged *store.DamageError
 	switch s.store, err = store.Open(s.MetadataDir); {
+	case errors.Is(err, store.ErrNotFound):
+		return nil
+	case errors.As(err, &damaged):
+		return s.inspectDamaged(damaged, ids)
 	case errors.Is(err, store.ErrFrozen):
 		s.frozen = err
-	case h.Copied && errors.Is(err, meta.ErrDamaged): // as a copy of a running node may be
-		s.damaged = err
 	case err != nil:
 		return err
 	default:
 		h.Servers, h.History = s.store.Servers, s.store.Summary().History
 	}
+	id, err := store.ReadIdentity(s.MetadataDir)
+	if err != nil {
+		return err
+	}
+	h.Quorum, h.Member = id.Quorum, id.Self
+	s.copyMark, h.Copied = store.IsCopy(s.MetadataDir)
 	return ids.add(filepath.Join(s.MetadataDir, store.DirName), id.Self.Node, id.Quorum.Cluster)
+}
+
+// inspectDamaged uses what is left of the identity only to keep the node out of the wrong quorum. The others are not
+// told of it, because a wrong generation would make them leave theirs.
+func (s *starter) inspectDamaged(cause *store.DamageError, ids *claims) error {
+	s.Logger.Warn("this node's copy of the metadata is damaged; it joins as a new member and copies that of the others",
+		"dir", cause.Path, "error", cause.Err)
+	id, known := store.SalvageIdentity(s.MetadataDir)
+	s.damaged = &damage{cause: cause, generation: id.Quorum.Generation}
+	if !known {
+		return nil
+	}
+	return ids.add(cause.Path, id.Self.Node, id.Quorum.Cluster)
 }
 
 // closeStore closes a quorum directory to which nothing has been written.

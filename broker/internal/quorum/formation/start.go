@@ -61,7 +61,7 @@ type starter struct {
 	store     *store.Store // the quorum directory, until the node takes it over
 	frozen    error        // why that cannot be opened
 	copyMark  string       // see situation
-	damaged   error
+	damaged   *damage
 	diverged  error
 	floor     rpc.Position // see decision
 	discarded bool

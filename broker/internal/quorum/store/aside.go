@@ -37,6 +37,7 @@ type Aside struct {
 }
 
 // Unreviewed returns the directories that were set aside, have a readable identity, and are not marked as reviewed.
+// A damaged one whose files name two identities is listed with each.
 func Unreviewed(dir string) (list []Aside, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -47,7 +48,7 @@ func Unreviewed(dir string) (list []Aside, err error) {
 		if _, err := os.Lstat(filepath.Join(path, reviewedFile)); err == nil {
 			continue
 		}
-		if id, err := readIdentity(path); err == nil {
+		for _, id := range identities(path) {
 			list = append(list, Aside{Path: path, Identity: id})
 		}
 	}

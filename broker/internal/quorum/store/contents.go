@@ -47,6 +47,9 @@ func ReadOffline(dir string) (*Contents, error) {
 
 func read(path string) (*Contents, error) {
 	id, err := readIdentity(path)
+	if errors.Is(err, state.ErrNewerFormat) && len(identities(path)) > 0 {
+		return nil, fmt.Errorf("%s and %s have different formats", identityFile, databaseFile)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +105,9 @@ func (c *Contents) restoreSnapshot(db *database) error {
 		return err
 	}
 	defer f.Close()
+	if err := checkSnapshot(filepath.Dir(f.Name()), c.snapshot, f); err != nil {
+		return err
+	}
 	if err := c.Machine.Restore(f); err != nil {
 		return err
 	}

@@ -113,10 +113,9 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// The first two pages are left out: bbolt takes damage there for a torn write, and returns to the transaction before.
 func TestOverwrittenPage(t *testing.T) {
 	size := os.Getpagesize()
-	for page := 2; page < 8; page++ {
+	for page := range 8 {
 		for _, fill := range []byte{0, 0xff} {
 			dir := founded(t)
 			rewrite(t, file(t, dir, databaseFile), func(b []byte) []byte {
@@ -138,7 +137,9 @@ func TestLaterFormat(t *testing.T) {
 	byEntry, byIdentity := founded(t), founded(t)
 	s := open(t, byEntry)
 	check(t, errors.Join(s.Log.StoreLog(&raft.Log{Index: 6, Term: 2, Data: []byte{9}}), s.Close()))
-	rewrite(t, file(t, byIdentity, identityFile), replace(`"format":1`, `"format":2`))
+	for _, name := range []string{identityFile, databaseFile} {
+		rewrite(t, file(t, byIdentity, name), replace(`"format":1`, `"format":2`))
+	}
 	for _, dir := range []string{byEntry, byIdentity} {
 		if _, err := Open(dir); !errors.Is(err, state.ErrNewerFormat) || strings.Contains(err.Error(), "move that") {
 			t.Errorf("got %v", err)

@@ -13,15 +13,18 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"gregor/broker/internal/core/boltfile"
 	"gregor/broker/meta"
 )
 
 // Keys of the stable store.
 const (
-	termKey     = "CurrentTerm"     // raft's
-	identityKey = "gregor.identity" // ties the file to its directory
-	snapshotKey = "gregor.snapshot" // the index of the newest snapshot, so that its loss is noticed
-	historyKey  = "gregor.history"  // the leaderships up to a snapshot
+	termKey      = "CurrentTerm"     // raft's
+	voteTermKey  = "LastVoteTerm"    // raft's
+	candidateKey = "LastVoteCand"    // raft's
+	identityKey  = "gregor.identity" // ties the file to its directory
+	snapshotKey  = "gregor.snapshot" // the index of the newest snapshot, so that its loss is noticed
+	historyKey   = "gregor.history"  // the leaderships up to a snapshot
 )
 
 // database is raft.db. It implements raft.StableStore here, and raft.LogStore in log.go.
@@ -55,6 +58,11 @@ func openDatabase(path string, mode openMode) (*database, error) {
 		// bbolt would make a new database of either.
 		if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 			return nil, missing(databaseFile)
+		}
+	}
+	if mode == readOnly { // which precedes every opening for writes
+		if _, err := boltfile.Check(file, checkValue); err != nil {
+			return nil, fmt.Errorf("%s: %w", databaseFile, err)
 		}
 	}
 	db := &database{path: path, failed: make(chan struct{})}
@@ -104,7 +112,7 @@ func (db *database) change(f func() error) error {
 	}
 	err := guard(func() error {
 		if db.pendingTerm != 0 {
-			if err := db.bolt.SetUint64([]byte(termKey), db.pendingTerm); err != nil {
+			if err := db.putNumber(termKey, db.pendingTerm); err != nil {
 				return err
 			}
 			db.pendingTerm = 0
@@ -113,6 +121,7 @@ func (db *database) change(f func() error) error {
 	})
 	switch {
 	case err == nil:
+		recordRevision(db.path)
 		return nil
 	case isDiskFull(err):
 		return fmt.Errorf("write the quorum's log: %w; free some disk space", err)
@@ -122,6 +131,9 @@ func (db *database) change(f func() error) error {
 
 // Set implements raft.StableStore.
 func (db *database) Set(key, value []byte) error {
+	if string(key) == candidateKey {
+		value = withTrailer(value)
+	}
 	db.write.Lock()
 	defer db.write.Unlock()
 	return db.change(func() error { return db.bolt.Set(key, value) })
@@ -136,7 +148,7 @@ func (db *database) SetUint64(key []byte, value uint64) error {
 	db.write.Lock()
 	defer db.write.Unlock()
 	if string(key) != termKey {
-		return db.change(func() error { return db.bolt.SetUint64(key, value) })
+		return db.change(func() error { return db.putNumber(string(key), value) })
 	}
 	if stored, err := db.GetUint64(key); err != nil || stored != value {
 		db.pendingTerm = max(db.pendingTerm, value)
@@ -151,6 +163,9 @@ func (db *database) Get(key []byte) (value []byte, err error) {
 		value, err = db.bolt.Get(key)
 		return err
 	})
+	if string(key) == candidateKey {
+		value, _ = cutTrailer(value) // Open has checked it
+	}
 	return value, err
 }
 

@@ -29,6 +29,7 @@ const (
 	snapshotsDir = "snapshots" // raft chooses this name
 	frozenFile   = "frozen"
 	originalFile = "original" // see copy.go
+	revisionFile = "revision" // see copy.go
 	reviewedFile = "reviewed" // only in a directory that was set aside
 )
 

@@ -6,6 +6,7 @@
 //	    raft.db         raft's log, term and vote (raft-boltdb)
 //	    snapshots/      the newest snapshot (raft's FileSnapshotStore)
 //	    original        when raft.db was created, which tells the directory from a copy of it
+//	    revision        the last transaction of raft.db, which tells that file from an older copy of it
 //	    frozen          where the metadata has moved, if it has
 //
 // The directory appears and disappears by a rename, so a crash leaves all of it or none. A member that has forgotten an

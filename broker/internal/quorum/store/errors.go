@@ -22,6 +22,21 @@ var (
 	ErrFrozen   = errors.New("the cluster's metadata has moved")
 )
 
+// DamageError is a quorum directory that lacks a part, or has a wrong one.
+type DamageError struct {
+	Path string
+	Err  error // matches meta.ErrDamaged
+}
+
+// Error names the damage and the fix.
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("%s: %v; start the node, which will move that directory aside and copy the metadata from the "+
+		"others; if they have no majority, first run gregor cluster recover on one of them", e.Path, e.Err)
+}
+
+// Unwrap returns the damage.
+func (e *DamageError) Unwrap() error { return e.Err }
+
 func missing(what string) error { return fmt.Errorf("%s is missing", what) }
 
 // explain adds the directory and the fix to an error from reading it. What the system did not report is damage.
@@ -39,8 +54,7 @@ func explain(path string, err error) error {
 	case !errors.Is(err, meta.ErrDamaged):
 		err = fmt.Errorf("%w: %v", meta.ErrDamaged, err)
 	}
-	return fmt.Errorf("%s: %w; move that directory out of the data directory and start the node, which then copies the "+
-		"metadata from the others; if they have no majority, first run gregor cluster recover on one of them", path, err)
+	return &DamageError{Path: path, Err: err}
 }
 
 // isDiskFull tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -87,6 +88,13 @@ func through(all []rpc.Leadership, index uint64) []rpc.Leadership {
 type compacted struct {
 	Through     uint64
 	Leaderships []rpc.Leadership
+	Checksum    uint32 `json:",omitempty"` // of the JSON without it; 0 before format 8
+}
+
+func (c compacted) checksum() uint32 {
+	c.Checksum = 0
+	b, _ := json.Marshal(c)
+	return crc32.ChecksumIEEE(b)
 }
 
 func (db *database) readCompacted() (c compacted, err error) {
@@ -96,6 +104,9 @@ func (db *database) readCompacted() (c compacted, err error) {
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &c)
+	}
+	if err == nil && c.Checksum != 0 && c.Checksum != c.checksum() {
+		err = errors.New("it does not match its checksum")
 	}
 	if err != nil {
 		return c, fmt.Errorf("read %s in %s: %w", historyKey, databaseFile, err)
@@ -108,7 +119,9 @@ func (db *database) writeCompacted(s Summary) error {
 	if stored, err := db.readCompacted(); err != nil || stored.Through == s.Snapshot.Index {
 		return err
 	}
-	b, _ := json.Marshal(compacted{s.Snapshot.Index, through(s.Leaderships, s.Snapshot.Index)})
+	c := compacted{Through: s.Snapshot.Index, Leaderships: through(s.Leaderships, s.Snapshot.Index)}
+	c.Checksum = c.checksum()
+	b, _ := json.Marshal(c)
 	if err := db.bolt.Set([]byte(historyKey), b); err != nil && !isDiskFull(err) { // a start must work on a full disk
 		return err
 	}
@@ -127,5 +140,5 @@ func (s *Store) Summary() Summary { return *s.db.summary.Load() }
 
 // ExpectSnapshot gives the store the leaderships of a snapshot that raft is about to install.
 func (s *Store) ExpectSnapshot(index uint64, leaderships []rpc.Leadership) {
-	s.db.expected.Store(&compacted{index, through(leaderships, index)})
+	s.db.expected.Store(&compacted{Through: index, Leaderships: through(leaderships, index)})
 }

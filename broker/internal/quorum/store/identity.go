@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/log/vfs"
 )
 
-// format is the version of the directory's layout.
+// format is the version of the directory's layout. It is in both copies of the identity.
 const format = 1
 
 // maxSmallFile limits the files that are read whole.
@@ -95,4 +96,34 @@ func readIdentity(path string) (Identity, error) {
 		return Identity{}, fmt.Errorf("%s: %w", identityFile, err)
 	}
 	return id, nil
+}
+
+// SalvageIdentity is ReadIdentity for a directory that may be damaged. It reports false unless those copies of the
+// identity that can be read agree. The node must not be running.
+func SalvageIdentity(dir string) (Identity, bool) {
+	path, err := locate(dir)
+	if err != nil {
+		return Identity{}, false
+	}
+	if found := identities(path); len(found) == 1 {
+		return found[0], true
+	}
+	return Identity{}, false
+}
+
+// identities returns the distinct identities that can be read from identity.json and raft.db.
+func identities(path string) (found []Identity) {
+	if id, err := readIdentity(path); err == nil {
+		found = append(found, id)
+	}
+	db, err := openDatabase(path, readOnly)
+	if err != nil {
+		return found
+	}
+	defer db.close()
+	stored, _ := db.Get([]byte(identityKey)) // decoding fails then
+	if id, err := decodeIdentity(stored); err == nil {
+		found = append(found, id)
+	}
+	return slices.Compact(found)
 }

@@ -111,10 +111,13 @@ func (db *database) DeleteRange(from, to uint64) error {
 // index. That happens when a follower is sent a snapshot.
 func (db *database) isStale(index, term uint64) (bool, error) {
 	last, err := db.LastIndex()
-	if err != nil || last < index {
-		return last != 0, err
+	if err != nil || last == 0 {
+		return false, err
 	}
 	var l raft.Log
+	if last < index {
+		return true, db.readLog(last, &l) // the entry's checksum confirms its index
+	}
 	if err := db.readLog(index, &l); err == raft.ErrLogNotFound {
 		return false, nil
 	} else if err != nil {
@@ -132,7 +135,7 @@ func (db *database) adoptSnapshot(index, term uint64) error {
 		if recorded, err := db.GetUint64([]byte(snapshotKey)); err != nil || index < recorded {
 			return err
 		} else if index > recorded {
-			if err := db.bolt.SetUint64([]byte(snapshotKey), index); err != nil {
+			if err := db.putNumber(snapshotKey, index); err != nil {
 				return err
 			}
 		}

@@ -64,7 +64,11 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, err
 	}
 	sink := &snapshotSink{SnapshotSink: file, store: s, index: index, term: term}
-	if err := syncDir(sink.unfinished()); err != nil {
+	err = writeFile(filepath.Join(sink.unfinished(), snapshotChecksumFile), membersChecksum(servers, serversIndex))
+	if err == nil {
+		err = syncDir(sink.unfinished())
+	}
+	if err != nil {
 		_ = sink.Cancel()
 		return nil, err
 	}

@@ -44,6 +44,9 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, explain(path, err)
 	}
+	if err := markIfOverwritten(path); err != nil {
+		return nil, explain(path, err)
+	}
 	db, err := openDatabase(path, readWrite)
 	if err != nil {
 		return nil, explain(path, err)
