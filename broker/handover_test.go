@@ -210,3 +210,20 @@ func TestHandoverNeedsRetention(t *testing.T) {
 	brokertest.Start(t, "data", "log.retention.hours", "168").Stop()
 	brokertest.Start(t, "data")
 }
+
+func TestHandoverDamaged(t *testing.T) {
+	importedKRaft(t)
+	brokertest.Start(t, "data,m").Stop()
+	damage := func(name string) {
+		content, err := os.ReadFile(name)
+		brokertest.Must(t, err, os.WriteFile(name, []byte(strings.Replace(string(content), ".log:", ".loe:", 1)), 0o644))
+	}
+	damage(handoverInM)
+	brokertest.Start(t, "data,m").Stop() // the other directory knows
+	damage(handoverInData)
+	brokertest.WantStartError(t, "data", "if not, delete the damaged file")
+	brokertest.Must(t, os.Remove(handoverInData))
+	if brokertest.Start(t, "data").Topic("t0") == nil {
+		t.Error("the topic is gone")
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -36,10 +37,30 @@ type state struct {
 	RetentionMs  int64 `json:"retentionMs,omitempty"`
 }
 
+// storedState adds a checksum of the state's JSON. Releases before format 8 ignore it, and write none.
+type storedState struct {
+	state
+	Checksum *uint32 `json:"checksum"`
+}
+
+func (s state) checksum() uint32 {
+	b, _ := json.Marshal(s)
+	return crc32.ChecksumIEEE(b)
+}
+
+func decodeState(b []byte) (s state, valid bool) {
+	var stored storedState
+	if json.Unmarshal(b, &stored) != nil || stored.Checksum != nil && *stored.Checksum != stored.checksum() {
+		return state{}, false
+	}
+	return stored.state, true
+}
+
 type directory struct {
 	path    string
 	saved   state
 	tracked bool // saved was read from a file
+	damaged bool // the file is not valid
 	// The shutdown marker is present, absent, or neither if it cannot be read.
 	clean, unclean bool
 	hasEpoch       bool // Kafka before 3.7 writes an empty marker, and so can gregor on a full disk
@@ -62,7 +83,8 @@ func Read(fsys vfs.FS, paths []string) *Dirs {
 	for _, path := range paths {
 		d := directory{path: path}
 		if b, err := vfs.ReadFile(fsys, filepath.Join(path, FileName), maxFileSize); err == nil {
-			d.tracked = json.Unmarshal(b, &d.saved) == nil
+			d.saved, d.tracked = decodeState(b)
+			d.damaged = !d.tracked
 		}
 		var marker struct{ BrokerEpoch int64 }
 		b, err := vfs.ReadFile(fsys, filepath.Join(path, ShutdownFile), maxFileSize)
@@ -122,6 +144,15 @@ func (d directory) markerChanged() bool {
 		return d.saved.Clean || !d.saved.Served
 	}
 	return d.unclean && d.saved.Clean
+}
+
+// Damaged returns the path of a damaged file if no other directory has the saved state, and otherwise "".
+func (ds *Dirs) Damaged() string {
+	i := slices.IndexFunc(ds.all, func(d directory) bool { return d.damaged })
+	if i < 0 || ds.tracked() {
+		return ""
+	}
+	return filepath.Join(ds.all[i].path, FileName)
 }
 
 // KafkaRan reports whether Kafka has run since the state was saved.

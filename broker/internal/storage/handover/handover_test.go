@@ -217,3 +217,15 @@ func TestBareMountPointGetsNoFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestChecksumFormat(t *testing.T) {
+	for text, want := range map[string]bool{
+		`{"retentionMs":5}`:                       true,
+		`{"retentionMs":5,"checksum":2569179996}`: true,
+		`{"retentionMs":4,"checksum":2569179996}`: false,
+	} {
+		if _, valid := decodeState([]byte(text)); valid != want {
+			t.Errorf("%s is valid: %t", text, valid)
+		}
+	}
+}

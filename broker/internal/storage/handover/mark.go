@@ -67,7 +67,7 @@ func (ds *Dirs) MarkServed() error {
 // Forget removes the saved state, when the metadata comes from a ZooKeeper that both brokers keep current.
 func (ds *Dirs) Forget() (err error) {
 	for _, d := range ds.all {
-		if d.tracked {
+		if d.tracked || d.damaged {
 			err = errors.Join(err, ds.fs.Remove(filepath.Join(d.path, FileName)), ds.fs.SyncDir(d.path))
 		}
 	}
@@ -92,20 +92,25 @@ func (ds *Dirs) update(next func(directory) state) error {
 	return errors.Join(errs...)
 }
 
-// write removes the old file first: on a full disk or after a crash, no state is better than a wrong one.
+// write removes the old file first: on a full disk or after a crash, no state is better than a wrong one. The new
+// file appears by a rename, so a partial one is damage.
 func (ds *Dirs) write(dir string, s state) error {
-	content, err := json.Marshal(s)
+	content, err := json.Marshal(storedState{s, new(s.checksum())})
 	if err != nil {
 		return err
 	}
 	name := filepath.Join(dir, FileName)
-	if err := ds.fs.RemoveAll(name); err != nil {
+	unfinished := name + ".tmp"
+	if err := errors.Join(ds.fs.RemoveAll(name), ds.fs.RemoveAll(unfinished)); err != nil {
 		return err
 	}
-	f, err := ds.fs.Create(name)
+	f, err := ds.fs.Create(unfinished)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteAt(content, 0)
-	return errors.Join(err, f.Sync(), f.Close(), ds.fs.SyncDir(dir))
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = ds.fs.Rename(unfinished, name)
+	}
+	return errors.Join(err, ds.fs.SyncDir(dir))
 }
