@@ -326,7 +326,7 @@ func TestHighWatermarkAfterCrash(t *testing.T) {
 	}
 }
 
-// TestLostIdentity: without its meta.properties a directory looks new; what is to be done is said, and it works.
+// TestLostIdentity: without meta.properties and its copy, a directory looks new. The error names the fix.
 func TestLostIdentity(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
@@ -338,9 +338,7 @@ func TestLostIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(path); err != nil {
-		t.Fatal(err)
-	}
+	brokertest.Must(t, os.Remove(path), os.Remove(filepath.Join(dir, "gregor-identity")))
 	for range 2 {
 		err := brokertest.New(t, broker.Config{}, dir).Start(t.Context())
 		if err == nil || !strings.Contains(err.Error(), "set cluster.id="+cluster) {

@@ -29,8 +29,8 @@ type inspection struct {
 	// found are the directories of each topic's partitions.
 	found map[string]map[int32]place
 	maxID int64 // largest producer id seen
-	// outdated means that __cluster_metadata is ignored, because gregor has run since it was written.
-	outdated bool
+	// metadataLost means that gregor has run last, so the topics' settings were in its metadata.
+	metadataLost bool
 	// checkedBytes and totalBytes are the sizes of the finished segments and of all segments, for Progress.
 	checkedBytes, totalBytes int64
 }
@@ -204,10 +204,19 @@ func hasLog(entries []fs.DirEntry) bool {
 	})
 }
 
+// openedByGregor reports whether gregor has run on a directory, and Kafka has not left its broker epoch there since.
+func (in *inspection) openedByGregor(s *logdir.Survey) bool {
+	_, found := metadatadir.RecordedIdentity(in.FS, s.Path)
+	return found && s.BrokerEpoch <= 0
+}
+
 // readMetadata reads __cluster_metadata, which is in one of the directories of Kafka in KRaft mode.
 func (in *inspection) readMetadata() error {
 	p := in.plan
-	if in.outdated = handover.Read(in.FS, in.Dirs).KRaftOutdated(); in.outdated {
+	dirs := handover.Read(in.FS, in.Dirs)
+	outdated := dirs.KRaftOutdated()
+	in.metadataLost = outdated || !dirs.KafkaRan() && slices.ContainsFunc(in.surveys, in.openedByGregor)
+	if outdated {
 		p.Lost = append(p.Lost, "settings and quotas in "+kraft.DirName+": gregor has run since, so they may be out of date; "+
 			"topics are found from their directories")
 		return nil

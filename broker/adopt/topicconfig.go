@@ -28,7 +28,7 @@ func (in *inspection) configure() {
 			guessed++
 		}
 	}
-	if guessed > 0 && in.outdated {
+	if guessed > 0 && in.metadataLost {
 		in.plan.Notes = append(in.plan.Notes, fmt.Sprintf("the configurations of %d topics were in gregor's metadata: "+
 			"they keep all records (retention.ms=-1, no compaction) until you configure them again", guessed))
 	} else if guessed > 0 {
@@ -78,7 +78,10 @@ func (in *inspection) mergeConfig(t *Topic) {
 		t.Config, t.Source = internal(t.Name), FromDefaults
 	case !known:
 		t.Config, t.Source = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}, FromCaution
-		if in.outdated { // the policy may have changed since the topic was last compacted
+		if in.tieredByGregor(t.Name) { // its oldest records are served only with this key
+			t.Config[tieredKey] = "true"
+			t.Config["cleanup.policy"] = "delete"
+		} else if in.metadataLost { // the policy may have changed since the topic was last compacted
 			t.Config["cleanup.policy"] = "delete"
 		} else if in.wasCleaned(t.Name) {
 			t.Config["cleanup.policy"] = "compact"

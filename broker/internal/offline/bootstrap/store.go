@@ -75,6 +75,9 @@ type JoinQuorum func(context.Context) (*quorum.Node, error)
 //
 // The caller must close Dirs and Tree if they are set, even after an error. The tree of a quorum closes with its node.
 func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
+	if s.config.Initial.ZooKeeper.Connect == "" { // otherwise it needs the session
+		s.restoreIdentities(ctx)
+	}
 	location, err := metadatadir.ForStart(s.config.FS, s.config.Initial, s.config.Logger)
 	if err != nil {
 		return err
@@ -107,6 +110,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	if err := s.openLogDirs(options); err != nil {
 		return err
 	}
+	s.recordIdentities()
 	if err := location.Record(s.config.FS); err != nil {
 		s.config.Logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
 	}

@@ -40,6 +40,7 @@ func (s *Store) openZooKeeper(ctx context.Context) (clusterID string, nodeID int
 	if err := metadatadir.CheckNotMoved(ctx, tree, s.Where()); err != nil {
 		return "", nodeID, err
 	}
+	s.restoreIdentities(ctx)
 	data, _, err := tree.Get(ctx, meta.ClusterIDPath)
 	if errors.Is(err, meta.ErrNoNode) {
 		err = s.checkNoLocalTopics()
