@@ -46,6 +46,7 @@ type page struct {
 	Next, Previous string
 	Summary        string
 	More, Complete bool
+	Deleted        string `json:"deleted_offsets"`
 }
 
 func (p page) values() string {

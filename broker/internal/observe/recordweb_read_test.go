@@ -172,3 +172,16 @@ func TestTransactions(t *testing.T) {
 	f.want(f.read("text=p&isolation=read_uncommitted").values(), "open dropped kept")
 	f.Get(topicPath+"/records?text=open").Want(200, "Open transactions hold back 1 offset").Without("No record")
 }
+
+func TestPagesPassOverNothingSilently(t *testing.T) {
+	f := startRecordPages(t, 2)
+	f.write(0, at(1, "k", "a"), at(2, "k", "b"), at(3, "k", "c"))
+	first := f.read("limit=1")
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](f.kafka, 2, kafkatest.DeleteRecordsRequest("t", 0, 2))
+	second := f.read("after=%s", first.Next)
+	f.want([]any{second.values(), second.Deleted, second.More}, "[c 1 false]")
+	f.want(f.read("").Deleted, "")
+
+	f.kafka.SetTopicConfig("t", "gregor.read.enabled", "0")
+	f.want(f.read("after=%s", second.Next).More, true)
+}

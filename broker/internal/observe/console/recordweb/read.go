@@ -26,6 +26,7 @@ type pageJSON struct {
 	More     bool   `json:"more"`
 	Partial  bool   `json:"partial,omitempty"`
 	Held     int64  `json:"held_offsets,string"`
+	Expired  int64  `json:"deleted_offsets,string,omitempty"`
 	recordview.Gaps
 }
 
@@ -68,9 +69,10 @@ func readJSON(w http.ResponseWriter, r *web.Request) error {
 	if q.NewestFirst {
 		next, previous, more = page.Older, page.Newer, page.HasOlder
 	}
+	more = more || len(page.Unavailable) > 0 // a partition that could not be read is not at its end
 	return web.JSON(w, http.StatusOK, pageJSON{
 		Items: encodeRecords(page.Records), Next: next.String(), Previous: previous.String(), More: more,
-		Partial: page.Partial, Held: page.Held, Gaps: page.Gaps,
+		Partial: page.Partial, Held: page.Held, Expired: page.Expired, Gaps: page.Gaps,
 	})
 }
 

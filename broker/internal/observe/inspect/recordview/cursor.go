@@ -69,3 +69,11 @@ func badCursor(text string) error {
 	return kafkaerr.New(kerr.InvalidRequest,
 		"%.100q is not a position; pass one on as an earlier answer gave it, or leave it out", text)
 }
+
+// distanceTo returns the number of offsets by which later is ahead of c.
+func (c Cursor) distanceTo(later Cursor) (offsets int64) {
+	for partition, offset := range c {
+		offsets += max(0, later[partition]-offset)
+	}
+	return offsets
+}

@@ -56,6 +56,7 @@ type Page struct {
 	HasOlder, HasNewer bool
 	Partitions         int   // of the topic
 	Held               int64 // offsets that cannot be read until open transactions end
+	Expired            int64 // offsets after Query.From that were deleted before this page got to them
 	// Partial says that a limit of time or bytes, or the user's quota, has ended the reading. Nothing is lost, but the
 	// next page may have records that belong before some of these.
 	Partial bool
@@ -113,6 +114,9 @@ func Read(ctx context.Context, c relay.Caller, q Query) (Page, error) {
 	page := Page{Gaps: g.Gaps, Records: g.records, Partitions: len(l.Leaders), Held: g.held(), Partial: g.exhausted}
 	if page.Older, page.Newer = g.cursors(in.Partitions); q.NewestFirst {
 		page.Older, page.Newer = page.Newer, page.Older
+	}
+	if !q.NewestFirst {
+		page.Expired = q.From.distanceTo(page.Older)
 	}
 	for _, p := range g.partitions {
 		page.HasOlder = page.HasOlder || p.Opened && page.Older[p.Partition] > p.Readable.From

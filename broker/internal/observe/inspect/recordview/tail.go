@@ -130,9 +130,7 @@ func (t *Tail) step(ctx context.Context) (TailStep, error) {
 	}
 	step := TailStep{Gaps: g.Gaps, Records: g.records}
 	step.Before, step.After = g.cursors(from)
-	for partition, offset := range t.cursor {
-		step.Expired += max(0, step.Before[partition]-offset)
-	}
+	step.Expired = t.cursor.distanceTo(step.Before)
 	step.Skipped = t.catchUp(g.partitions, len(g.records), step.After)
 	t.cursor, t.due = step.After, time.Now().Add(min(max(tailInterval, tailRest*g.busy), maxTailPause))
 	t.idle = len(g.records) == 0 && len(g.Unavailable) == 0
