@@ -111,15 +111,17 @@ func (t *term) decideISRs(
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		topic := topics.find(in)
+		var name string
 		var effective config.Topic
 		if topic != nil {
+			name = topic.Name
 			if effective, err = replica.EffectiveConfig(t.settings(), topic.Config); err != nil {
 				return nil, nil, err
 			}
 		}
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
-			next, err := t.nextISR(r, topic, p, t.conditions(brokers, topic.Name, &effective, nil))
+			next, err := t.nextISR(r, topic, p, t.conditions(brokers, name, &effective, nil))
 			if errs[p] = err; next == nil {
 				continue
 			}
@@ -129,7 +131,7 @@ func (t *term) decideISRs(
 			}
 			changed[topic.states[p.Partition]] = true
 			d := newISRDecision(topic, p.Partition)
-			d.Next = t.conditions(brokers, topic.Name, &effective, nil).ChangeISR(d.Next, next)
+			d.Next = t.conditions(brokers, name, &effective, nil).ChangeISR(d.Next, next)
 			d.Next.Recovering = p.LeaderRecoveryState != 0
 			d.reasons = []string{"the leader has changed the ISR"}
 			decisions = append(decisions, d)
