@@ -49,9 +49,10 @@ func TestAnAbandonedChangeIsHiddenUntilCommittedAndThenCounts(t *testing.T) {
 
 // A topic that comes from Kafka may have settings under which a committed record, and so an id, can be lost.
 func TestNoIDIsGivenOutWithoutASync(t *testing.T) {
-	c := start(t, "log.flush.interval.messages", "1000")
+	c := start(t)
 	k := c.Broker.Dial()
 	k.CreateTopic("_schemas", 1, "cleanup.policy", "compact")
+	c.Broker.SetTopicConfig("_schemas", "flush.messages", "1000")
 	play(c, "POST /subjects/s/versions {$A} -> 42205 flush.messages=1")
 	setTopic(k, "_schemas", "flush.messages", "1")
 	play(c, "POST /subjects/s/versions {$A} -> 200")
