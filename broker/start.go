@@ -111,6 +111,8 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.attachMonitor(s)
 	b.server.Serve()
 	b.http.Serve()
+	s.records.unfinished.Start()
+	b.onStop(s.records.unfinished.Stop)
 	b.maintenance.Start(b.store.Dirs)
 	s.tiered.service.Start()
 	s.mirror.Start()

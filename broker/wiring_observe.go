@@ -76,6 +76,8 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Tiered:        s.inspection.tiered,
 		Archiver:      s.storage.archiver,
 		Delivery:      s.records.delivery,
+		Unfinished:    s.records.unfinished,
+		Losses:        s.records.losses,
 		KeyIndexes:    s.storage.keyIndexes,
 		SearchedBytes: &s.inspection.searchedBytes,
 		Groups:        s.coordinators.groups,
@@ -86,6 +88,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	}
 	s.controlPlane.moves.Register(questions)
 	s.registry.Register(questions)
+	s.records.unfinished.Register(questions)
 	s.tiered.service.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
@@ -141,6 +144,7 @@ func (b *Broker) attachMonitor(s *services) {
 		SearchedBytes: s.inspection.searchedBytes.Load,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   s.records.deadLetters.Stats,
+		Losses:        s.records.losses.All,
 		Delivery:      s.records.delivery.Stats,
 		Mirror:        s.mirror.Stats,
 		ShareFetches:  s.records.shareFetches.Stats,

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/records/sharefetch/deadletter"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/transfer"
@@ -22,6 +23,8 @@ type recordParts struct {
 	produce       *produce.Handler // also appends dead letters and delayed records
 	deadLetters   *deadletter.Writer
 	shareFetches  *sharefetch.Handler
+	losses        *unfinished.Losses
+	unfinished    *unfinished.Tracker
 	delivery      *delivery.Engine
 	deliveryState *deliverystate.Store
 }
@@ -30,11 +33,13 @@ type recordParts struct {
 func (b *Broker) startRecords(ctx context.Context, s *services) error {
 	s.records.produce = b.serveProduce(s)
 	b.serveFetch(s)
-	b.serveLogOffsets()
+	s.records.losses = unfinished.NewLosses(b.logger)
 	s.records.deadLetters = b.startDeadLetters(s)
 	s.records.shareFetches = b.serveShareFetch(s)
+	s.records.unfinished = b.trackUnfinished(s)
+	b.serveLogOffsets(s)
 	s.records.delivery, s.records.deliveryState = b.newDelivery(ctx, s)
-	testhook.Visit(ctx, &s.records.deadLetters, &s.records.shareFetches, &s.records.delivery)
+	testhook.Visit(ctx, &s.records.deadLetters, &s.records.shareFetches, &s.records.delivery, &s.records.losses)
 	return nil
 }
 
@@ -70,10 +75,11 @@ func (b *Broker) serveFetch(s *services) {
 }
 
 // serveLogOffsets serves the requests about offsets, two of which also carry questions between brokers.
-func (b *Broker) serveLogOffsets() {
+func (b *Broker) serveLogOffsets(s *services) {
 	catalog := b.replicas.Catalog()
 	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetention, b.logger)
 	handler.Workspace, handler.Settings = workspace.For(b.conf), b.settings.Current
+	handler.BeforeDelete = s.records.unfinished.Watch
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
 }
 
@@ -81,15 +87,18 @@ func (b *Broker) serveLogOffsets() {
 // slow topic does not hold up the coordinators' requests.
 func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
 	writer := deadletter.New(deadletter.Config{
+		NodeID:      b.store.NodeID,
 		Catalog:     b.replicas.Catalog(),
 		Settings:    s.server.groupConfig,
 		As:          b.router.As,
 		Append:      s.records.produce.Append,
 		Peers:       b.newPeerPool(),
 		CreateTopic: s.controlPlane.topics.Ensure,
+		Losses:      s.records.losses,
 		Logger:      b.logger,
 		Now:         b.clock.Stamp,
 	})
+	b.checks.Add(writer.Problems)
 	b.onStop(writer.Stop)
 	return writer
 }
@@ -103,6 +112,7 @@ func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
 		Groups:       s.server.groupConfig,
 		State:        s.coordinators.shareState,
 		DeadLetters:  s.records.deadLetters,
+		Losses:       s.records.losses,
 		Logger:       b.logger,
 		Now:          b.clock.Due,
 		CountTraffic: b.countsTraffic(),
@@ -111,6 +121,21 @@ func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
 	b.router.Add(handler.Routes()...)
 	b.onStop(handler.Stop)
 	return handler
+}
+
+// trackUnfinished tells retention how far the groups of gregor.retention.groups have come. serve starts the tracker.
+func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
+	tracker := unfinished.NewTracker(unfinished.Config{
+		Catalog:     b.replicas.Catalog(),
+		Groups:      s.coordinators.groups,
+		GroupConfig: s.server.groupConfig,
+		Relay:       b.newRelay(),
+		Losses:      s.records.losses,
+		SkipDeleted: s.records.shareFetches.SkipDeleted,
+		Logger:      b.logger,
+	})
+	b.maintenance.SetGroups(tracker)
+	return tracker
 }
 
 // newDelivery returns the engine of delayed delivery, which serve starts, and the store of its progress.

@@ -18,6 +18,9 @@ func noteIgnoredKeys(t *controller.Topic, left *Left) {
 	if config.DeliveryOf(t.Config).To != "" {
 		warn("gregor.deliver.to", "records that wait for delivery")
 	}
+	if strings.Trim(t.Config["gregor.retention.groups"], ", ") != "" {
+		warn("gregor.retention.groups", "records that the groups have not finished")
+	}
 	if strings.EqualFold(strings.TrimSpace(t.Config["gregor.archive"]), "true") {
 		warn("gregor.archive", "expired records without archiving them")
 	}

@@ -21,6 +21,7 @@ func TestExportWarnsOfRecordsThatKafkaDoesNotKeep(t *testing.T) {
 		{Name: "archived", ID: [16]byte{1}, Partitions: one, Config: map[string]string{"gregor.archive": "TRUE"}},
 		{Name: "delayed", ID: [16]byte{2}, Partitions: one, Config: map[string]string{"gregor.deliver.to": "plain"}},
 		{Name: "plain", ID: [16]byte{3}, Partitions: one, Config: map[string]string{"gregor.archive": "false"}},
+		{Name: "jobs", ID: [16]byte{5}, Partitions: one, Config: map[string]string{"gregor.retention.groups": "workers"}},
 		{Name: "old", ID: [16]byte{4}, Partitions: one, Config: map[string]string{"remote.storage.enable": "true"}},
 	}})
 	if err != nil {
@@ -37,7 +38,8 @@ func TestExportWarnsOfRecordsThatKafkaDoesNotKeep(t *testing.T) {
 	}
 	for _, left := range []Left{toKRaft, toZooKeeper} {
 		got := strings.Join(left.Changed, "\n")
-		if len(left.Changed) != 3 || !strings.Contains(got, "topic old is tiered") ||
+		if len(left.Changed) != 4 || !strings.Contains(got, "topic old is tiered") ||
+			!strings.Contains(got, "topic jobs: Kafka ignores gregor.retention.groups") ||
 			!strings.Contains(got, "topic archived: Kafka ignores gregor.archive") ||
 			!strings.Contains(got, "topic delayed: Kafka ignores gregor.deliver.to") {
 			t.Errorf("the warnings are %q", left.Changed)

@@ -57,7 +57,8 @@ func newCatalog(lists ...[]key) catalog {
 var (
 	topicCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys(),
-			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys(), topicMirrorKeys(), topicRegistryKeys())
+			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys(), topicMirrorKeys(), topicRegistryKeys(),
+			topicRetentionGroupKeys())
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),

@@ -74,6 +74,8 @@ type Topic struct {
 	KeyIndex bool
 	Delivery Delivery
 	topicTiering
+
+	retentionGroups string // not a slice, so that a Topic stays comparable
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -164,7 +166,7 @@ func (s *Server) ValidateTopic(overrides map[string]string) error {
 		return &TopicError{Key: "min.compaction.lag.ms", text: fmt.Sprintf(
 			"conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", t.MinCompactionLagMs, t.MaxCompactionLagMs)}
 	}
-	return cmp.Or(s.checkArchive(&t), checkDelivery(&t), checkRemote(&t))
+	return cmp.Or(s.checkArchive(&t), checkDelivery(&t), checkRemote(&t), checkRetentionGroups(&t))
 }
 
 // topicValue returns the effective value of a topic's key: its own, else what the broker's keys give, else the key's default.
@@ -188,6 +190,11 @@ func (s *Server) topicValue(k *key, overrides map[string]string) any {
 				return v // no limit, in every unit
 			}
 			return v * from.unit
+		case []string:
+			if k.name == "cleanup.policy" && retentionGroupsOf(overrides) != "" {
+				return withoutCompaction(v)
+			}
+			return v
 		default:
 			return v
 		}
@@ -278,6 +285,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
 	t.Restoring, t.Mirror = r.boolean("gregor.restoring"), r.text("gregor.mirror")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
+	t.retentionGroups = retentionGroupsOf(overrides)
 	r.remote(&t)
 	return t
 }

@@ -203,7 +203,7 @@ func TestGivingUp(t *testing.T) {
 
 	f.client.MustAlter(kmsg.ConfigResourceTypeGroupConfig, deadLetterGroup, kafkatest.Delete(topicKey))
 	f.awaitDone(2)
-	f.awaitLog("archived without dead letters")
+	f.awaitLog("given up records without dead letters")
 	if n := closed.done.Load(); n != 0 {
 		t.Errorf("the closed queue has reported %d dead letters", n)
 	}

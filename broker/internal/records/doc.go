@@ -16,6 +16,7 @@
 //	sharefetch/sharesession    share sessions and their epochs
 //	sharefetch                 ShareFetch and ShareAcknowledge
 //	sharefetch/deadletter      writes rejected and undeliverable records to the dead-letter topic
+//	unfinished                 tells retention what groups still need, and counts what they have lost
 //
 // Delayed delivery is in these (docs/design/delivery.md):
 //

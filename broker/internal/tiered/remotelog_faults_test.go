@@ -226,6 +226,20 @@ func TestRetentionWaitsForItsTime(t *testing.T) {
 	}
 }
 
+func TestRemoteRetentionWaitsForGroups(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	c := b.Dial()
+	c.FindCoordinator("audit")
+	kafkatest.WaitFor(t, func() bool { return c.CommitOffset("audit", topic, 25) == 0 })
+	c.MustAlter(kafkatest.TopicResource, topic, kafkatest.Set("gregor.retention.groups", "audit"),
+		kafkatest.Set("retention.ms", "1"), kafkatest.Set("local.retention.ms", "1"))
+	awaitObjects(t, store, 20, 30)
+	if start := b.Partition(topic, 0).Log.StartOffset(); start != 20 {
+		t.Errorf("the log starts at %d, want 20", start)
+	}
+}
+
 func TestFullDiskOffloadsWithoutAClaim(t *testing.T) {
 	t.Parallel()
 	b, store := filled(t)

@@ -42,6 +42,9 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if err == nil {
 			err = a.checkNewTiering(ctx, t)
 		}
+		if err == nil {
+			err = a.checkRetentionGroups(ctx, t.Name, nil, givenKeys(t))
+		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, failedCreation(name, err))
 			continue

@@ -29,6 +29,7 @@ func MirroredKeys() []string {
 	return []string{
 		"retention.ms", "retention.bytes", "cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms",
 		"max.compaction.lag.ms", "segment.bytes", "segment.ms", "max.message.bytes", "message.timestamp.type",
+		retentionGroupsKey,
 	}
 }
 

@@ -2,7 +2,6 @@ package topics
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,7 +9,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
@@ -113,37 +111,12 @@ func checkLocalRetention(c *config.Topic) error {
 	return nil
 }
 
-// checkClusterTiers also counts the brokers that are down, if they are members of the quorum or replicas of the topic.
 func (a *Admin) checkClusterTiers(ctx context.Context, topic string) error {
-	if !a.settings().InCluster() {
-		return nil
+	id, found, err := a.findBrokerWithout(ctx, TieredCapability, topic)
+	if found {
+		return cannotTier(kerr.InvalidConfig, id, topic)
 	}
-	ids, err := knownbrokers.Members(ctx, a.tree)
-	if err != nil {
-		return err
-	}
-	if t := a.catalog.ByName(topic); t != nil {
-		for _, p := range t.Partitions() {
-			ids = append(ids, p.Leadership().Replicas...)
-		}
-	}
-	live, err := a.control.Brokers(ctx)
-	if err != nil {
-		return err
-	}
-	known, err := knownbrokers.Read(ctx, a.tree)
-	if err != nil {
-		return err
-	}
-	for id, node := range live {
-		known[id] = knownbrokers.Registration{Capabilities: node.Capabilities}
-	}
-	for _, id := range slices.AppendSeq(ids, maps.Keys(live)) {
-		if !slices.Contains(known[id].Capabilities, TieredCapability) {
-			return cannotTier(kerr.InvalidConfig, id, topic)
-		}
-	}
-	return nil
+	return err
 }
 
 // checkTieredMoves refuses new replicas of tiered topics on a broker that has joined without a store.

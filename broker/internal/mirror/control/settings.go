@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/mirror/link"
@@ -56,6 +57,10 @@ func (r *round) changedKeys(ctx context.Context, due []topic) (map[string]map[st
 	wanted := map[string]map[string]string{}
 	for _, t := range due {
 		keys, refused := rules.Settings(settings[t.name].Values)
+		// A source that does not know this key is no reason to drop it, unless the two would be in conflict.
+		if len(t.local.Config().RetentionGroups()) > 0 && strings.Contains(keys["cleanup.policy"], "compact") {
+			keys["gregor.retention.groups"] = ""
+		}
 		next, err := maps.Clone(t.local.Overrides()), settings[t.name].Err
 		if maps.Copy(next, keys); err == nil && !maps.Equal(next, t.local.Overrides()) {
 			if err = r.Settings().ValidateTopic(next); err == nil {

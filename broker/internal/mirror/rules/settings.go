@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"slices"
+
 	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/topics"
 )
@@ -21,6 +23,9 @@ func Settings(source map[string]string) (keys map[string]string, refused []strin
 		default:
 			refused = append(refused, key)
 		}
+	}
+	if slices.Contains(refused, "gregor.retention.groups") {
+		keys["retention.ms"], keys["retention.bytes"] = "-1", "-1"
 	}
 	return keys, refused
 }

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/observe/inspect/txnview"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/records/delivery"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
@@ -64,6 +65,8 @@ type Parts struct {
 	Archiver    *archiver.Archiver
 	Tiered      *status.Reporter
 	Delivery    *delivery.Engine
+	Unfinished  *unfinished.Tracker
+	Losses      *unfinished.Losses
 	KeyIndexes  *keyindex.Indexer
 	// SearchedBytes counts what searches read.
 	SearchedBytes *atomic.Int64
@@ -89,7 +92,9 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	}
 	accessview.Register(r, accessview.Config{NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit})
 	history.Register(r, recorder, p.Catalog)
-	explainer := groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source}
+	explainer := groupexplain.Config{
+		Groups: p.Groups, Catalog: p.Catalog, Source: source, Maintenance: p.Maintenance, Losses: p.Losses,
+	}
 	groupview.Register(r, source, recorder, explainer.Judge)
 	groupexplain.Register(r, explainer)
 	brokerview.Register(r, brokerview.Config{
@@ -99,7 +104,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	})
 	topicview.Register(r, topicview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,
-		Archiver: p.Archiver, Tiered: p.Tiered, Delivery: p.Delivery, History: recorder, Now: p.Now,
+		Archiver: p.Archiver, Tiered: p.Tiered, Delivery: p.Delivery, Groups: p.Unfinished, History: recorder, Now: p.Now,
 	})
 	recordview.Register(r, recordview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Quotas: p.Quotas, Audit: p.Audit,

@@ -64,6 +64,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	groups := readGroups(ctx, src, s.lag)
 	groups.writeSummaries(p)
 	writeDeadLetters(p, src.DeadLetters())
+	writeLosses(p, src.Losses())
 	writeDelivery(p, src.Delivery(), s.lateness)
 	writeMirror(p, src.Mirror())
 	writeTiered(p, src.Tiered)

@@ -30,6 +30,7 @@ import (
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/records/sharefetch/deadletter"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"
@@ -72,6 +73,7 @@ type Sources struct {
 	Archive      func() archiver.Stats
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
+	Losses       func() []unfinished.Loss
 	Delivery     func() []delivery.Stats
 	Mirror       func() []fetcher.Stats
 	ShareFetches func() sharefetch.Stats

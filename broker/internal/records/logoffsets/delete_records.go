@@ -98,6 +98,7 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 		if d.result.ErrorCode != 0 {
 			continue
 		}
+		h.BeforeDelete(d.partition)
 		before := d.partition.Log.StartOffset()
 		if err := d.partition.Log.MoveStart(d.start); err != nil {
 			d.setError(err)

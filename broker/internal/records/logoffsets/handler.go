@@ -22,6 +22,8 @@ type Handler struct {
 	Workspace *workspace.Pool
 	// Settings returns the settings in effect.
 	Settings func() *config.Server
+	// BeforeDelete is called before DeleteRecords moves the log start of a partition. It is required.
+	BeforeDelete func(*replica.Partition)
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords

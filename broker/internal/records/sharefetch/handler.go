@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharesession"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/quota"
 	"gregor/wire"
@@ -33,6 +34,7 @@ type Config struct {
 	Groups      *groupconfig.Source
 	State       *sharecoord.Client
 	DeadLetters *deadletter.Writer
+	Losses      *unfinished.Losses
 	Logger      *slog.Logger
 	// Now is the wall clock, from which by_duration counts back.
 	Now func() time.Time

@@ -83,7 +83,11 @@ func (s *sharePartition) chooseStart(state sharestate.State) (sharestate.State, 
 	state.DeliveryCompleteCount, state.Batches = 0, nil
 	done := make(chan result, 1)
 	s.handler.config.State.Write(s.key, state, func(failure *kerr.Error) { done <- result{state, failure} })
-	return s.await(done)
+	stored, err := s.await(done)
+	if err == nil {
+		s.countBeforeStart(stored.StartOffset)
+	}
+	return stored, err
 }
 
 // await returns the result of a call, with an error that share consumers retry. The Java client throws on the codes of

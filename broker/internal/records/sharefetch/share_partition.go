@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/sharefetch/sharesession"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -104,6 +105,8 @@ func (s *sharePartition) checkLeadership() {
 
 // apply carries out the effects of an event.
 func (s *sharePartition) apply(effects sharepartition.Effects) {
+	s.countLoss(unfinished.Deleted, effects.Deleted)
+	s.countLoss(unfinished.GivenUp, effects.GivenUp)
 	if p, ok := effects.Reply.To.(*partitionRequest); ok {
 		p.acknowledged(effects.Reply.Err)
 	}

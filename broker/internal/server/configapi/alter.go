@@ -108,7 +108,11 @@ func (h *Handlers) alterTopic(ctx context.Context, req api.Request, name string,
 	}
 	return h.AlterTopic(ctx, req, name, validateOnly, func(keys configsync.Keys) (configsync.Keys, error) {
 		keys, err := change(keys, func(key string) *config.Entry {
-			return first(h.Settings.Current().DescribeTopic(keys, []string{key}))
+			describe := h.Settings.Current().DescribeTopic
+			if e := first(describe(keys, []string{key})); e != nil {
+				return e
+			}
+			return first(describe(map[string]string{key: ""}, []string{key})) // a hidden key is described only if set
 		})
 		if err != nil {
 			return nil, err

@@ -52,6 +52,9 @@ type Deletion struct {
 func (m *Manager) DeleteEarly(
 	ctx context.Context, below map[*replica.Partition]int64, keepMs int64, reason string,
 ) []Deletion {
+	if len(below) > 0 {
+		m.groups.Refresh(ctx)
+	}
 	var due []expiry
 	for p, offset := range below {
 		limits, ok := m.earlyLimits(p, keepMs)

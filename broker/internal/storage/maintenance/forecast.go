@@ -23,6 +23,9 @@ type Forecast struct {
 	Disk       config.Disk // the watermarks; zero unless they may delete segments of this topic
 	Failure    error       // why the last check could not delete segments
 	Compaction *Compaction // nil unless the topic is compacted
+	Holds      []Hold      // of gregor.retention.groups
+
+	overdue []log.SegmentForecast // beyond the retention, and kept for a group
 }
 
 // Deletable returns the oldest segments of a forecast, up to the first that retention keeps.
@@ -77,6 +80,7 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 	if expendable(p.Topic, f.Config) {
 		f.Disk = m.settings().Disk
 	}
+	holds := m.holds(p, f.Config)
 	limits := latest.limit(m.protect(p, f.Config, Limits(f.Config)))
 	if hasRemoteOnly(p) {
 		limits = limits.Keeping(0, KeepBehindRemote)
@@ -87,7 +91,10 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 	if f.Forecast, err = p.Log.Forecast(ctx, limits); err != nil {
 		return Forecast{}, err
 	}
-	markUndelivered(f.Segments, p.FirstUndelivered())
+	if f.Config.Mirror == "" {
+		f.addHolds(p, holds)
+	}
+	markKept(f.Segments, p.FirstUndelivered(), KeepUndelivered)
 	if f.Config.CleanupPolicy.Compact {
 		f.Compaction = m.cleaner.forecast(p, f.Config)
 	}

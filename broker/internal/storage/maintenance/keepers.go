@@ -30,22 +30,23 @@ func (m *Manager) protect(p *replica.Partition, conf *config.Topic, r log.Retent
 	if from := p.FirstUndelivered(); from < math.MaxInt64 {
 		r = r.Keeping(from, KeepUndelivered)
 	}
+	r = m.keepUnfinished(p, conf, r)
 	for _, keep := range m.keepers {
 		r = keep(p, conf, r)
 	}
 	return r
 }
 
-// markUndelivered takes the time of expiry from the segments that wait for delivery from an offset on. A log's own
+// markKept takes the time of expiry from the segments that are kept for a reason from an offset on. A log's own
 // forecast names what keeps a segment only once retention has tried to delete it.
-func markUndelivered(segments []log.SegmentForecast, from int64) {
+func markKept(segments []log.SegmentForecast, from int64, reason log.Verdict) {
 	for i := range segments {
 		s := &segments[i]
 		switch s.Verdict {
 		case log.DeleteBelowStart, log.KeepEmpty, log.KeepUnlimited, log.KeepUncommitted:
 		default:
-			if s.Next > from || s.Verdict == KeepUndelivered {
-				s.Verdict, s.DueMs = KeepUndelivered, math.MaxInt64
+			if s.Next > from || s.Verdict == reason {
+				s.Verdict, s.DueMs = reason, math.MaxInt64
 			}
 		}
 	}

@@ -25,6 +25,7 @@ type Manager struct {
 
 	policies       *policies
 	keepers        []Keeper
+	groups         Groups
 	copied         func(*replica.Partition) int64 // nil without a remote store
 	confirming     func(*replica.Partition) bool
 	cleaner        *cleaner

@@ -17,6 +17,8 @@ type RemoteLimits struct {
 	AsOf time.Time
 	// Schedule is gregor.retention.schedule. With one, the other fields are those of its latest run.
 	Schedule string
+	// KeepFrom is the first offset that a group still needs, or math.MaxInt64. It does not wait for a run.
+	KeepFrom int64
 }
 
 // RetentionBegun reports whether there has been a check, which log.initial.task.delay.ms postpones.
@@ -27,7 +29,9 @@ func (m *Manager) RetentionBegun() bool { return m.retentionBegun.Load() }
 func (m *Manager) RemoteLimits(p *replica.Partition, earliest time.Time, last *RemoteLimits) RemoteLimits {
 	conf, paused := m.policies.state(p.Topic)
 	next := RemoteLimits{Retention: Limits(conf), Apply: true, AsOf: earliest, Schedule: conf.RetentionSchedule}
-	if paused || !m.RetentionBegun() || m.protect(p, conf, next.Retention) != next.Retention {
+	next.KeepFrom = firstUnfinished(p, m.holds(p, conf))
+	kept := next.Keeping(next.KeepFrom, KeepUnfinished)
+	if paused || !m.RetentionBegun() || m.protect(p, conf, kept) != kept {
 		return RemoteLimits{}
 	}
 	if next.Schedule != "" {
@@ -36,6 +40,7 @@ func (m *Manager) RemoteLimits(p *replica.Partition, earliest time.Time, last *R
 			return RemoteLimits{}
 		}
 		if next.AsOf = runs.Last(earliest); last.Schedule == next.Schedule && !next.AsOf.After(last.AsOf) {
+			last.KeepFrom = next.KeepFrom
 			return *last
 		}
 		next.Apply = !next.AsOf.IsZero() && (*last == RemoteLimits{} || last.Schedule == next.Schedule)

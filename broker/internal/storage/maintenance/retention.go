@@ -62,6 +62,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 
 // retain checks all partitions once.
 func (m *Manager) retain(ctx context.Context) {
+	m.groups.Refresh(ctx)
 	m.retentionBegun.Store(true)
 	var due []expiry
 	failures := map[*replica.Partition]error{}
@@ -79,6 +80,9 @@ func (m *Manager) retain(ctx context.Context) {
 	})
 	m.deleteAll(ctx, due, failures)
 	m.retainLocal(ctx, true, failures)
+	if len(due) > 0 {
+		m.groups.Refresh(ctx) // reports the unfinished records among those that were deleted
+	}
 }
 
 // limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause

@@ -28,10 +28,14 @@ type Retention struct {
 	AsOf int64
 	// Scheduled says that segments with records after AsOf do not count towards Bytes.
 	Scheduled bool
+	// KeepFrom overrides both limits unless it is nil: a segment with an offset at or above it stays.
+	KeepFrom *int64
 }
 
 // Forever keeps everything.
 func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
+
+func (r Retention) keeps(s segments.Segment) bool { return r.KeepFrom != nil && s.End >= *r.KeepFrom }
 
 func (r Retention) expired(s segments.Segment) bool {
 	return r.Ms >= 0 && s.MaxTimestamp >= 0 && r.AsOf-s.MaxTimestamp > r.Ms
@@ -99,7 +103,7 @@ func (s State) RetainedStart() int64 {
 		total -= s.counted(remote)
 		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
 		skipsLocal := remote.Start > max(start, s.LocalStart)
-		if !r.expired(remote) && !over || skipsLocal || remote.End >= s.Stable {
+		if !r.expired(remote) && !over || r.keeps(remote) || skipsLocal || remote.End >= s.Stable {
 			break
 		}
 		start = remote.End + 1
@@ -159,7 +163,7 @@ func (s State) Obsolete(copying [16]byte, diverged []segments.Segment, limit int
 		all = append(all, remote)
 	}
 	for _, remote := range diverged {
-		if !everything && remote.End >= s.Start && s.Retention.expired(remote) &&
+		if !everything && remote.End >= s.Start && s.Retention.expired(remote) && !s.Retention.keeps(remote) &&
 			s.Remote.IsFinished(remote) && !s.needsHead(remote) {
 			all = append(all, remote)
 		}

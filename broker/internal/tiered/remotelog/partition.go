@@ -129,7 +129,7 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	}
 	if limits.Apply {
 		l.Retention = plan.Retention{Ms: limits.Ms, Bytes: limits.Bytes, AsOf: limits.AsOf.UnixMilli(),
-			Scheduled: limits.Schedule != ""}
+			Scheduled: limits.Schedule != "", KeepFrom: &limits.KeepFrom}
 	}
 	return l, err
 }
@@ -157,6 +157,7 @@ func (p *partition) finishPurge() {
 // outline changes whenever a review could find something new, other than by the passing of time.
 type outline struct {
 	version, start, closed, stable int64
+	unfinished                     int64
 	conf                           *config.Topic
 }
 
@@ -164,6 +165,7 @@ func (p *partition) outline() outline {
 	stored := p.replica.Log
 	o := outline{start: stored.StartOffset(), closed: stored.SegmentAt(math.MaxInt64).Base()}
 	o.stable, o.conf = min(o.closed, stored.LastStable()), p.replica.Topic.Config()
+	o.unfinished = min(o.closed, p.service.config.Maintenance.FirstUnfinished(p.replica))
 	if set := p.journal.Known().Set; set != nil {
 		o.version = set.Version
 	}

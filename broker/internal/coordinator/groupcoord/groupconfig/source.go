@@ -57,6 +57,18 @@ func (s *Source) ShareAndCopier(groupID string) (*config.ShareGroup, string) {
 	return &g.share, g.own[groupnode.CopierKey]
 }
 
+// WithDeadLetters returns the groups that name a dead-letter topic.
+func (s *Source) WithDeadLetters() (groupIDs []string) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for id, g := range s.byID {
+		if g.share.DeadLetterTopic != "" {
+			groupIDs = append(groupIDs, id)
+		}
+	}
+	return groupIDs
+}
+
 // Server returns the broker's current settings.
 func (s *Source) Server() *config.Server {
 	s.mu.RLock()

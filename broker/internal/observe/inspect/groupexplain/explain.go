@@ -8,7 +8,9 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupview"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 )
 
 // MaxConsumers limits the consumers in an Explanation.
@@ -33,9 +35,11 @@ const (
 
 // Config is what the answers read. All fields are required.
 type Config struct {
-	Groups  *groupcoord.Coordinator
-	Catalog *replica.Catalog
-	Source  *groupview.Source
+	Groups      *groupcoord.Coordinator
+	Catalog     *replica.Catalog
+	Source      *groupview.Source
+	Maintenance *maintenance.Manager
+	Losses      *unfinished.Losses
 }
 
 // Register makes this broker answer the questions of this package.
@@ -58,6 +62,7 @@ func Register(r *relay.Registry, c Config) {
 		return c.troubled(ctx, r.Caller(req)), nil
 	})
 	relay.Answer(r, nextRecords, c.answerNextRecords)
+	relay.Answer(r, retentionQuestion, c.answerRetention)
 }
 
 // Explain asks the coordinator of a group. The error is GROUP_ID_NOT_FOUND if there is no such group.

@@ -28,7 +28,8 @@ type Explanation struct {
 	RebalanceCount int         `json:"rebalance_count"`
 	// Unsettled is the sentence of Summary that warns of frequent rebalances, if there is one.
 	Unsettled string `json:"unsettled,omitempty"`
-	// Notes are the sentences of Summary about the topics, the shutdown and the warm-up tasks of a streams group.
+	// Notes are the sentences of Summary about the topics, the shutdown and the warm-up tasks of a streams group, and
+	// about the records that a group holds beyond the retention or has lost.
 	Notes []string `json:"notes,omitempty"`
 	// Incidents are the latest events that needed no rebalance, such as the restart of a static member, newest first.
 	Incidents []Event `json:"incidents"`

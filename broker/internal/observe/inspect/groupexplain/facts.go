@@ -34,6 +34,7 @@ type facts struct {
 	holds        map[txnview.TopicPartition]txnview.Hold
 	holdsUnknown bool
 	produceRates map[group.Partition]float64
+	retained     map[string]retained // by topic
 	silent       []relay.Unreachable
 }
 
@@ -78,8 +79,11 @@ func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*fact
 	return f, nil
 }
 
-// askLeaders adds the open transactions and the produce rates.
+// askLeaders adds the open transactions, the produce rates, and what the group holds and has lost.
 func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	asking.Go(func() { f.retained = c.askRetention(ctx, caller, f) })
 	if len(f.view.Topics) == 0 {
 		return
 	}

@@ -33,7 +33,7 @@ func (f *facts) explanation() Explanation {
 		Verdict:    consumers[0].Verdict,
 		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
-		Incidents: n.events(f.History.Incidents), Notes: n.streamsNotes(), Silent: f.silent,
+		Incidents: n.events(f.History.Incidents), Notes: append(n.streamsNotes(), f.retentionNotes()...), Silent: f.silent,
 	}
 	slices.Reverse(e.Incidents)
 

@@ -29,6 +29,7 @@ type Config struct {
 	Archiver    *archiver.Archiver
 	Tiered      *status.Reporter
 	Delivery    *delivery.Engine
+	Groups      maintenance.Groups
 	History     *history.Recorder
 	Now         func() time.Time
 }

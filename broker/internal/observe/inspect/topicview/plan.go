@@ -34,6 +34,11 @@ func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (
 		return nil, kafkaerr.New(kerr.InvalidRequest, "%d partitions cannot be explained at once; name at most %d",
 			len(partitions), MaxExplained)
 	}
+	if len(partitions[0].Topic.Config().RetentionGroups()) > 0 {
+		brief, cancel := context.WithTimeout(ctx, relay.GatherTimeout/2) // the asking broker must still get its answer
+		l.Groups.Refresh(brief)
+		cancel()
+	}
 	settings := l.describeSettings(partitions[0].Topic)
 	for _, p := range partitions {
 		plans = append(plans, l.plan(ctx, p, settings, MaxSegments/len(partitions)))
@@ -71,6 +76,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		plan.warn("Expired segments cannot be archived, and stay in the log: %v.", err)
 	}
 	plan.Policy, plan.Summary, plan.NextCheck = n.policy(), n.summary(), f.NextCheck.UTC()
+	n.addHolds(&plan, p.Log.StartOffset())
 	if status, delivers := l.Delivery.Status(p); delivers {
 		n.addDelivery(&plan, status)
 	}

@@ -35,7 +35,8 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 		}
 	}
 	future := func(s log.SegmentForecast) bool {
-		byAge := s.Verdict == log.KeepFuture || s.Verdict == maintenance.KeepUndelivered && n.limits.Ms >= 0
+		kept := s.Verdict == maintenance.KeepUndelivered || s.Verdict == maintenance.KeepUnfinished
+		byAge := s.Verdict == log.KeepFuture || kept && n.limits.Ms >= 0
 		return byAge && s.NewestMs-n.now > clockSkew
 	}
 	if i := slices.IndexFunc(n.Segments, future); i >= 0 {

@@ -64,6 +64,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:
 		return n.undelivered(s)
+	case maintenance.KeepUnfinished:
+		return n.unfinished(s.Next)
 	}
 	return fmt.Sprintf("The verdict of retention is %s.", s.Verdict)
 }

@@ -80,6 +80,9 @@ func PlanTrim(ctx context.Context, c relay.Caller, t Trim, token string) (TrimPl
 	if target := settings.Find("gregor.deliver.to").Value; target != nil && *target != "" {
 		plan.Warnings = append(plan.Warnings, "Records that still wait for delivery to "+*target+" are deleted too.")
 	}
+	if groups := settings.Find("gregor.retention.groups").Value; groups != nil && *groups != "" {
+		plan.Warnings = append(plan.Warnings, "Records that these groups have not finished are deleted too: "+*groups+".")
+	}
 	for i, p := range selected {
 		cut := Cut{Partition: p.Partition, OldStart: starts[i], NewStart: ends[i], End: ends[i], of: p}
 		switch {

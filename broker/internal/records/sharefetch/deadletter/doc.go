@@ -15,6 +15,7 @@
 //     tries again until it is closed. Only taking the topic out of the group's configuration discards dead letters.
 //   - A record that is gone, damaged, too large for the topic or not readable by the copier gets a dead letter without
 //     key and value. An extra header and the log give the reason.
+//   - If the record's topic names the group in gregor.retention.groups, one that is too large or not readable waits.
 //
 // A queue holds ranges of offsets, not records. At most 16 queues read and write at a time, each with one batch of the
 // source and one of the dead-letter topic in memory.

@@ -30,7 +30,7 @@ func (w *Writer) produceFitting(ctx context.Context, target *replica.Partition, 
 		switch tooLarge := code == kerr.MessageTooLarge || code == kerr.RecordListTooLarge; {
 		case tooLarge && b.records > 1:
 			plan.maxRecords = b.records / 2
-		case tooLarge && plan.copy && b.uncopied == 0:
+		case tooLarge && plan.copy && !plan.mustCopy && b.uncopied == 0:
 			plan.maxRecords = 1
 			plan.whyUncopied = fmt.Sprintf(
 				"the record is too large for the dead-letter topic, whose max.message.bytes is %d",

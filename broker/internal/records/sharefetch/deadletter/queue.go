@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/records/unfinished"
 )
 
 // The wait after a failure doubles from minBackoff to maxBackoff.
@@ -74,6 +75,13 @@ func (q *Queue) Close() {
 func (q *Queue) run(ctx context.Context, c *counters) {
 	var waiting []sharepartition.DeadLetter
 	backoff := minBackoff
+	resetBackoff := func() {
+		if backoff == maxBackoff {
+			c.stuck.Add(-1)
+		}
+		backoff = minBackoff
+	}
+	defer resetBackoff()
 	for {
 		if waiting = q.take(ctx, waiting, c); len(waiting) == 0 {
 			return
@@ -84,7 +92,7 @@ func (q *Queue) run(ctx context.Context, c *counters) {
 			finished, waiting = cut(waiting, n)
 			c.waiting.Add(-n)
 			q.done(finished)
-			backoff = minBackoff
+			resetBackoff()
 			continue
 		}
 		if ctx.Err() != nil {
@@ -97,6 +105,9 @@ func (q *Queue) run(ctx context.Context, c *counters) {
 				"offset", waiting[0].First, "waiting", c.waiting.Load(), "error", err)
 		}
 		_ = ctxtime.Sleep(ctx, backoff)
+		if backoff < maxBackoff && 2*backoff >= maxBackoff {
+			c.stuck.Add(1)
+		}
 		backoff = min(2*backoff, maxBackoff)
 	}
 }
@@ -122,16 +133,13 @@ func (q *Queue) take(
 func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLetter, c *counters) (int64, error) {
 	w := q.writer
 	settings, copier := w.config.Settings.ShareAndCopier(q.key.Group)
-	if settings.DeadLetterTopic == "" || !w.config.Settings.DeadLetters() {
-		if c.discardLog.Allow() {
-			q.logger().Warn("records are archived without dead letters, because the group has no topic for them",
-				"offset", letters[0].First, "records", count(letters))
-		}
-		return count(letters), nil
-	}
 	source := w.config.Catalog.ByID(q.key.TopicID)
 	if source == nil || source.Partition(q.key.Partition) == nil {
 		return 0, kafkaerr.New(kerr.UnknownTopicID, "the topic that the records are from is gone")
+	}
+	if settings.DeadLetterTopic == "" || !w.config.Settings.DeadLetters() {
+		w.config.Losses.Add(q.key.Group, source.Partition(q.key.Partition), unfinished.GivenUp, letters[0].First, count(letters))
+		return count(letters), nil
 	}
 	target, err := w.findTarget(ctx, settings, q.key.Partition)
 	if err != nil {
@@ -148,6 +156,7 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 		source:     source.Partition(q.key.Partition),
 		letters:    letters,
 		copy:       settings.CopyDeadLetters,
+		mustCopy:   slices.Contains(source.Config().RetentionGroups(), q.key.Group),
 		delayed:    target.Topic.Config().Delivery.To != "",
 		timestamp:  w.config.Now().UnixMilli(),
 		maxBytes:   min(int(target.Topic.Config().MaxMessageBytes), maxBatchBytes),
@@ -155,6 +164,9 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 	}
 	if plan.copy {
 		plan.whyUncopied = w.whyNotCopy(copier, source.Name)
+	}
+	if plan.mustCopy && plan.whyUncopied != "" {
+		return 0, kafkaerr.New(kerr.TopicAuthorizationFailed, "%s", plan.whyUncopied)
 	}
 	b, err := w.produceFitting(ctx, target, plan)
 	if err != nil {

@@ -3,6 +3,7 @@ package deadletter
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -15,7 +16,9 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -28,6 +31,7 @@ const (
 
 // Config is what a Writer needs.
 type Config struct {
+	NodeID   int32
 	Catalog  *replica.Catalog
 	Settings *groupconfig.Source
 	// As returns a request from a user at a host, for checking that user's rights.
@@ -38,6 +42,7 @@ type Config struct {
 	Peers cluster.Client
 	// CreateTopic creates a topic unless it exists.
 	CreateTopic func(context.Context, controller.NewTopic) error
+	Losses      *unfinished.Losses
 	Logger      *slog.Logger
 	Now         func() time.Time
 }
@@ -68,7 +73,8 @@ type Stats struct {
 
 type counters struct {
 	written, uncopied, waiting, failures atomic.Int64
-	failureLog, uncopiedLog, discardLog  loglimit.Limiter
+	failureLog, uncopiedLog              loglimit.Limiter
+	stuck                                atomic.Int64 // queues whose writes keep failing
 }
 
 // New returns a Writer. It costs nothing until there is a dead letter.
@@ -96,6 +102,19 @@ func (w *Writer) Stats() []Stats {
 	w.mu.Unlock()
 	slices.SortFunc(stats, func(a, b Stats) int { return cmp.Compare(a.Group, b.Group) })
 	return stats
+}
+
+// Problems warns if dead letters keep failing. It names no group, because health is shown to users who may see none.
+func (w *Writer) Problems() []health.Problem {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, c := range w.groups {
+		if c.stuck.Load() > 0 {
+			return []health.Problem{{Kind: "dead_letters_waiting", Text: fmt.Sprintf("broker %d cannot write dead "+
+				"letters, which holds up their queue; its log names the group, the cause and the fix", w.config.NodeID)}}
+		}
+	}
+	return nil
 }
 
 // noteWaiting counts n more waiting dead letters, which keeps the group's counters from being dropped.

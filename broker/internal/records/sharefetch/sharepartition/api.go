@@ -88,6 +88,23 @@ type Effects struct {
 	DeadLetters []DeadLetter
 	// Expired is the number of records whose locks have timed out, for metrics. It asks for nothing.
 	Expired int64
+	// Deleted are unfinished records that the log start has passed. GivenUp are records that were rejected or reached
+	// the delivery limit, and get no dead letter.
+	Deleted, GivenUp Lost
+}
+
+// Lost counts records that the group will never finish. They need not be consecutive.
+type Lost struct{ First, Records int64 }
+
+// add counts the offsets from first to last, if there are any.
+func (l *Lost) add(first, last int64) {
+	if last < first {
+		return
+	}
+	if l.Records == 0 {
+		l.First = first
+	}
+	l.Records += last - first + 1
 }
 
 // Reply is the one answer that a Waiter gets.

@@ -82,9 +82,16 @@ func (p *Partition) MoveLogStart(offset int64) Effects {
 	if offset <= max(p.floor, p.StartOffset()) {
 		return Effects{}
 	}
+	var deleted Lost
+	for i := range p.spans.list {
+		if s := &p.spans.list[i]; s.target() != sharestate.Archiving && !final(s.target()) {
+			deleted.add(s.first, min(s.last, offset-1))
+		}
+	}
+	deleted.add(p.end, offset-1)
 	p.floor = offset
 	p.normalize()
-	return Effects{Write: p.newWrite(nil, nil)}
+	return Effects{Write: p.newWrite(nil, nil), Deleted: deleted}
 }
 
 // DeadLettered archives records whose dead letters are durable. The ranges are ascending, and may be parts of those

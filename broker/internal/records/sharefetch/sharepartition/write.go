@@ -53,6 +53,10 @@ func (p *Partition) commit(now time.Duration, seq uint64, effects *Effects) {
 		case sharestate.Archiving:
 			next.rejected = s.rejected
 			effects.addDeadLetter(s)
+		case sharestate.Archived:
+			if s.rejected || s.count >= p.config.DeliveryLimit {
+				effects.GivenUp.add(s.first, s.last)
+			}
 		}
 		s.status = next
 	}

@@ -1,0 +1,41 @@
+package sharefetch
+
+import (
+	"slices"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/records/unfinished"
+	"gregor/broker/internal/replication/replica"
+)
+
+// SkipDeleted moves a group up to the log start of p, as its next fetch would. It does not wait for the result.
+func (h *Handler) SkipDeleted(group string, p *replica.Partition) {
+	s, err := h.sharePartition(group, p)
+	if err != nil {
+		return // the group stays behind the log start, so the caller comes again
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refresh() == nil {
+		s.abandoned = s.abandoned || !h.sessions.HasGroup(group)
+		s.settle()
+	}
+}
+
+func (s *sharePartition) countLoss(reason unfinished.Reason, lost sharepartition.Lost) {
+	s.handler.config.Losses.Add(s.key.Group, s.partition, reason, lost.First, lost.Records)
+}
+
+// countBeforeStart counts the jobs that the group of a queue misses by beginning at start. For other groups it is
+// normal to begin in the middle of a topic.
+func (s *sharePartition) countBeforeStart(start int64) {
+	settings := s.handler.config.Groups.Share(s.key.Group)
+	switch {
+	case slices.Contains(s.partition.Topic.Config().RetentionGroups(), s.key.Group):
+		first := s.partition.Log.StartOffset() // earlier records were counted when they were deleted
+		s.countLoss(unfinished.BeforeStart, sharepartition.Lost{First: first, Records: start - first})
+	case settings.DeadLetterTopic != "" && settings.Reset.Strategy == config.ResetEarliest:
+		s.countLoss(unfinished.BeforeStart, sharepartition.Lost{Records: start})
+	}
+}

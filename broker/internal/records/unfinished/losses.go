@@ -1,0 +1,116 @@
+package unfinished
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/replication/replica"
+)
+
+// Reason says why a group will never finish some records. It is a label of a metric.
+type Reason string
+
+const (
+	// Deleted records were removed by retention or a trim.
+	Deleted Reason = "deleted"
+	// BeforeStart records come before the offset at which a share group began to read.
+	BeforeStart Reason = "before_start"
+	// GivenUp records were rejected or reached the delivery limit, and have no dead letter.
+	GivenUp Reason = "given_up"
+	// DeadLetterDeleted records were removed from a dead-letter topic that names no groups. They belong to no group.
+	DeadLetterDeleted Reason = "dead_letter_deleted"
+)
+
+func (r Reason) message() string {
+	switch r {
+	case BeforeStart:
+		return "a share group starts after records that it never received; " +
+			"to deliver every job, use gregor queue create and share.auto.offset.reset=earliest"
+	case GivenUp:
+		return "a share group has given up records without dead letters; " +
+			"to keep such records, set its errors.deadletterqueue.topic.name"
+	case DeadLetterDeleted:
+		return "dead letters were deleted that may not have been replayed; " +
+			"to keep them until then, run gregor queue create for their queue"
+	}
+	return "records were deleted before a group had finished them; " +
+		"retention waits only for the topic's gregor.retention.groups, and a trim waits for none"
+}
+
+// maxCounters bounds the memory, since clients choose the names of groups.
+const maxCounters = 10_000
+
+// Loss counts offsets, which include transaction markers and aborted records that the group had not reached.
+type Loss struct {
+	Group, Topic string
+	Reason       Reason
+	Records      int64
+}
+
+// Losses counts and logs the records that groups have lost on this broker. It is safe for concurrent use.
+type Losses struct {
+	logger *slog.Logger
+
+	mu       sync.Mutex
+	counters map[lossKey]*counter
+}
+
+type lossKey struct {
+	group, topic string
+	reason       Reason
+}
+
+type counter struct {
+	records int64
+	log     loglimit.Limiter
+}
+
+// NewLosses returns a Losses without any.
+func NewLosses(logger *slog.Logger) *Losses {
+	return &Losses{logger: logger, counters: map[lossKey]*counter{}}
+}
+
+// Add notes that a group has lost records of p, from the offset first on. It does nothing unless records is positive.
+func (l *Losses) Add(group string, p *replica.Partition, reason Reason, first, records int64) {
+	if records <= 0 {
+		return
+	}
+	total, limiter := l.count(lossKey{group, p.Topic.Name, reason}, records)
+	// Workers can give records up with every request. The other reasons are rare, so each gets its line.
+	if reason != GivenUp || limiter.Allow() {
+		l.logger.Warn(reason.message(), "group", group, "topic", p.Topic.Name, "partition", p.Index,
+			"first_offset", first, "records", records, "total", total)
+	}
+}
+
+func (l *Losses) count(key lossKey, records int64) (total int64, limiter *loglimit.Limiter) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.counters[key] == nil && len(l.counters) >= maxCounters {
+		key = lossKey{reason: key.reason}
+	}
+	c := l.counters[key]
+	if c == nil {
+		c = new(counter)
+		l.counters[key] = c
+	}
+	c.records += records
+	return c.records, &c.log
+}
+
+// All returns the losses since the broker started, sorted by group, topic and reason.
+func (l *Losses) All() []Loss {
+	l.mu.Lock()
+	all := make([]Loss, 0, len(l.counters))
+	for key, c := range l.counters {
+		all = append(all, Loss{key.group, key.topic, key.reason, c.records})
+	}
+	l.mu.Unlock()
+	slices.SortFunc(all, func(a, b Loss) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Reason, b.Reason))
+	})
+	return all
+}

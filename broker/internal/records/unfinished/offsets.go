@@ -1,0 +1,129 @@
+package unfinished
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
+)
+
+// offsetsQuestion asks a coordinator for the offsets of groups. The answer leaves out those that it cannot serve.
+const offsetsQuestion = relay.Question[[]string, map[string]*groupOffsets]("groups.finished")
+
+// shareStateTimeout leaves time to answer for the other groups while a share coordinator is down.
+const shareStateTimeout = relay.GatherTimeout * 3 / 4
+
+// groupOffsets has the committed offsets of a group, or the start offsets of a share group.
+type groupOffsets struct {
+	Share  bool                     `json:"share"`
+	Topics map[string]*topicOffsets `json:"topics"`
+}
+
+type topicOffsets struct {
+	ID [16]byte `json:"id"`
+	// Offsets is by partition. An offset is nil if its share coordinator has not answered.
+	Offsets map[int32]*int64 `json:"offsets"`
+}
+
+func (g *groupOffsets) set(t *replica.Topic, partition int32, offset *int64) {
+	if t == nil {
+		return
+	}
+	if g.Topics[t.Name] == nil {
+		g.Topics[t.Name] = &topicOffsets{t.ID, map[int32]*int64{}}
+	}
+	g.Topics[t.Name].Offsets[partition] = offset
+}
+
+// find returns the first offset of p that the group needs. g is nil if the coordinator has not answered.
+func (g *groupOffsets) find(p *replica.Partition) (int64, maintenance.Basis) {
+	if g == nil {
+		return 0, maintenance.OffsetUnknown
+	}
+	t := g.Topics[p.Topic.Name]
+	if t == nil || t.ID != p.Topic.ID {
+		return 0, maintenance.OffsetMissing
+	}
+	switch offset, listed := t.Offsets[p.Index]; {
+	case listed && offset == nil:
+		return 0, maintenance.OffsetUnknown
+	case !listed || *offset < 0:
+		return 0, maintenance.OffsetMissing
+	case *offset > p.Log.EndOffset():
+		return 0, maintenance.OffsetBeyondEnd
+	default:
+		return *offset, maintenance.OffsetKnown
+	}
+}
+
+// Register lets other brokers ask for the offsets of the groups that this one coordinates.
+func (t *Tracker) Register(r *relay.Registry) { relay.AnswerBrokers(r, offsetsQuestion, t.answer) }
+
+// ask returns the offsets of the groups whose coordinators answer. It sends one request to each broker.
+func (t *Tracker) ask(ctx context.Context, groups []string) map[string]*groupOffsets {
+	c, caller := &t.config, t.config.Relay.Self()
+	found := map[string]*groupOffsets{}
+	if c.Catalog.ByName(c.Groups.Topic()) == nil { // no group has ever run
+		for _, group := range groups {
+			found[group] = new(groupOffsets)
+		}
+		return found
+	}
+	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
+	defer cancel()
+	if c.Groups.EnsureTopic(ctx) != nil { // a broker without a replica of the topic has yet to learn its size
+		return nil
+	}
+	byBroker := map[int32][]string{}
+	for _, group := range groups {
+		if id, err := c.Groups.LeaderFor(group, caller.Cluster()); err == nil {
+			byBroker[id] = append(byBroker[id], group)
+		}
+	}
+	brokers := slices.Sorted(maps.Keys(byBroker))
+	replies, _, err := relay.AskEach(ctx, caller, brokers, offsetsQuestion, func(id int32) []string { return byBroker[id] })
+	if err != nil && ctx.Err() == nil && t.warnings.Allow() {
+		c.Logger.Warn("the offsets of gregor.retention.groups cannot be read, so their topics keep all records", "error", err)
+	}
+	for _, r := range replies {
+		maps.Copy(found, r.Value)
+	}
+	return found
+}
+
+func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*groupOffsets, error) {
+	c := &t.config
+	found := map[string]*groupOffsets{}
+	var keys []sharestate.Key
+	for _, id := range groups {
+		g := &groupOffsets{Topics: map[string]*topicOffsets{}}
+		err := c.Groups.View(id, func(v groupcoord.View) {
+			for at, committed := range v.Offsets {
+				g.set(c.Catalog.ByName(at.Topic), at.Number, new(committed.Offset))
+			}
+			keys = v.ShareKeys(keys)
+		})
+		if err == nil || err == kerr.GroupIDNotFound {
+			found[id] = g
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, shareStateTimeout)
+	defer cancel()
+	starts, errs := c.Groups.ReadShareOffsets(ctx, keys)
+	for i, key := range keys {
+		var offset *int64
+		if errs[i] == nil {
+			offset = &starts[i].Offset
+		}
+		found[key.Group].Share = true
+		found[key.Group].set(c.Catalog.ByID(key.TopicID), key.Partition, offset)
+	}
+	return found, nil
+}
