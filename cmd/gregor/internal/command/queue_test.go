@@ -131,3 +131,38 @@ func TestQueueReplayOfAQueueMadeByHand(t *testing.T) {
 	b.Command(configs.Command).Output("set", "--topic=dlq.jobs.replayed", "cleanup.policy=delete")
 	q.Fails("set cleanup.policy=compact", "replay", "jobs", "-gworkers", "--allow-duplicates")
 }
+
+func TestQueueKeepsUnfinishedJobs(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	q, config := b.Command(queue.Command), b.Command(configs.Command)
+	q.Fails("set cleanup.policy=delete", "create", "jobs", "-ccleanup.policy=compact,delete")
+	b.CreateTopic("jobs", 1)
+	config.Output("set", "--topic=jobs", "cleanup.policy=compact")
+	q.Fails("set cleanup.policy=delete", "create", "jobs")
+	config.Output("set", "--topic=jobs", "cleanup.policy=delete")
+	q.Output("create", "jobs", "-ga")
+	q.Output("create", "jobs", "-gb")
+	q.Prints("Nothing to change.", "create", "jobs", "-ga")
+	config.Prints("gregor.retention.groups topic a,b", "show", "--topic=jobs")
+	config.Prints("gregor.retention.groups topic gregor-replay:jobs:a,gregor-replay:jobs:b", "show", "--topic=dlq.jobs")
+
+	b.Produce(deadLetter("a", 0, "old"), deadLetter("a", 1, "new"))
+	q.Output("replay", "jobs", "-gb", "--dry-run")
+	q.Prints("Passed over 1 dead letter before --from", "replay", "jobs", "-ga", "--from=1")
+	for group, want := range map[string]int64{"a": 2, "b": 0} {
+		offsets, err := b.Admin.FetchOffsets(t.Context(), "gregor-replay:jobs:"+group)
+		if got := offsets["dlq.jobs"][0].At; err != nil || got != want {
+			t.Errorf("group %s has released %d dead letters, want %d: %v", group, got, want, err)
+		}
+	}
+
+	q.Output("create", "expiring", "-cgregor.retention.groups=")
+	q.Prints("Nothing to change.", "create", "expiring")
+
+	// As on Apache Kafka, the topic cannot name the group.
+	if _, stderr, err := q.Run("create", "mail", "-ga,b"); err != nil || !strings.Contains(stderr, "keeps all records") {
+		t.Errorf("got %q, %v", stderr, err)
+	}
+	config.Prints("retention.ms topic -1", "show", "--topic=mail")
+}

@@ -101,10 +101,18 @@ func (s *Session) Warnf(format string, args ...any) {
 // description of the error code. It returns nil if err is nil.
 func BrokerError(err error, message string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
-		return fmt.Errorf("%s (%s)", terminal.Escape(strings.TrimSuffix(message, ".")), code.Message)
+		return brokerError{code, terminal.Escape(strings.TrimSuffix(message, "."))}
 	}
 	return err
 }
+
+type brokerError struct {
+	code    *kerr.Error
+	message string
+}
+
+func (e brokerError) Error() string { return fmt.Sprintf("%s (%s)", e.message, e.code.Message) }
+func (e brokerError) Unwrap() error { return e.code }
 
 // Unsupported rewords the error for a request that the broker does not know, and returns other errors as they are.
 func Unsupported(err error, feature, since string) error {

@@ -3,7 +3,6 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -13,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
@@ -26,6 +24,8 @@ const (
 	acceptKey  = "errors.deadletterqueue.group.enable"
 	backoffKey = "gregor.share.backoff.ms"
 	prefixKey  = "errors.deadletterqueue.topic.name.prefix"
+	copyKey    = "errors.deadletterqueue.copy.record.enable"
+	sizeKey    = "max.message.bytes"
 )
 
 type creation struct {
@@ -40,21 +40,13 @@ type creation struct {
 
 	plan    plan
 	updates []configs.Update
+	holds   []hold // to add to topics that exist
 }
 
 // plan is what is missing of a queue.
 type plan struct {
 	Topics   []newTopic           `json:"topics"`
 	Settings []configs.Difference `json:"settings"`
-}
-
-type newTopic struct {
-	Topic             string `json:"topic"`
-	Purpose           string `json:"purpose"`
-	PartitionCount    int32  `json:"partition_count"`
-	ReplicationFactor int16  `json:"replication_factor"`
-
-	settings map[string]*string
 }
 
 func createCommand(s *admin.Session) *cobra.Command {
@@ -67,10 +59,13 @@ func createCommand(s *admin.Session) *cobra.Command {
 of replays. It sets the share group to start at the first job, to read committed
 jobs, and to copy the jobs that it gives up to the dead-letter topic.
 
+Retention keeps each job until the group has finished it, and each dead letter
+until it is replayed. To let waiting jobs expire, add -c gregor.retention.groups=
+
 It is safe to run again. It adds what is missing, and of the settings that the
 group already has it changes only those that a flag names.`,
 		Example: `  gregor queue create jobs --group workers
-  gregor queue create mail --deliveries 8 --backoff 5s --max-backoff 10m -c retention.ms=-1`,
+  gregor queue create mail --deliveries 8 --backoff 5s --max-backoff 10m -c retention.ms=1d`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              s.Run(o.run),
@@ -105,8 +100,12 @@ func (o *creation) run(ctx context.Context, args []string) error {
 	if err := o.planSettings(ctx, configs.Group(o.group), o.settings, o.groupSettings()); err != nil {
 		return err
 	}
+	if s := o.settings[copyKey]; s.Source == "group" && valueOf(s) == "false" {
+		o.Warnf("group %q has %s=false, so a failed job expires with the retention of %q; set it to true to keep such jobs",
+			o.group, copyKey, o.topic)
+	}
 	done := fmt.Sprintf("Queue %q is ready for the share group %q.", o.topic, o.group)
-	if len(o.plan.Topics) == 0 && len(o.updates) == 0 {
+	if len(o.plan.Topics) == 0 && len(o.plan.Settings) == 0 {
 		done = "Nothing to change."
 	}
 	return o.Execute(ctx, admin.Change{Plan: o.plan, Show: o.plan.show, Apply: o.apply, Done: done})
@@ -176,66 +175,13 @@ func (o *creation) nameDeadLetterTopic(ctx context.Context) error {
 	return nil
 }
 
-func (o *creation) planTopics(ctx context.Context) error {
-	settings, err := configs.Values(o.topicSettings, nil)
-	if err != nil {
-		return err
-	}
-	accept := map[string]*string{acceptKey: new("true")}
-	letterSettings := maps.Clone(accept)
-	if size := settings["max.message.bytes"]; size != nil {
-		letterSettings["max.message.bytes"] = size // otherwise large jobs would not be copied
-	}
-	for _, t := range []newTopic{
-		{o.topic, "jobs", o.partitions, o.replicas, settings},
-		{o.deadLetterTopic, "dead letters", 1, o.replicas, letterSettings},
-		newProgressTopic(o.deadLetterTopic, o.replicas),
-	} {
-		r, err := t.create(ctx, o.Admin.ValidateCreateTopics)
-		if err != nil {
-			return err
-		}
-		switch {
-		case r.Err == nil:
-			t.PartitionCount, t.ReplicationFactor = r.NumPartitions, r.ReplicationFactor
-			o.plan.Topics = append(o.plan.Topics, t)
-		case t.Topic == o.topic:
-			o.warnOfDifferences(ctx, t)
-		case t.Topic == o.deadLetterTopic:
-			present, err := o.describe(ctx, configs.Topic(t.Topic))
-			if err == nil {
-				err = o.planSettings(ctx, configs.Topic(t.Topic), present, accept)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// warnOfDifferences reports flags that an existing topic does not match. Changing it could delete jobs.
-func (o *creation) warnOfDifferences(ctx context.Context, t newTopic) {
-	topics, _ := o.Admin.ListTopics(ctx, t.Topic)
-	partitions := topics[t.Topic].Partitions
-	differs := t.PartitionCount > 0 && int(t.PartitionCount) != len(partitions) ||
-		t.ReplicationFactor > 0 && int(t.ReplicationFactor) != partitions.NumReplicas()
-	present, _ := o.describe(ctx, configs.Topic(t.Topic))
-	for key, value := range t.settings {
-		differs = differs || valueOf(present[key]) != *value
-	}
-	if differs {
-		o.Warnf("topic %q exists and differs from -p, -r or -c; change it with gregor topic alter or gregor replicas", t.Topic)
-	}
-}
-
 // groupSettings returns those of the flags, and a queue's defaults for the keys that the group has not set.
 func (o *creation) groupSettings() map[string]*string {
 	values := map[string]*string{deadLetterTopicKey: &o.deadLetterTopic}
 	for key, value := range map[string]string{
-		"share.auto.offset.reset":                   "earliest",
-		isolationKey:                                "read_committed",
-		"errors.deadletterqueue.copy.record.enable": "true",
+		"share.auto.offset.reset": "earliest",
+		isolationKey:              "read_committed",
+		copyKey:                   "true",
 	} {
 		if o.settings[key].Source != "group" {
 			values[key] = &value
@@ -271,10 +217,20 @@ func (o *creation) planSettings(
 // apply changes the group last, so that it never names a topic that cannot take its dead letters.
 func (o *creation) apply(ctx context.Context) error {
 	for _, t := range o.plan.Topics {
-		if _, err := t.create(ctx, o.Admin.CreateTopics); err != nil {
+		r, err := t.create(ctx, o.Admin.CreateTopics)
+		if err != nil {
 			return err
 		}
 		o.AwaitTopics(ctx, 1, t.Topic)
+		if list := t.settings[groupsKey]; r.Err != nil && list != nil && *list != "" { // somebody else has just created it
+			o.holds = append(o.holds, hold{t.Topic, t.keptFor})
+		}
+	}
+	for _, h := range o.holds {
+		if err := h.add(ctx, o.Admin); err != nil {
+			return fmt.Errorf("topic %q: %w", h.topic, err)
+		}
+		o.AwaitTopicSettings(ctx, h.topic, []string{groupsKey})
 	}
 	for _, update := range o.updates {
 		if err := update.Apply(ctx, o.Session); err != nil {
@@ -284,20 +240,13 @@ func (o *creation) apply(ctx context.Context) error {
 	return nil
 }
 
-// createFunc creates topics, or only validates them.
-type createFunc func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
-
-// create returns no error for a topic that exists. The response has it.
-func (t newTopic) create(ctx context.Context, send createFunc) (kadm.CreateTopicResponse, error) {
-	responses, err := send(ctx, t.PartitionCount, t.ReplicationFactor, t.settings, t.Topic)
-	r := responses[t.Topic]
-	if err = cmp.Or(err, r.Err); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return r, fmt.Errorf("creating topic %q: %w", t.Topic, admin.BrokerError(err, r.ErrMessage))
-	}
-	return r, nil
+// add plans a topic whose creation the broker has validated.
+func (p *plan) add(t newTopic, validated kadm.CreateTopicResponse) {
+	t.PartitionCount, t.ReplicationFactor = validated.NumPartitions, validated.ReplicationFactor
+	p.Topics = append(p.Topics, t)
 }
 
-func (p plan) show(page *terminal.Page) {
+func (p *plan) show(page *terminal.Page) {
 	if len(p.Topics) > 0 {
 		page.Row("TOPIC", "PARTITIONS", "REPLICAS", "FOR")
 		for _, t := range p.Topics {

@@ -41,6 +41,7 @@ func (r *replay) replayPartition(ctx context.Context, index int32, stored map[st
 			p.stored.Next, bounds.Start-1, r.letters.Topic, index)
 	}
 	if p.next = p.stored; p.next.Next < r.starts[index] {
+		p.pending.Older += max(r.starts[index]-max(p.next.Next, bounds.Start), 0)
 		p.next = progress{Next: r.starts[index], Began: r.starts[index]}
 	}
 	if p.next.Next < bounds.End {

@@ -23,7 +23,7 @@ func newProgressTopic(deadLetterTopic string, replicas int16) newTopic {
 	return newTopic{progressTopic(deadLetterTopic), "progress of replays", 1, replicas, map[string]*string{
 		"cleanup.policy": new("compact"),
 		"segment.bytes":  new("1048576"), // every replay reads the whole topic
-	}}
+	}, ""}
 }
 
 // progress is how far the replays of a queue have come in one partition of the dead-letter topic. It is stored as JSON.

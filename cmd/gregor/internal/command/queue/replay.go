@@ -36,6 +36,7 @@ type outcome struct {
 	Repeated int64 `json:"repeated"` // second copies
 	Missing  int64 `json:"missing"`
 	Others   int64 `json:"others"` // of other groups or topics
+	Older    int64 `json:"older"`  // before --from
 }
 
 func replayCommand(s *admin.Session) *cobra.Command {
@@ -95,6 +96,9 @@ func (r *replay) run(ctx context.Context, args []string) (err error) {
 				r.Connection.Explain(err), terminal.Count(r.outcome.Replayed, "job"))
 		}
 	}
+	if !r.dryRun {
+		r.releaseReplayed(ctx)
+	}
 	return r.Print(r.outcome, r.show)
 }
 
@@ -132,6 +136,9 @@ func (r *replay) show(p *terminal.Page) {
 	}
 	if o.Missing > 0 {
 		p.Linef("Passed over %s whose job is gone.", terminal.Count(o.Missing, "dead letter"))
+	}
+	if o.Older > 0 {
+		p.Linef("Passed over %s before --from.", terminal.Count(o.Older, "dead letter"))
 	}
 	if o.Others > 0 {
 		p.Linef("Left %s of other groups or topics.", terminal.Count(o.Others, "record"))
