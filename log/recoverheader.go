@@ -78,18 +78,57 @@ func (c *headerCheck) correct(pos int64, damage error) error {
 	if right == stored && damage != nil {
 		right = c.fromChecksum(pos, stored)
 	}
-	if right == stored {
+	if right != stored {
+		return c.overwrite(pos, right[:])
+	}
+	if damage != nil {
+		return c.correctMarker(pos, damage)
+	}
+	return nil
+}
+
+// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit and tells it from up to
+// four.
+const markerSize = 78
+
+// correctMarker corrects one wrong bit in a transaction marker, or returns damage. Without its marker, a transaction would
+// share the outcome of the producer's next one.
+func (c *headerCheck) correctMarker(pos int64, damage error) error {
+	if c.scan.end-pos < markerSize {
 		return damage
 	}
+	b, err := c.scan.bytes(pos, markerSize)
+	if err != nil {
+		return err
+	}
+	if size, _ := batch.EntrySize(b); size != markerSize {
+		return damage
+	}
+	for bit := 8 * batch.CRCPos; bit < 8*markerSize; bit++ {
+		flipped := slices.Clone(b)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		if h, err := batch.ReadHeader(flipped); err == nil && h.Control() && batch.Verify(flipped) == nil {
+			return c.overwrite(pos, flipped)
+		}
+	}
+	return damage
+}
+
+// overwrite durably replaces the start of the batch at pos, and reads the batch again.
+func (c *headerCheck) overwrite(pos int64, right []byte) error {
+	stored, err := c.scan.bytes(pos, len(right))
+	if err != nil {
+		return err
+	}
 	file := c.segment.data.file
-	if _, err = file.WriteAt(right[:], pos); err == nil {
+	if _, err = file.WriteAt(right, pos); err == nil {
 		err = file.Sync()
 	}
 	if err != nil {
-		return &readError{fmt.Errorf("correcting the header at byte %d: %w", pos, err)}
+		return &readError{fmt.Errorf("correcting the batch at byte %d: %w", pos, err)}
 	}
-	c.logger.Warn("the damaged header of a batch is corrected, and no record is lost; check the disk",
-		"file", c.segment.path(logExt), "position", pos, "stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
+	c.logger.Warn("a damaged batch is corrected, and no record is lost; check the disk", "file", c.segment.path(logExt),
+		"position", pos, "stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
 	c.scan.pos, c.scan.have = pos, 0
 	return c.scan.next()
 }

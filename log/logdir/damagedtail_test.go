@@ -11,6 +11,8 @@ import (
 
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/internal/manifest"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -265,5 +267,29 @@ func TestWrongOffsetAmongGaps(t *testing.T) {
 			h.edit(c, plainSegment(0), flipBit(at[i]+7, bit))
 			h.verify(c)
 		}
+	})
+}
+
+func TestWrongBitInATransactionMarkerIsCorrected(t *testing.T) {
+	runHistory(t, 1, func(o *logdir.Options) { o.CommitLogBytes = -1 }, func(h *history) {
+		h.transact(h.plain)
+		at := h.fill(small)
+		for pos := at[3]; pos < at[4]; pos++ {
+			c := h.cut(crashfs.KeepAll())
+			h.edit(c, plainSegment(0), flipBit(pos, pos%8))
+			h.verify(c)
+		}
+	})
+}
+
+// Another broker has replayed the commit log, truncated the log, and was killed.
+func TestSyncPointsEndWithTheRunOfAnotherBroker(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		at := h.fill(small, small, large)
+		c := h.cut(crashfs.KeepAll())
+		h.must(errors.Join(c.disk.RemoveAll("/d1/"+manifest.SealName), c.disk.Remove(commitLogPath), c.disk.SyncDir("/d1")))
+		h.edit(c, plainSegment(0), func(b []byte) []byte { return b[:at[1]] })
+		c.promises[0].acked = 1
+		h.must(h.start(c, true))
 	})
 }
