@@ -12,6 +12,7 @@ import (
 
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
+	"gregor/log/internal/manifest"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
@@ -23,7 +24,14 @@ func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 	if _, err := fsys.Stat(filepath.Join(dir, markerFile)); err == nil {
 		return nil, nil
 	}
-	found, err := commitlog.Read(fsys, dir)
+	var recorded syncpoint.CommitLog
+	if m, err := manifest.Read(fsys, dir); err == nil && m.Trusted() {
+		recorded = syncpoint.Read(fsys, dir).CommitLog()
+	}
+	found, err := commitlog.Recover(fsys, dir, recorded)
+	if err == nil && found.Loss != nil {
+		return nil, found.Loss
+	}
 	if err != nil || len(found.Entries) == 0 {
 		return nil, err
 	}

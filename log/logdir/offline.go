@@ -10,6 +10,7 @@ import (
 
 	"gregor/log"
 	"gregor/log/internal/commitlog"
+	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
@@ -47,7 +48,11 @@ func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
 	return nil
 }
 
+// hasCommitLog reports whether dir has a commit log, or should have one.
 func hasCommitLog(fsys vfs.FS, dir string) bool {
+	if syncpoint.Read(fsys, dir).CommitLog().InUse {
+		return true
+	}
 	return slices.ContainsFunc([]string{commitlog.FileName, commitlog.DamagedName}, func(name string) bool {
 		_, err := fsys.Stat(filepath.Join(dir, name))
 		return err == nil

@@ -192,6 +192,24 @@ func TestDeletedCommitLogIsReported(t *testing.T) {
 	})
 }
 
+func TestReplayWithoutAStartNoticesADeletedCommitLog(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.writeFrames()
+		c := h.cut(crashfs.KeepAll())
+		h.must(c.disk.Remove(commitLogPath))
+		_, listed := logdir.Unreplayed(c.disk, "/d1")
+		for _, err := range []error{listed, logdir.Replay(c.disk, h.options.Dirs, nil)} {
+			if err == nil || !strings.Contains(err.Error(), "create an empty file named "+commitlog.DamagedName) {
+				t.Fatalf("the error is %v", err)
+			}
+		}
+		f, err := c.disk.Create("/d1/" + commitlog.DamagedName)
+		h.must(err)
+		h.must(errors.Join(f.Close(), logdir.Replay(c.disk, h.options.Dirs, nil)))
+		h.verify(c)
+	})
+}
+
 func TestDeletedCommitLogIsReportedByALogThatOpensLater(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		h.writeFrames()

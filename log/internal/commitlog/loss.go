@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
+
+var errMissing = errors.New("the file is missing")
 
 // Recover is Read for a start. It compares the file with its recorded state, and returns what is left of one that is
 // damaged, outdated or missing, with Contents.Loss set. A failure to read proves nothing, and stays an error.
@@ -21,7 +24,7 @@ func Recover(fsys vfs.FS, dir string, recorded syncpoint.CommitLog) (*Contents, 
 		return read(fsys, dir, readOptions{recorded: recorded, segments: fsys})
 	case c.Path == "" && recorded.InUse:
 		c.Path, c.damaged = filepath.Join(dir, FileName), true
-		c.Loss = &Loss{path: c.Path, cause: errors.New("the file is missing")}
+		c.Loss = &Loss{path: c.Path, cause: errMissing}
 	}
 	return c, nil
 }
@@ -38,13 +41,14 @@ type Loss struct {
 
 // Error is for a caller that cannot go on without the frames.
 func (e *Loss) Error() string {
-	suspects := e.suspects
-	if suspects == "" {
-		suspects = "any partition in that directory"
+	suspects := cmp.Or(e.suspects, "any partition in that directory")
+	accept := "rename the file to"
+	if e.cause == errMissing {
+		accept = "create an empty file named"
 	}
 	return fmt.Sprintf("%v: %s: %v; the last acknowledged records of %s may be missing. Start the broker, which copies "+
-		"them from other replicas or reports the offsets. To accept the loss without that, rename the file to %s",
-		ErrDamaged, e.path, e.cause, suspects, DamagedName)
+		"them from other replicas or reports the offsets. To accept the loss without that, %s %s",
+		ErrDamaged, e.path, e.cause, suspects, accept, DamagedName)
 }
 
 // Unwrap returns ErrDamaged.
