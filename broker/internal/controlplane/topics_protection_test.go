@@ -45,7 +45,7 @@ func harmfulSettings(name string) []string {
 	all := []string{
 		"cleanup.policy=compact,delete", "cleanup.policy=", "unclean.leader.election.enable=TRUE",
 		"errors.deadletterqueue.group.enable=true", "remote.storage.enable=true", "gregor.restoring=true",
-		"gregor.deliver.to=target",
+		"gregor.deliver.to=target", "gregor.retention.groups=g",
 	}
 	switch name {
 	case systemtopic.ShareState, systemtopic.RemoteMetadata:

@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -21,10 +20,6 @@ func (a *Admin) checkRetentionGroups(ctx context.Context, topic string, before, 
 	groups, has := after[retentionGroupsKey]
 	if !has || had && groups == before[retentionGroupsKey] {
 		return nil
-	}
-	if controller.IsInternal(topic) {
-		return kafkaerr.New(kerr.InvalidConfig, "topic %s is internal: set %s only on ordinary topics",
-			topic, retentionGroupsKey)
 	}
 	id, found, err := a.findBrokerWithout(ctx, RetentionGroupsCapability, topic)
 	if found {

@@ -75,6 +75,8 @@ func requiredOfAll() map[string]string {
 		"errors.deadletterqueue.group.enable": "false",
 		"gregor.deliver.to":                   "",
 		"gregor.restoring":                    "false",
+		// The topic's owner decides what may go.
+		"gregor.retention.groups": "",
 	}
 }
 
