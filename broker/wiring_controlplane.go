@@ -153,6 +153,7 @@ func (b *Broker) newMember(
 		Metadata: b.store.Controller,
 		Events:   b.store.Events,
 		Active:   active,
+		Ledger:   b.store.Ledger.Replicas,
 		Replicas: b.replicas,
 		Cluster:  b.cluster,
 		Logger:   b.logger,

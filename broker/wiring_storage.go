@@ -31,6 +31,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard()
+	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
 	s.storage.archiver = b.startArchiver()
 	s.storage.scrubber = scrub.New(scrub.Config{

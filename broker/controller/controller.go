@@ -50,6 +50,9 @@ type Config struct {
 	// KnownID is the id that a topic with so many partitions has in the logs, all zero for none; nil knows none. Kafka's tools before 2.8 write topics
 	// without their ids, those that they add partitions to as well.
 	KnownID func(name string, partitions int) [16]byte
+	// ObserveConfig is told of each configuration node that was read or changed, before its keys are used. A missing
+	// node has the version -1. An error fails the read. It may be nil.
+	ObserveConfig func(ctx context.Context, path string, keys map[string]string, version int32) error
 	// Shared says that other brokers and tools change the tree too: a big change is then several steps, one after the other, since ZooKeeper takes
 	// only so much at once; what a crash leaves of it is completed by Load.
 	Shared bool

@@ -290,6 +290,14 @@ func (c *Controller) encodeState(p *Partition) []byte {
 
 // readConfig reads a node of own keys; without one there are none, and its version is -1.
 func (c *Controller) readConfig(ctx context.Context, path string) (map[string]string, int32, error) {
+	keys, version, err := c.readConfigNode(ctx, path)
+	if err == nil && c.conf.ObserveConfig != nil {
+		err = c.conf.ObserveConfig(ctx, path, keys, version)
+	}
+	return keys, version, err
+}
+
+func (c *Controller) readConfigNode(ctx context.Context, path string) (map[string]string, int32, error) {
 	data, version, err := c.tree.Get(ctx, path)
 	if errors.Is(err, meta.ErrNoNode) {
 		return map[string]string{}, -1, nil

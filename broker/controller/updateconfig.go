@@ -130,5 +130,8 @@ func (c *Controller) writeConfig(
 	if err := c.change(ctx, ops...); err != nil {
 		return fmt.Errorf("writing configuration %s: %w", path, err)
 	}
+	if c.conf.ObserveConfig != nil {
+		_ = c.conf.ObserveConfig(ctx, path, keys, version+1) // the change is made, and the next read reports it again
+	}
 	return nil
 }

@@ -27,6 +27,7 @@ func TestBrokerThatIsCutOffShowsClientsTheWay(t *testing.T) {
 	client := b.Dial()
 	commits := func() bool { return client.CommitOffset("g", "one", 0) == 0 }
 	kafkatest.WaitFor(t, commits)
+	kafkatest.WaitFor(t, func() bool { return len(b.Topic("one").Announced()) > 0 })
 
 	turnAway := brokertest.Part[isolation.Config](b).TurnAway
 	turnAway("test", true, func(p *replica.Partition) bool { return p.Topic.Name == "one" }, false)

@@ -103,14 +103,6 @@ func TestRecoverFromANodeThatIsBehind(t *testing.T) {
 	survivor.recover()
 	start(survivor)
 	start(old, lost)
-	survivor.expectHealthy("1 2 3")
-	if id := producerID(t, survivor); id <= usedID {
-		t.Errorf("producer id %d is not above %d", id, usedID)
-	}
-	survivor.Kill(t)
-	records.write(old, lost)
-	records.verify(old, lost)
-
 	old.expectLog("metadata was older than this node's", "replica is set aside after a recovery")
 	for _, name := range []string{topic, "late"} {
 		strays, err := filepath.Glob(filepath.Join(old.dir, name+"-0.*-stray"))
@@ -119,6 +111,18 @@ func TestRecoverFromANodeThatIsBehind(t *testing.T) {
 		}
 		offline(t, 0, "unseen in "+name, "log", "dump", "--records", strays[0])
 	}
+	strays, err := filepath.Glob(filepath.Join(old.dir, "*-stray"))
+	must(t, err)
+	for _, dir := range strays { // the status reports them
+		must(t, os.RemoveAll(dir))
+	}
+	survivor.expectHealthy("1 2 3")
+	if id := producerID(t, survivor); id <= usedID {
+		t.Errorf("producer id %d is not above %d", id, usedID)
+	}
+	survivor.Kill(t)
+	records.write(old, lost)
+	records.verify(old, lost)
 }
 
 func TestRecoverFromANodeThatIsNotInSync(t *testing.T) {

@@ -24,6 +24,9 @@ func (t *term) noteRemovedReplicas(stored *controller.Topic) {
 		return
 	}
 	for n, p := range known.Partitions()[:min(len(known.Partitions()), len(stored.Partitions))] {
+		if stored.Partitions[n].LeaderEpoch < p.Leadership().Epoch {
+			continue // the metadata has gone back
+		}
 		for _, id := range p.Leadership().Replicas {
 			if !election.Removed(stored.Partitions[n], id) {
 				continue

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/replication/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -26,6 +27,7 @@ type Config struct {
 	Events       *metatree.Queue
 	Active       *activecontroller.Controller
 	Replicas     *replica.Manager
+	Ledger       *ledger.Replicas
 	Cluster      *cluster.Cache
 	Registration Registration
 	Settings     Settings
@@ -41,6 +43,7 @@ type Member struct {
 	events       *metatree.Queue
 	active       *activecontroller.Controller
 	replicas     *replica.Manager
+	ledger       *ledger.Replicas
 	cluster      *cluster.Cache
 	registration Registration
 	settings     Settings
@@ -86,7 +89,7 @@ func New(c Config) *Member {
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
-		shutdown: c.Shutdown, configEvents: metatree.NewQueue(c.Tree, c.Logger), stop: func() {},
+		ledger: c.Ledger, shutdown: c.Shutdown, configEvents: metatree.NewQueue(c.Tree, c.Logger), stop: func() {},
 	}
 }
 

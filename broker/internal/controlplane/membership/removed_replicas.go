@@ -32,13 +32,21 @@ func (m *Member) deleteRemovedReplicas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var stops []replica.Stop
+	var removed []logdir.TopicPartition
 	for _, t := range stored {
 		for _, id := range m.replicas.LogsOf(t.Name, t.ID, len(t.Partitions)) {
 			if m.isUnassigned(id) && election.Removed(t.Partitions[id.Partition], m.nodeID) {
-				stops = append(stops, replica.Stop{TopicPartition: id, Epoch: replica.NoEpoch, Delete: true})
+				removed = append(removed, id)
 			}
 		}
+	}
+	// Metadata from before a replica came to this broker looks the same as that from after it has left.
+	if removed, err = m.ledger.Known(ctx, removed); err != nil {
+		return err
+	}
+	stops := make([]replica.Stop, len(removed))
+	for i, id := range removed {
+		stops[i] = replica.Stop{TopicPartition: id, Epoch: replica.NoEpoch, Delete: true}
 	}
 	for i, err := range m.replicas.StopReplicas(stops) {
 		attrs := []any{"topic", stops[i].Topic, "partition", stops[i].Partition}

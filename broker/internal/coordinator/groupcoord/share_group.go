@@ -103,6 +103,9 @@ func (g *shareGroup) Loaded(at group.Instant) group.Effects {
 
 // removeDeletedTopics removes from a share group those of the topics that the metadata does not have either.
 func (p *shard) removeDeletedTopics(ctx context.Context, id string, topics []sharegroup.Topic) {
+	if p.c.config.Catalog.MayLackTopics() {
+		return
+	}
 	for _, t := range topics {
 		stored, err := p.c.config.LoadTopics(ctx, t.Name)
 		if err != nil {

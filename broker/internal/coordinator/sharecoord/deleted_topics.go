@@ -50,7 +50,7 @@ func (p *shard) removeDeletedTopics() {
 			}
 		})
 	}
-	if len(unknown) == 0 {
+	if len(unknown) == 0 || p.c.config.Catalog.MayLackTopics() {
 		return
 	}
 	p.c.Go(func(ctx context.Context) {

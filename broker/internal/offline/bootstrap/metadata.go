@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/server/features"
@@ -44,6 +45,7 @@ func (s *Store) openEmbedded(
 	if err := sasl.CreateInitialUsers(ctx, s.config.Initial, tree, s.config.Logger); err != nil {
 		return nil, err
 	}
+	s.readLedger()
 	if s.Controller, err = controller.Start(ctx, tree, s.controllerConfig(d)); err != nil {
 		return nil, err
 	}
@@ -68,6 +70,7 @@ func (s *Store) readShared(ctx context.Context, d *logdir.Set) ([]controller.Top
 			return nil, err
 		}
 	}
+	s.readLedger()
 	var err error
 	if s.Controller, err = controller.Open(ctx, s.Tree, s.controllerConfig(d)); err != nil {
 		return nil, err
@@ -84,6 +87,15 @@ func (s *Store) readShared(ctx context.Context, d *logdir.Set) ([]controller.Top
 		}
 	}
 	return topics, err
+}
+
+// readLedger must come before the first configuration is read.
+func (s *Store) readLedger() {
+	s.Ledger = ledger.Read(ledger.Config{
+		NodeID: s.NodeID, InCluster: s.config.Initial.InCluster(), Tree: s.Tree, FS: s.config.FS,
+		LogDirs: s.config.Initial.LogDirs, Manager: s.config.Replicas, Logger: s.config.Logger,
+	})
+	s.config.Replicas.HoldCleanup(s.Ledger.Retention.Holds)
 }
 
 // readMetadata applies the stored settings and reads the topics. The broker knows no other broker yet.
@@ -130,6 +142,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		MaxReplication:  maxReplication,
 		Cordoned:        s.config.Settings.AllCordoned,
 		Unavailable:     s.unavailableBrokers,
+		ObserveConfig:   s.Ledger.Retention.Observe,
 		KnownID:         s.config.Replicas.KnownID,
 		Now:             s.config.Now,
 		Logger:          s.config.TreeLogger,

@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/replication/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
@@ -50,6 +52,7 @@ type Store struct {
 	Tree       meta.Tree
 	Controller *controller.Controller
 	Dirs       *logdir.Set
+	Ledger     *ledger.Ledger
 	// Topics are the topics as Open has read them, including those that are being deleted.
 	Topics []controller.Topic
 	// Events is the queue of changes in the cluster, to which Dirs reports failed logs. It is nil for a single broker.
@@ -159,6 +162,9 @@ func (s *Store) planLogs(
 
 // openTopics fills the catalog.
 func (s *Store) openTopics(ctx context.Context, plan *logPlan) error {
+	if err := s.Ledger.Review(ctx, s.Dirs, s.Controller, plan.topics); err != nil {
+		return fmt.Errorf("comparing the logs with the metadata: %w", err)
+	}
 	s.warnOfMissing(plan.replicas)
 	if s.config.Initial.InCluster() {
 		s.config.Replicas.UseTombstones(s.Tree)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/setaside"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
@@ -133,6 +134,9 @@ func (k keeper) review(topics []controller.Topic, r logdir.Found) error {
 		reason = "it may have records that its leader lacks"
 	default:
 		return nil
+	}
+	if err := setaside.Mark(k.FS, r.Path, reason); err != nil {
+		return err
 	}
 	path, err := r.SetAside(k.FS)
 	if err == nil {

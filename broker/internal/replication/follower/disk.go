@@ -131,6 +131,9 @@ func (f *fetcher) followStart(ctx context.Context, p *partition) {
 	if p.movingStart || !p.confirmed || start <= p.Log.StartOffset() || p.keepsOldState() && !p.hasRewrite() {
 		return
 	}
+	if !p.Topic.Internal && p.Topic.CleanupHeld(p.Topic.Config()) {
+		return // the leader may not know that its retention is from old metadata
+	}
 	p.movingStart = true
 	f.movingStarts++
 	f.inBackground(ctx, p, startMoved, func() error {

@@ -3,10 +3,13 @@ package replica
 import (
 	"sort"
 	"sync"
+	"sync/atomic"
 )
 
 // Catalog is the topics of this broker, by name and by id.
 type Catalog struct {
+	mayLackTopics atomic.Bool
+
 	mu     sync.RWMutex
 	byName map[string]*Topic
 	byID   map[[16]byte]*Topic
@@ -76,3 +79,10 @@ func (c *Catalog) assignID(t *Topic, id [16]byte) {
 	delete(c.byID, t.assignedID)
 	t.assignedID, c.byID[id] = id, t
 }
+
+// SetMayLackTopics notes that the broker has started on metadata that is older than its logs.
+func (c *Catalog) SetMayLackTopics() { c.mayLackTopics.Store(true) }
+
+// MayLackTopics reports whether a topic that the metadata lacks may come back with newer metadata. What the
+// coordinators have stored for it must then be kept.
+func (c *Catalog) MayLackTopics() bool { return c.mayLackTopics.Load() }

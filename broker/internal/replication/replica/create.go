@@ -110,6 +110,7 @@ func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string
 		m.logInvalidConfig(name, err)
 	}
 	t := &Topic{Name: name, ID: id, Internal: controller.IsInternal(name), settings: settings, overrides: overrides}
+	t.holds = m.holds
 	t.config.Store(&effective)
 	t.partitions.Store(&[]*Partition{})
 	return t, nil

@@ -105,7 +105,13 @@ func (p *Partition) isrChanged(before, l *Leadership) {
 	if !before.IsLeader {
 		return
 	}
-	p.manager.isrShrinks.Add(countMissing(before.ISR, l.ISR))
+	left := countMissing(before.ISR, l.ISR)
+	for _, o := range p.manager.observers {
+		if left > 0 && o.ISRShrunk != nil {
+			o.ISRShrunk(p)
+		}
+	}
+	p.manager.isrShrinks.Add(left)
 	p.manager.isrExpands.Add(countMissing(l.ISR, before.ISR))
 }
 

@@ -31,6 +31,8 @@ type Observer struct {
 	LeadershipChanged func(*Partition)
 	// ReplicaChanged reports that a local replica leads or follows under a new leader epoch, or has stopped doing so.
 	ReplicaChanged func(*Partition)
+	// ISRShrunk reports that a follower has left the ISR of a partition that this broker leads. Partition.mu is held.
+	ISRShrunk func(*Partition)
 	// ConfigChanged reports that a topic's overrides have changed.
 	ConfigChanged func(*Topic)
 	// Repaired reports that damage in the log of a local replica is gone. No lock is held.
@@ -48,8 +50,9 @@ type Manager struct {
 	logger    *slog.Logger
 	locks     topiclock.Table
 	observers []Observer
-	peers     *Peers                      // nil without a cluster
-	catchUp   func(context.Context) error // nil without a cluster
+	peers     *Peers                                      // nil without a cluster
+	catchUp   func(context.Context) error                 // nil without a cluster
+	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
 
 	remoteReader atomic.Pointer[RemoteReader]
 

@@ -44,6 +44,7 @@ type Topic struct {
 	growing atomic.Bool // grown is set; read without the lock
 	// settings are those that the first configuration was computed from.
 	settings *config.Server
+	holds    func(topic string, conf *config.Topic) bool // see Manager.HoldCleanup
 
 	mu        sync.Mutex
 	overrides map[string]string // the topic's own keys; guarded by mu, replaced and never changed in place

@@ -37,5 +37,6 @@ func (p *policies) of(t *replica.Topic) *config.Topic {
 func (p *policies) state(t *replica.Topic) (conf *config.Topic, paused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return systemtopic.Protected(p.settings(), t.Name).Restrict(t.Config()), p.paused
+	conf = t.Config()
+	return systemtopic.Protected(p.settings(), t.Name).Restrict(conf), p.paused || t.CleanupHeld(conf)
 }

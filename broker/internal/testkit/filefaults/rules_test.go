@@ -39,8 +39,10 @@ func rules() map[string]rule {
 
 		"gregor-sync-points": staysWhole,
 
-		"gregor-manifest":      staysWhole,
-		".gregor-N.N-delete:N": staysWhole,
+		"gregor-manifest":         staysWhole,
+		".gregor-N.N-delete:N":    staysWhole,
+		"gregor-replicas.ledger":  staysWhole,
+		"gregor-retention.ledger": staysWhole,
 
 		"gregor-quorum:identity.json":             staysWhole,
 		"gregor-quorum:original":                  staysWhole,

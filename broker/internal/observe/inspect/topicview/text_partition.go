@@ -19,7 +19,8 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 		p.warn("The stored settings are not valid, so not all of them are in effect: %s.", n.settings.Problem)
 	}
 	if n.Paused {
-		p.warn("Retention and compaction are paused until the broker has read all settings from the cluster's metadata.")
+		p.warn("Retention and compaction are paused until the broker has read all settings from the cluster's metadata, " +
+			"or until you repeat a lost change that gregor health names.")
 	}
 	if n.Failure != nil {
 		p.warn("The last retention check failed: %v.", n.Failure)

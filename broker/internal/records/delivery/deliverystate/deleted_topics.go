@@ -54,6 +54,9 @@ func (p *shard) removeTopic(id string) {
 
 // removeDeletedTopics removes the values of topics that were deleted before the shard was loaded.
 func (p *shard) removeDeletedTopics(ctx context.Context) {
+	if p.store.config.Catalog.MayLackTopics() {
+		return
+	}
 	unknown := make(map[string]string) // names by id
 	p.mu.Lock()
 	for key := range p.values {

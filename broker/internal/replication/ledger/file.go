@@ -1,0 +1,149 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+const (
+	maxFileSize   = 256 << 20
+	retryInterval = time.Second
+	// pausePerEntry separates two writes, so that a series of changes takes a fixed share of the time.
+	pausePerEntry = 50 * time.Microsecond
+)
+
+// file is a ledger with entries of type E. Every log directory has a copy, and the newest counts.
+type file[E any] struct {
+	name     string
+	fs       vfs.FS
+	logger   *slog.Logger
+	due      chan struct{}
+	sequence int64
+	failures loglimit.Limiter
+}
+
+// contents is the second line of a file. The first has its CRC-32.
+type contents[E any] struct {
+	Sequence int64        `json:"sequence"`
+	Entries  map[string]E `json:"entries"`
+}
+
+func (c contents[E]) encode() ([]byte, error) {
+	body, err := json.Marshal(c)
+	body = append(body, '\n')
+	return append([]byte(checksum(body)+"\n"), body...), err
+}
+
+func (c *contents[E]) decode(data []byte) error {
+	sum, body, _ := bytes.Cut(data, []byte("\n"))
+	if string(sum) != checksum(body) {
+		return errors.New("its checksum is wrong")
+	}
+	return json.Unmarshal(body, c)
+}
+
+func checksum(body []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(body)) }
+
+func readFile[E any](c Config, name string) (*file[E], map[string]E) {
+	f := &file[E]{name: name, fs: c.FS, logger: c.Logger, due: make(chan struct{}, 1)}
+	entries := map[string]E{}
+	for _, dir := range c.LogDirs {
+		path := filepath.Join(dir, name)
+		var found contents[E]
+		data, err := vfs.ReadFile(c.FS, path, maxFileSize)
+		if err == nil {
+			err = found.decode(data)
+		}
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			c.Logger.Warn("file cannot be read and is replaced", "file", path, "error", err)
+			f.changed()
+		case found.Sequence > f.sequence && found.Entries != nil:
+			f.sequence, entries = found.Sequence, found.Entries
+		}
+	}
+	return f, entries
+}
+
+// changed has the file written soon. It does not block.
+func (f *file[E]) changed() {
+	select {
+	case f.due <- struct{}{}:
+	default:
+	}
+}
+
+// keepCurrent writes a snapshot after each change. When ctx ends, it makes one more attempt if a change is left.
+func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot func() (map[string]E, error)) {
+	for last := false; !last; {
+		select {
+		case <-f.due:
+		case <-ctx.Done():
+			if len(f.due) == 0 {
+				return
+			}
+		}
+		last = ctx.Err() != nil
+		entries, err := snapshot()
+		if err == nil {
+			err = f.write(dirs, entries)
+		}
+		pause := time.Duration(len(entries)) * pausePerEntry
+		if err != nil {
+			if ctx.Err() == nil && f.failures.Allow() {
+				f.logger.Warn("cannot note a change of the metadata, trying again", "file", f.name, "error", err)
+			}
+			f.changed()
+			pause = retryInterval
+		}
+		_ = ctxtime.Sleep(ctx, pause) // the loop handles the end of ctx
+	}
+}
+
+func (f *file[E]) write(dirs *logdir.Set, entries map[string]E) error {
+	f.sequence++
+	data, err := contents[E]{f.sequence, entries}.encode()
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs.Status() {
+		if dir.Err == nil {
+			err = errors.Join(err, f.replace(dir.Path, data))
+		}
+	}
+	return err
+}
+
+func (f *file[E]) replace(dir string, data []byte) error {
+	path := filepath.Join(dir, f.name)
+	temporary := path + ".tmp"
+	if err := f.fs.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	out, err := f.fs.Create(temporary)
+	if err != nil {
+		return err
+	}
+	_, err = out.WriteAt(data, 0)
+	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
+		return err
+	}
+	if err := f.fs.Rename(temporary, path); err != nil {
+		return err
+	}
+	return f.fs.SyncDir(dir)
+}

@@ -1,0 +1,39 @@
+package ledger
+
+import (
+	"reflect"
+	"testing"
+)
+
+func TestFormat(t *testing.T) {
+	wantFormat(t, map[string]changes{"t-0": {LeaderEpoch: 4, Elected: 7, Earlier: 2, Shrunk: 8}}, `d390f368
+{"sequence":3,"entries":{"t-0":{"leader_epoch":4,"elected":7,"earlier":2,"shrunk":8}}}
+`)
+	wantFormat(t, map[string]settings{"/config/topics/t": {
+		TopicID: "id", Version: 2, Keys: map[string]string{"retention.ms": "-1"},
+		Held: true, Found: map[string]string{"retention.ms": "1"},
+	}}, `4aadfc89
+{"sequence":3,"entries":{"/config/topics/t":{"topic_id":"id","version":2,`+
+		`"keys":{"retention.ms":"-1"},"held":true,"found":{"retention.ms":"1"}}}}
+`)
+}
+
+func wantFormat[E any](t *testing.T, entries map[string]E, stored string) {
+	t.Helper()
+	want := contents[E]{Sequence: 3, Entries: entries}
+	data, err := want.encode()
+	if err != nil || string(data) != stored {
+		t.Fatalf("encoded as %s, want %s: %v", data, stored, err)
+	}
+	var got contents[E]
+	if err := got.decode(data); err != nil || !reflect.DeepEqual(got, want) {
+		t.Fatalf("decoded as %v, want %v: %v", got, want, err)
+	}
+	for i := range data {
+		data[i] ^= 1
+		if got.decode(data) == nil {
+			t.Errorf("a wrong bit in byte %d is not noticed", i)
+		}
+		data[i] ^= 1
+	}
+}

@@ -1,0 +1,92 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+// Config is what a Ledger uses.
+type Config struct {
+	NodeID    int32
+	InCluster bool
+	Tree      meta.Tree
+	FS        vfs.FS
+	LogDirs   []string
+	Manager   *replica.Manager
+	Logger    *slog.Logger
+}
+
+// Ledger is what a broker has seen of the metadata.
+type Ledger struct {
+	Retention *Retention
+	Replicas  *Replicas
+
+	config   Config
+	dirs     *logdir.Set             // set by Review
+	unserved []logdir.TopicPartition // logs that Review has left in place, although they belong to no partition
+}
+
+// Read reads the ledger from the log directories, which must be locked.
+func Read(c Config) *Ledger {
+	return &Ledger{Retention: readRetention(c), Replicas: readReplicas(c), config: c}
+}
+
+// Review compares the open logs with the stored topics, before the catalog is filled and the broker registers. It sets
+// logs aside, and raises leader epochs both in the metadata and in topics. After a crash, the next call completes it.
+func (l *Ledger) Review(
+	ctx context.Context, dirs *logdir.Set, control *controller.Controller, topics []controller.Topic,
+) error {
+	l.dirs = dirs
+	l.Retention.keepOnly(topics)
+	for _, step := range []func() error{
+		func() error { return l.Replicas.findLost(ctx) },
+		func() error { return l.skipUsedProducerIDs(ctx, topics) },
+		func() error { return l.reviewLogs(ctx, control, topics) },
+	} {
+		err := step()
+		// Calls to the metadata time out when all nodes recover their logs at once.
+		for errors.Is(err, context.DeadlineExceeded) && ctxtime.Sleep(ctx, retryInterval) == nil {
+			l.config.Logger.Warn("cannot compare the logs with the metadata yet, trying again", "error", err)
+			err = step()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(l.unserved) > 0 {
+		l.config.Manager.Catalog().SetMayLackTopics()
+	}
+	return nil
+}
+
+// Start keeps the ledger up to date until stop is called. It must come after Review, and before the broker registers.
+func (l *Ledger) Start(checks *health.Checks) (stop func()) {
+	c := &l.config
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	c.Manager.Observe(replica.Observer{TopicRemoved: l.Retention.topicRemoved})
+	running.Go(func() { l.Retention.file.keepCurrent(ctx, l.dirs, l.Retention.snapshot) })
+	if c.InCluster {
+		c.Manager.Observe(replica.Observer{ReplicaChanged: l.Replicas.replicaChanged, ISRShrunk: l.Replicas.isrShrunk})
+		running.Go(func() { l.Replicas.keepCurrent(ctx, l.dirs) })
+	}
+	checks.Add(l.Retention.problems)
+	checks.Add(l.Replicas.problems)
+	checks.Add(l.unservedProblems)
+	checks.Add(setaside.Watch(ctx, c.FS, c.LogDirs, c.NodeID))
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}

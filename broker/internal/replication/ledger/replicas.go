@@ -1,0 +1,265 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"strconv"
+	"sync"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+const (
+	replicasFile = "gregor-replicas.ledger"
+	// numbersPath has a node for each broker, with the number of its latest change.
+	numbersPath = "/gregor/ledger"
+	// lost replaces the number of a change that the metadata lacks, so that no later number covers it.
+	lost = math.MaxInt64
+)
+
+var errWentBack = errors.New("the metadata has gone back while this broker was running")
+
+// Replicas numbers the changes of a broker's replicas. Each number is stored in the metadata after its change, and only
+// then on the disk. Metadata that has a number therefore has all changes up to it. Unlike a leader epoch, the number
+// cannot catch up after a restore, because only this broker raises it.
+type Replicas struct {
+	config Config
+	file   *file[changes]
+	path   string
+
+	mu       sync.Mutex
+	logs     map[string]changes // by the name of the directory
+	stored   int64              // the number that the metadata is known to have
+	next     int64              // the number of the changes that are being made
+	wentBack bool
+}
+
+// changes has the numbers of a replica's latest changes.
+type changes struct {
+	LeaderEpoch int32 `json:"leader_epoch"`
+	// Elected is the change that began LeaderEpoch.
+	Elected int64 `json:"elected"`
+	// Earlier covers the assignment to this broker, and the records before LeaderEpoch.
+	Earlier int64 `json:"earlier"`
+	// Shrunk is the last change in which this broker, as the leader, took a follower out of the ISR.
+	Shrunk int64 `json:"shrunk,omitempty"`
+}
+
+func (c changes) latest() int64 { return max(c.Elected, c.Earlier, c.Shrunk) }
+
+// neededFor returns the change that the metadata must have for a log whose last record is of the given leader epoch.
+func (c changes) neededFor(recordEpoch int32) int64 {
+	if recordEpoch >= c.LeaderEpoch {
+		return max(c.Elected, c.Earlier)
+	}
+	return c.Earlier
+}
+
+func readReplicas(c Config) *Replicas {
+	r := &Replicas{config: c, path: numbersPath + "/" + strconv.Itoa(int(c.NodeID))}
+	if c.InCluster {
+		r.file, r.logs = readFile[changes](c, replicasFile)
+	}
+	return r
+}
+
+// readNumber returns less than the expected number only if that is not due to a lagging server.
+func (r *Replicas) readNumber(ctx context.Context, expected int64) (number int64, version int32, err error) {
+	if number, version, err = r.readNode(ctx); err != nil || number >= expected {
+		return number, version, err
+	}
+	if err := metatree.Sync(ctx, r.config.Tree); err != nil {
+		return 0, 0, err
+	}
+	return r.readNode(ctx)
+}
+
+// readNode returns 0 and the version -1 if the metadata has no number.
+func (r *Replicas) readNode(ctx context.Context) (number int64, version int32, err error) {
+	data, version, err := r.config.Tree.Get(ctx, r.path)
+	if errors.Is(err, meta.ErrNoNode) {
+		return 0, -1, nil
+	}
+	number, _ = strconv.ParseInt(string(data), 10, 64) // what is no number covers nothing
+	return number, version, err
+}
+
+// findLost marks the changes that the metadata lacks. It runs before anything else uses r.
+func (r *Replicas) findLost(ctx context.Context) (err error) {
+	if !r.config.InCluster {
+		return nil
+	}
+	var latest int64
+	for _, c := range r.logs {
+		latest = max(latest, c.latest())
+	}
+	if r.stored, _, err = r.readNumber(ctx, latest); err != nil {
+		return fmt.Errorf("reading %s: %w", r.path, err)
+	}
+	r.next = r.stored + 1
+	if latest > r.stored {
+		r.config.Manager.Catalog().SetMayLackTopics()
+	}
+	for name, c := range r.logs {
+		for _, number := range []*int64{&c.Elected, &c.Earlier, &c.Shrunk} {
+			if *number > r.stored {
+				*number = lost
+			}
+		}
+		r.logs[name] = c
+	}
+	return nil
+}
+
+func (r *Replicas) changesOf(id logdir.TopicPartition) changes {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.logs[id.String()]
+}
+
+// reviewed notes that the metadata has been brought in line with a log, which counts as a change.
+func (r *Replicas) reviewed(id logdir.TopicPartition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.logs[id.String()]; c.latest() == lost {
+		r.logs[id.String()] = changes{LeaderEpoch: c.LeaderEpoch, Elected: r.next, Earlier: r.next}
+		r.file.changed()
+	}
+}
+
+func (r *Replicas) replicaChanged(p *replica.Partition) {
+	l := p.Leadership()
+	if p.Log == nil || !l.Active() {
+		return
+	}
+	name, recordEpoch := p.ID().String(), logend.LastEpoch(p.Log)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c, known := r.logs[name]
+	switch {
+	case !known || p.Log.EndOffset() == 0: // the replica may have been here before
+		c = changes{Earlier: r.next}
+	case c.LeaderEpoch == l.Epoch:
+		return
+	default:
+		c.Earlier = c.neededFor(recordEpoch)
+	}
+	c.LeaderEpoch, c.Elected = l.Epoch, r.next
+	r.logs[name] = c
+	r.file.changed()
+}
+
+func (r *Replicas) isrShrunk(p *replica.Partition) {
+	name := p.ID().String()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.logs[name]
+	c.Shrunk = r.next
+	r.logs[name] = c
+	r.file.changed()
+}
+
+func (r *Replicas) keepCurrent(ctx context.Context, dirs *logdir.Set) {
+	r.file.keepCurrent(ctx, dirs, func() (map[string]changes, error) {
+		if err := ctx.Err(); err != nil {
+			return nil, err // a stop does not wait for the metadata
+		}
+		logs, number := r.snapshot(dirs)
+		return logs, r.storeNumber(ctx, number)
+	})
+}
+
+// snapshot ends the current number, and returns it with the changes of the logs that still exist.
+func (r *Replicas) snapshot(dirs *logdir.Set) (map[string]changes, int64) {
+	complete := dirs.Offline() == nil
+	exists := map[string]bool{}
+	for _, dir := range dirs.Partitions() {
+		exists[dir.ID().String()] = true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	number := r.next
+	r.next++
+	maps.DeleteFunc(r.logs, func(name string, c changes) bool {
+		return complete && !exists[name] && c.Elected != number // a new log may have missed the list
+	})
+	return maps.Clone(r.logs), number
+}
+
+func (r *Replicas) storeNumber(ctx context.Context, number int64) error {
+	version, err := r.checkNumber(ctx)
+	if err != nil {
+		return err
+	}
+	if version < 0 {
+		if _, _, err := r.config.Tree.Get(ctx, meta.ClusterIDPath); err != nil {
+			return err // a tree that was emptied gets no nodes
+		}
+		if err := metatree.Ensure(ctx, r.config.Tree, r.path, nil); err != nil {
+			return err
+		}
+	}
+	data := strconv.AppendInt(nil, number, 10)
+	if err := r.config.Tree.Multi(ctx, meta.SetOp(r.path, data, max(version, 0))); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stored = number
+	return nil
+}
+
+// checkNumber returns the version of the broker's node, or errWentBack.
+func (r *Replicas) checkNumber(ctx context.Context) (version int32, err error) {
+	r.mu.Lock()
+	stored := r.stored
+	r.mu.Unlock()
+	number, version, err := r.readNumber(ctx, stored)
+	if err != nil {
+		return 0, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.wentBack = number < stored
+	if r.wentBack {
+		r.file.changed() // its attempts notice when the right metadata is back
+		return 0, errWentBack
+	}
+	return version, nil
+}
+
+// Known returns those of the local logs whose changes the metadata has. If it does not assign such a log to this
+// broker, somebody has moved the replica since.
+func (r *Replicas) Known(ctx context.Context, logs []logdir.TopicPartition) (known []logdir.TopicPartition, err error) {
+	if len(logs) == 0 {
+		return nil, nil
+	}
+	if _, err := r.checkNumber(ctx); err != nil {
+		return nil, err
+	}
+	for _, id := range logs {
+		if c := r.changesOf(id); max(c.Elected, c.Earlier) != lost {
+			known = append(known, id)
+		}
+	}
+	return known, nil
+}
+
+func (r *Replicas) problems() []health.Problem {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.wentBack {
+		return nil
+	}
+	return []health.Problem{{Kind: "old_metadata", Text: fmt.Sprintf(
+		"the metadata has lost changes while broker %d was running, as after a restore from a backup; "+
+			"restart the broker, which then compares it with the logs", r.config.NodeID)}}
+}

@@ -1,0 +1,267 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+)
+
+const retentionFile = "gregor-retention.ledger"
+
+// maxHoldProblems limits the health report, which has a line with a command for each topic.
+const maxHoldProblems = 10
+
+// applyTimeout is ample time for keys that were read to take effect.
+const applyTimeout = time.Minute
+
+// Retention has the cleanup settings of the configuration nodes, with their versions. A change raises a node's version,
+// so other settings under a lower version, or a missing node, are nobody's decision. Cleanup is then held until the
+// noted settings are back.
+type Retention struct {
+	config      Config
+	file        *file[settings]
+	brokerPaths []string // the nodes that have defaults for this broker
+
+	mu    sync.Mutex
+	nodes map[string]settings // by path
+	// outdated has the configurations that were in effect when a hold ended. The right keys are applied only after they
+	// were read, so these stay held until the given time.
+	outdated map[*config.Topic]time.Time
+}
+
+// settings is what is noted of one configuration node. Its maps are never modified.
+type settings struct {
+	TopicID string            `json:"topic_id,omitempty"`
+	Version int32             `json:"version"`
+	Keys    map[string]string `json:"keys,omitempty"`
+	// Held says that the node has gone back, and has the keys of Found instead.
+	Held  bool              `json:"held,omitempty"`
+	Found map[string]string `json:"found,omitempty"`
+}
+
+func readRetention(c Config) *Retention {
+	r := &Retention{config: c, outdated: map[*config.Topic]time.Time{}}
+	r.brokerPaths = []string{controller.BrokerConfigPath(controller.ClusterDefault), meta.BrokerConfigPath(c.NodeID)}
+	r.file, r.nodes = readFile[settings](c, retentionFile)
+	return r
+}
+
+// cleanupKeys returns the keys of a topic or broker that decide which records are deleted.
+func cleanupKeys(keys map[string]string) map[string]string {
+	kept := maps.Clone(keys)
+	maps.DeleteFunc(kept, func(key, _ string) bool {
+		switch key {
+		case "cleanup.policy", "log.cleanup.policy", "gregor.archive", "remote.storage.enable",
+			"remote.log.delete.on.disable":
+			return false
+		}
+		return !strings.Contains(key, "retention.") && !strings.HasSuffix(key, "min.compaction.lag.ms")
+	})
+	return kept
+}
+
+// Observe implements controller.Config.ObserveConfig. It reads the metadata only if cleanup settings have changed.
+func (r *Retention) Observe(ctx context.Context, path string, keys map[string]string, version int32) error {
+	topic, isTopic := strings.CutPrefix(path, meta.TopicConfigPath(""))
+	if !isTopic && !slices.Contains(r.brokerPaths, path) {
+		return nil
+	}
+	seen := settings{Version: version, Keys: cleanupKeys(keys)}
+	for {
+		noted, known := r.get(path)
+		if known && noted.agreesWith(seen) || !known && seen.Version <= 0 && len(seen.Keys) == 0 {
+			return nil
+		}
+		var err error
+		if known && (noted.Held || seen.Version < noted.Version) {
+			// The read may have come from a lagging server, or have been overtaken by a write.
+			if seen, err = r.readCurrent(ctx, path); err != nil {
+				return err
+			}
+		}
+		if isTopic {
+			var exists bool
+			if seen.TopicID, exists, err = r.topicID(ctx, topic, seen.Version); err != nil || !exists {
+				return err
+			}
+		}
+		if r.replace(path, noted, seen) {
+			return nil
+		}
+	}
+}
+
+// agreesWith reports whether a node has nothing new.
+func (s settings) agreesWith(seen settings) bool {
+	if s.Held {
+		return maps.Equal(s.Found, seen.Keys)
+	}
+	return seen.Version >= s.Version && maps.Equal(s.Keys, seen.Keys)
+}
+
+func (r *Retention) get(path string) (settings, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	noted, known := r.nodes[path]
+	return noted, known
+}
+
+// replace notes what a node has, unless another goroutine has noted something since before was read.
+func (r *Retention) replace(path string, before, seen settings) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	noted, known := r.nodes[path]
+	if noted.Version != before.Version || noted.Held != before.Held {
+		return false
+	}
+	wentBack := known && noted.TopicID == seen.TopicID && (noted.Held || seen.Version < noted.Version)
+	if wentBack && !maps.Equal(noted.Keys, seen.Keys) {
+		noted.Held, noted.Found = true, seen.Keys
+		r.nodes[path] = noted
+		r.config.Logger.Warn("the metadata has lost a change of settings, as after a restore from a backup; retention and "+
+			"compaction wait until it is repeated", "node", path, "command", noted.command(path))
+	} else {
+		if noted.Held {
+			r.markOutdated(path)
+		}
+		r.nodes[path] = seen
+	}
+	r.file.changed()
+	return true
+}
+
+// markOutdated follows the end of a node's hold. The caller holds mu.
+func (r *Retention) markOutdated(path string) {
+	for _, t := range r.config.Manager.Catalog().Unsorted() {
+		if path == meta.TopicConfigPath(t.Name) || slices.Contains(r.brokerPaths, path) {
+			r.outdated[t.Config()] = time.Now().Add(applyTimeout)
+		}
+	}
+}
+
+func (r *Retention) readCurrent(ctx context.Context, path string) (settings, error) {
+	if err := metatree.Sync(ctx, r.config.Tree); err != nil {
+		return settings{}, err
+	}
+	data, version, err := r.config.Tree.Get(ctx, path)
+	if errors.Is(err, meta.ErrNoNode) {
+		return settings{Version: -1}, nil
+	}
+	if err != nil || len(data) == 0 {
+		return settings{Version: version}, err
+	}
+	keys, err := meta.DecodeConfig(data)
+	return settings{Version: version, Keys: cleanupKeys(keys)}, err
+}
+
+// topicID returns the id of a topic whose configuration node has the given version.
+func (r *Retention) topicID(ctx context.Context, topic string, version int32) (id string, exists bool, err error) {
+	if version < 0 { // a deletion removes that node first, and its mark last
+		if _, _, err := r.config.Tree.Get(ctx, meta.DeleteTopicPath(topic)); !errors.Is(err, meta.ErrNoNode) {
+			return "", false, err
+		}
+	}
+	data, _, err := r.config.Tree.Get(ctx, meta.TopicPath(topic))
+	if errors.Is(err, meta.ErrNoNode) {
+		return "", false, nil
+	}
+	if err != nil {
+		return "", false, err
+	}
+	node, err := meta.DecodeTopic(data)
+	return controller.FormatID(node.ID), err == nil, nil // the controller reports a node that cannot be read
+}
+
+// Holds reports whether a configuration of a topic must not delete records.
+func (r *Retention) Holds(topic string, conf *config.Topic) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	held := func(path string) bool { return r.nodes[path].Held }
+	return held(meta.TopicConfigPath(topic)) || slices.ContainsFunc(r.brokerPaths, held) ||
+		time.Now().Before(r.outdated[conf])
+}
+
+// keepOnly forgets the topics that were deleted while the broker was away.
+func (r *Retention) keepOnly(topics []controller.Topic) {
+	ids := make(map[string][16]byte, len(topics))
+	for _, t := range topics {
+		ids[meta.TopicConfigPath(t.Name)] = t.ID
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.nodes, func(path string, s settings) bool {
+		return s.TopicID != "" && s.TopicID != controller.FormatID(ids[path])
+	})
+}
+
+func (r *Retention) topicRemoved(t *replica.Topic, deleted bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if path := meta.TopicConfigPath(t.Name); deleted && r.nodes[path].TopicID == controller.FormatID(t.ID) {
+		delete(r.nodes, path)
+	}
+}
+
+func (r *Retention) snapshot() (map[string]settings, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.nodes), nil
+}
+
+func (r *Retention) problems() (all []health.Problem) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var held []string
+	for path, s := range r.nodes {
+		if s.Held {
+			held = append(held, path)
+		}
+	}
+	slices.Sort(held)
+	for _, path := range held[:min(len(held), maxHoldProblems)] {
+		all = append(all, health.Problem{Kind: "retention_held", Text: fmt.Sprintf(
+			"retention and compaction wait on broker %d, because the metadata has lost a change of %s, as after a restore "+
+				"from a backup; repeat it with: %s", r.config.NodeID, path, r.nodes[path].command(path))})
+	}
+	return all
+}
+
+// command returns the command that gives a held node its noted keys again.
+func (s settings) command(path string) string {
+	var set, unset []string
+	for _, key := range slices.Sorted(maps.Keys(s.Keys)) {
+		if found, ok := s.Found[key]; !ok || found != s.Keys[key] {
+			set = append(set, prose.ShellWord(key)+"="+prose.ShellWord(s.Keys[key]))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.Found)) {
+		if _, ok := s.Keys[key]; !ok {
+			unset = append(unset, prose.ShellWord(key))
+		}
+	}
+	if topic, ok := strings.CutPrefix(path, meta.TopicConfigPath("")); ok {
+		return prose.Command("gregor topic alter", topic, eachAfter(" -c ", set)+eachAfter(" --unset ", unset))
+	}
+	scope := ""
+	if name := strings.TrimPrefix(path, controller.BrokerConfigPath("")); name != controller.ClusterDefault {
+		scope = " --broker " + name
+	}
+	return "gregor config set" + scope + eachAfter(" ", set) + eachAfter(" --unset ", unset)
+}
+
+func eachAfter(prefix string, words []string) string {
+	return strings.Join(append([]string{""}, words...), prefix)
+}

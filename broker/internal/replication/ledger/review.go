@@ -1,0 +1,205 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// epochJump takes a leader epoch past all that lost metadata may have given to other replicas.
+const epochJump = 100_000
+
+// verdict is what a log needs. The zero value is that of a log which fits the metadata.
+type verdict struct {
+	setAside string // the reason
+	unserved bool   // it stays in place, so that the right metadata brings it back
+	minEpoch int32  // the leader epoch that the partition must have at least
+	keepTail bool   // records above the checkpointed high watermark may have been committed without the stored ISR
+}
+
+func byName(topics []controller.Topic) map[string]*controller.Topic {
+	named := make(map[string]*controller.Topic, len(topics))
+	for i := range topics {
+		named[topics[i].Name] = &topics[i]
+	}
+	return named
+}
+
+func (l *Ledger) reviewLogs(ctx context.Context, control *controller.Controller, topics []controller.Topic) error {
+	l.unserved = nil
+	loaded := byName(topics)
+	var suspects []*logdir.Partition
+	var names []string
+	for _, dir := range l.dirs.Partitions() {
+		t := loaded[dir.ID().Topic]
+		switch v := l.judge(dir, t); {
+		case v.unserved:
+			l.unserved = append(l.unserved, dir.ID())
+		case v != verdict{}:
+			suspects, names = append(suspects, dir), append(names, t.Name)
+		default:
+			l.Replicas.reviewed(dir.ID())
+		}
+	}
+	if len(suspects) == 0 {
+		return nil
+	}
+	// The topics were read before the logs were opened, and perhaps from a lagging server.
+	if err := metatree.Sync(ctx, l.config.Tree); err != nil {
+		return err
+	}
+	slices.Sort(names)
+	again, err := control.LoadTopics(ctx, slices.Compact(names)...)
+	if err != nil {
+		return err
+	}
+	for i := range again {
+		again[i].Deleting = loaded[again[i].Name].Deleting
+	}
+	current := byName(again)
+	return controller.InParallel(len(suspects), func(i int) error {
+		dir, name := suspects[i], suspects[i].ID().Topic
+		return l.protect(ctx, dir, l.judge(dir, current[name]), loaded[name])
+	})
+}
+
+// judge compares a log with the topic of its name, which is nil if the metadata has none.
+func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
+	c := l.Replicas.changesOf(dir.ID())
+	recordEpoch := c.LeaderEpoch
+	if dir.Log() != nil {
+		if dir.Log().EndOffset() == 0 {
+			return verdict{}
+		}
+		recordEpoch = logend.LastEpoch(dir.Log())
+	}
+	newer := c.neededFor(recordEpoch) == lost
+	switch {
+	case t == nil:
+		return verdict{unserved: true}
+	case !replica.SameID(dir.TopicID(), t.ID):
+		if newer || t.Deleting && l.config.InCluster { // StopReplica names no topic id
+			return verdict{setAside: "the metadata has another topic of this name"}
+		}
+		return verdict{unserved: true}
+	case t.Deleting:
+		return verdict{}
+	case int(dir.ID().Partition) >= len(t.Partitions):
+		return verdict{setAside: "its topic has fewer partitions in the metadata"}
+	}
+	p := &t.Partitions[dir.ID().Partition]
+	switch {
+	case !slices.Contains(p.Replicas, l.config.NodeID):
+		if l.config.InCluster && (newer || recordEpoch > p.LeaderEpoch) {
+			return verdict{setAside: "the metadata is from before the replica came to this broker"}
+		}
+		return verdict{unserved: !l.config.InCluster}
+	case p.LeaderEpoch < 0 || dir.Log() == nil:
+		return verdict{}
+	case len(p.Replicas) == 1:
+		if recordEpoch > p.LeaderEpoch {
+			return verdict{minEpoch: recordEpoch + 1}
+		}
+		return verdict{}
+	case !newer || p.LeaderEpoch-recordEpoch > epochJump/2: // another replica has made the jump
+		return verdict{keepTail: newer || c.Shrunk == lost}
+	case !slices.Contains(p.ISR, l.config.NodeID):
+		return verdict{setAside: "another replica may have written other records under the same leader epochs"}
+	}
+	return verdict{minEpoch: max(recordEpoch, p.LeaderEpoch) + epochJump, keepTail: true}
+}
+
+// protect carries out a verdict.
+func (l *Ledger) protect(ctx context.Context, dir *logdir.Partition, v verdict, t *controller.Topic) error {
+	if v.setAside != "" {
+		if err := l.setAside(dir, v.setAside); err != nil {
+			return fmt.Errorf("setting %s aside, because %s: %w; correct that, or move it out of the log directory",
+				dir.Dir(), v.setAside, err)
+		}
+	}
+	if v.keepTail { // a follower does not truncate below its high watermark
+		if err := dir.Log().Follow(replica.NoEpoch).SetHighWatermark(dir.Log().EndOffset()); err != nil {
+			return err
+		}
+	}
+	if v.minEpoch > 0 {
+		if err := l.raiseEpoch(ctx, t, dir.ID().Partition, v.minEpoch); err != nil {
+			return fmt.Errorf("raising the leader epoch of %s: %w", dir.ID(), err)
+		}
+	}
+	l.Replicas.reviewed(dir.ID())
+	return nil
+}
+
+func (l *Ledger) setAside(dir *logdir.Partition, reason string) error {
+	if dir.Log() != nil {
+		if err := dir.Log().Flush(); err != nil { // the commit log is never replayed into it again
+			return err
+		}
+	}
+	if err := setaside.Mark(l.config.FS, dir.Dir(), reason); err != nil {
+		return err
+	}
+	path, err := l.dirs.SetAside(dir.ID())
+	if err == nil {
+		l.config.Logger.Warn("log is newer than the metadata and is set aside; "+setaside.Advice,
+			"partition", dir.ID().String(), "dir", path, "reason", reason)
+	}
+	return err
+}
+
+// raiseEpoch leaves no notification: a controller reads the state when it handles this broker's arrival.
+func (l *Ledger) raiseEpoch(ctx context.Context, t *controller.Topic, n, epoch int32) error {
+	path := meta.PartitionStatePath(t.Name, n)
+	for {
+		data, version, err := l.config.Tree.Get(ctx, path)
+		if err != nil {
+			return err
+		}
+		state, err := meta.DecodePartitionState(data)
+		if err != nil || state.LeaderEpoch >= epoch {
+			return err
+		}
+		if state.UncleanEpoch == nil && l.config.InCluster { // or the new epoch would count as an unclean election
+			state.UncleanEpoch = new(state.LeaderEpoch)
+		}
+		state.LeaderEpoch = epoch
+		err = l.config.Tree.Multi(ctx, meta.SetOp(path, state.Encode(), version))
+		if err == nil && !l.config.InCluster { // a single broker does not read its topics again
+			t.Partitions[n].SetState(state, version+1)
+		}
+		if !errors.Is(err, meta.ErrBadVersion) {
+			return err
+		}
+	}
+}
+
+// unservedProblems reports the logs that Review has left in place, until they are served or gone.
+func (l *Ledger) unservedProblems() []health.Problem {
+	var paths []string
+	for _, id := range l.unserved {
+		t := l.config.Manager.Catalog().ByName(id.Topic)
+		served := t != nil && t.Partition(id.Partition) != nil && t.Partition(id.Partition).Log != nil
+		if dir, found := l.dirs.Get(id); found && !served {
+			paths = append(paths, dir.Dir())
+		}
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	return []health.Problem{{Kind: "unserved_logs", Text: fmt.Sprintf(
+		"broker %d has %s that the metadata does not know, such as %s, as after a restore from a backup; %s; "+
+			"if you do not need it, stop the broker and delete it",
+		l.config.NodeID, prose.Count(len(paths), "log"), paths[0], setaside.Advice)}}
+}
