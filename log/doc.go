@@ -10,6 +10,9 @@
 // In a directory of package logdir, the end of the last sync tells damage from a torn tail, and it becomes a Loss.
 // Indexes, snapshots and checkpoints are hints, checked against the log and rebuilt when wrong.
 //
+// Losses. Given what Contents returned last, Open finds segments that are gone or shortened, and serves the rest. Losses
+// names the missing offsets until the files are back or the loss is accepted.
+//
 // Replication. The high watermark is the smaller of the durable end and a limit, and only truncation lowers it. A log
 // has no limit until Lead or Follow is called, or it is opened as replicated. A leader sets the limit with
 // LimitHighWatermark and asks Committed about its writes. After Follow, only the Follower that it returns can write.
@@ -36,7 +39,7 @@
 //	read       read, entries, headers, scan, sparse, lastseek, load, timestamp, offsetsbefore, segmentid
 //	           aborted, txnindex
 //	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*, mirror*
-//	recover    recover*, inventory, replay, survey
+//	recover    recover*, contents, loss, inventory, replay, survey
 //	verify     damage, scrub, scrubindex, patch, checkfiles
 //	retain     retention, verdict, forecast, discard
 //	tier       tier, tiermark, tierseed

@@ -61,6 +61,8 @@ type Log struct {
 	needsRebuild atomic.Bool
 	// losses is the content of LossFile. Stored under files.
 	losses atomic.Pointer[[]Loss]
+	// undecided is the first offset of a transaction whose marker may be lost, math.MaxInt64 if none.
+	undecided atomic.Int64
 	// changing are the segments that Contents leaves out, or nil. Stored under files.
 	changing atomic.Pointer[baseRange]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
@@ -125,6 +127,7 @@ func newLog(o Options) *Log {
 	l.dir.Store(&o.Dir)
 	l.epochsNow.Store(&epochList{})
 	l.firstOpen.Store(math.MaxInt64)
+	l.undecided.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
 	l.flush.limit = NoLimit
@@ -148,8 +151,10 @@ func (l *Log) EndOffset() int64 { return l.end.offset.Load() }
 func (l *Log) HighWatermark() int64 { return l.high.offset.Load() }
 
 // LastStable is the offset up to which read_committed consumers read. A transaction that began below the log start holds it there.
-func (l *Log) LastStable() int64 {
-	return min(l.HighWatermark(), max(l.firstOpen.Load(), l.StartOffset()))
+func (l *Log) LastStable() int64 { return min(l.HighWatermark(), l.firstUnstable()) }
+
+func (l *Log) firstUnstable() int64 {
+	return max(min(l.firstOpen.Load(), l.undecided.Load()), l.StartOffset())
 }
 
 // RecoveryPoint is the offset below which the log's own files are durable, indexes of sealed segments too. Records

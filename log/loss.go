@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -97,6 +98,7 @@ func (l *Log) ReportLoss(losses ...Loss) error {
 func (l *Log) AcceptLosses() error {
 	l.files.Lock()
 	defer l.files.Unlock()
+	l.undecided.Store(math.MaxInt64)
 	return l.storeLosses(nil)
 }
 

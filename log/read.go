@@ -147,7 +147,7 @@ func (l *Log) bound(limit ReadLimit) mark {
 		return l.flush.durable
 	}
 	high := l.high.load()
-	if open := max(l.firstOpen.Load(), l.StartOffset()); limit == ToLastStable && open < high.offset {
+	if open := l.firstUnstable(); limit == ToLastStable && open < high.offset {
 		return l.list.Load().unplaced(open)
 	}
 	return high

@@ -34,6 +34,9 @@ func Open(o Options) (*Log, error) {
 	l.purges.add(l.EndOffset(), nil)
 	l.changed = l.changed || !r.clean
 	if err = r.proveUnsynced(); err == nil {
+		err = r.holdUndecided()
+	}
+	if err == nil {
 		err = r.skipLostEnd()
 	}
 	if err != nil {

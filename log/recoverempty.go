@@ -23,6 +23,13 @@ func (r *recovery) startEmpty(base int64) error {
 // startOver goes on at the log start when all segments lie below it: nothing in them may be read.
 func (r *recovery) startOver(logStart int64) error {
 	r.logger.Warn("all segments lie below the log start offset and are removed", "dir", r.Dir(), "end", r.end, "start", logStart)
+	if r.contents == "" { // no checksum covers the log start, so the records are kept
+		for _, s := range r.list {
+			if err := r.setAside(s); err != nil {
+				return err
+			}
+		}
+	}
 	if err := r.removeSynced(r.list); err != nil {
 		return err
 	}

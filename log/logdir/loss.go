@@ -43,6 +43,17 @@ func (s *Set) Incomplete() (all []*Partition) {
 	return all
 }
 
+// EndAtLastStop returns where the log of tp ended at the last stop, even if it is gone since. That is known only after
+// a clean stop.
+func (s *Set) EndAtLastStop(tp TopicPartition) (end int64, known bool) {
+	for _, d := range s.live() {
+		if point, ok := d.read[recoveryPoints][tp]; ok && d.manifest.Trusted() {
+			end, known = max(end, point), true
+		}
+	}
+	return end, known && s.WasClean()
+}
+
 // promisesHighWatermark reports whether everything below a log's checkpointed high watermark was durable.
 func promisesHighWatermark(o *log.Options) bool { return o.Replicated && o.Config.FlushMessages <= 1 }
 

@@ -23,7 +23,9 @@ type marker struct {
 // lookForMarker says if the last stop was clean, without taking the marker: Options.Locked may ask.
 func (d *Dir) lookForMarker() {
 	_, there, err := readIfThere(d.opts.FS, filepath.Join(d.opts.Dir, markerFile), maxMarkerSize)
-	d.clean = there && err == nil
+	// This release removes the commit log before it writes the marker. If no other broker has run, the marker is old.
+	outdated := there && d.manifest.Trusted() && hasCommitLog(d.opts.FS, d.Path())
+	d.clean = there && err == nil && !outdated
 }
 
 // takeMarker removes the marker, durably, and notes whether it was there.
@@ -33,7 +35,7 @@ func (d *Dir) takeMarker() error {
 	if err == nil && !there {
 		return nil
 	}
-	d.clean = err == nil // one that cannot be read is worth nothing
+	d.clean = d.clean && err == nil // one that cannot be read is worth nothing
 	if err := fsys.Remove(name); err != nil {
 		return fmt.Errorf("removing the marker of the last clean stop: %w", err)
 	}

@@ -136,7 +136,9 @@ func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 			awaitOffline(c, 2)
 
 			c.Brokers[2].Stop()
-			brokertest.Must(t, os.RemoveAll(filepath.Join(c.Dirs[2], ".kafka_cleanshutdown")))
+			for _, file := range []string{".kafka_cleanshutdown", "gregor-manifest", "t-0/gregor-missing-offsets"} {
+				brokertest.Must(t, os.RemoveAll(filepath.Join(c.Dirs[2], file)))
+			}
 			for _, file := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint"} {
 				path := filepath.Join(c.Dirs[2], file)
 				text, err := os.ReadFile(path)

@@ -79,6 +79,7 @@ func (c *campaign) corrupt(n *node, files []string) {
 	must(c.t, err)
 	data[len(data)-2] ^= 0x55
 	must(c.t, os.WriteFile(file, data, 0o644))
+	must(c.t, os.RemoveAll(filepath.Join(n.dir, "gregor-manifest")))
 	must(c.t, os.RemoveAll(filepath.Join(n.dir, "recovery-point-offset-checkpoint")))
 }
 

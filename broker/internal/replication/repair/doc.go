@@ -12,8 +12,8 @@
 // the follower's copier, and a second notification makes the controller start the replica again.
 //
 // One rule makes a crash safe at any point: the evidence of a loss stays on the disk until the stored state no longer
-// lets this broker be elected. So the last member of an ISR stays suspended until an unclean election, or until an
-// operator restores its files or lowers its checkpoints.
+// lets this broker be elected. So the last member of an ISR stays suspended until it finds another replica that has
+// everything, until an unclean election, or until an operator restores its files or accepts the loss.
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager, one at a time

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -100,6 +101,7 @@ type loss struct {
 	topicID [16]byte
 	kind    kind
 	cause   error
+	end     *election.LogEnd // set if the partition waits for this replica, and its former end is known
 }
 
 type kind int8

@@ -102,8 +102,12 @@ func (r *Repairer) settle(one local) bool {
 		return false
 	}
 	if election.Electable(one.state, r.nodeID) {
+		if end, known := r.formerEnd(one.loss); known && !slices.Contains(one.state.Unverified, r.nodeID) {
+			one.loss.end = &end
+		}
 		r.suspend(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
+			"unless another replica turns out to have them all, "+
 			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
 			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
 			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))

@@ -98,7 +98,7 @@ func (r *Repairer) find(topic string, index int32) *replica.Partition {
 // checkSuspended resumes the replicas that need not stay suspended.
 func (r *Repairer) checkSuspended(ctx context.Context) error {
 	before := len(r.suspended)
-	errs := []error{r.admitLate(ctx)}
+	errs := []error{r.admitLate(ctx), r.handOver(ctx)}
 	for _, l := range r.suspended {
 		if ctx.Err() == nil && l.kind != unavailable && r.mayHaveChanged(l) {
 			errs = append(errs, r.tryResume(ctx, l))

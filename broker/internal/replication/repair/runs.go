@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -43,6 +44,14 @@ type stamp struct {
 	// Discarded has the leader epochs that a partition has truncated in favour of records of earlier ones. After a
 	// crash, nothing else shows that a log which ends in one of them is an old copy.
 	Discarded map[string][]int32 `json:"discarded,omitempty"`
+	// Checksum covers the other fields. Releases before format 8 write none.
+	Checksum uint32 `json:"checksum,omitempty"`
+}
+
+func (s stamp) sum() uint32 {
+	s.Checksum = 0
+	data, _ := json.Marshal(s) // no field can fail
+	return crc32.ChecksumIEEE(data)
 }
 
 // runs numbers the runs of a broker, in its log directories and in the metadata. The files of an old copy are
@@ -52,6 +61,8 @@ type runs struct {
 	path   string
 	// evidence is what examine has found of each partition that has a directory.
 	evidence map[logdir.TopicPartition]election.Evidence
+	// outdated says that examine has found an old copy of a directory.
+	outdated bool
 
 	mu     sync.Mutex
 	stamps map[string]stamp // by log directory
@@ -89,6 +100,7 @@ func (r *runs) examine(ctx context.Context) error {
 		s := r.read(dir.Path)
 		e := s.judge(stored, r.config.Dirs.WasClean())
 		if e == election.Outdated {
+			r.outdated = true
 			r.config.Logger.Warn("log directory is older than this broker's last run, as after a restore from a backup; "+
 				"its replicas do not lead until they have caught up, and partitions with one replica go on from what it has",
 				"dir", dir.Path, "run", s.Run, "last_run", stored[s.Directory])
@@ -212,6 +224,9 @@ func (r *runs) read(dir string) (s stamp) {
 	if err == nil {
 		err = json.Unmarshal(data, &s)
 	}
+	if err == nil && s.Checksum != 0 && s.Checksum != s.sum() {
+		err = errors.New("its checksum is wrong")
+	}
 	if err == nil {
 		return s
 	}
@@ -232,6 +247,7 @@ func (r *runs) write(dir string, s stamp) {
 }
 
 func writeStamp(fsys vfs.FS, dir string, s stamp) error {
+	s.Checksum = s.sum()
 	data, err := json.Marshal(s)
 	if err != nil {
 		return err

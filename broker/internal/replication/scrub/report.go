@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"gregor/broker/internal/core/health"
@@ -14,6 +16,9 @@ import (
 
 // repairShown is how long a repair is reported as a warning. It is a sign of a failing disk.
 const repairShown = time.Hour
+
+// maxNamed bounds the damaged segments that the health check names. The log has them all.
+const maxNamed = 20
 
 // finding is damage as operators are told of it.
 type finding struct {
@@ -95,17 +100,17 @@ func (s *Scrubber) problems() (all []health.Problem) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	self := s.config.Replicas.NodeID()
-	var oldest *damagedSegment
-	for _, d := range s.damaged {
-		if oldest == nil || cmp.Or(d.since.Compare(oldest.since), cmp.Compare(d.first.File, oldest.first.File)) < 0 {
-			oldest = d
+	oldestFirst := slices.SortedFunc(maps.Values(s.damaged), func(a, b *damagedSegment) int {
+		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.first.File, b.first.File))
+	})
+	for i, d := range oldestFirst[:min(len(oldestFirst), maxNamed)] {
+		what, f := "another damaged segment, found", &d.first
+		if i == 0 {
+			what = prose.Count(len(s.damaged), "damaged segment") + ", first found"
 		}
-	}
-	if oldest != nil {
-		f := &oldest.first
 		all = append(all, health.Problem{Kind: "damaged_segment", Text: fmt.Sprintf(
-			"broker %d has %s, first found in %s at offsets %d to %d, and %s; %s", self,
-			prose.Count(len(s.damaged), "damaged segment"), f.File, f.FirstOffset, f.LastOffset, f.Reason, f.Fix)})
+			"broker %d has %s in %s at offsets %d to %d, and %s; %s", self,
+			what, f.File, f.FirstOffset, f.LastOffset, f.Reason, f.Fix)})
 	}
 	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {
 		all = append(all, health.Problem{Kind: "repaired_segment", Text: fmt.Sprintf(

@@ -1,0 +1,58 @@
+package log
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"gregor/log/producer"
+	"gregor/log/vfs"
+)
+
+// holdUndecided keeps the last stable offset below the transactions whose markers may be among the missing offsets.
+// Their records would otherwise count as committed, even if they were aborted.
+func (r *recovery) holdUndecided() error {
+	losses := slices.Clone(r.Losses())
+	for i, m := range losses {
+		if r.replicated || m.To == UnknownEnd || m.From <= r.StartOffset() || i > 0 && m.From <= losses[i-1].To {
+			continue
+		}
+		first, open, err := r.firstOpenAt(m.From)
+		if err != nil {
+			return err
+		}
+		if !open {
+			continue
+		}
+		note := fmt.Sprintf("; a transaction may have ended there, so read_committed consumers do not get offsets from %d on", first)
+		losses[i].Reason = strings.TrimSuffix(m.Reason, note) + note
+		r.losses.Store(&losses)
+		r.undecided.Store(first)
+		break
+	}
+	return nil
+}
+
+// firstOpenAt returns the first offset of the oldest transaction that the batches below offset leave open.
+func (r *recovery) firstOpenAt(offset int64) (first int64, open bool, err error) {
+	before := &recovery{Log: r.Log, list: r.list[:r.list.find(offset-1)+1]}
+	if len(before.list) == 0 {
+		return 0, false, nil
+	}
+	state, now := producer.New(math.MaxInt64), r.now().UnixMilli()
+	from, err := r.stateBefore(state, before.list, now)
+	if err != nil {
+		return 0, false, err
+	}
+	err = before.entries(from, func(scan *scanner, file vfs.File) (bool, error) {
+		if e := &scan.entry; e.Magic < 2 || e.BaseOffset < from || e.BaseOffset >= offset {
+			return true, nil
+		}
+		_, err := r.replay(state, scan, file, now)
+		return err == nil, err
+	})
+	state.SetHighWatermark(offset)
+	first, open = state.FirstOpenOffset()
+	return first, open, err
+}
