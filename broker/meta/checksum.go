@@ -23,7 +23,11 @@ const (
 	checksumSize   = 20
 )
 
+// entrySum is 0 for an entry that does not exist.
 func entrySum(key, value []byte) uint64 {
+	if value == nil {
+		return 0
+	}
 	table := crc32.MakeTable(crc32.Castagnoli)
 	ofKey := crc32.Checksum(key, table)
 	return uint64(ofKey)<<32 | uint64(crc32.Update(ofKey, table, value))
@@ -35,23 +39,49 @@ func encodeChecksum(transaction, sum uint64) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 }
 
-// putEntry is Bucket.Put that keeps the sum.
-func (s *stage) putEntry(bucket *bbolt.Bucket, key, value []byte) error {
-	s.subtract(bucket, key)
-	s.sum += entrySum(key, value)
+// setEntry stores a node or a counter, or deletes it if value is nil.
+func (s *stage) setEntry(bucket *bbolt.Bucket, key, value []byte) error {
+	sum := entrySum(key, value)
+	s.sum += sum - entrySum(key, bucket.Get(key))
+	if bucket == s.bucket {
+		s.nodeSums[string(key)] = sum
+	}
+	if value == nil {
+		return bucket.Delete(key)
+	}
 	return bucket.Put(key, value)
 }
 
-// deleteEntry is Bucket.Delete that keeps the sum.
-func (s *stage) deleteEntry(bucket *bbolt.Bucket, key []byte) error {
-	s.subtract(bucket, key)
-	return bucket.Delete(key)
+// readChecked reads a persistent node. The file can be damaged while it is open, so the node is compared with the
+// checksum that it had when the file was opened or the node was written.
+func (l *Local) readChecked(path string) (n node, ok bool, err error) {
+	key := keyOf(path)
+	var sum uint64
+	read := func(s *stage) error {
+		value := s.value(key)
+		sum = entrySum(key, value)
+		n, ok = storedNode(path, value)
+		return nil
+	}
+	if err := l.view(read); err != nil || sum == l.nodeSum(key) {
+		return n, ok, err
+	}
+	l.write.Lock() // a Multi may have changed the node meanwhile
+	defer l.write.Unlock()
+	if err := l.view(read); err != nil || sum == l.nodeSum(key) {
+		return n, ok, err
+	}
+	if l.failed == nil {
+		l.failed = fmt.Errorf("%w: %w: node %s in %s does not match its checksum; check the disk and restart the broker",
+			ErrFailed, ErrDamaged, path, l.path)
+	}
+	return node{}, false, l.failed
 }
 
-func (s *stage) subtract(bucket *bbolt.Bucket, key []byte) {
-	if old := bucket.Get(key); old != nil {
-		s.sum -= entrySum(key, old)
-	}
+func (l *Local) nodeSum(key []byte) uint64 {
+	l.state.RLock()
+	defer l.state.RUnlock()
+	return l.nodeSums[string(key)]
 }
 
 // putChecksum must be the last change of every transaction.
@@ -67,12 +97,14 @@ func (s *stage) putChecksum(tx *bbolt.Tx) error {
 type contents struct {
 	transaction uint64
 	sum         uint64
+	nodeSums    map[string]uint64
 	stored      []byte // the checksum, or nil
 	born        int64
 }
 
 // checkFile reads the whole file, so that damage is found before anything acts on it.
 func checkFile(path string) (c contents, err error) {
+	c.nodeSums = map[string]uint64{}
 	if c.transaction, err = boltfile.Check(path, c.add); err != nil || c.stored == nil {
 		return c, err
 	}
@@ -87,6 +119,7 @@ func checkFile(path string) (c contents, err error) {
 }
 
 func (c *contents) add(bucket string, key, value []byte) error {
+	sum := entrySum(key, value)
 	switch bucket {
 	case checksumBucket:
 		if string(key) != checksumKey {
@@ -100,6 +133,7 @@ func (c *contents) add(bucket string, key, value []byte) error {
 			return fmt.Errorf("node %q is malformed", key)
 		}
 		c.born = max(c.born, n.born)
+		c.nodeSums[string(key)] = sum
 	case string(countersName()):
 		if string(key) == bornKey && len(value) == bornSize {
 			c.born = max(c.born, int64(binary.BigEndian.Uint64(value)))
@@ -107,6 +141,6 @@ func (c *contents) add(bucket string, key, value []byte) error {
 	default:
 		return fmt.Errorf("it has the unknown bucket %q", bucket)
 	}
-	c.sum += entrySum(key, value)
+	c.sum += sum
 	return nil
 }

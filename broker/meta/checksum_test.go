@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"os"
@@ -35,6 +36,21 @@ func TestChangedBitIsFoundOrHarmless(t *testing.T) {
 		}
 		_, errUndo := f.WriteAt([]byte{b}, int64(at))
 		succeed(t, errChange, errUndo)
+	}
+}
+
+func TestDamageWhileOpen(t *testing.T) {
+	for old, with := range map[string]string{"2592000000": "0592000000", "orders": "orderr"} {
+		path := filepath.Join(t.TempDir(), FileName)
+		l, err := OpenLocal(path)
+		succeed(t, err)
+		succeed(t, l.Multi(t.Context(), CreateOp("/orders", []byte("2592000000"), Persistent)))
+		content, err := os.ReadFile(path)
+		succeed(t, err, os.WriteFile(path, bytes.ReplaceAll(content, []byte(old), []byte(with)), 0o600))
+		if data, _, err := l.Get(t.Context(), "/orders"); !errors.Is(err, ErrDamaged) {
+			t.Errorf("after a change of %s: got %q, %v", old, data, err)
+		}
+		succeed(t, l.Close())
 	}
 }
 

@@ -25,7 +25,7 @@ func counter(bucket *bbolt.Bucket, key string) (n int64, ok bool) {
 }
 
 func (s *stage) putCounter(key string, n int64) error {
-	return s.putEntry(s.counters, []byte(key), binary.BigEndian.AppendUint64(nil, uint64(n)))
+	return s.setEntry(s.counters, []byte(key), binary.BigEndian.AppendUint64(nil, uint64(n)))
 }
 
 // sequenceSize is how many digits ZooKeeper puts behind the name of a sequential node.

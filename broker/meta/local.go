@@ -31,6 +31,7 @@ type Local struct {
 	state     sync.RWMutex
 	closed    bool
 	ephemeral map[string]node
+	nodeSums  map[string]uint64 // of the persistent nodes, by key
 	watchers  map[string]map[*watcher]struct{}
 }
 
@@ -63,11 +64,8 @@ func (l *Local) read(ctx context.Context, path string) (node, error) {
 	}
 	n, ok := l.ephemeralNode(path)
 	if !ok {
-		err := l.view(func(t *stage) error {
-			n, ok = t.persistent(path)
-			return nil
-		})
-		if err != nil {
+		var err error
+		if n, ok, err = l.readChecked(path); err != nil {
 			return node{}, fmt.Errorf("read %s: %w", path, err)
 		}
 	}
@@ -202,6 +200,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 		})
 	}
 	s.sum = l.sum
+	s.nodeSums = map[string]uint64{}
 	var refused error
 	err := l.guard(func() error {
 		return closedAs(l.db.Update(func(tx *bbolt.Tx) error {
@@ -265,6 +264,13 @@ func (l *Local) publish(s *stage) {
 			delete(l.ephemeral, path)
 		} else {
 			l.ephemeral[path] = *n
+		}
+	}
+	for key, sum := range s.nodeSums {
+		if sum == 0 {
+			delete(l.nodeSums, key)
+		} else {
+			l.nodeSums[key] = sum
 		}
 	}
 	for _, path := range s.changed {

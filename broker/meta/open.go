@@ -84,6 +84,7 @@ func create(path string) error {
 // resume continues from what checkFile has read, unless another process has had the file in between.
 func (l *Local) resume(c contents) error {
 	l.sum = c.sum
+	l.nodeSums = c.nodeSums
 	l.born = c.born
 	return l.db.View(func(tx *bbolt.Tx) error {
 		if uint64(tx.ID()) != c.transaction {

@@ -12,10 +12,11 @@ import (
 
 // stage is one transaction: the file's as bbolt has it, and what changes among the ephemeral nodes.
 type stage struct {
-	bucket    *bbolt.Bucket // nil in a new file
-	counters  *bbolt.Bucket // nil unless the transaction writes
-	born      int64         // the number of the transaction
-	sum       uint64        // the checksum of the file with the changes so far
+	bucket    *bbolt.Bucket     // nil in a new file
+	counters  *bbolt.Bucket     // nil unless the transaction writes
+	born      int64             // the number of the transaction
+	sum       uint64            // the checksum of the file with the changes so far
+	nodeSums  map[string]uint64 // of the persistent nodes that change, by key
 	ephemeral map[string]node
 	overlay   map[string]*node // nil for deleted
 	changed   []string
@@ -95,10 +96,17 @@ func encodeNode(n node) []byte {
 
 // persistent reads a node of the file. The data is a copy.
 func (s *stage) persistent(path string) (node, bool) {
-	var value []byte
-	if s.bucket != nil {
-		value = s.bucket.Get(keyOf(path))
+	return storedNode(path, s.value(keyOf(path)))
+}
+
+func (s *stage) value(key []byte) []byte {
+	if s.bucket == nil {
+		return nil
 	}
+	return s.bucket.Get(key)
+}
+
+func storedNode(path string, value []byte) (node, bool) {
 	n, err := decodeNode(value)
 	if value == nil || err != nil {
 		return node{}, path == "/" // the root is there from the beginning
@@ -230,7 +238,7 @@ func (s *stage) put(path string, n node, life Kind) error {
 		s.overlay[path] = &n
 		return nil
 	}
-	return s.putEntry(s.bucket, keyOf(path), encodeNode(n))
+	return s.setEntry(s.bucket, keyOf(path), encodeNode(n))
 }
 
 func (s *stage) remove(path string, life Kind) error {
@@ -240,8 +248,8 @@ func (s *stage) remove(path string, life Kind) error {
 		s.overlay[path] = nil
 		return nil
 	}
-	if err := s.deleteEntry(s.counters, []byte(path)); err != nil {
+	if err := s.setEntry(s.counters, []byte(path), nil); err != nil {
 		return err
 	}
-	return s.deleteEntry(s.bucket, keyOf(path))
+	return s.setEntry(s.bucket, keyOf(path), nil)
 }
