@@ -1,6 +1,8 @@
 package tiered_test
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -8,13 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/broker/meta"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -95,6 +100,22 @@ func TestCopyingContinuesAfterAKill(t *testing.T) {
 	tieredtest.AwaitCopied(b, topic, 50)
 	awaitObjects(t, store, 0, 10, 20, 30, 40)
 	checkCopies(b, store, 50)
+}
+
+func TestRemoteRecordsOutliveTheMetadataFile(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	b.Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(b.DataDir(), meta.FileName)))
+	err := tieredtest.New(t, broker.Config{}, b.DataDir(), store).Start(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "delete the object "+owner.Key) {
+		t.Fatalf("got %v", err)
+	}
+	brokertest.Must(t, store.Delete(t.Context(), owner.Key))
+	b = tieredtest.Start(t, b.DataDir(), store)
+	tieredtest.AwaitCopied(b, topic, 40)
+	awaitObjects(t, store, 0, 10, 20, 30)
+	checkCopies(b, store, 40)
 }
 
 func TestDeletionsReachTheStore(t *testing.T) {

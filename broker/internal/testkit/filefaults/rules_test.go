@@ -44,6 +44,9 @@ func rules() map[string]rule {
 		"gregor-replicas.ledger":  staysWhole,
 		"gregor-retention.ledger": staysWhole,
 
+		"gregor-identity":                         staysWhole,
+		"gregor-quorum:revision":                  staysWhole,
+		"gregor-quorum:snapshots:N-N-N:checksum":  staysWhole,
 		"gregor-quorum:identity.json":             staysWhole,
 		"gregor-quorum:original":                  staysWhole,
 		"gregor-quorum:raft.db":                   staysWhole,
