@@ -38,6 +38,9 @@ func (c *headerCheck) next() error {
 	if isDamage(err) || err == nil && c.isUnexpected(&c.scan.entry) {
 		err = c.correct(pos, err)
 	}
+	if isDamage(err) && c.leaveToScrub(pos, err) {
+		err = nil
+	}
 	if err != nil {
 		return err
 	}
@@ -55,6 +58,24 @@ func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
 	epoch, known := c.stored.at(e.BaseOffset)
 	contradicted := c.isSyncPoint(c.segment, c.scan.pos) && e.LastOffset+1 != c.syncPoint.Offset
 	return e.BaseOffset != c.end || contradicted || known && e.Magic >= 2 && e.LeaderEpoch != epoch
+}
+
+// leaveToScrub steps over a damaged batch below the recovery point whose bounds are certain, and marks the segment as
+// suspect. Most such batches are not read by a recovery at all, so one that happens to be must not take the only copy of
+// a log offline.
+func (c *headerCheck) leaveToScrub(pos int64, damage error) bool {
+	e, ok := c.peek(pos, nil)
+	if !ok || c.replicated || e.BaseOffset != c.end || e.LastOffset >= min(c.point, c.provenEnd) {
+		return false
+	}
+	end := pos + int64(e.Size)
+	if after, ok := c.boundaryAt(end); !ok || after.offset != e.LastOffset+1 {
+		return false
+	}
+	c.logger.Error("a batch is damaged, and the rest of the log is served", "offset", e.BaseOffset,
+		"error", c.segment.corrupt(pos, damage))
+	c.scan.entry, c.scan.at, c.scan.pos = e, pos, end
+	return true
 }
 
 // correct rewrites the prefix of the batch at pos and reads the batch again. If it knows no better prefix, it returns

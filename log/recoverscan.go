@@ -46,6 +46,7 @@ func (r *recovery) loadNewest(i int) (damage, err error) {
 func (r *recovery) joins(i int, damage error) (bool, error) {
 	s := r.list[i]
 	if damage != nil && r.end < r.point && !r.fast {
+		damage = fmt.Errorf("offsets %d to %d were durable and cannot be read: %w", r.end, r.point-1, damage)
 		return false, &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: damage}
 	}
 	if salvaged, err := r.salvage(i, damage); err != nil {

@@ -18,7 +18,7 @@ import (
 	"gregor/log/vfs/faultfs"
 )
 
-// The tests in this file damage the partition plain-0 above its checkpointed recovery point.
+// The tests in this file damage the partition plain-0, mostly above its checkpointed recovery point.
 
 func plainSegment(base int64) string { return fmt.Sprintf("/d1/plain-0/%020d.log", base) }
 
@@ -98,6 +98,24 @@ func TestWrongBitInSyncedBulkDataCostsOneBatch(t *testing.T) {
 			if !bytes.Equal(h.keptAside(disk, ".damaged"), flipBit(1000, 0)(slices.Clone(s.bytes))) {
 				t.Errorf("batch %d is not kept aside", i)
 			}
+		}
+	})
+}
+
+func TestWrongBitBelowTheRecoveryPointIsLeftToScrubbing(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		at := h.fill(large)
+		h.must(h.set.Checkpoint())
+		h.fill(small)
+		c := h.cut(crashfs.KeepAll())
+		h.edit(c, plainSegment(0), flipBit(at[0]+1000, 0))
+		set, err := h.openOn(c.disk)
+		h.must(err)
+		defer set.Abandon()
+		p, _ := set.Get(h.plain.tp)
+		h.must(p.Err())
+		if damage := p.Log().CheckDamage(); damage == nil || p.Log().EndOffset() != 2 {
+			t.Errorf("the log ends at %d, and its damage is %v", p.Log().EndOffset(), damage)
 		}
 	})
 }
