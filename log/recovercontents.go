@@ -135,12 +135,6 @@ func (r *recovery) replaceLastSegment(c *contents) error {
 	if n := len(c.segments); n > 0 {
 		base = c.segments[n-1].base
 	}
-	if !r.clean && len(r.redo.Entries) == 0 && r.provenEnd == 0 {
-		err := r.ReportLoss(Loss{From: c.end, To: UnknownEnd, Reason: "all segments are gone after an unclean stop"})
-		if err != nil {
-			return err
-		}
-	}
 	if err := writeFile(r.fs, filepath.Join(r.Dir(), fileName(base, logExt)), nil); err != nil {
 		return err
 	}

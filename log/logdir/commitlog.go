@@ -105,6 +105,9 @@ func (d *Dir) retractOtherSyncPoints(present []TopicPartition) error {
 		names[i] = tp.String()
 	}
 	d.syncPoints.RetractOthers(names)
+	if d.clean && d.manifest.Trusted() {
+		return nil // voidEarlier syncs before one of the names is used again
+	}
 	return d.syncPoints.Sync()
 }
 

@@ -18,7 +18,8 @@ import (
 // logs. The caller holds the locks, and the directories are not open. Checkpoints stay as they are and no marker is
 // written, so the next start of any broker is still one after a crash. A nil logger discards.
 func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
-	if !slices.ContainsFunc(dirs, func(dir string) bool { return hasCommitLog(fsys, dir) }) {
+	due := func(dir string) bool { return hasCommitLog(fsys, dir) || syncpoint.Read(fsys, dir).CommitLog().InUse }
+	if !slices.ContainsFunc(dirs, due) {
 		return nil
 	}
 	// The settings are not known here, so no producer may expire before the longest that they allow.
@@ -48,11 +49,7 @@ func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
 	return nil
 }
 
-// hasCommitLog reports whether dir has a commit log, or should have one.
 func hasCommitLog(fsys vfs.FS, dir string) bool {
-	if syncpoint.Read(fsys, dir).CommitLog().InUse {
-		return true
-	}
 	return slices.ContainsFunc([]string{commitlog.FileName, commitlog.DamagedName}, func(name string) bool {
 		_, err := fsys.Stat(filepath.Join(dir, name))
 		return err == nil

@@ -51,7 +51,7 @@ func Read(fsys vfs.FS, dir string) *File {
 		return f
 	}
 	f.failure = err
-	f.syncDue = true // a killed process may have left its last change in the page cache
+	f.syncDue = len(b) > 0 // a killed process may have left its last change in the page cache
 	for ; len(b) >= slotSize; b = b[slotSize:] {
 		k, v, ok := decodeSlot(b)
 		if _, twice := f.slots[k]; ok && twice {
