@@ -39,6 +39,10 @@ func allFaults() []fault {
 		{name: "cut-link", inject: (*run).cutLink},
 		{name: "silent-dns", inject: (*run).silentDNS},
 		{name: "flipped-bit", inject: (*run).flipBit},
+		{name: "file-after-stop", inject: func(r *run, n *node) { r.damageFile(n, func() { r.shutDown(n) }) }},
+		{name: "file-after-kill", inject: func(r *run, n *node) { r.damageFile(n, func() { r.kill(n) }) }},
+		{name: "removed-file", inject: (*run).removeFile},
+		{name: "removed-directory", inject: (*run).removeDirectory},
 		{name: "topics-while-down", inject: (*run).topicsWhileDown},
 		{name: "new-disk", inject: (*run).newDisk, silent: true},
 		{name: "new-node", inject: (*run).newNode},
@@ -207,7 +211,7 @@ func (r *run) flipBit(*node) {
 	_, err = f.WriteAt(b, position)
 	r.check(err)
 	r.check(f.Sync())
-	r.await(ErrNotRepaired, "repairing a flipped bit", scrubInterval+recoveryTime, func() error { return r.checkStored(p) })
+	r.awaitScrubbed()
 }
 
 // topicsWhileDown replaces a topic by another of the same name, of which the node must not serve the old records.

@@ -1,0 +1,170 @@
+package simulation
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"gregor/broker/internal/core/health"
+	"gregor/log/vfs"
+)
+
+// noticeTime is how long a node may take to notice that a file in use is gone.
+const noticeTime = 2 * time.Second
+
+// storedFile is a file or a directory of a node, as it was at one moment.
+type storedFile struct {
+	disk    vfs.FS
+	path    string
+	isDir   bool
+	content []byte
+}
+
+// kind is equal for files that differ only in their partition or their numbers.
+func (f storedFile) kind() string {
+	return strings.Join(strings.FieldsFunc(filepath.Base(f.path), unicode.IsDigit), "")
+}
+
+// write replaces the content durably.
+func (f storedFile) write(content []byte) error {
+	file, err := f.disk.Open(f.path)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(content, 0)
+	return errors.Join(err, file.Truncate(int64(len(content))), file.Sync(), file.Close())
+}
+
+// remove removes it durably.
+func (f storedFile) remove() error {
+	return errors.Join(f.disk.RemoveAll(f.path), f.disk.SyncDir(filepath.Dir(f.path)))
+}
+
+// files returns everything in a node's data directory, on the simulated disk and on the real one.
+func (r *run) files(n *node) []storedFile {
+	return append(r.filesBelow(n.disk.stored, n.dir), r.filesBelow(vfs.OS(), n.dir)...)
+}
+
+func (r *run) filesBelow(disk vfs.FS, dir string) (files []storedFile) {
+	// A running broker may remove what has just been listed.
+	exists := func(err error) bool { return !errors.Is(err, fs.ErrNotExist) && r.check(err) }
+	entries, err := disk.List(dir)
+	if !exists(err) {
+		return nil
+	}
+	for _, e := range entries {
+		f := storedFile{disk: disk, path: filepath.Join(dir, e.Name()), isDir: e.IsDir()}
+		if f.isDir {
+			files = append(append(files, f), r.filesBelow(disk, f.path)...)
+		} else if f.content, err = vfs.ReadFile(disk, f.path, math.MaxInt32); exists(err) {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// pickFile picks a segment one time in three. Otherwise all kinds of files have the same chance, however many there
+// are of each.
+func pickFile(random *rand.Rand, files []storedFile) storedFile {
+	byKind := map[string][]storedFile{}
+	for _, f := range files {
+		byKind[f.kind()] = append(byKind[f.kind()], f)
+	}
+	kinds := slices.Sorted(maps.Keys(byKind))
+	candidates := byKind[kinds[random.IntN(len(kinds))]]
+	if segments := byKind[".log"]; random.IntN(3) == 0 && len(segments) > 0 {
+		candidates = segments
+	}
+	return candidates[random.IntN(len(candidates))]
+}
+
+// damageFile takes a node down with stop, and starts it again with one wrong file.
+func (r *run) damageFile(n *node, stop func()) {
+	earlier := map[string][]byte{}
+	for _, f := range r.files(n) {
+		earlier[f.path] = f.content
+	}
+	r.sleep(r.between(time.Second, 10*time.Second))
+	r.rush()
+	stop()
+	random := r.fork()
+	f := pickFile(random, r.files(n))
+	r.check(r.damage(random, f, earlier[f.path]))
+	r.sleep(r.between(0, 5*time.Second))
+	r.start(n)
+	r.awaitScrubbed()
+}
+
+// damage removes, empties, shortens, outdates or changes a file. earlier is what it once held, or nil.
+func (r *run) damage(random *rand.Rand, f storedFile, earlier []byte) error {
+	// The commit log and raft's log end in unused zeros, where damage would show nothing.
+	used := len(bytes.TrimRight(f.content, "\x00"))
+	switch how, position := random.IntN(5), random.IntN(max(used, 1)); {
+	case how == 0 || used == 0:
+		r.journal.printf("damage: remove %s", f.path)
+		return f.remove()
+	case how == 1:
+		r.journal.printf("damage: empty %s", f.path)
+		return f.write(nil)
+	case how == 2:
+		r.journal.printf("damage: shorten %s from %d to %d bytes", f.path, len(f.content), position)
+		return f.write(f.content[:position])
+	case how == 3 && earlier != nil && !slices.Equal(earlier, f.content):
+		r.journal.printf("damage: put back an earlier %s", f.path)
+		return f.write(earlier)
+	default:
+		bit := random.IntN(8)
+		r.journal.printf("damage: flip bit %d of byte %d of %s", bit, position, f.path)
+		f.content[position] ^= 1 << bit
+		return f.write(f.content)
+	}
+}
+
+// awaitScrubbed waits until all replicas are right, also those whose damage only scrubbing finds.
+func (r *run) awaitScrubbed() {
+	for _, p := range r.partitions() {
+		r.await(ErrNotRepaired, "repairing a file", scrubInterval+recoveryTime, func() error { return r.checkStored(p) })
+	}
+}
+
+// removeFile removes a file or a directory under a running node, which must heal unless it asks for a restart.
+func (r *run) removeFile(n *node) {
+	f := pickFile(r.fork(), r.files(n))
+	r.journal.printf("damage: remove %s while it is in use", f.path)
+	r.check(f.remove())
+	r.sleep(noticeTime)
+	if !n.asksForRestart() {
+		r.awaitScrubbed()
+		r.awaitWhole(recoveryTime)
+	}
+	r.kill(n) // some files are missed only by a start, which must not coincide with a later fault
+	r.start(n)
+}
+
+// removeDirectory removes the whole data directory under a running node.
+func (r *run) removeDirectory(n *node) {
+	r.check(n.disk.stored.RemoveAll(n.dir))
+	r.check(vfs.OS().RemoveAll(n.dir))
+	r.sleep(noticeTime)
+	if !n.asksForRestart() {
+		r.failf("%s has not noticed within %v that its directory is gone", n.name(), noticeTime)
+	}
+	r.hold()
+	r.kill(n)
+	r.emptyDisk(n)
+	r.start(n)
+}
+
+func (n *node) asksForRestart() bool {
+	return slices.ContainsFunc(n.process.checks.Problems(), func(p health.Problem) bool {
+		return p.Fails && p.Kind == "files_vanished"
+	})
+}
