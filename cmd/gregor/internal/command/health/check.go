@@ -33,12 +33,19 @@ type report struct {
 
 func (r report) show(p *terminal.Page) {
 	if !r.Healthy {
+		if len(r.Offline) > 0 || len(r.Failed) > 0 {
+			r.showWarnings(p) // they may name the files that these partitions lack
+		}
 		return
 	}
 	p.Linef("healthy: %s, %s", terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
 	if len(r.UnderReplicated) > 0 {
 		p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
 	}
+	r.showWarnings(p)
+}
+
+func (r report) showWarnings(p *terminal.Page) {
 	for _, w := range r.Warnings {
 		p.Linef("warning: %s", w)
 	}
