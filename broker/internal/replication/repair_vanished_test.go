@@ -10,6 +10,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/logdir"
 )
 
 // removeAndAwaitCopy removes path under a running broker, and waits until its first segment is back.
@@ -69,4 +70,14 @@ func TestBrokerWhoseLogDirectoryVanishesGivesUpItsPartitions(t *testing.T) {
 	c.Brokers[1].Kill()
 	c.Start(1, broker.Config{})
 	c.wantRepaired("first", "second", "third")
+}
+
+func TestTopicWhoseOnlyReplicaHasVanishedCanBeDeleted(t *testing.T) {
+	c := startCluster(t, 1)
+	brokertest.Must(t, os.RemoveAll(c.dir(1)))
+	kafkatest.WaitFor(t, func() bool { return c.State(topic, 0).Leader < 0 })
+	c.Controller().DeleteTopic(topic)
+	kafkatest.WaitFor(t, func() bool { return len(brokertest.Part[*logdir.Set](c.Brokers[1]).Partitions()) == 0 })
+	c.CreateTopic(topic, c.replicas)
+	c.produce("new")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/openfile"
 	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
@@ -63,14 +64,14 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 }
 
 func (m *Manager) checkStop(p *Partition, epoch int32) error {
-	// A full disk must not keep a replica from being deleted, which makes room.
+	// A full disk must not keep a replica from being deleted, which makes room. Nor must files that are gone already.
 	full := p.stoppedForNow() && m.checkNotLost(p, true) == nil
 	switch applied := p.Leadership().AppliedEpoch; {
 	case errors.Is(p.Err, ErrOtherTopic):
 		return nil // there is no replica
 	case p.Err != nil && !full:
 		return p.StorageError()
-	case p.Log != nil && p.Log.Err() != nil && !full:
+	case p.Log != nil && p.Log.Err() != nil && !full && !openfile.Vanished(p.Log.Err()):
 		return p.Log.Err()
 	case epoch != NoEpoch && epoch != EpochDeleting && epoch < applied:
 		return fmt.Errorf("partition %s: leader epoch %d is older than %d: %w",
