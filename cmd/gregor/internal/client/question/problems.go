@@ -12,8 +12,19 @@ import (
 
 // Problem is something that a broker has noticed and that an operator has to put right.
 type Problem struct {
+	Kind  string `json:"kind"`
 	Fails bool   `json:"fails"` // otherwise it is a warning
 	Text  string `json:"text"`
+}
+
+// RecordsMissing reports whether clients cannot read some records. Such a problem does not fail a probe, because a
+// restart would not help, but nothing that has it may be called healthy.
+func (p Problem) RecordsMissing() bool {
+	switch p.Kind {
+	case "missing_offsets", "damaged_segment", "files_vanished", "records_set_aside", "unserved_logs":
+		return true
+	}
+	return false
 }
 
 // Problems asks one broker for its problems, with a client that has ClientOptions. Apache Kafka, an older gregor and a

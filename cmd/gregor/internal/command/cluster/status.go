@@ -66,8 +66,8 @@ func statusCommand(s *admin.Session) *cobra.Command {
 		Long: `Ends with a verdict, and exits with 0 only for the first of these:
 
   healthy      every broker and voter is up and every replica is in sync
-  degraded     a broker, a voter, the controller or a replica is missing, but
-               every partition takes writes
+  degraded     a broker, a voter, the controller, a replica or records are
+               missing, but every partition takes writes
   unavailable  a partition has no running leader or too few replicas for
                acks=all, or the quorum has no leader
 
