@@ -107,7 +107,7 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.reviewLosses(); err != nil {
 		return err
 	}
-	if err := r.checkContents(); err != nil {
+	if err := r.checkContents(logStart); err != nil {
 		return err
 	}
 	if err := r.allowForLostEnd(); err != nil {

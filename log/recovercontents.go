@@ -7,13 +7,15 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+
+	"gregor/internal/tierlog"
 )
 
 // checkContents compares the files with Options.Contents, reports what they lack, and leaves them so that the rest can
 // be loaded. Unless something is wrong, it reads no segment.
-func (r *recovery) checkContents() error {
+func (r *recovery) checkContents(logStart int64) error {
 	if r.contents == "" {
-		return nil
+		return r.checkFirstSegment(logStart)
 	}
 	c, err := decodeContents(r.contents)
 	if err != nil {
@@ -37,6 +39,19 @@ func (r *recovery) checkContents() error {
 		r.fast = false // a fast boot would go on without epochs
 	}
 	return r.checkTierMark(c.tier)
+}
+
+// checkFirstSegment keeps a replica without Options.Contents from imposing a log start that nobody has decided. At a
+// clean stop, every gregor has checkpointed its log start, and Kafka has dropped the leader epochs below it.
+func (r *recovery) checkFirstSegment(logStart int64) error {
+	tiered := r.tierMark.Load() != nil || tierlog.Enabled(&r.cfg.Load().tierSetting)
+	if !r.replicated || !r.clean || r.keepGaps || tiered || len(r.stored) == 0 || len(r.inv.bases) == 0 {
+		return nil
+	}
+	if start := max(logStart, r.stored[0].Start); start < r.inv.bases[0] {
+		return r.ReportLoss(Loss{From: start, To: r.inv.bases[0], Reason: "the oldest segments are gone"})
+	}
+	return nil
 }
 
 func (r *recovery) checkSegments(c *contents) error {

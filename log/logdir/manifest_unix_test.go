@@ -112,6 +112,19 @@ func TestDeletionByAnotherBrokerIsNoLoss(t *testing.T) {
 	}
 }
 
+func TestReplicaWithoutAManifestNeedsADecidedStart(t *testing.T) {
+	for decision, missing := range map[string]string{
+		"": "offsets 0 to 0",
+		`printf '0\n1\nt 0 1\n' >a/log-start-offset-checkpoint`: "",
+		`printf '0\n1\n0 1\n' >a/t-0/leader-epoch-checkpoint`:   "",
+	} {
+		o, _ := stoppedSet(t)
+		o.Replicated = func(TopicPartition) bool { return true }
+		shell(t, "rm a/gregor-manifest a/t-0/${z}0.*; "+decision)
+		wantMissing(t, o, missing)
+	}
+}
+
 func TestDeletionWithoutACheckpointIsNoLoss(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		o, _ := stoppedSet(t)

@@ -138,7 +138,14 @@ func (s *Session) findGap(state *plan.State) error {
 	if s.intact = from >= next; s.intact {
 		return nil
 	}
-	return fmt.Errorf("offsets %d to %d are neither on this broker nor listed in __remote_log_metadata, so consumers "+
+	return &GapError{from, next}
+}
+
+// GapError says that the offsets from From up to Next are in neither tier.
+type GapError struct{ From, Next int64 }
+
+func (e *GapError) Error() string {
+	return fmt.Sprintf("offsets %d to %d are neither on this broker nor listed in __remote_log_metadata, so consumers "+
 		"wait there; if that topic has lost records, gregor restore finds the segments in the store again; only to give "+
-		"them up for good, delete the records below %d", from, next-1, next)
+		"them up for good, delete the records below %d", e.From, e.Next-1, e.Next)
 }

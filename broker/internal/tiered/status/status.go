@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
@@ -114,8 +115,8 @@ func (r *Reporter) Topics() (topics []Topic, total Usage) {
 	return topics, total
 }
 
-// Problems are only warnings, or an outage of the store would make all brokers unready at once. They name no topic,
-// because health checks need no login.
+// Problems are only warnings, or an outage of the store would make all brokers unready at once. Only missing
+// offsets name a topic, because health checks need no login.
 func (r *Reporter) Problems() (problems []health.Problem) {
 	warn := func(kind, format string, args ...any) {
 		text := fmt.Sprintf("broker %d %s", r.NodeID, fmt.Sprintf(format, args...))
@@ -128,6 +129,9 @@ func (r *Reporter) Problems() (problems []health.Problem) {
 				prose.Count(len(topics), "tiered topic"))
 		}
 		return problems
+	}
+	if total.Failing > 0 {
+		problems = r.gaps()
 	}
 	switch since, err := r.Store.Outage(); {
 	case err != nil:
@@ -143,6 +147,26 @@ func (r *Reporter) Problems() (problems []health.Problem) {
 	if s := r.Reader.Stats(); s.Damage != nil && time.Since(s.DamagedAt) < damageShown {
 		warn("remote_object_damaged", "could not serve a consumer, because an object in the remote store is missing "+
 			"or damaged; its log names the object")
+	}
+	return problems
+}
+
+// maxGaps bounds the partitions that gaps names.
+const maxGaps = 100
+
+// gaps names the offsets that are in neither tier.
+func (r *Reporter) gaps() (problems []health.Problem) {
+	for _, t := range r.Catalog.All() {
+		for _, p := range t.Partitions() {
+			if p.Log == nil || !p.Leadership().IsLeader || !tierconfig.Of(t.Config()).Enabled {
+				continue
+			}
+			var gap *leader.GapError
+			if _, err := r.Partition(p); errors.As(err, &gap) && len(problems) < maxGaps {
+				text := fmt.Sprintf("partition %s on broker %d: %v", p.ID(), r.NodeID, gap)
+				problems = append(problems, health.Problem{Kind: "missing_offsets", Text: text})
+			}
+		}
 	}
 	return problems
 }
