@@ -1,16 +1,12 @@
 package log
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"gregor/log/vfs"
 )
 
 // leftovers are what a clean left that a crash ended, by the base offsets of their segments.
@@ -68,7 +64,7 @@ func (l *Log) takeBackSwap(base int64, exts []string) error {
 func (l *Log) endSwap(base int64, exts []string, entries []fs.DirEntry) error {
 	l.logger.Info("ending a compaction that was swapping its output in", "dir", l.Dir(), "segment", base)
 	if slices.Contains(exts, logExt) {
-		end, err := l.swapEnd(base)
+		end, err := l.swapEnd(base, entries)
 		if err != nil {
 			return err
 		}
@@ -110,44 +106,4 @@ func (l *Log) removeReplaced(base, end int64, entries []fs.DirEntry) error {
 		}
 	}
 	return l.fs.SyncDir(l.Dir())
-}
-
-// swapEnd is the offset after the last entry of a .log with .swap, which was durable before it got the suffix.
-func (l *Log) swapEnd(base int64) (int64, error) {
-	path := filepath.Join(l.Dir(), fileName(base, logExt)+swapExt)
-	f, err := l.fs.OpenRead(path)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return 0, err
-	}
-	end, err := lastOffset(f, size, base)
-	if err != nil {
-		var failed *CorruptError
-		if errors.As(err, &failed) {
-			failed.File = path
-		}
-		return 0, err
-	}
-	return end, nil
-}
-
-func lastOffset(f vfs.File, size, base int64) (int64, error) {
-	end := base
-	scan := scanner{file: f, end: size, buf: make([]byte, chunkBytes)}
-	for {
-		err := scan.next()
-		switch {
-		case err == io.EOF:
-			return end, nil
-		case isDamage(err):
-			return 0, &CorruptError{Pos: scan.pos, Err: err}
-		case err != nil:
-			return 0, err
-		}
-		end = max(end, scan.entry.LastOffset+1)
-	}
 }

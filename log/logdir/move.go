@@ -237,6 +237,12 @@ func (s *Set) resume() {
 		for _, f := range d.futures {
 			p, in := s.find(f.id)
 			logger := s.opts.Logger.With("dir", f.dir)
+			if p == nil && s.Offline() == nil { // the partition may start empty, and the next start would delete the copy
+				path, err := Found{TopicPartition: f.id, Path: f.dir}.SetAside(d.opts.FS)
+				logger.Warn("copy of a partition is set aside, because the partition itself is gone; read it with gregor log "+
+					"dump --records", "to", path, "error", errors.Join(err, d.opts.FS.SyncDir(d.Path())))
+				continue
+			}
 			if p == nil || p.Log() == nil {
 				logger.Warn("copy of a partition is left alone: the partition itself is not there")
 				continue

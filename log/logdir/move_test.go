@@ -274,3 +274,20 @@ func TestMoveFaults(t *testing.T) {
 		}
 	}
 }
+
+// The empty log that replaces a lost one must not make its copy look like the leftover of a move.
+func TestCopyOutlivesItsLostOriginal(t *testing.T) {
+	disk := crashfs.New()
+	o, s := moving(t, disk)
+	must(t, s.Close())
+	must(t, disk.Rename("/d1/a-0", "/d2/"+futureName(TopicPartition{"a", 0})))
+	must(t, mustOpenSet(t, o).Close())
+	survey, err := Look(disk, "/d2")
+	must(t, err)
+	for _, other := range survey.Others {
+		if other.Kind == "stray" {
+			return
+		}
+	}
+	t.Errorf("the copy was not set aside: %v", survey.Others)
+}
