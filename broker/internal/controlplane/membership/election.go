@@ -67,6 +67,11 @@ func (m *Member) dropDeletedTopics(ctx context.Context) error {
 	if names, err = m.missingTopics(ctx, names); err != nil { // they may have been created again before the lock
 		return err
 	}
+	if len(names) > 0 {
+		if err := m.ledger.CheckCurrent(ctx); err != nil {
+			return err // the metadata may be from before their creation
+		}
+	}
 	for _, name := range names {
 		t := m.replicas.Catalog().ByName(name)
 		if t != nil && !slices.ContainsFunc(t.Partitions(), (*replica.Partition).IsLocal) {

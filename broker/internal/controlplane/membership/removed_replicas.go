@@ -15,6 +15,10 @@ const removedReplicasEvent = "removed replicas"
 // deleteRemovedReplicas deletes the local replicas that a reassignment has removed while this broker was away. No
 // controller remembers them beyond its own term, and Kafka's does not even then.
 func (m *Member) deleteRemovedReplicas(ctx context.Context) error {
+	// Metadata from before a replica came to this broker looks the same as that from after it has left.
+	if err := m.ledger.CheckCurrent(ctx); err != nil {
+		return err
+	}
 	busy := m.replicas.Locks().Busy() // a request of the controller may be about to remove them from the catalog
 	names, unlock := m.replicas.Locks().TryLock(append(busy, m.unassignedTopics()...), removedReplicasEvent, m.events.Notify)
 	defer unlock()
@@ -32,21 +36,13 @@ func (m *Member) deleteRemovedReplicas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var removed []logdir.TopicPartition
+	var stops []replica.Stop
 	for _, t := range stored {
 		for _, id := range m.replicas.LogsOf(t.Name, t.ID, len(t.Partitions)) {
-			if m.isUnassigned(id) && election.Removed(t.Partitions[id.Partition], m.nodeID) {
-				removed = append(removed, id)
+			if m.isUnassigned(id) && m.ledger.Known(id) && election.Removed(t.Partitions[id.Partition], m.nodeID) {
+				stops = append(stops, replica.Stop{TopicPartition: id, Epoch: replica.NoEpoch, Delete: true})
 			}
 		}
-	}
-	// Metadata from before a replica came to this broker looks the same as that from after it has left.
-	if removed, err = m.ledger.Known(ctx, removed); err != nil {
-		return err
-	}
-	stops := make([]replica.Stop, len(removed))
-	for i, id := range removed {
-		stops[i] = replica.Stop{TopicPartition: id, Epoch: replica.NoEpoch, Delete: true}
 	}
 	for i, err := range m.replicas.StopReplicas(stops) {
 		attrs := []any{"topic", stops[i].Topic, "partition", stops[i].Partition}

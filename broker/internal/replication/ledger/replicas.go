@@ -236,22 +236,15 @@ func (r *Replicas) checkNumber(ctx context.Context) (version int32, err error) {
 	return version, nil
 }
 
-// Known returns those of the local logs whose changes the metadata has. If it does not assign such a log to this
-// broker, somebody has moved the replica since.
-func (r *Replicas) Known(ctx context.Context, logs []logdir.TopicPartition) (known []logdir.TopicPartition, err error) {
-	if len(logs) == 0 {
-		return nil, nil
-	}
-	if _, err := r.checkNumber(ctx); err != nil {
-		return nil, err
-	}
-	for _, id := range logs {
-		if c := r.changesOf(id); max(c.Elected, c.Earlier) != lost {
-			known = append(known, id)
-		}
-	}
-	return known, nil
+// CheckCurrent returns an error if the metadata has gone back since the start.
+func (r *Replicas) CheckCurrent(ctx context.Context) error {
+	_, err := r.checkNumber(ctx)
+	return err
 }
+
+// Known reports whether current metadata has the changes of a local log. If it does not assign such a log to this
+// broker, somebody has moved the replica since.
+func (r *Replicas) Known(id logdir.TopicPartition) bool { return r.changesOf(id).latest() != lost }
 
 func (r *Replicas) problems() []health.Problem {
 	r.mu.Lock()
