@@ -2,6 +2,7 @@ package log
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -35,5 +36,7 @@ func TestSwapWithAWrongOffsetReplacesNothing(t *testing.T) {
 		if !slices.Contains(fileNames(t, o), fileName(2, logExt)) {
 			t.Errorf("offset %d: a segment that was not compacted is gone", offset)
 		}
+		must(t, o.FS.RemoveAll(filepath.Join(o.Dir, fileName(0, logExt+swapExt)))) // as the error advises
+		must(t, mustOpen(t, o).Close())
 	}
 }
