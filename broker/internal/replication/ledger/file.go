@@ -1,12 +1,9 @@
 package ledger
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
@@ -14,6 +11,7 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/stamp"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -35,7 +33,7 @@ type file[E any] struct {
 	failures loglimit.Limiter
 }
 
-// contents is the second line of a file. The first has its CRC-32.
+// contents is stored as JSON, in the format of a stamp.
 type contents[E any] struct {
 	Sequence int64        `json:"sequence"`
 	Entries  map[string]E `json:"entries"`
@@ -43,19 +41,16 @@ type contents[E any] struct {
 
 func (c contents[E]) encode() ([]byte, error) {
 	body, err := json.Marshal(c)
-	body = append(body, '\n')
-	return append([]byte(checksum(body)+"\n"), body...), err
+	return stamp.Encode(string(body)), err
 }
 
 func (c *contents[E]) decode(data []byte) error {
-	sum, body, _ := bytes.Cut(data, []byte("\n"))
-	if string(sum) != checksum(body) {
+	text := stamp.Decode(data)
+	if text == "" {
 		return errors.New("its checksum is wrong")
 	}
-	return json.Unmarshal(body, c)
+	return json.Unmarshal([]byte(text), c)
 }
-
-func checksum(body []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(body)) }
 
 func readFile[E any](c Config, name string) (*file[E], map[string]E) {
 	f := &file[E]{name: name, fs: c.FS, logger: c.Logger, due: make(chan struct{}, 1)}

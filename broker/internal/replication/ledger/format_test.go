@@ -6,16 +6,14 @@ import (
 )
 
 func TestFormat(t *testing.T) {
-	wantFormat(t, map[string]changes{"t-0": {LeaderEpoch: 4, Elected: 7, Earlier: 2, Shrunk: 8}}, `d390f368
-{"sequence":3,"entries":{"t-0":{"leader_epoch":4,"elected":7,"earlier":2,"shrunk":8}}}
-`)
+	wantFormat(t, map[string]changes{"t-0": {LeaderEpoch: 4, Elected: 7, Earlier: 2, Shrunk: 8}},
+		`496de34b {"sequence":3,"entries":{"t-0":{"leader_epoch":4,"elected":7,"earlier":2,"shrunk":8}}}`+"\n")
 	wantFormat(t, map[string]settings{"/config/topics/t": {
 		TopicID: "id", Version: 2, Keys: map[string]string{"retention.ms": "-1"},
 		Held: true, Found: map[string]string{"retention.ms": "1"},
-	}}, `4aadfc89
-{"sequence":3,"entries":{"/config/topics/t":{"topic_id":"id","version":2,`+
-		`"keys":{"retention.ms":"-1"},"held":true,"found":{"retention.ms":"1"}}}}
-`)
+	}},
+		`7d33b848 {"sequence":3,"entries":{"/config/topics/t":{"topic_id":"id","version":2,`+
+			`"keys":{"retention.ms":"-1"},"held":true,"found":{"retention.ms":"1"}}}}`+"\n")
 }
 
 func wantFormat[E any](t *testing.T, entries map[string]E, stored string) {
