@@ -3,9 +3,11 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"gregor/broker/adopt"
@@ -27,6 +29,11 @@ func (s *Store) planAdoption(ctx context.Context, locked bool) (*adopt.Plan, err
 	plan, err := adopt.Inspect(ctx, o)
 	if err != nil {
 		return nil, err
+	}
+	if len(plan.Topics) == 0 && metadatadir.FilesRemoved(o.FS, o.Dirs) {
+		return nil, fmt.Errorf("%s has directories of partitions, but their files and %s are gone, as after a cleaner of "+
+			"temporary files has run: restore it from a backup, or delete the empty directories to start without topics",
+			strings.Join(o.Dirs, ","), meta.FileName)
 	}
 	return plan, plan.Err()
 }

@@ -60,7 +60,7 @@ func (c *Config) inspectLogDirs(h *hello, ids *claims) error {
 			}
 			continue
 		}
-		h.Partitions = h.Partitions || len(survey.Partitions) > 0
+		h.Partitions = h.Partitions || metadatadir.HasPartitionFiles(c.FS, survey)
 		if err := ids.add(dir, survey.Identity.BrokerID, survey.Identity.ClusterID); err != nil {
 			return err
 		}

@@ -45,6 +45,25 @@ func Empty(fsys vfs.FS, dirs []string) (bool, error) {
 	return true, nil
 }
 
+// FilesRemoved reports whether the partition directories in dirs have no files, and Kafka's metadata log is not there.
+func FilesRemoved(fsys vfs.FS, dirs []string) bool {
+	for _, dir := range dirs {
+		s, err := logdir.Look(fsys, dir)
+		if err != nil || HasKRaftLog(s) || HasPartitionFiles(fsys, s) {
+			return false
+		}
+	}
+	return true
+}
+
+// HasPartitionFiles reports whether a partition of a directory has a file, or cannot be read.
+func HasPartitionFiles(fsys vfs.FS, s *logdir.Survey) bool {
+	return slices.ContainsFunc(s.Partitions, func(p logdir.Found) bool {
+		entries, err := fsys.List(p.Path)
+		return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !e.IsDir() })
+	})
+}
+
 // HasKRaftLog reports whether a directory holds Kafka's metadata log.
 func HasKRaftLog(s *logdir.Survey) bool {
 	return slices.ContainsFunc(s.Others, func(o logdir.Other) bool { return o.Kind == "metadata" })

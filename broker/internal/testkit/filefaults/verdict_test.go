@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -56,13 +54,7 @@ func (s *scene) wantHealed() {
 }
 
 func (s *scene) wantWholeOrNamed(kind string, rule rule) {
-	if err := s.startVictim(); err != nil {
-		if rule != refusesStart || !strings.Contains(err.Error(), kind) {
-			s.T.Fatal(err)
-		}
-		brokertest.Must(s.T, os.RemoveAll(filepath.Join(s.Dirs[victim], kind)))
-		brokertest.Must(s.T, s.startVictim())
-	}
+	brokertest.Must(s.T, s.startAsAdvised(kind, rule))
 	s.scrub()
 	b, client := s.Brokers[victim], s.client()
 	defer client.Close()
