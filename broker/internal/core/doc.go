@@ -23,6 +23,7 @@
 //	health    the problems that only a broker itself can see
 //	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
+//	setaside  reports logs that were set aside and may be the only copy
 //	sessioncache  the fetch sessions of clients and followers
 //	throttle  rates for quotas, and the limit for replicas that catch up
 //	ctxtime   a sleep that ends with its context

@@ -21,5 +21,6 @@
 //	liveness  notices killed and silent brokers before their sessions end
 //	logend    asks replicas where their logs end, before an election
 //	repair    keeps replicas that have lost records from being elected, and has them rebuilt
+//	ledger    protects records from metadata that is older than the logs
 //	scrub     finds damage in stored segments, and repairs it from other replicas
 package replication

@@ -1,4 +1,4 @@
-package ledger_test
+package replication_test
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ import (
 	"gregor/log/batch"
 )
 
-func produce(t *testing.T, b *brokertest.Broker, topic string, partition int32, value string) {
+func produceValue(t *testing.T, b *brokertest.Broker, topic string, partition int32, value string) {
 	t.Helper()
 	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", value, kafkatest.NowMillis()))
 	if code := b.Dial().Produce(topic, partition, records).ErrorCode; code != 0 {
@@ -36,8 +36,8 @@ func wantValues(t *testing.T, b *brokertest.Broker, topic string, want ...string
 	})
 }
 
-// problems returns the health report, with a line for each problem.
-func problems(b *brokertest.Broker) (report string) {
+// healthReport returns the health report, with a line for each problem.
+func healthReport(b *brokertest.Broker) (report string) {
 	for _, p := range brokertest.Part[*health.Checks](b).Problems() {
 		report += p.Kind + ": " + p.Text + "\n"
 	}
@@ -47,15 +47,15 @@ func problems(b *brokertest.Broker) (report string) {
 func wantProblem(t *testing.T, b *brokertest.Broker, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(problems(b), text) {
-			t.Fatalf("the health report lacks %q:\n%s", text, problems(b))
+		if !strings.Contains(healthReport(b), text) {
+			t.Fatalf("the health report lacks %q:\n%s", text, healthReport(b))
 		}
 	}
 }
 
 func wantHealthy(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
-	if report := problems(b); report != "" {
+	if report := healthReport(b); report != "" {
 		t.Fatalf("the broker is not healthy:\n%s", report)
 	}
 }
@@ -78,21 +78,21 @@ func moveIn(t *testing.T, dir string) {
 	brokertest.Must(t, os.Rename(dir, target))
 }
 
-// cluster has two brokers and the topic t with the record "first".
-type cluster struct{ *brokertest.Cluster }
+// restoredCluster has two brokers and the topic t with the record "first".
+type restoredCluster struct{ *brokertest.Cluster }
 
-func startCluster(t *testing.T, replicas ...int32) cluster {
+func startForRestore(t *testing.T, replicas ...int32) restoredCluster {
 	t.Parallel()
-	c := cluster{brokertest.StartCluster(t, 2, "controlled.shutdown.enable", "false")}
+	c := restoredCluster{brokertest.StartCluster(t, 2, "controlled.shutdown.enable", "false")}
 	c.CreateTopic("t", replicas)
 	c.produce("first")
 	return c
 }
 
 // produce also waits until the running replicas have noted the leader epoch.
-func (c cluster) produce(value string) {
+func (c restoredCluster) produce(value string) {
 	c.T.Helper()
-	produce(c.T, c.Leader("t", 0), "t", 0, value)
+	produceValue(c.T, c.Leader("t", 0), "t", 0, value)
 	state := c.State("t", 0)
 	for _, id := range state.ISR {
 		kafkatest.WaitFor(c.T, func() bool {
@@ -103,7 +103,7 @@ func (c cluster) produce(value string) {
 }
 
 // backUp copies the persistent nodes. Their versions start again, as when the metadata is moved.
-func (c cluster) backUp() *brokertest.ZooKeeper {
+func (c restoredCluster) backUp() *brokertest.ZooKeeper {
 	var ops []meta.Op
 	for nodes := []string{"/"}; len(nodes) > 0; nodes = nodes[1:] {
 		names, _ := c.ZooKeeper.Children(c.T.Context(), nodes[0]) // a notification may be gone
@@ -120,20 +120,20 @@ func (c cluster) backUp() *brokertest.ZooKeeper {
 	return backup
 }
 
-func (c cluster) restore(backup *brokertest.ZooKeeper) {
+func (c restoredCluster) restore(backup *brokertest.ZooKeeper) {
 	for _, b := range c.Running() {
 		b.Stop()
 	}
 	c.ZooKeeper = backup
 }
 
-func (c cluster) start(ids ...int32) {
+func (c restoredCluster) start(ids ...int32) {
 	for _, id := range ids {
 		c.Start(id, broker.Config{})
 	}
 }
 
-func (c cluster) moveTo(id int32) {
+func (c restoredCluster) moveTo(id int32) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
 		Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{id}}},
@@ -145,19 +145,19 @@ func (c cluster) moveTo(id int32) {
 }
 
 func TestMetadataFromBeforeAMove(t *testing.T) {
-	for name, change := range map[string]func(cluster){
-		"leader epoch has caught up": func(c cluster) {
+	for name, change := range map[string]func(restoredCluster){
+		"leader epoch has caught up": func(c restoredCluster) {
 			state := c.State("t", 0)
 			state.LeaderEpoch = 50
 			op := meta.SetOp(meta.PartitionStatePath("t", 0), state.Encode(), meta.AnyVersion)
 			brokertest.Must(c.T, c.ZooKeeper.Multi(c.T.Context(), op))
 		},
-		"no ledger": func(c cluster) {
+		"no ledger": func(c restoredCluster) {
 			brokertest.Must(c.T, os.Remove(filepath.Join(c.Dirs[1], "gregor-replicas.ledger")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startCluster(t, 0)
+			c := startForRestore(t, 0)
 			backup := c.backUp()
 			c.moveTo(1)
 			c.produce("second")
@@ -180,7 +180,7 @@ func TestMetadataFromBeforeAMove(t *testing.T) {
 }
 
 func TestMoveDuringAnAbsenceFreesTheDisk(t *testing.T) {
-	c := startCluster(t, 0, 1)
+	c := startForRestore(t, 0, 1)
 	c.Brokers[1].Kill()
 	c.WaitForISR("t", 0, 0)
 	c.moveTo(0)
@@ -194,8 +194,8 @@ func TestMoveDuringAnAbsenceFreesTheDisk(t *testing.T) {
 }
 
 func TestMetadataFromBeforeAnElection(t *testing.T) {
-	failOver := func(t *testing.T) cluster {
-		c := startCluster(t, 0, 1)
+	failOver := func(t *testing.T) restoredCluster {
+		c := startForRestore(t, 0, 1)
 		backup := c.backUp()
 		c.Brokers[0].Stop()
 		c.WaitForISR("t", 0, 1)
@@ -224,12 +224,33 @@ func TestMetadataFromBeforeAnElection(t *testing.T) {
 			t.Fatalf("the stray has %q: %v", got, err)
 		}
 		brokertest.Must(t, os.RemoveAll(stray))
-		kafkatest.WaitFor(t, func() bool { return problems(c.Brokers[1]) == "" })
+		kafkatest.WaitFor(t, func() bool { return healthReport(c.Brokers[1]) == "" })
 	})
 }
 
+// The killed replica has not checkpointed that its last record was committed.
+func TestNewerReplicaTakesOverAfterARestore(t *testing.T) {
+	c := startForRestore(t, 0, 1)
+	backup := c.backUp()
+	c.Brokers[1].Stop()
+	c.WaitForISR("t", 0, 0)
+	c.produce("second")
+	c.start(1)
+	c.WaitForISR("t", 0, 0, 1)
+	c.Brokers[0].Stop()
+	c.WaitForISR("t", 0, 1)
+	c.produce("third")
+	c.Brokers[1].Kill()
+	c.restore(backup)
+	c.start(0)
+	c.WaitForISR("t", 0, 0)
+	c.start(1)
+	wantValues(t, c.WaitForISR("t", 0, 0, 1), "t", "first", "second", "third")
+	wantHealthy(t, c.Brokers[1])
+}
+
 func TestOldDeletionSparesTheNextTopicOfItsName(t *testing.T) {
-	c := startCluster(t, 1)
+	c := startForRestore(t, 1)
 	backup := c.backUp()
 	brokertest.Must(t, backup.Multi(t.Context(), meta.CreateOp(meta.DeleteTopicPath("t"), nil, meta.Persistent)))
 	c.Brokers[0].MarkForDeletion("t")
@@ -242,7 +263,7 @@ func TestOldDeletionSparesTheNextTopicOfItsName(t *testing.T) {
 }
 
 func TestConfigurationNodeThatGoesBack(t *testing.T) {
-	c := startCluster(t, 0)
+	c := startForRestore(t, 0)
 	c.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "-1")
 	c.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "9000000000")
 	c.restore(c.backUp())
@@ -257,10 +278,10 @@ func TestConfigurationNodeThatGoesBack(t *testing.T) {
 }
 
 func TestRestoreUnderARunningBroker(t *testing.T) {
-	c := startCluster(t, 1)
+	c := startForRestore(t, 1)
 	c.Brokers[0].Change(meta.SetOp("/gregor/ledger/1", []byte("0"), meta.AnyVersion))
 	c.CreateTopic("next", []int32{1})
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(c.Brokers[1]), "old_metadata") })
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(healthReport(c.Brokers[1]), "old_metadata") })
 	c.Brokers[1].Stop()
 	c.start(1)
 	wantHealthy(t, c.Brokers[1])

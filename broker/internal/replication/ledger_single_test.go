@@ -1,4 +1,4 @@
-package ledger_test
+package replication_test
 
 import (
 	"os"
@@ -71,16 +71,16 @@ func TestMetadataFromBeforeAPartition(t *testing.T) {
 	for name, change := range map[string]func(*testing.T, *brokertest.Broker){
 		"new-0": func(t *testing.T, b *brokertest.Broker) {
 			b.Dial().CreateTopic("new", 1)
-			produce(t, b, "new", 0, "kept")
+			produceValue(t, b, "new", 0, "kept")
 		},
 		"t-0": func(t *testing.T, b *brokertest.Broker) {
 			b.DeleteTopic("t")
 			b.Dial().CreateTopic("t", 1)
-			produce(t, b, "t", 0, "kept")
+			produceValue(t, b, "t", 0, "kept")
 		},
 		"t-1": func(t *testing.T, b *brokertest.Broker) {
 			kafkatest.Do[*kmsg.CreatePartitionsResponse](b.Dial(), 3, kafkatest.CreatePartitionsRequest("t", 2))
-			produce(t, b, "t", 1, "kept")
+			produceValue(t, b, "t", 1, "kept")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
