@@ -196,8 +196,10 @@ func (l *Log) DeleteBelowStart() error {
 			return err
 		}
 	}
-	_, err := l.deleteBelow(start)
-	return err
+	if _, err := l.deleteBelow(start); err != nil {
+		return err
+	}
+	return l.expireLosses(start)
 }
 
 // deleteBelow deletes and returns the segments that lie wholly below offset. Log.files is held, and the log settled.

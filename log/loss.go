@@ -65,7 +65,7 @@ func (m Loss) contains(other Loss) bool {
 }
 
 // Losses returns what the log is known to lack, by ascending offset. The caller must not change the slice. A loss
-// lasts until AcceptLosses, or until Open finds its records again.
+// lasts until AcceptLosses, until Open finds its records again, or until the segments around it are deleted.
 func (l *Log) Losses() []Loss {
 	if losses := l.losses.Load(); losses != nil {
 		return *losses
@@ -98,8 +98,20 @@ func (l *Log) ReportLoss(losses ...Loss) error {
 func (l *Log) AcceptLosses() error {
 	l.files.Lock()
 	defer l.files.Unlock()
-	l.undecided.Store(math.MaxInt64)
 	return l.storeLosses(nil)
+}
+
+// expireLosses ends the losses that a deletion up to start would have taken anyway. Log.files must be held.
+func (l *Log) expireLosses(start int64) error {
+	var left []Loss
+	for _, m := range l.Losses() {
+		if m.To == UnknownEnd || m.To > start {
+			left = append(left, m)
+		} else {
+			l.logger.Info("the log start has passed missing offsets", "dir", l.Dir(), "from", m.From, "to", m.To-1)
+		}
+	}
+	return l.storeLosses(left)
 }
 
 func (l *Log) logLosses(all []Loss) {
@@ -128,6 +140,9 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 		return fmt.Errorf("recording the missing offsets of %s: %w", l.Dir(), err)
 	}
 	l.losses.Store(&all)
+	if !slices.ContainsFunc(all, func(m Loss) bool { return m.To != UnknownEnd }) {
+		l.undecided.Store(math.MaxInt64)
+	}
 	return nil
 }
 

@@ -131,6 +131,9 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	r.publish(max(logStart, r.lowestStart()))
+	if err := r.checkHoles(); err != nil {
+		return err
+	}
 	if err := r.loadEpochs(); err != nil {
 		return err
 	}

@@ -54,6 +54,28 @@ func (r *recovery) checkFirstSegment(logStart int64) error {
 	return nil
 }
 
+// checkHoles looks for gaps between the loaded segments of a replica without Options.Contents, if it was never
+// compacted. It reads the end of each, which only the first start after an upgrade pays for.
+func (r *recovery) checkHoles() error {
+	compacted := r.cfg.Load().Compacted || r.cleanBelow.Load() > 0 || r.NeedsRebuild()
+	if r.contents != "" || !r.replicated || r.fast || r.keepGaps || compacted {
+		return nil
+	}
+	var holes []Loss
+	for i, next := range r.list[1:] {
+		s := r.list[i]
+		end, err := s.cutPoint(next.base)
+		if err != nil || end.pos < s.size.Load() {
+			continue // damage is left to scrubbing
+		}
+		if from := max(end.offset, r.StartOffset()); from < next.base && next.base-end.offset < wideGap {
+			reason := s.name(logExt) + " was shortened, or the segment after it is gone"
+			holes = append(holes, Loss{From: from, To: next.base, Reason: reason})
+		}
+	}
+	return r.ReportLoss(holes...)
+}
+
 func (r *recovery) checkSegments(c *contents) error {
 	var losses []Loss
 	var shortened []int64
@@ -69,6 +91,8 @@ func (r *recovery) checkSegments(c *contents) error {
 		switch last := i == len(c.segments)-1 && want.next >= c.end; {
 		case size < want.size:
 			found, err = r.missingOf(want, size, c.start, last)
+		case want.size == fillerSize && want.next == want.base+1: // a lost segment of one record is back
+			r.removeSnapshotsFrom(want.next)
 		case want.next < c.end || r.hasSegment(want.next):
 			found, err = r.replacedOf(want, size)
 		}

@@ -125,6 +125,26 @@ func TestReplicaWithoutAManifestNeedsADecidedStart(t *testing.T) {
 	}
 }
 
+func TestReplicaWithoutAManifestNoticesAHole(t *testing.T) {
+	for trace, missing := range map[string]string{
+		"": "offsets 2 to 2", `printf '0\n1\nt 0 4\n' >a/cleaner-offset-checkpoint`: "",
+	} {
+		o, _ := stoppedSet(t)
+		o.Replicated = func(TopicPartition) bool { return true }
+		shell(t, "rm a/gregor-manifest a/t-0/${z}2.*; "+trace)
+		wantMissing(t, o, missing)
+	}
+}
+
+func TestCompactedSegmentOfOneRecordComesBack(t *testing.T) {
+	o, _ := stoppedSet(t)
+	o.Config = func(string) log.Config { return log.Config{Compacted: true} }
+	shell(t, "mv a/t-0/${z}4.log .")
+	wantMissing(t, o, "offsets 4 to 4")
+	shell(t, "mv ${z}4.log a/t-0")
+	wantMissing(t, o, "")
+}
+
 func TestDeletionWithoutACheckpointIsNoLoss(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		o, _ := stoppedSet(t)
@@ -160,5 +180,9 @@ func TestLostMarkerShowsNoAbortedRecords(t *testing.T) {
 	l = mustOpenSet(t, o).Partitions()[0].Log()
 	if l.LastStable() != 5 || !strings.Contains(fmt.Sprint(l.Losses()), "offsets from 5 on") {
 		t.Errorf("the last stable offset is %d, with the losses %v", l.LastStable(), l.Losses())
+	}
+	must(t, l.AdvanceStart(7))
+	if l.LastStable() != 8 || len(l.Losses()) > 0 {
+		t.Errorf("after retention the last stable offset is %d, with the losses %v", l.LastStable(), l.Losses())
 	}
 }

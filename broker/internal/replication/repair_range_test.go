@@ -66,3 +66,20 @@ func TestLastInSyncReplicaWaitsForItsSegment(t *testing.T) {
 		})
 	}
 }
+
+func TestEveryReplicaHasLostAnotherSegment(t *testing.T) {
+	c := startWithLastInSync(t)
+	c.Brokers[2].Stop()
+	brokertest.Must(t, os.Remove(c.segment(2)), os.Remove(filepath.Join(c.dir(1), "00000000000000000001.log")))
+	c.Start(2, broker.Config{})
+	c.Start(1, broker.Config{})
+	awaitOffline(c, 2)
+	if got := problems(c.Brokers[1]); !strings.Contains(got, "offsets 1 to 1 are missing") || c.setAside(1) > 0 {
+		t.Fatalf("%d directories are set aside, and the problems are %q", c.setAside(1), got)
+	}
+
+	c.Brokers[2].Stop()
+	brokertest.Must(t, os.WriteFile(c.segment(2), c.read(1), 0o644))
+	c.Start(2, broker.Config{})
+	c.wantRepaired("first", "second")
+}

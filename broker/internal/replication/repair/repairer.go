@@ -134,7 +134,9 @@ func (r *Repairer) release(l *loss) error {
 			return err
 		}
 		r.logger.Warn("damaged replica is set aside and copied from its leader again; delete the old directory when "+
-			"the replica is back in the ISR", "partition", l.id.String(), "dir", path, "error", l.cause)
+			"the replica is back in the ISR, unless a loss was accepted on the leader or it was elected uncleanly: "+
+			"the directory may then have the only copy of some records",
+			"partition", l.id.String(), "dir", path, "error", l.cause)
 		// While another log directory is offline, the replica manager would assume that a missing log is there.
 		if _, err := r.config.Dirs.Create(logdir.Spec{TopicPartition: l.id, TopicID: l.topicID}); err != nil {
 			return err

@@ -20,8 +20,8 @@ func MissingOffsets(nodeID int32, dirs *logdir.Set) func() []health.Problem {
 		}
 		all := dirs.Incomplete()
 		for _, p := range all[:min(len(all), maxProblems)] {
-			add("partition %s on broker %d: %s; put the files back while the broker is stopped, or accept the loss: "+
-				"delete %s and restart the broker",
+			add("partition %s on broker %d: %s; put the files back while the broker is stopped, from a backup or "+
+				"from a replica that has these offsets, or accept the loss: delete %s and restart the broker",
 				p.ID(), nodeID, log.DescribeLosses(p.Log().Losses()), filepath.Join(p.Dir(), log.LossFile))
 		}
 		if more := len(all) - maxProblems; more > 0 {

@@ -113,7 +113,11 @@ func (r *Repairer) settle(one local) bool {
 			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))
 		return false
 	}
-	if one.loss.kind == replaced || one.loss.kind == incomplete { // the catalog has its log, which is about to be closed
+	if one.loss.kind == incomplete { // see awaitsLeader
+		r.suspend(one.loss)
+		return false
+	}
+	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed
 		r.config.Replicas.Suspend(one.id, one.loss.cause)
 	}
 	err := r.release(one.loss)

@@ -117,7 +117,14 @@ func (r *Repairer) mayHaveChanged(l *loss) bool {
 		return true
 	}
 	known := p.Leadership()
-	return known.Deleting || !replica.SameID(p.Topic.ID, l.topicID) || !slices.Contains(known.ISR, r.nodeID)
+	return known.Deleting || !replica.SameID(p.Topic.ID, l.topicID) ||
+		!slices.Contains(known.ISR, r.nodeID) && !r.awaitsLeader(l, known.Leader)
+}
+
+// awaitsLeader reports whether a log that has lost segments stays in place because nobody can replace it yet. The other
+// replicas may lack other segments, and an empty log could win an unclean election.
+func (r *Repairer) awaitsLeader(l *loss, leader int32) bool {
+	return l.kind == incomplete && !r.config.Cluster.Snapshot().IsLive(leader)
 }
 
 // tryResume decides by the stored state, because what the controller has sent may be out of date.
@@ -137,6 +144,9 @@ func (r *Repairer) tryResume(ctx context.Context, l *loss) error {
 	switch {
 	case deleted: // a suspended replica would hold up the deletion
 	case !election.Electable(state, r.nodeID):
+		if r.awaitsLeader(l, state.Leader) {
+			return nil
+		}
 		if err := r.release(l); err != nil {
 			return err
 		}
