@@ -17,7 +17,6 @@ import (
 const (
 	// followInterval is far below the time for which compaction keeps a tombstone.
 	followInterval = 5 * time.Second
-	verifyBytes    = 1 << 20
 )
 
 // Shard is the View while this broker leads the topic's partition.
@@ -77,8 +76,6 @@ func (s *Shard) read(stop func() bool) error {
 		}
 	}
 	if err := reader.Err(); err != nil {
-		// If the log finds the damage too, it is repaired from another replica.
-		_ = stored.Verify(reader.Rest().From, verifyBytes)
 		return err
 	}
 	s.applied.Store(max(span.From, span.To))

@@ -81,6 +81,7 @@ func (r *Reader) NextBatch() bool {
 	r.entry, r.started = r.window.take(r.backward), false
 	r.bytes += int64(r.entry.Size)
 	if err := batch.Verify(r.entry.stored); err != nil {
+		_ = r.log.Verify(r.entry.LastOffset, 1) // reports the damage
 		r.fail(err)
 		return false
 	}

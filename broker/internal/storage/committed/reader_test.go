@@ -221,6 +221,54 @@ func TestADamagedBatchIsAnError(t *testing.T) {
 	}
 }
 
+func TestAWrongOffsetOrLengthIsAnError(t *testing.T) {
+	const count, perSegment = 9, 3
+	for _, size := range []int{10, firstWindow} { // many batches in a window, or one
+		dir := t.TempDir()
+		stored := len(build(t, batch.Options{BaseOffset: 10}, 2, size))
+		for _, bit := range []int{7, 32, 56, 57, 58, 59, 80, 88} { // of the offset, and from 64 on of the length
+			for victim := range int64(count) {
+				l := openLog(t, vfs.OS(), filepath.Join(dir, fmt.Sprint(bit, "-", victim)),
+					log.Config{SegmentBytes: int64(perSegment * stored)})
+				var base, pos int64
+				for i := range int64(count) {
+					before := l.Size()
+					appendBatch(t, l, batch.Options{}, 2, size)
+					if active := l.SegmentAt(math.MaxInt64); i == victim {
+						base, pos = active.Base(), active.Size()-(l.Size()-before)
+					}
+				}
+				path := filepath.Join(l.Dir(), fmt.Sprintf("%020d.log", base))
+				content, err := os.ReadFile(path)
+				must(t, err)
+				content[int(pos)+bit/8] ^= 1 << (bit % 8)
+				must(t, os.WriteFile(path, content, 0o644))
+
+				var r Reader
+				r.Forward(l, Readable(l, ReadCommitted), ReadCommitted)
+				forward := drain(&r)
+				_, reported := l.Suspect()
+				var backward error
+				for _, segment := range Segments(l, Readable(l, ReadCommitted)) {
+					r.Backward(l, segment, ReadCommitted)
+					backward = errors.Join(backward, drain(&r))
+				}
+				if forward == nil || backward == nil || !reported {
+					t.Errorf("bit %d of batch %d, values of %d bytes: forward %v, backward %v, reported %t",
+						bit, victim, size, forward, backward, reported)
+				}
+				l.Abandon()
+			}
+		}
+	}
+}
+
+func drain(r *Reader) error {
+	for r.NextBatch() {
+	}
+	return r.Err()
+}
+
 func TestWaitEndsWhenRecordsBecomeReadable(t *testing.T) {
 	l := openLog(t, crashfs.New(), "/t-0", log.Config{})
 	appendBatch(t, l, batch.Options{Transactional: true, Producer: &batch.Producer{ID: 1}}, 1, 1)

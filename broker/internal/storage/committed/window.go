@@ -70,10 +70,13 @@ func (w *window) loadFirst(l Log, rest *Span) error {
 	}
 	defer slice.Release()
 	if slice.Size == 0 {
+		if err := l.CheckOffsets(rest.From, rest.To); err != nil {
+			return err
+		}
 		rest.From = rest.To
 		return nil
 	}
-	return w.fill(&slice)
+	return w.load(l, &slice, Span{rest.From, rest.From + 1})
 }
 
 // loadLast loads the last batches of rest, which lies in one segment, or else shortens rest by offsets that have none.
@@ -100,11 +103,14 @@ func (w *window) loadLast(l Log, rest *Span) error {
 		}
 		w.floor = floor
 		if slice.Size == 0 {
+			if err := l.CheckOffsets(floor, rest.To); err != nil {
+				return err
+			}
 			rest.To = w.floor
 			return nil
 		}
 		defer slice.Release()
-		return w.fill(&slice)
+		return w.load(l, &slice, Span{floor, rest.To})
 	}
 }
 
@@ -143,6 +149,25 @@ func withinChunk(l Log, last log.Slice, from, to int64) (_ log.Slice, floor int6
 	slice.Size = int(last.Pos-slice.Pos) + last.Size
 	last.Release()
 	return slice, floor, nil
+}
+
+// load fills the window from a slice that was read for the wanted offsets. Batches that cover those without a gap
+// confirm each other's offsets. Anything else may be compaction or damage, which the log tells apart.
+func (w *window) load(l Log, slice *log.Slice, wanted Span) error {
+	if err := w.fill(slice); err != nil {
+		_ = l.Verify(wanted.From, slice.Size) // reports the damage
+		return err
+	}
+	next := w.all[0].BaseOffset
+	confirmed := next == wanted.From || next < wanted.From && len(w.all) > 1
+	for i := range w.all {
+		confirmed = confirmed && w.all[i].BaseOffset == next
+		next = max(next, w.all[i].LastOffset+1)
+	}
+	if confirmed && next >= wanted.To {
+		return nil
+	}
+	return l.CheckOffsets(wanted.From, max(next, wanted.To))
 }
 
 // fill reads the whole batches of a slice.
