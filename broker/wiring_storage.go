@@ -29,7 +29,7 @@ type storageParts struct {
 // startStorage starts the work on the logs, except retention and compaction, which wait for serve.
 func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
-	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.store.Dirs))
+	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard()
 	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)

@@ -125,7 +125,7 @@ func (r *Runtime[S]) shardAfterChange(old S, p *replica.Partition) S {
 	switch {
 	case p.Log == nil:
 		l.state.Store(stateFailed)
-	case len(r.toUnload) == 0 && p.Log.EndOffset() == p.Log.StartOffset():
+	case len(r.toUnload) == 0 && p.Log.EndOffset() == p.Log.StartOffset() && l.checkComplete() == nil:
 		l.state.Store(stateReady)
 	default:
 		r.toLoad = append(r.toLoad, next)
@@ -211,11 +211,7 @@ func (r *Runtime[S]) loadAll() {
 	for p, ok := r.nextToLoad(); ok; p, ok = r.nextToLoad() {
 		r.config.AwaitClock()
 		l := p.StateLog()
-		n, err := p.Load(r.loop.ctx, func() bool {
-			r.unloadAll()
-			_, lost := l.Epoch()
-			return r.loop.stopped() || lost != nil
-		})
+		n, err := r.load(p)
 		switch _, lost := l.Epoch(); {
 		case r.loop.stopped():
 			return // the load may be incomplete
@@ -232,6 +228,18 @@ func (r *Runtime[S]) loadAll() {
 		r.config.Logger.Info("state of a coordinator is loaded",
 			"topic", r.topic.Name, "partitions", partitions, "entries", records, "took", time.Since(begin))
 	}
+}
+
+func (r *Runtime[S]) load(p S) (entries int, err error) {
+	l := p.StateLog()
+	if err := l.checkComplete(); err != nil {
+		return 0, err
+	}
+	return p.Load(r.loop.ctx, func() bool {
+		r.unloadAll()
+		_, lost := l.Epoch()
+		return r.loop.stopped() || lost != nil
+	})
 }
 
 // nextToLoad takes a shard whose log is committed from the queue, once nothing is left to unload.

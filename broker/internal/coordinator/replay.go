@@ -3,6 +3,7 @@ package coordinator
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"gregor/broker/internal/replication/replica"
@@ -19,6 +20,18 @@ const (
 	stopInterval = 10 * time.Millisecond
 )
 
+// checkComplete returns an error while the log has losses that nobody has accepted. A coordinator must not act on part
+// of its state: groups would reset their offsets, ids would be given out twice, and pruning would make the gap final.
+// One of several replicas does not lead until it is repaired, so this holds up only a partition without another copy.
+func (l *Log) checkComplete() error {
+	stored := l.Partition.Log
+	if losses := stored.Losses(); len(losses) > 0 {
+		return fmt.Errorf("%s; stop the broker and put the files back, or accept the loss by deleting %s",
+			log.DescribeLosses(losses), filepath.Join(stored.Dir(), log.LossFile))
+	}
+	return nil
+}
+
 // Replay passes each record to visit, until the end of the log or until stop reports true, and returns the bytes read.
 // It fails if the log has failed before they were all committed.
 func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) error) (size int64, err error) {
@@ -30,7 +43,10 @@ func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) 
 			return 0, err
 		}
 		if next == from {
-			break // a gap at the end
+			next = end // a gap at the end
+		}
+		if err := p.Log.CheckOffsets(from, next); err != nil {
+			return 0, err
 		}
 		from = next
 	}
@@ -100,7 +116,7 @@ func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) 
 		if err != nil {
 			return next, damaged(next, err)
 		}
-		next = e.LastOffset + 1
+		next = max(next, e.LastOffset+1)
 		r.bytes += int64(size)
 		b = b[size:]
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -52,6 +53,11 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 	f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, move consumers to offset %d, or give up "+
 		"all records before it with %s", resume,
 		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, resume)))
+	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
+		f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, since the topic holds %s; or give up "+
+			"the file's records from offset %d on: shorten %s to %d bytes, start the broker and accept the missing offsets",
+			t.Holds, d.First, d.File, d.Pos)
+	}
 	switch {
 	case errors.Is(why, errNoPatch):
 		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
