@@ -1,6 +1,7 @@
 package tiered_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"gregor/broker"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -19,6 +21,8 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/meta"
 	"gregor/internal/tierlog"
+	"gregor/log"
+	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -155,8 +159,34 @@ func TestLostFilesDeleteNothingFromTheStore(t *testing.T) {
 	awaitObjects(t, store, 0, 10, 20, 30)
 
 	b = restartWithout(b, store, replica.RemoteMetadataTopic+"-*/0*", "*-checkpoint")
+	awaitProblem(b, "is not loaded")
+	b = restartWithout(b, store, "*/"+log.LossFile)
 	awaitProblem(b, "offsets 0 to 29 are neither")
 	awaitObjects(t, store, 0, 10, 20, 30, 30)
+}
+
+func TestCopyWhoseLastRecordWasLostIsFinishedAgain(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	_, set := load(b)
+	index := set.Partition.MetadataPartition(len(b.Topic(replica.RemoteMetadataTopic).Partitions()))
+	path := filepath.Join(b.Partition(replica.RemoteMetadataTopic, index).Log.Dir(), "00000000000000000000.log")
+	b.Stop()
+	content, err := os.ReadFile(path)
+	brokertest.Must(t, err)
+	end := 0
+	for !bytes.Contains(content[:end], set.Finished[1].ID[:]) { // up to the start of the second copy
+		size, err := batch.EntrySize(content[end:])
+		brokertest.Must(t, err)
+		end += size
+	}
+	brokertest.Must(t, os.Truncate(path, int64(end)))
+	b = restartWithout(restartWithout(b, store), store, "*/"+log.LossFile)
+	kafkatest.WaitFor(t, func() bool {
+		return strings.Contains(fmt.Sprint(brokertest.Part[*health.Checks](b).Problems()), ": offsets 20 to 29 are neither")
+	})
+	awaitObjects(t, store, 0, 10, 20, 30, 30)
+	kafkatest.WaitFor(t, func() bool { return len(b.Dial().Fetch(topic, 0, 10, time.Second).RecordBatches) > 0 })
 }
 
 func TestLogThatBeganAgainDoesNotCountAsCopied(t *testing.T) {

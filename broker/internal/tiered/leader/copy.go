@@ -33,7 +33,12 @@ func (s *Session) Copy(ctx context.Context) (copied bool, err error) {
 	}
 	a := attempt{Session: s, ctx: ctx}
 	defer a.end()
-	if err := s.change(ctx, a.start); err != nil || a.source == nil {
+	err = s.change(ctx, a.start)
+	if err == nil && a.resumes {
+		err = s.resume(ctx, a.partition, a.segment)
+		return err == nil, err
+	}
+	if err != nil || a.source == nil {
 		return false, err
 	}
 	if err = a.upload(); err == nil {
@@ -74,10 +79,15 @@ type attempt struct {
 	partition segments.Partition
 	segment   segments.Segment
 	source    tierlog.Export
+	resumes   bool  // the segment is that of an earlier attempt
 	readErr   error // a store may not wrap it
 }
 
 func (a *attempt) start(state *plan.State) ([]segments.Record, error) {
+	a.partition = state.Remote.Partition
+	if a.segment, a.resumes = a.nextToResume(state); a.resumes {
+		return nil, nil
+	}
 	backlog := state.Backlog()
 	if !backlog.Ready {
 		return nil, nil
@@ -90,7 +100,7 @@ func (a *attempt) start(state *plan.State) ([]segments.Record, error) {
 		return nil, err
 	}
 	e := source.Extent()
-	a.source, a.partition = source, state.Remote.Partition
+	a.source = source
 	a.segment = segments.Segment{
 		Start: e.Start, End: e.Next - 1, Size: int32(e.Bytes), MaxTimestamp: state.Now, CopiedAt: uint32(state.Now / 1000),
 	}

@@ -128,12 +128,13 @@ func (s *Session) forgetSweeps(remote *segments.Set) {
 	maps.DeleteFunc(s.swept, func(id [16]byte, _ time.Time) bool { return !exists[id] })
 }
 
-// leftovers counts the failed copies whose objects have never been deleted.
+// leftovers counts the failed copies whose objects are still to be deleted for the first time.
 func (s *Session) leftovers(remote *segments.Set) (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, segment := range remote.Unfinished {
-		if _, swept := s.swept[segment.ID]; !swept && (segment.State == segments.CopyStarted || segment.Abandoned) {
+		failed := segment.State == segments.CopyStarted && !s.incomplete[segment.ID] || segment.Abandoned
+		if _, swept := s.swept[segment.ID]; failed && !swept {
 			n++
 		}
 	}

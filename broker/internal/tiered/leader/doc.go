@@ -7,6 +7,7 @@
 //
 //   - No object is stored before the record that names it is committed, and each attempt has a new id.
 //   - No object is deleted before the record that gives it up is committed, together with the leader's log start.
+//   - No unfinished copy is given up while it may be the only one of its records.
 //   - Each record is derived from the latest state, or else the coordinator rejects it.
 //
 // Locks, outermost first:

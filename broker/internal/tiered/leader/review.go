@@ -1,10 +1,10 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/broker/internal/tiered/plan"
@@ -18,8 +18,10 @@ type Work struct {
 	Since time.Time
 	// Copy and Delete say which steps have something to do.
 	Copy, Delete bool
-	// Loss is set while offsets are in neither tier, or the log has begun again without the stored records.
-	Loss error
+	// Missing names the offsets that are in neither tier.
+	Missing error
+	// Restarted is set if the log has begun again without the stored records.
+	Restarted error
 }
 
 // sighting says that the offsets below an offset were due for a copy at a time.
@@ -50,8 +52,9 @@ func (s *Session) Review(ctx context.Context) (w Work, err error) {
 	w.Backlog = state.Backlog()
 	w.Since = s.dueSince(w.Backlog, time.UnixMilli(state.Now))
 	if s.Claimed() {
-		w.Copy, w.Delete = w.Ready, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
-		w.Loss = cmp.Or(s.findGap(&state), s.findRestart(&state))
+		_, resumes := s.nextToResume(&state)
+		w.Copy, w.Delete = w.Ready || resumes, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
+		w.Missing, w.Restarted = s.findGaps(&state), s.findRestart(&state)
 	}
 	return w, err
 }
@@ -129,23 +132,20 @@ func (s *Session) findRestart(state *plan.State) error {
 		"in the store; to get them back, stop the producers and use gregor restore, or else retention deletes them", last.End)
 }
 
-// findGap stops looking once there is none, since only another leader's history can have left one.
-func (s *Session) findGap(state *plan.State) error {
+// findGaps stops looking once there is none, since none arises during a leadership.
+func (s *Session) findGaps(state *plan.State) error {
 	if s.intact {
 		return nil
 	}
-	from, next := state.Gap()
-	if s.intact = from >= next; s.intact {
+	gaps := state.Gaps()
+	if s.intact = len(gaps) == 0; s.intact {
 		return nil
 	}
-	return &GapError{from, next}
-}
-
-// GapError says that the offsets from From up to Next are in neither tier.
-type GapError struct{ From, Next int64 }
-
-func (e *GapError) Error() string {
-	return fmt.Sprintf("offsets %d to %d are neither on this broker nor listed in __remote_log_metadata, so consumers "+
+	var ranges []string
+	for _, gap := range gaps {
+		ranges = append(ranges, fmt.Sprintf("offsets %d to %d", gap.From, gap.Next-1))
+	}
+	return fmt.Errorf("%s are neither on this broker nor listed in __remote_log_metadata, so consumers and retention "+
 		"wait there; if that topic has lost records, gregor restore finds the segments in the store again; only to give "+
-		"them up for good, delete the records below %d", e.From, e.Next-1, e.Next)
+		"them up for good, delete the records below %d", strings.Join(ranges, ", "), gaps[len(gaps)-1].Next)
 }

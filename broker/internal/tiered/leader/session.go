@@ -65,6 +65,8 @@ type Session struct {
 	mu      sync.Mutex
 	copying [16]byte
 	swept   map[[16]byte]time.Time // segments whose objects were deleted once, and have to be deleted again
+	// incomplete has the unfinished copies whose objects resume did not find.
+	incomplete map[[16]byte]bool
 
 	// Only Review uses these.
 	seen   []sighting
@@ -75,6 +77,7 @@ type Session struct {
 func New(shared *Shared, j Journal, l Log, epoch int32) *Session {
 	return &Session{
 		shared: shared, journal: j, log: l, epoch: epoch, changing: make(chan struct{}, 1), swept: map[[16]byte]time.Time{},
+		incomplete: map[[16]byte]bool{},
 	}
 }
 

@@ -2,6 +2,8 @@
 package plan
 
 import (
+	"slices"
+
 	"gregor/broker/internal/tiered/segments"
 	"gregor/log"
 )
@@ -12,6 +14,7 @@ type Local struct {
 	Stable            int64 // the last stable offset
 	Lineage           segments.Lineage
 	Segments          []log.SegmentForecast // the last is the active one
+	Losses            []log.Loss
 
 	// Copy says that copying is on, and Purge that tiered storage was turned off with remote.log.delete.on.disable.
 	Copy, Purge bool
@@ -102,8 +105,8 @@ func (s State) RetainedStart() int64 {
 	for remote := range s.view().From(start) {
 		total -= s.counted(remote)
 		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
-		skipsLocal := remote.Start > max(start, s.LocalStart)
-		if !r.expired(remote) && !over || r.keeps(remote) || skipsLocal || remote.End >= s.Stable {
+		skips := remote.Start > start // offsets that are only local, or of which nothing is known
+		if !r.expired(remote) && !over || r.keeps(remote) || skips || remote.End >= s.Stable {
 			break
 		}
 		start = remote.End + 1
@@ -151,7 +154,7 @@ func (s State) Diverged() (diverged []segments.Segment) {
 // are all that is left of the partition.
 func (s State) Obsolete(copying [16]byte, diverged []segments.Segment, limit int) (all []segments.Segment) {
 	for _, remote := range s.Remote.Unfinished {
-		if remote.State == segments.CopyStarted && remote.ID != copying {
+		if remote.State == segments.CopyStarted && remote.ID != copying && !s.OnlyCopy(remote) {
 			all = append(all, remote)
 		}
 	}
@@ -181,14 +184,36 @@ func (s State) needsHead(diverged segments.Segment) bool {
 	return missing <= diverged.End && diverged.EpochAt(missing) == s.Lineage.EpochAt(missing)
 }
 
-// Gap returns the first offsets above the log start that neither tier has. There are none if from is not below next.
-func (s State) Gap() (from, next int64) {
-	from = s.Start
+// OnlyCopy reports whether a segment is an unfinished copy with offsets above the log start that are neither local nor
+// in a finished segment.
+func (s State) OnlyCopy(remote segments.Segment) bool {
+	if remote.State != segments.CopyStarted || s.Remote.Deleted || s.Purge {
+		return false
+	}
+	holds := func(lost log.Loss) bool {
+		from, to := max(lost.From, remote.Start, s.Start), min(lost.To, remote.End+1)
+		return from < to && s.view().FirstMissing(from) < to
+	}
+	return holds(log.Loss{To: s.LocalStart}) || slices.ContainsFunc(s.Losses, holds)
+}
+
+// Gap is the offsets from From up to, but not including, Next.
+type Gap struct{ From, Next int64 }
+
+// Gaps returns the offsets between the log start and the local log that no finished segment has.
+func (s State) Gaps() (gaps []Gap) {
+	from := s.Start
 	for remote := range s.view().From(from) {
-		if remote.Start > from || from >= s.LocalStart {
-			return from, min(remote.Start, s.LocalStart)
+		if remote.Start >= s.LocalStart {
+			break
+		}
+		if remote.Start > from {
+			gaps = append(gaps, Gap{from, remote.Start})
 		}
 		from = remote.End + 1
 	}
-	return from, s.LocalStart
+	if from < s.LocalStart {
+		gaps = append(gaps, Gap{from, s.LocalStart})
+	}
+	return gaps
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"testing"
 
 	"gregor/broker/internal/tiered/segments"
@@ -80,13 +81,37 @@ func TestElectionOfAnEmptyReplicaDeletesNothingEarly(t *testing.T) {
 	}
 }
 
-func TestGap(t *testing.T) {
+func TestRetentionStopsAtGaps(t *testing.T) {
 	s := example()
-	if from, next := s.Gap(); from < next {
-		t.Errorf("offsets %d to %d are missing", from, next)
+	if gaps := s.Gaps(); gaps != nil {
+		t.Errorf("%v are missing", gaps)
 	}
-	s.Remote.Finished = s.Remote.Finished[1:]
-	if from, next := s.Gap(); from != 0 || next != 10 {
-		t.Errorf("offsets %d to %d are missing, want 0 to 10", from, next)
+	s.Remote.Finished, s.LocalStart, s.Retention.Bytes = s.Remote.Finished[1:], 50, 0
+	if got, want := s.Gaps(), []Gap{{0, 10}, {40, 50}}; !slices.Equal(got, want) {
+		t.Errorf("%v are missing, want %v", got, want)
+	}
+	if start := s.RetainedStart(); start != 0 {
+		t.Errorf("the log starts at %d", start)
+	}
+}
+
+func TestUnfinishedCopyStaysIfItIsTheOnlyOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*State)
+		stays  bool
+	}{
+		"local":           {func(*State) {}, false},
+		"partly local":    {func(s *State) { s.LocalStart = 41 }, true},
+		"lost locally":    {func(s *State) { s.Losses = []log.Loss{{From: 45, To: 50}} }, true},
+		"copied again":    {func(s *State) { s.LocalStart, s.Remote.Unfinished[0].End = 50, 39 }, false},
+		"below the start": {func(s *State) { s.LocalStart, s.Start = 60, 50 }, false},
+		"deleted topic":   {func(s *State) { s.LocalStart, s.Remote.Deleted = 50, true }, false},
+	} {
+		s := example()
+		s.Remote.Unfinished = []segments.Segment{{ID: [16]byte{2}, Start: 30, End: 49}}
+		c.change(&s)
+		if goes := slices.Contains(s.Obsolete([16]byte{}, nil, 10), s.Remote.Unfinished[0]); goes == c.stays {
+			t.Errorf("%s: deleted is %t", name, goes)
+		}
 	}
 }

@@ -144,8 +144,9 @@ func (r *Reader) Segment(p *replica.Partition, offset int64) (replica.RemoteSegm
 	if !p.Leadership().IsLeader { // the view of a follower may be behind
 		return s, r.notKnownYet(err)
 	}
-	if offset >= p.Log.StartOffset() {
-		r.warn(damageError{err})
+	if offset >= p.Log.StartOffset() && r.damageWarnings.Allow() {
+		r.config.Logger.Error("remote records are not listed, although their objects may be in the bucket; "+
+			"gregor health names the offsets and the fix", "error", err)
 	}
 	return s, damageError{err}
 }

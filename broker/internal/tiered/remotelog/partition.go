@@ -3,6 +3,7 @@ package remotelog
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -122,7 +123,7 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	p.mu.Unlock()
 	conf := tierconfig.Of(p.replica.Topic.Config())
 	l := plan.Local{
-		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(),
+		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(), Losses: stored.Losses(),
 		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
 		Copy: p.role.enabled && !conf.CopyDisabled, LagMs: conf.CopyLagMs, LagBytes: conf.CopyLagBytes,
 		Purge: p.role.purges, Retention: plan.Forever(),
@@ -148,7 +149,8 @@ func (p *partition) MoveStart(offset int64) error {
 // finishPurge moves the log start past records that an earlier leader has purged. That leader may have had them locally.
 func (p *partition) finishPurge() {
 	set := p.journal.Known().Set
-	purged := set != nil && set.Version > 0 && len(set.Finished) == 0
+	purged := set != nil && set.Version > 0 && len(set.Finished) == 0 &&
+		!slices.ContainsFunc(set.Unfinished, func(s segments.Segment) bool { return s.State == segments.CopyStarted })
 	if purged && p.role.leads && !p.role.enabled && p.Err() == nil && hasRemoteOnly(p.replica) {
 		_ = p.MoveStart(p.LocalStart()) // the next poll tries again
 	}

@@ -66,6 +66,8 @@ type Status struct {
 	PendingSince time.Time
 	// Err says why the partition's work fails, or what has happened to its records or could.
 	Err error
+	// Missing names the offsets above the log start that neither tier is known to have.
+	Missing error
 }
 
 // Status returns the zero value for a partition that is not tiered, and for a nil Service.
@@ -86,7 +88,9 @@ func (s *Service) Status(r *replica.Partition) (status Status) {
 	if p.role.enabled {
 		status.PendingBytes, status.PendingSegments, status.PendingSince = p.work.Bytes, p.work.Segments, p.work.Since
 	}
-	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting], p.work.Loss, known.Err)
+	status.Missing = p.work.Missing
+	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting],
+		p.work.Missing, p.work.Restarted, known.Err)
 	if status.Err == nil && p.role.enabled && p.role.leads {
 		status.Err = s.metadata.CheckReplicas(p.id, len(r.Leadership().Replicas))
 	}

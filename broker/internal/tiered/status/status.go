@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
@@ -21,6 +20,8 @@ const (
 	lateAfter = 15 * time.Minute
 	// damageShown is how long a damaged object is reported after a consumer last asked for it.
 	damageShown = time.Hour
+	// maxNamed bounds the partitions whose missing offsets are reported. All of them count as failing.
+	maxNamed = 100
 )
 
 var errNoStore = errors.New("this broker has no remote store; set gregor.remote.url and restart it")
@@ -115,8 +116,8 @@ func (r *Reporter) Topics() (topics []Topic, total Usage) {
 	return topics, total
 }
 
-// Problems are only warnings, or an outage of the store would make all brokers unready at once. Only missing
-// offsets name a topic, because health checks need no login.
+// Problems are only warnings, or an outage of the store would make all brokers unready at once. Health checks need
+// no login, so only missing offsets come with the name of a topic.
 func (r *Reporter) Problems() (problems []health.Problem) {
 	warn := func(kind, format string, args ...any) {
 		text := fmt.Sprintf("broker %d %s", r.NodeID, fmt.Sprintf(format, args...))
@@ -129,9 +130,6 @@ func (r *Reporter) Problems() (problems []health.Problem) {
 				prose.Count(len(topics), "tiered topic"))
 		}
 		return problems
-	}
-	if total.Failing > 0 {
-		problems = r.gaps()
 	}
 	switch since, err := r.Store.Outage(); {
 	case err != nil:
@@ -148,22 +146,17 @@ func (r *Reporter) Problems() (problems []health.Problem) {
 		warn("remote_object_damaged", "could not serve a consumer, because an object in the remote store is missing "+
 			"or damaged; its log names the object")
 	}
+	if total.Failing > 0 {
+		problems = append(problems, r.missingOffsets()...)
+	}
 	return problems
 }
 
-// maxGaps bounds the partitions that gaps names.
-const maxGaps = 100
-
-// gaps names the offsets that are in neither tier.
-func (r *Reporter) gaps() (problems []health.Problem) {
+func (r *Reporter) missingOffsets() (problems []health.Problem) {
 	for _, t := range r.Catalog.All() {
 		for _, p := range t.Partitions() {
-			if p.Log == nil || !p.Leadership().IsLeader || !tierconfig.Of(t.Config()).Enabled {
-				continue
-			}
-			var gap *leader.GapError
-			if _, err := r.Partition(p); errors.As(err, &gap) && len(problems) < maxGaps {
-				text := fmt.Sprintf("partition %s on broker %d: %v", p.ID(), r.NodeID, gap)
+			if missing := r.Service.Status(p).Missing; missing != nil && len(problems) < maxNamed {
+				text := fmt.Sprintf("partition %s on broker %d: %v", p.ID(), r.NodeID, missing)
 				problems = append(problems, health.Problem{Kind: "missing_offsets", Text: text})
 			}
 		}
