@@ -1,9 +1,12 @@
 package filefaults_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gregor/broker/internal/core/health"
@@ -34,4 +37,36 @@ func (s *scene) startAsAdvised(kind string, rule rule) error {
 		err = s.startVictim()
 	}
 	return err
+}
+
+// cutDamagedState follows the advice for damaged segments of internal topics.
+func (s *scene) cutDamagedState() {
+	s.scrub()
+	advice := regexp.MustCompile(`shorten (\S+) to (\d+) bytes`)
+	cuts := advice.FindAllStringSubmatch(fmt.Sprint(problems(s.Brokers[victim])), -1)
+	if cuts == nil {
+		return
+	}
+	s.Brokers[victim].Stop()
+	for _, m := range cuts {
+		size, err := strconv.ParseInt(m[2], 10, 64)
+		brokertest.Must(s.T, err, os.Truncate(m[1], size))
+	}
+	brokertest.Must(s.T, s.startVictim())
+}
+
+// acceptLostState follows the advice for internal topics that lack offsets, and returns those problems.
+func (s *scene) acceptLostState() (accepted []health.Problem) {
+	advice := regexp.MustCompile(`the topic holds .* delete (\S+) and restart the broker`)
+	for _, p := range problems(s.Brokers[victim]) {
+		if m := advice.FindStringSubmatch(p.Text); m != nil {
+			brokertest.Must(s.T, os.Remove(m[1]))
+			accepted = append(accepted, p)
+		}
+	}
+	if accepted != nil {
+		s.Brokers[victim].Stop()
+		brokertest.Must(s.T, s.startVictim())
+	}
+	return accepted
 }

@@ -55,6 +55,11 @@ func (s *scene) wantHealed() {
 
 func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	brokertest.Must(s.T, s.startAsAdvised(kind, rule))
+	var accepted []health.Problem
+	if rule != staysWhole {
+		s.cutDamagedState()
+		accepted = s.acceptLostState()
+	}
 	s.scrub()
 	b, client := s.Brokers[victim], s.client()
 	defer client.Close()
@@ -62,7 +67,7 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	s.eventually(func() error {
 		var named []health.Problem
 		if rule != staysWhole {
-			named = problems(b)
+			named = slices.Concat(accepted, problems(b))
 		} else if err := needsNobody(b); err != nil {
 			return err
 		}
@@ -120,7 +125,8 @@ func namedRanges(problems []health.Problem, topic string) (ranges []offsetRange)
 	return ranges
 }
 
-// checkRecords requires that a broker serves each record or names it, and not both, unless it is only in doubt.
+// checkRecords requires that a broker serves each record or names it, and not both, unless it is only in doubt. A
+// tiered topic names what its disk lacks, which the store may still serve.
 func (s *scene) checkRecords(c *kafkatest.Client, problems []health.Problem) error {
 	for topic, want := range s.records {
 		ranges, got := namedRanges(problems, topic), map[int64]string{}
@@ -133,7 +139,7 @@ func (s *scene) checkRecords(c *kafkatest.Client, problems []health.Problem) err
 			switch {
 			case got[offset] == "" && i < 0:
 				return fmt.Errorf("offset %d of %s is neither served nor named (%v)", offset, topic, err)
-			case got[offset] != "" && i >= 0 && ranges[i].last != math.MaxInt64:
+			case got[offset] != "" && i >= 0 && ranges[i].last != math.MaxInt64 && topic != "tiered":
 				return fmt.Errorf("offset %d of %s is served, but named as missing", offset, topic)
 			}
 		}
@@ -200,11 +206,12 @@ func (s *scene) awaitInSync() {
 
 func (s *scene) eventually(check func() error) {
 	s.T.Helper()
-	deadline := time.Now().Add(*patience)
+	deadline := time.After(*patience)
 	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
+		select {
+		case <-deadline:
 			s.T.Fatal(err)
+		case <-time.After(50 * time.Millisecond):
 		}
-		time.Sleep(50 * time.Millisecond)
 	}
 }
