@@ -33,14 +33,19 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 			if scan.buf = block.b; size >= len(block.b) {
 				scan.buf, scan.have = block.b[:batch.EntryHeaderSize], 0
 			}
+			next := scan.entry.LastOffset + 1
 			h, err := scan.nextHeader()
 			if err == io.EOF {
 				return
 			}
+			switch {
+			case s.seg == nil:
+			case err != nil:
+				err = s.seg.damaged(&scan, err)
+			case h.Pos > s.Pos && h.BaseOffset != next:
+				err = s.seg.checkGap(h.Pos, next)
+			}
 			if err != nil {
-				if s.seg != nil {
-					err = s.seg.damaged(&scan, err)
-				}
 				yield(EntryHeader{}, err)
 				return
 			}

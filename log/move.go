@@ -349,7 +349,7 @@ func (m *Move) segments(old segments, base int64, active vfs.File) segments {
 		n := newSegment(m.log, s.base)
 		n.size.Store(s.size.Load())
 		n.firstOpen.Store(s.firstOpen.Load())
-		n.recovered = s.recovered
+		n.recovered, n.inherited = s.recovered, s.inherited
 		list[i] = n
 	}
 	last := list.active()

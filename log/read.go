@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 
 	"gregor/log/vfs"
 )
@@ -76,11 +77,18 @@ func (s *Slice) Detach() ([]byte, error) {
 // Read finds the batches from the one that holds offset on, up to limit, in one segment. ErrOffsetOutOfRange is an offset outside
 // [StartOffset, EndOffset]; at the limit or above the slice is empty. With minOne the first batch is whole even if it is larger
 // than maxBytes; otherwise the slice may end inside a batch, the first one too.
+//
+// The slice ends before a batch whose offset contradicts its neighbours, and reading that batch is a *CorruptError. A
+// maxBytes of math.MaxInt checks only the first batch, and leaves the others to Slice.Headers.
 func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
+	checkBytes := maxBytes
+	if maxBytes == math.MaxInt {
+		checkBytes = 0
+	}
 	for {
 		truncations := l.truncations.Load()
 		list := l.list.Load()
-		s, err := l.read(*list, offset, limit)
+		s, err := l.read(*list, offset, checkBytes, limit)
 		if l.truncations.Load() != truncations {
 			s.Release() // it may combine records that were cut with a later limit
 			continue
@@ -111,7 +119,7 @@ func (s Slice) fit(maxBytes int, minOne bool) Slice {
 	return s
 }
 
-func (l *Log) read(list segments, offset int64, limit ReadLimit) (Slice, error) {
+func (l *Log) read(list segments, offset int64, checkBytes int, limit ReadLimit) (Slice, error) {
 	if l.closed.Load() {
 		return Slice{}, ErrClosed
 	}
@@ -124,7 +132,11 @@ func (l *Log) read(list segments, offset int64, limit ReadLimit) (Slice, error) 
 	}
 	// A gap that compaction left at the end of a segment leads on to the next.
 	for i := max(list.find(offset), 0); i < len(list) && list[i].base <= bound.segment; i++ {
-		s, err := list[i].slice(offset, bound)
+		check := readCheck{segment: list[i], limit: math.MaxInt64, offset: offset, bytes: checkBytes}
+		if i+1 < len(list) {
+			check.limit = list[i+1].base
+		}
+		s, err := list[i].slice(check, bound)
 		if err != nil || s.Size > 0 {
 			s.Older = list[i].base < bound.segment
 			return s, err
@@ -169,27 +181,35 @@ func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 	return bound.pos, nil
 }
 
-// slice is the part of s that holds offset and what follows; empty if all of s lies below.
-func (s *segment) slice(offset int64, bound mark) (Slice, error) {
+// slice is the part of s that holds check.offset and what follows; empty if all of s lies below.
+func (s *segment) slice(check readCheck, bound mark) (Slice, error) {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {
 		return Slice{}, err
 	}
 	out := Slice{File: file, handles: handles, file: &s.data, seg: s}
-	end, err := s.endBelow(bound, file)
-	if err == nil {
-		var at place
-		if at, err = s.seek(file, offset, end); err == nil {
-			out.Pos, out.Size, out.Offset, out.FirstBatch = at.pos, int(end-at.pos), at.offset, at.size
-			return out, nil
-		}
+	first, end, err := s.locate(file, check, bound)
+	if err != nil || first.size == 0 {
+		out.Release()
+		return Slice{}, err
 	}
-	out.Release()
-	if err == io.EOF {
-		err = nil
+	out.Pos, out.Size, out.Offset, out.FirstBatch = first.pos, int(end-first.pos), first.offset, first.size
+	return out, nil
+}
+
+// locate returns the first batch of a slice, whose size is 0 if there is none, and the position of the slice's end.
+func (s *segment) locate(file vfs.File, check readCheck, bound mark) (first place, end int64, err error) {
+	if end, err = s.endBelow(bound, file); err != nil {
+		return place{}, 0, err
 	}
-	return Slice{}, err
+	if first, err = s.seek(file, check.offset, end); err == io.EOF {
+		first = place{pos: end}
+	} else if err != nil {
+		return place{}, 0, err
+	}
+	intact, err := check.run(file, first)
+	return first, min(end, intact), err
 }
 
 // place is where an entry lies.

@@ -215,6 +215,7 @@ func (r *recovery) loadSealed(s *segment) error {
 		return err
 	}
 	s.size.Store(size)
+	s.inherited = size
 	if r.trust && (r.fast || r.inv.hasIndexes(s.base)) {
 		return nil
 	}

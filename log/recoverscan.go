@@ -148,6 +148,7 @@ func (r *recovery) load(s *segment) (damage, err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.inherited = from.pos + int64(from.size)
 	return r.loadFrom(s, from)
 }
 

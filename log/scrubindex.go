@@ -155,7 +155,7 @@ func (l *Log) reindex(old *segment) error {
 	fresh := newSegment(l, old.base)
 	fresh.size.Store(old.size.Load())
 	fresh.firstOpen.Store(old.firstOpen.Load())
-	fresh.recovered = old.recovered
+	fresh.recovered, fresh.inherited = old.recovered, old.inherited
 	old.loadMu.Lock()
 	old.discarded = true
 	old.loadMu.Unlock()

@@ -75,6 +75,9 @@ type segment struct {
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
 	recovered int64
 	lastSeek  lastSeek
+	// inherited is the position below which this process has neither written nor scanned the batches. See readCheck.
+	inherited int64
+	checked   checkedRange
 
 	// A sealed segment that was found at Open is looked at when it is first needed (ensure).
 	loadMu    sync.Mutex

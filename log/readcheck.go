@@ -1,0 +1,129 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"sync/atomic"
+
+	"gregor/log/batch"
+	"gregor/log/vfs"
+)
+
+// checkedRange is a range of positions in which the offsets of a segment ascend. Both ends share a word, so that
+// readers need no lock. An update that is lost only repeats a check.
+type checkedRange struct{ packed atomic.Int64 }
+
+func (c *checkedRange) load() (from, to int64) {
+	packed := c.packed.Load()
+	return packed >> 32, packed & math.MaxUint32
+}
+
+// covers reports whether the positions [from, to) and the batch before them are checked.
+func (c *checkedRange) covers(from, to int64) bool {
+	first, end := c.load()
+	return (first < from || first == 0) && to <= end
+}
+
+// add extends the range, or replaces it if the two do not touch.
+func (c *checkedRange) add(from, to int64) {
+	if first, end := c.load(); from <= end && first <= to {
+		from, to = min(from, first), max(to, end)
+	}
+	if from < to && to <= math.MaxInt32 {
+		c.packed.Store(from<<32 | to)
+	}
+}
+
+// readCheck compares the offsets of the batches of one read with those of their neighbours. No checksum covers a base
+// offset, and a consumer takes a wrong one for a gap that compaction has left.
+type readCheck struct {
+	segment *segment
+	limit   int64 // all offsets of the segment are lower
+	offset  int64 // the offset that was asked for
+	bytes   int   // how much to check beyond the start of the first batch
+}
+
+// run returns the position at which a read that begins with first has to end. It fails if first may be the wrong batch.
+func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
+	s := c.segment
+	size := s.size.Load()
+	to := min(first.pos+max(min(int64(c.bytes), size), 1), s.inherited)
+	if s.inherited == 0 || first.pos > s.inherited || s.checked.covers(first.pos, to) {
+		return math.MaxInt64, nil
+	}
+	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
+	chunks := &s.log.handles.chunks
+	buf := chunks.get()
+	defer chunks.put(buf)
+	scan := scanner{file: file, pos: min(from, first.pos), end: size, buf: buf.b[:blockBytes]}
+	if first.size < chunkBytes { // jumping from header to header would defeat the kernel's read-ahead
+		scan.buf = buf.b[:min(to-scan.pos+blockBytes, chunkBytes)]
+	}
+	if end, err = c.walk(&scan, first.pos, to); err == nil || end >= to && end > first.pos {
+		return math.MaxInt64, nil
+	}
+	scan.pos = end
+	if err = s.damaged(&scan, err); end <= first.pos {
+		return 0, err
+	}
+	return end, nil
+}
+
+// walk returns the first damage that affects the positions [from, to). It begins before them, because the search passes
+// a batch whose offset is too low. It ends after them, because an offset that is too high shows only in the next batch.
+func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error) {
+	var last checked // zero at the start, and after damage
+	var intactFrom int64
+	for {
+		at, floor := scan.pos, c.segment.base
+		if last.Size > 0 {
+			floor = last.LastOffset + 1
+		}
+		err := scan.next()
+		switch e := &scan.entry; {
+		case at < from && (err != nil || scan.pos > from): // the index has led the search around this
+			scan.pos, last = from, checked{}
+			continue
+		case err == io.EOF:
+		case err != nil:
+			pos, damage = at, err
+		case e.BaseOffset < floor || e.BaseOffset >= c.limit || e.LastOffset >= c.limit:
+			pos, damage = at, fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt,
+				e.BaseOffset, e.LastOffset, floor, c.limit-1)
+			if last.followsGap() && e.BaseOffset < floor && e.BaseOffset > last.floor {
+				pos = last.pos // either batch may be the damaged one
+			}
+			last = checked{}
+		default:
+			if last.Size == 0 && at > 0 {
+				intactFrom = scan.pos
+			}
+			if e.BaseOffset <= c.offset {
+				damage = nil // it has only taken earlier offsets
+			}
+			last = checked{*e, at, floor}
+		}
+		if damage != nil && at >= from {
+			return pos, damage
+		}
+		if at >= to || err == io.EOF {
+			c.segment.checked.add(intactFrom, at)
+			return at, nil
+		}
+	}
+}
+
+// checkGap returns the damage, if any, that explains why the batch at pos does not begin with offset.
+func (s *segment) checkGap(pos, offset int64) error {
+	if pos >= s.inherited || s.checked.covers(pos, pos+1) {
+		return nil
+	}
+	slice, err := s.log.Read(offset, 0, ToLogEnd, false)
+	slice.Release()
+	if _, damaged := errors.AsType[*CorruptError](err); damaged {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package log
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"math"
+	"testing"
+
+	"gregor/log/batch"
+	"gregor/log/vfs/faultfs"
+)
+
+// The log of inheritedLog has batches of three records, in a sealed segment and in a large active one.
+const inheritedBatches, inheritedPerSegment = 110, 60
+
+// inheritedLog returns the options that open a closed log, and the size of its batches.
+func inheritedLog(t *testing.T) (Options, int) {
+	o, size := options(newFS(t)), len(batchOf(t, 3, 500, 1000, batch.Options{}))
+	o.Config.SegmentBytes = inheritedPerSegment * int64(size)
+	l := mustOpen(t, o)
+	for i := range int64(inheritedBatches) {
+		mustAppend(t, l, batchOf(t, 3, 500, 1000+i*10, batch.Options{}))
+	}
+	must(t, l.Close())
+	return reopened(o, l, true), size
+}
+
+// consumeInOrder returns the offset at which reading ends or fails.
+func consumeInOrder(t *testing.T, l *Log, offset int64, maxBytes int) (int64, error) {
+	for offset < l.EndOffset() {
+		s, err := l.Read(offset, maxBytes, ToLogEnd, true)
+		if err != nil {
+			return offset, err
+		}
+		if s.Size == 0 {
+			return offset, io.EOF
+		}
+		for h, err := range s.Headers() {
+			if err != nil {
+				s.Release()
+				return offset, err
+			}
+			if due := s.seg.base + h.Pos/int64(h.Size)*3; h.BaseOffset != offset || offset != due {
+				t.Fatalf("asked for offset %d, got the batch of %d as %d", offset, due, h.BaseOffset)
+			}
+			offset = h.LastOffset + 1
+		}
+		s.Release()
+	}
+	return offset, nil
+}
+
+func TestReadEndsBeforeAWrongOffset(t *testing.T) {
+	for _, n := range []int64{0, 1, 9, 10, 11, 58, 59, 60, 70} {
+		for _, bit := range []int{0, 1, 2, 3, 4, 5, 7, 40, 63} {
+			o, size := inheritedLog(t)
+			file, err := o.FS.Open(testDir + "/" + fileName(n/inheritedPerSegment*inheritedPerSegment*3, logExt))
+			must(t, err)
+			_, err = file.WriteAt(binary.BigEndian.AppendUint64(nil, uint64(3*n)^1<<bit), n%inheritedPerSegment*int64(size))
+			must(t, errors.Join(err, file.Close()))
+			l := mustOpen(t, o)
+			for _, maxBytes := range []int{math.MaxInt, 1, 4 * size, 1 << 20} {
+				if _, err := consumeInOrder(t, l, 3*(n+5), maxBytes); err != nil {
+					t.Errorf("batch %d, bit %d: reading behind the damage: %v", n, bit, err)
+				}
+				end, err := consumeInOrder(t, l, 0, maxBytes)
+				// A segment whose last batches cannot be indexed is refused as a whole.
+				refused := end == 0 && !(*l.list.Load())[0].loaded.Load()
+				if err != nil && (end != 3*n && !refused || l.CheckDamage() == nil) {
+					t.Errorf("batch %d, bit %d, %d bytes: reading ends at offset %d: %v", n, bit, maxBytes, end, err)
+				}
+			}
+			l.Abandon()
+		}
+	}
+}
+
+func TestOffsetsAreCheckedOnce(t *testing.T) {
+	o, size := inheritedLog(t)
+	faults := faultfs.New(o.FS)
+	o.FS = faults
+	l := mustOpen(t, o)
+	defer l.Abandon()
+	read := func() {
+		s, err := l.Read(30, 1<<20, ToLogEnd, true)
+		must(t, err)
+		s.Release()
+	}
+	_, err := consumeInOrder(t, l, 0, 4*size)
+	must(t, err)
+	read()
+	faults.Observe(func(op faultfs.Op) { t.Errorf("a repeated read uses the disk: %+v", op) })
+	defer faults.Observe(nil)
+	read()
+}
