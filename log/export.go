@@ -35,7 +35,7 @@ type export struct {
 
 func (t tier) Export(from int64) (tierlog.Export, error) {
 	l := t.log
-	slice, err := l.Read(from, math.MaxInt32, ToLastStable, true)
+	slice, err := l.Read(from, math.MaxInt, ToLastStable, true)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +44,10 @@ func (t tier) Export(from int64) (tierlog.Export, error) {
 	x.segment, x.next, x.result.MaxTimestamp = slice.seg, min(from, slice.Offset), noTime
 	if err := x.openFile(); err != nil {
 		return nil, fmt.Errorf("offset %d: %w", from, err)
+	}
+	if err := l.CheckComplete(from, x.limit); err != nil { // the copy would stand for the missing offsets too
+		x.close()
+		return nil, err
 	}
 	if x.limit > l.RecoveryPoint() { // after a power cut the same offsets could hold other records
 		if err := l.Flush(); err != nil {

@@ -86,7 +86,8 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 	l.files.Lock()
 	defer l.files.Unlock()
 	list := *l.list.Load()
-	first := list.find(min(copied(), l.HighWatermark()))
+	// A file that is put back below the local start would hide the remote records after it.
+	first := list.find(min(copied(), l.HighWatermark(), l.FirstMissing(0)))
 	if first <= 0 {
 		return 0, 0, l.writable()
 	}

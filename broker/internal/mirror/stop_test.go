@@ -3,6 +3,7 @@ package mirror_test
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -185,4 +186,28 @@ func TestAClusterMustBeFitForALink(t *testing.T) {
 	mirror.refuses(mirrorapi.Create, request, "broker 1 cannot decrypt")
 	mirror.broker.Change(brokertest.UnreachableBroker(brokertest.Neighbour))
 	mirror.refuses(mirrorapi.Create, request, "broker 7 runs Apache Kafka")
+}
+
+func TestMirrorWithMissingOffsetsIsNotPromoted(t *testing.T) {
+	dir := t.TempDir()
+	source, mirror := start(t), startIn(t, dir)
+	source.fill("t")
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	mirror.awaitValues("t", "a", "b", "c")
+	mirror.broker.Stop()
+	putBack := brokertest.RemoveSegment(t, filepath.Join(dir, "t-0"), 0)
+
+	mirror = startIn(t, dir)
+	const loss = "offsets 0 to 2 are missing"
+	mirror.await(func(l mirrorapi.Link) bool {
+		return len(l.Topics) == 1 && l.Topics[0].Lag == 3 && strings.Contains(l.Topics[0].Reason, loss)
+	})
+	mirror.promoteUntil(loss)
+	mirror.broker.Stop()
+	putBack()
+
+	mirror = startIn(t, dir)
+	mirror.awaitState("t", mirrorapi.Mirroring)
+	mirror.promoteUntil("")
+	mirror.awaitValues("t", "a", "b", "c")
 }

@@ -291,3 +291,23 @@ func TestRestoringTopicOnCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestArchiveWaitsForMissingOffsets(t *testing.T) {
+	for _, lost := range []int64{0, 2} {
+		dir, data := t.TempDir(), t.TempDir()
+		b := brokertest.Start(t, data, settings(dir)...)
+		b.Dial().CreateAgedTopic("a", "gregor.archive", "true")
+		b.Stop()
+		putBack := brokertest.RemoveSegment(t, filepath.Join(data, "a-0"), lost)
+
+		b = brokertest.Start(t, data, settings(dir)...)
+		expire(b.Dial(), "a")
+		kafkatest.WaitFor(t, func() bool { return !strings.Contains(b.Scrape(), "gregor_archive_failures_total 0") })
+		awaitCheck(b, "other")
+		b.Stop()
+		putBack()
+
+		awaitStart(brokertest.Start(t, data, settings(dir)...), "a", 5)
+		wantArchived(t, dir, "a", allValues)
+	}
+}

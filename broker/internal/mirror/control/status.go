@@ -104,7 +104,10 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 		}
 		if r != nil {
 			p.SourceStart, p.SourceEnd, p.End, p.LagMs = r.SourceStart, r.SourceEnd, r.HighWatermark, r.LagMs
-			p.Reason = cmp.Or(r.Failure, r.Reason)
+			p.Reason = cmp.Or(r.Failure, r.Loss, r.Reason)
+			if r.Loss != "" { // the copy is complete only up to there
+				p.End = min(p.End, r.FirstMissing)
+			}
 		}
 		lag := int64(-1)
 		if p.SourceEnd >= 0 {

@@ -43,6 +43,9 @@ func (p *partition) report(now int64) link.PartitionReport {
 		HighWatermark: p.Log.HighWatermark(), End: p.Log.EndOffset(), OpenTransaction: p.hasOpenTransaction(),
 		Reason: s.reason, Failure: s.failure,
 	}
+	if err := p.Log.CheckComplete(0, r.End); err != nil {
+		r.Loss, r.FirstMissing = err.Error(), p.Log.FirstMissing(0)
+	}
 	if s.confirmed {
 		r.Generation = p.state.Generation
 	}

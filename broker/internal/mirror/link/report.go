@@ -23,6 +23,10 @@ type PartitionReport struct {
 	// Verified says that the local log has passed the comparison with the source's current leader.
 	Verified bool `json:"verified,omitempty"`
 
+	// Loss describes offsets that were copied and are missing from the local log, the first of which is FirstMissing.
+	Loss         string `json:"loss,omitempty"`
+	FirstMissing int64  `json:"first_missing,omitempty"`
+
 	// Reason says why nothing is being copied for now, such as an unreachable source or a full disk.
 	Reason string `json:"reason,omitempty"`
 	// Failure says why copying must not go on. The controller then stores the topic as failed.

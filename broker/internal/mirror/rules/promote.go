@@ -35,6 +35,8 @@ func Obstacle(reports Reports, ends Ends, asked time.Time, quiet time.Duration) 
 			why = "its leader has not reported"
 		case r.Failure != "":
 			why = r.Failure
+		case r.Loss != "":
+			why = r.Loss
 		case end < 0:
 			why = "the source does not tell its end"
 		case r.Reason != "" && (!r.Verified || r.HighWatermark < end):

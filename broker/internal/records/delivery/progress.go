@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -77,6 +78,10 @@ func (s *session) claim(ctx context.Context) (progress, error) {
 	case stored.LeaderEpoch > epoch && s.engine.config.Settings().InCluster():
 		return progress{}, kafkaerr.New(kerr.FencedLeaderEpoch,
 			"the partition has had a leader with epoch %d, and this broker's is %d", stored.LeaderEpoch, epoch)
+	}
+	// Any missing record may be the next one due, and a later round would count it as delivered.
+	if err := p.Log.CheckComplete(stored.Cursor.Floor, math.MaxInt64); err != nil {
+		return progress{}, err
 	}
 	// An unclean election can have cut the log. Other records then have the offsets that were lost.
 	end := p.Log.EndOffset()

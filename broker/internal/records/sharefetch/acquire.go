@@ -62,7 +62,7 @@ func (s *sharePartition) enqueue(p *partitionRequest, front bool) {
 }
 
 func (s *sharePartition) windowFull() bool {
-	_, ok := s.machine.NextOffset()
+	_, ok := s.nextOffset()
 	return !ok
 }
 
@@ -94,7 +94,7 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 	limits, l := p.request.limits, wholelog.ForConsumer(s.partition)
 	want := int64(min(limits.records, int(s.settings.MaxRecordLocks)))
 	for range maxReads {
-		offset, ok := s.machine.NextOffset()
+		offset, ok := s.nextOffset()
 		if !ok || p.request.bytes > 0 && l.Crowded(offset) {
 			return nil
 		}
@@ -107,7 +107,7 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 			return nil
 		}
 		if errors.Is(err, log.ErrOffsetOutOfRange) { // retention has just moved the log start
-			s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
+			s.followLogStart()
 			continue
 		}
 		// Only the first partition with records may exceed the size limit, as in Fetch (KIP-74).
@@ -164,7 +164,7 @@ func (s *sharePartition) available(p *partitionRequest) (int, error) {
 	defer s.settle()
 	offset, ok := int64(0), false
 	if s.ready() {
-		offset, ok = s.machine.NextOffset()
+		offset, ok = s.nextOffset()
 	}
 	if !ok {
 		s.enqueue(p, hadTurn)

@@ -55,7 +55,10 @@ func (s *sharePartition) load() {
 	var effects sharepartition.Effects
 	s.machine, effects = sharepartition.Load(s.readSettings(), state.StartOffset, state.Batches)
 	s.apply(effects)
-	s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
+	s.followLogStart()
+	if s.compacted() {
+		s.handler.config.Losses.WarnOfCompaction(s.key.Group, s.partition)
+	}
 	s.settle()
 }
 
@@ -114,7 +117,7 @@ func (s *sharePartition) await(done <-chan result) (sharestate.State, error) {
 func (s *sharePartition) resetOffset(reset config.OffsetReset) (int64, error) {
 	l := wholelog.Waiting(s.ctx, s.partition)
 	if reset.Strategy == config.ResetEarliest {
-		return l.StartOffset(), nil
+		return min(l.StartOffset(), l.FirstMissing(0)), nil
 	}
 	if err := s.awaitHighWatermark(); err != nil {
 		return 0, err

@@ -39,3 +39,28 @@ func (s *sharePartition) countBeforeStart(start int64) {
 		s.countLoss(unfinished.BeforeStart, sharepartition.Lost{Records: start})
 	}
 }
+
+// countAbsent counts offsets that the group has passed because the log has no batch for them.
+func (s *sharePartition) countAbsent(lost sharepartition.Lost) {
+	switch {
+	case lost.Records == 0:
+	case s.compacted():
+		s.countLoss(unfinished.Compacted, lost)
+	default:
+		s.countLoss(unfinished.Missing, lost)
+	}
+}
+
+func (s *sharePartition) compacted() bool { return s.partition.Topic.Config().CleanupPolicy.Compact }
+
+// nextOffset is the machine's NextOffset, but also reports false while the group waits at missing offsets.
+func (s *sharePartition) nextOffset() (int64, bool) {
+	offset, ok := s.machine.NextOffset()
+	return offset, ok && offset < s.partition.Log.FirstMissing(offset)
+}
+
+// followLogStart gives up the records below the log start, except those whose files may be put back.
+func (s *sharePartition) followLogStart() {
+	l := s.partition.Log
+	s.apply(s.machine.MoveLogStart(min(l.StartOffset(), l.FirstMissing(s.machine.StartOffset()))))
+}

@@ -40,20 +40,21 @@ type extent struct {
 // listed whatever its size. The caller must release the slice, also after an error.
 func (r *reader) read(l wholelog.Log, offset int64, limit log.ReadLimit, want int64, maxBytes int) (log.Slice, error) {
 	r.batches, r.places = r.batches[:0], r.places[:0]
-	end := l.Readable(limit)
+	missing := l.FirstMissing(offset)
+	end := min(l.Readable(limit), missing)
 	slice, err := sliceFrom(l, offset, limit)
 	if err != nil {
 		return slice, err
 	}
-	if slice.Size == 0 && offset < end { // compaction has removed all records up to the end
-		r.batches = append(r.batches, sharepartition.Batch{First: offset, Last: end - 1, Kind: sharepartition.Skipped})
+	if (slice.Size == 0 || slice.Offset >= missing) && offset < end { // compaction has removed all records up to the end
+		r.batches = append(r.batches, sharepartition.Batch{First: offset, Last: end - 1, Kind: sharepartition.Absent})
 	}
 	next, transactional := offset, false
 	for h, err := range slice.Headers() {
 		if err != nil && len(r.batches) == 0 {
 			return slice, err
 		}
-		if maxBytes -= h.Size; err != nil || maxBytes < 0 && len(r.batches) > 0 {
+		if maxBytes -= h.Size; err != nil || h.BaseOffset >= missing || maxBytes < 0 && len(r.batches) > 0 {
 			break
 		}
 		b := batchOf(h, next)

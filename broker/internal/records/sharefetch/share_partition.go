@@ -71,7 +71,7 @@ func (s *sharePartition) refresh() error {
 		return s.unloaded
 	}
 	s.machine.Configure(s.readSettings())
-	s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
+	s.followLogStart()
 	return nil
 }
 
@@ -107,6 +107,7 @@ func (s *sharePartition) checkLeadership() {
 func (s *sharePartition) apply(effects sharepartition.Effects) {
 	s.countLoss(unfinished.Deleted, effects.Deleted)
 	s.countLoss(unfinished.GivenUp, effects.GivenUp)
+	s.countAbsent(effects.Absent)
 	if p, ok := effects.Reply.To.(*partitionRequest); ok {
 		p.acknowledged(effects.Reply.Err)
 	}
@@ -149,7 +150,7 @@ func (s *sharePartition) dispatch() {
 	if !s.ready() || s.waiting.empty() {
 		return
 	}
-	if offset, ok := s.machine.NextOffset(); !ok {
+	if offset, ok := s.nextOffset(); !ok {
 		s.waiting.wakeHolders() // see enqueue
 	} else if !s.loading.holdsUp(offset) && s.partition.Log.Watch(&s.waiting, offset+1, s.readLimit()) {
 		s.waiting.Wake()

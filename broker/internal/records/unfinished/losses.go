@@ -20,6 +20,10 @@ const (
 	BeforeStart Reason = "before_start"
 	// GivenUp records were rejected or reached the delivery limit, and have no dead letter.
 	GivenUp Reason = "given_up"
+	// Compacted records were removed by compaction. Those of a batch that still exists are not counted.
+	Compacted Reason = "compacted"
+	// Missing offsets are a gap in a topic that is not compacted, such as an accepted loss.
+	Missing Reason = "missing"
 	// DeadLetterDeleted records were removed from a dead-letter topic that names no groups. They belong to no group.
 	DeadLetterDeleted Reason = "dead_letter_deleted"
 )
@@ -32,6 +36,12 @@ func (r Reason) message() string {
 	case GivenUp:
 		return "a share group has given up records without dead letters; " +
 			"to keep such records, set its errors.deadletterqueue.topic.name"
+	case Compacted:
+		return "a share group reads a compacted topic, and does not receive the records that compaction removes first; " +
+			"to deliver every job, set cleanup.policy=delete"
+	case Missing:
+		return "a share group has passed offsets that the log does not have, as after an accepted loss; " +
+			"produce these jobs again if they are needed"
 	case DeadLetterDeleted:
 		return "dead letters were deleted that may not have been replayed; " +
 			"to keep them until then, run gregor queue create for their queue"
@@ -79,10 +89,17 @@ func (l *Losses) Add(group string, p *replica.Partition, reason Reason, first, r
 		return
 	}
 	total, limiter := l.count(lossKey{group, p.Topic.Name, reason}, records)
-	// Workers can give records up with every request. The other reasons are rare, so each gets its line.
-	if reason != GivenUp || limiter.Allow() {
+	// Every request can give records up or pass compacted ones. The other reasons are rare, so each gets its line.
+	if reason != GivenUp && reason != Compacted || limiter.Allow() {
 		l.logger.Warn(reason.message(), "group", group, "topic", p.Topic.Name, "partition", p.Index,
 			"first_offset", first, "records", records, "total", total)
+	}
+}
+
+// WarnOfCompaction notes that a share group reads a compacted topic. All then lists it, even with no records.
+func (l *Losses) WarnOfCompaction(group string, p *replica.Partition) {
+	if _, limiter := l.count(lossKey{group, p.Topic.Name, Compacted}, 0); limiter.Allow() {
+		l.logger.Warn(Compacted.message(), "group", group, "topic", p.Topic.Name)
 	}
 }
 

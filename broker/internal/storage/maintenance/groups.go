@@ -23,19 +23,20 @@ type Groups interface {
 // Hold is the part of a partition that retention keeps for one group.
 type Hold struct {
 	Group string
-	From  int64 // 0 unless Basis is OffsetKnown
+	From  int64 // 0 unless Basis is OffsetKnown or OffsetAtLoss
 	Basis Basis
 }
 
 // Basis is what is known about the offset of a group.
 type Basis int8
 
-// With any basis but OffsetKnown, a group holds the whole partition.
+// With the first three, a group holds the whole partition.
 const (
 	OffsetUnknown   Basis = iota // the coordinator has not answered, or this replica is a follower
 	OffsetMissing                // the group has never run or was deleted, or its offset has expired
 	OffsetBeyondEnd              // the offset does not belong to this log, as after an unclean election
 	OffsetKnown
+	OffsetAtLoss // the group has reached missing offsets, and needs them if their files are put back
 )
 
 // SetGroups must be called before Start, and before the first forecast.
@@ -44,7 +45,11 @@ func (m *Manager) SetGroups(g Groups) { m.groups = g }
 // holds returns the hold of each group that conf names.
 func (m *Manager) holds(p *replica.Partition, conf *config.Topic) (holds []Hold) {
 	for _, group := range conf.RetentionGroups() {
-		holds = append(holds, m.groups.Hold(p, group))
+		h := m.groups.Hold(p, group)
+		if missing := p.Log.FirstMissing(0); h.Basis == OffsetKnown && h.From >= missing {
+			h.From, h.Basis = missing, OffsetAtLoss
+		}
+		holds = append(holds, h)
 	}
 	return holds
 }

@@ -1,9 +1,11 @@
 package groupexplain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"gregor/broker/internal/core/api"
@@ -19,10 +21,11 @@ const retentionQuestion = relay.Question[[]byte, map[string]retained]("groups.re
 type retained struct {
 	HeldBytes int64                       `json:"held_bytes"`
 	Lost      map[unfinished.Reason]int64 `json:"lost"`
+	Missing   string                      `json:"missing,omitempty"` // describes the loss of one partition
 }
 
 func (r retained) plus(o retained) retained {
-	sum := retained{r.HeldBytes + o.HeldBytes, map[unfinished.Reason]int64{}}
+	sum := retained{r.HeldBytes + o.HeldBytes, map[unfinished.Reason]int64{}, cmp.Or(r.Missing, o.Missing)}
 	maps.Copy(sum.Lost, r.Lost)
 	for reason, records := range o.Lost {
 		sum.Lost[reason] += records
@@ -54,8 +57,26 @@ func (c Config) answerRetention(ctx context.Context, req api.Request, id []byte)
 			topics[l.Topic] = topics[l.Topic].plus(retained{Lost: map[unfinished.Reason]int64{l.Reason: l.Records}})
 		}
 	}
+	for _, t := range c.Catalog.Unsorted() {
+		if missing := describeMissing(t); missing != "" {
+			topics[t.Name] = topics[t.Name].plus(retained{Missing: missing})
+		}
+	}
 	maps.DeleteFunc(topics, func(name string, _ retained) bool { return !req.May(api.Describe, api.Topic(name)) })
 	return topics, nil
+}
+
+// describeMissing names the missing offsets of the first partition of t that has any and that this broker leads.
+func describeMissing(t *replica.Topic) string {
+	for _, p := range t.Partitions() {
+		if p.Log == nil || !p.Leadership().IsLeader {
+			continue
+		}
+		if err := p.Log.CheckComplete(0, math.MaxInt64); err != nil {
+			return fmt.Sprintf("In %s, %v.", p.ID(), err)
+		}
+	}
+	return ""
 }
 
 // heldBytes returns what a group keeps beyond the retention in the partitions of t that this broker leads.
@@ -96,6 +117,13 @@ func (c Config) askRetention(ctx context.Context, caller relay.Caller, f *facts)
 func (f *facts) retentionNotes() (notes []string) {
 	for _, topic := range slices.Sorted(maps.Keys(f.retained)) {
 		r := f.retained[topic]
+		if r.Missing != "" && slices.Contains(f.view.Topics, topic) {
+			notes = append(notes, r.Missing+" Until then, share groups wait there, and other groups skip them.")
+		}
+		if _, compacted := r.Lost[unfinished.Compacted]; compacted {
+			notes = append(notes, fmt.Sprintf("The group has read %s as a compacted topic, where a newer record with the "+
+				"same key can remove a waiting job. To deliver every job, use cleanup.policy=delete.", topic))
+		}
 		for _, loss := range []struct {
 			reason unfinished.Reason
 			format string
@@ -103,6 +131,8 @@ func (f *facts) retentionNotes() (notes []string) {
 			{unfinished.Deleted, "Retention or a trim deleted %s of %s that the group had not finished."},
 			{unfinished.BeforeStart, "The group started after %s of %s that it never received."},
 			{unfinished.GivenUp, "The group gave up %s of %s without a dead letter."},
+			{unfinished.Compacted, "Compaction removed at least %s of %s that the group had not finished."},
+			{unfinished.Missing, "The group passed %s of %s that the log had lost."},
 		} {
 			if n := r.Lost[loss.reason]; n > 0 {
 				notes = append(notes, fmt.Sprintf(loss.format, prose.Count(n, "record"), topic))

@@ -71,6 +71,9 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		return plan
 	}
 	n := narrator{Forecast: f, limits: maintenance.Limits(f.Config), settings: settings, now: l.Now().UnixMilli()}
+	if losses := p.Log.Losses(); len(losses) > 0 {
+		plan.warn("Its %s. Put the files back or accept the loss, as gregor health describes.", log.DescribeLosses(losses))
+	}
 	n.addWarnings(&plan)
 	if err := l.Archiver.Problem(p); err != nil {
 		plan.warn("Expired segments cannot be archived, and stay in the log: %v.", err)

@@ -34,6 +34,8 @@ func whyHeld(h maintenance.Hold) string {
 		return "its coordinator has not answered"
 	case maintenance.OffsetMissing:
 		return "it has no offset here: it has never run, was deleted, or its offset has expired" + fix
+	case maintenance.OffsetAtLoss:
+		return "it needs the missing offsets if their files are put back"
 	case maintenance.OffsetBeyondEnd:
 		return "its offset is beyond the end of the log. Reset its offsets"
 	}

@@ -59,13 +59,15 @@ type leaderAnswer struct {
 type pin struct {
 	Partition Partition
 	// Hidden is set if the user may not read the topic. Marked is set if the transaction already has its marker. With
-	// either, Producer is -1 and the fields after it are zero.
+	// either, Producer is -1 and the next three fields are zero.
 	Hidden, Marked bool
 	Producer       txn.Producer
 	// FirstOffset is below the last stable offset if the first records have been deleted.
 	FirstOffset int64
 	LastWrite   time.Time
 	IdleMillis  int64
+	// Loss describes the missing offsets that may have had the marker.
+	Loss string
 }
 
 func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope) (a leaderAnswer, _ error) {
@@ -134,6 +136,9 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 	}
 	if !found.Marked {
 		open--
+	}
+	if err := l.CheckComplete(stable, high); err != nil {
+		found.Loss = err.Error()
 	}
 	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: high - stable, Later: open}
 	return found, l.LastStable() == stable

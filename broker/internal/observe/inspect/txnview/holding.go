@@ -159,7 +159,7 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 	partitions := make([][]Partition, len(found))
 	for _, p := range pins {
 		switch i, owned := owners[key{p.Producer.ID, p.Partition.name()}]; {
-		case p.Hidden:
+		case p.Hidden, p.Loss != "":
 			held = append(held, p.transaction(Unknown))
 		case p.Marked:
 			held = append(held, p.transaction(Replicating))
@@ -213,6 +213,9 @@ func (p pin) transaction(status Status) Transaction {
 		t.Command = abortHangingCommand(p)
 	}
 	t.Text = describeUncoordinated(t)
+	if p.Loss != "" {
+		t.Text = "A transaction holds back " + heldRecords(t) + ". Its marker may be lost: " + p.Loss + "."
+	}
 	return t
 }
 

@@ -26,7 +26,7 @@ const (
 	Ending      Status = "ending"      // it is decided, and the coordinator is writing its markers
 	Replicating Status = "replicating" // its marker is in the log, but not yet below the high watermark
 	Hanging     Status = "hanging"     // no coordinator knows it, so it never ends by itself
-	Unknown     Status = "unknown"     // a coordinator did not answer, or the user may not read the topic
+	Unknown     Status = "unknown"     // a coordinator did not answer, its marker may be lost, or READ is denied
 	Idle        Status = "idle"        // the transactional id has no transaction; only from Explain
 )
 

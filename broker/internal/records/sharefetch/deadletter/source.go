@@ -60,6 +60,9 @@ func (c *cursor) load(offset int64) error {
 	if err := c.partition.CheckLeader(); err != nil {
 		return err
 	}
+	if err := c.log.CheckComplete(offset, offset+1); err != nil {
+		return err
+	}
 	c.end, c.more, c.unusable = offset+1, false, ""
 	// A new leader's high watermark can be below records that were committed and delivered.
 	slice, err := c.log.Read(offset, 1, log.ToLogEnd, true)

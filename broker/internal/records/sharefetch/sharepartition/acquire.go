@@ -41,7 +41,9 @@ func (p *Partition) Acquire(now time.Duration, f Fetch, acquired []Acquired) ([]
 		a.takeAvailable()
 	}
 	a.takeNew()
-	return a.acquired, p.finish(nil, a.archived)
+	effects := p.finish(nil, a.archived)
+	effects.Absent = a.absent
+	return a.acquired, effects
 }
 
 func (p *Partition) acquirable(s *span) bool {
@@ -67,6 +69,7 @@ type acquisition struct {
 	room     int64 // how many more records the member wants
 	acquired []Acquired
 	archived []sharestate.Batch
+	absent   Lost
 }
 
 // archiveSkipped archives the available offsets at which the log has nothing to deliver.
@@ -83,7 +86,7 @@ func (a *acquisition) archiveSkipped() {
 			break
 		}
 		if b.First > next {
-			skip(Batch{next, b.First - 1, Skipped})
+			skip(Batch{next, b.First - 1, Absent})
 		}
 		if b.Kind != Data {
 			skip(b)
@@ -97,7 +100,10 @@ func (a *acquisition) archiveSkipped() {
 	for _, b := range p.skipped {
 		within := p.spans.overlapping(b.First, b.Last)
 		for i := range within {
-			if s := &within[i]; p.acquirable(s) && (b.Kind == Skipped || s.count > 0) {
+			if s := &within[i]; p.acquirable(s) && (b.Kind != Control || s.count > 0) {
+				if b.Kind == Absent {
+					a.absent.add(s.first, s.last)
+				}
 				s.archive()
 				a.archived = appendBatch(a.archived, s)
 			}
@@ -216,7 +222,12 @@ func (a *acquisition) takeNew() {
 		if a.room <= 0 || p.end >= windowEnd {
 			break
 		}
-		if b.Kind == Skipped {
+		if b.Kind == Absent {
+			a.absent.add(p.end, b.Last)
+		} else {
+			a.absent.add(p.end, b.First-1)
+		}
+		if b.Kind == Skipped || b.Kind == Absent {
 			skipTo(b.Last)
 			open = nil
 			continue

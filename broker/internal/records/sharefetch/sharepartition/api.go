@@ -48,9 +48,10 @@ const (
 	// Control is a transaction marker. As in Kafka, it is acquired with the records around it, and the member
 	// acknowledges it as a gap. It is not delivered a second time.
 	Control
-	// Skipped is archived without a delivery: data of an aborted transaction if the group reads committed records, or
-	// offsets that hold no records.
+	// Skipped is archived without a delivery: data of an aborted transaction if the group reads committed records.
 	Skipped
+	// Absent offsets belong to no batch. A gap before a batch need not be listed.
+	Absent
 )
 
 // Acquired is a range of records that a member has locked.
@@ -91,6 +92,8 @@ type Effects struct {
 	// Deleted are unfinished records that the log start has passed. GivenUp are records that were rejected or reached
 	// the delivery limit, and get no dead letter.
 	Deleted, GivenUp Lost
+	// Absent are unfinished offsets that no batch of the log has.
+	Absent Lost
 }
 
 // Lost counts records that the group will never finish. They need not be consecutive.

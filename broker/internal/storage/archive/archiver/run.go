@@ -142,6 +142,9 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 	if t.ID == [16]byte{} {
 		return nil, errNoTopicID
 	}
+	if err := p.Log.CheckComplete(j.progress.archived, r.Next); err != nil {
+		return nil, err
+	}
 	if stable := p.Log.LastStable(); stable < r.Next {
 		return nil, fmt.Errorf("the transaction at offset %d is still open; see gregor txn list", stable)
 	}
