@@ -31,13 +31,21 @@ func (c *clean) entries(s *segment, from int64, visit func(b []byte) (bool, erro
 		}
 		scan.pos = at.pos
 	}
-	for {
+	list := *c.Log.list.Load()
+	i := list.find(s.base)
+	if i < 0 {
+		return errSegmentGone
+	}
+	for floor := s.base; ; floor = scan.entry.LastOffset + 1 {
 		err := scan.next()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return s.damaged(&scan, err)
+		}
+		if err := checkPlace(&scan.entry, floor, list.limit(i)); err != nil { // no read checks the output
+			return s.corrupt(scan.at, err)
 		}
 		more, err := c.visit(&scan, file, visit)
 		if err != nil {

@@ -196,7 +196,7 @@ func (l *Log) DeleteBelowStart() error {
 			return err
 		}
 	}
-	if _, err := l.deleteBelow(start); err != nil {
+	if gone, err := l.deleteBelow(start); err != nil || len(gone) == 0 {
 		return err
 	}
 	return l.expireLosses(start)

@@ -132,10 +132,7 @@ func (l *Log) read(list segments, offset int64, checkBytes int, limit ReadLimit)
 	}
 	// A gap that compaction left at the end of a segment leads on to the next.
 	for i := max(list.find(offset), 0); i < len(list) && list[i].base <= bound.segment; i++ {
-		check := readCheck{segment: list[i], limit: math.MaxInt64, offset: offset, bytes: checkBytes}
-		if i+1 < len(list) {
-			check.limit = list[i+1].base
-		}
+		check := readCheck{segment: list[i], limit: list.limit(i), offset: offset, bytes: checkBytes}
 		s, err := list[i].slice(check, bound)
 		if err != nil || s.Size > 0 {
 			s.Older = list[i].base < bound.segment

@@ -82,16 +82,20 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			floor = last.LastOffset + 1
 		}
 		err := scan.next()
-		switch e := &scan.entry; {
+		e := &scan.entry
+		var misplaced error
+		if err == nil {
+			misplaced = checkPlace(e, floor, c.limit)
+		}
+		switch {
 		case at < from && (err != nil || scan.pos > from): // the index has led the search around this
 			scan.pos, last = from, checked{}
 			continue
 		case err == io.EOF:
 		case err != nil:
 			pos, damage = at, err
-		case e.BaseOffset < floor || e.BaseOffset >= c.limit || e.LastOffset >= c.limit:
-			pos, damage = at, fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt,
-				e.BaseOffset, e.LastOffset, floor, c.limit-1)
+		case misplaced != nil:
+			pos, damage = at, misplaced
 			if last.followsGap() && e.BaseOffset < floor && e.BaseOffset > last.floor {
 				pos = last.pos // either batch may be the damaged one
 			}
@@ -113,6 +117,15 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			return at, nil
 		}
 	}
+}
+
+// checkPlace fails unless the offsets of e lie in [floor, limit).
+func checkPlace(e *batch.Entry, floor, limit int64) error {
+	if e.BaseOffset >= floor && e.LastOffset < limit {
+		return nil
+	}
+	return fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt,
+		e.BaseOffset, e.LastOffset, floor, limit-1)
 }
 
 // checkGap returns the damage, if any, that explains why the batch at pos does not begin with offset.

@@ -94,3 +94,21 @@ func TestOffsetsAreCheckedOnce(t *testing.T) {
 	defer faults.Observe(nil)
 	read()
 }
+
+func TestCompactionStopsAtAWrongOffset(t *testing.T) {
+	m := newCleanModel(t, 1)
+	defer m.l.Abandon()
+	for len(*m.l.list.Load()) < 4 {
+		m.append()
+	}
+	m.endAll()
+	must(t, m.l.Flush())
+	m.point = m.l.RecoveryPoint()
+	file, err := m.mem.Open(testDir + "/" + fileName(0, logExt))
+	must(t, err)
+	_, err = file.WriteAt([]byte{0x10}, 6)
+	must(t, errors.Join(err, file.Close()))
+	if _, err := m.l.Clean(t.Context(), m.options()); !errors.Is(err, batch.ErrCorrupt) || m.l.CheckDamage() == nil {
+		t.Fatalf("the damage is not reported: %v", err)
+	}
+}

@@ -275,3 +275,11 @@ func (list segments) find(offset int64) int {
 	}
 	return sort.Search(len(list), func(i int) bool { return list[i].base > offset }) - 1
 }
+
+// limit returns an offset above all that segment i can have.
+func (list segments) limit(i int) int64 {
+	if i == len(list)-1 {
+		return math.MaxInt64
+	}
+	return list[i+1].base
+}

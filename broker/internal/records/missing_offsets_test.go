@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
+	"gregor/log/batch"
 )
 
 func TestQueueWaitsForMissingOffsets(t *testing.T) {
@@ -101,4 +103,19 @@ func TestLostMarkerIsExplained(t *testing.T) {
 	j.write("job")
 	brokertest.Must(t, j.Partition(jobTopic, 0).Log.ReportLoss(log.Loss{From: 5, To: 6, Reason: "test"}))
 	j.wantExplained("Its marker may be lost: offsets 5 to 5 are missing")
+}
+
+func TestRedeliveryFindsAWrongChecksum(t *testing.T) {
+	dir := t.TempDir()
+	j := startBacklog(t, dir)
+	j.startShareGroup()
+	w := j.worker("w")
+	w.acquire(0, 0)
+	w.close()
+	file, err := os.OpenFile(filepath.Join(dir, "jobs-0", "00000000000000000000.log"), os.O_WRONLY, 0)
+	brokertest.Must(t, err)
+	_, err = file.WriteAt([]byte("rot!"), batch.CRCPos)
+	brokertest.Must(t, err, file.Close())
+	j.worker("next").wantFetch("0-0/2")
+	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*scrub.Scrubber](j.Broker).Stats().Damaged == 1 })
 }

@@ -127,6 +127,7 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 		s.apply(effects)
 		if len(p.acquired) > 0 {
 			p.records = s.reader.keep(slice, p.acquired)
+			s.reader.verifyRepeated(l, p.acquired)
 			return nil
 		}
 		slice.Release()

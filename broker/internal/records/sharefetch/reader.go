@@ -22,6 +22,8 @@ type reader struct {
 	// delivered is the end of the records that were acquired so far. Few of those below it are available, so a read
 	// does not count them.
 	delivered int64
+	// verified is the end of the batches that verifyRepeated has checked.
+	verified int64
 }
 
 // place is a batch in its file.
@@ -133,6 +135,26 @@ func (r *reader) keep(slice log.Slice, acquired []sharepartition.Acquired) recor
 		}
 	}
 	return kept
+}
+
+// verifyRepeated checks the batches of the last read that are delivered again, each only once. A member cannot tell the
+// broker that a wrong checksum made it fail.
+func (r *reader) verifyRepeated(l wholelog.Log, acquired []sharepartition.Acquired) {
+	last := int64(-1)
+	for _, a := range acquired {
+		if a.DeliveryCount > 1 {
+			last = a.Last
+		}
+	}
+	from, bytes := max(r.verified, acquired[0].First), 0
+	for i := 0; i < len(r.batches) && r.batches[i].First <= last; i++ {
+		if b := r.batches[i]; b.Last >= from {
+			bytes, r.verified = bytes+r.places[i].size, b.Last+1
+		}
+	}
+	if bytes > 0 {
+		_ = l.Verify(from, bytes) // the log reports damage to the scrubber
+	}
 }
 
 // records are the batches of one partition in a response: parts of a slice of the log.
