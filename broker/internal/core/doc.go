@@ -24,6 +24,8 @@
 //	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
 //	setaside  reports logs that were set aside and may be the only copy
+//	stamp     a line of text with a checksum, as a witness for another file
+//	boltfile  checks the pages of a bbolt file before it is opened
 //	sessioncache  the fetch sessions of clients and followers
 //	throttle  rates for quotas, and the limit for replicas that catch up
 //	ctxtime   a sleep that ends with its context
