@@ -10,6 +10,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
 
@@ -78,6 +79,7 @@ func TestTopicWhoseOnlyReplicaHasVanishedCanBeDeleted(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return c.State(topic, 0).Leader < 0 })
 	c.Controller().DeleteTopic(topic)
 	kafkatest.WaitFor(t, func() bool { return len(brokertest.Part[*logdir.Set](c.Brokers[1]).Partitions()) == 0 })
+	kafkatest.WaitFor(t, func() bool { return !c.Controller().Exists(meta.TopicPath(topic)) })
 	c.CreateTopic(topic, c.replicas)
 	c.produce("new")
 }
