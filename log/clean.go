@@ -98,7 +98,8 @@ func (l *Log) firstDirty(list segments) int64 {
 
 // cleanEnd is the number of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
-	if l.rebuild.Load() != nil || len(l.Losses()) > 0 { // merged segments would leave no place for a lost one
+	// Merged segments would leave no place for a lost one.
+	if l.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil {
 		return 0, nil
 	}
 	end := max(min(list.find(l.LastStable()), len(list)-1), 0)

@@ -31,13 +31,13 @@ type baseRange struct{ from, to int64 }
 func allSegments() baseRange { return baseRange{0, math.MaxInt64} }
 
 // Contents describes the durable part of the log in one line, for Options.Contents. It is empty while the log is being
-// truncated or replaced. It does not wait for I/O.
+// truncated or replaced, and while its start is unproven. It does not wait for I/O.
 func (l *Log) Contents() string {
 	var changing baseRange
 	if r := l.changing.Load(); r != nil {
 		changing = *r
 	}
-	if changing == allSegments() {
+	if changing == allSegments() || l.doubtedStart() != nil {
 		return ""
 	}
 	end := l.syncedEnd()

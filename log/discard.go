@@ -183,7 +183,7 @@ func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
 func (l *Log) DeleteBelowStart() error {
 	l.files.Lock()
 	defer l.files.Unlock()
-	if len(l.discards.segments) == 0 && (*l.list.Load()).find(l.StartOffset()) <= 0 {
+	if l.doubtedStart() != nil || len(l.discards.segments) == 0 && (*l.list.Load()).find(l.StartOffset()) <= 0 {
 		return l.writable()
 	}
 	if err := l.settle(); err != nil {

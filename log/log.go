@@ -45,6 +45,8 @@ type Log struct {
 	end   markBox // log end offset; stored under mu
 	high  markBox // high watermark; stored under flush.Mutex
 	start atomic.Int64
+	// unproven is read through doubtedStart. Stored under mu.
+	unproven atomic.Pointer[unprovenStart]
 	// tierMark is set while start may lie below the first segment. Stored under files.
 	tierMark atomic.Pointer[tierMark]
 	// durableEnd and limited publish flush.durable and whether flush.limit is set.

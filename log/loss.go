@@ -23,6 +23,7 @@ const UnknownEnd = -1
 const (
 	maxLossFile = 16 << 20
 	lossLine    = "%d %d %d %d %q\n" // frozen: this is on disk
+	unrecorded  = -1                 // frozen: the size of Loss.file if the log is not known to have had the records
 )
 
 // Loss says that a log lacks the records from offset From up to, but not including, To.
@@ -71,6 +72,11 @@ func (l *Log) Losses() []Loss {
 		return *losses
 	}
 	return nil
+}
+
+// HasCertainLoss reports whether one of Losses is more than a gap that compaction might have left.
+func (l *Log) HasCertainLoss() bool {
+	return slices.ContainsFunc(l.Losses(), func(m Loss) bool { return m.file.size != unrecorded })
 }
 
 // LostOnlyNewest reports whether fetching from the log end makes up for all Losses. That is not so if a segment that

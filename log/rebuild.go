@@ -130,6 +130,7 @@ func (l *Log) adopt(from *Log) error {
 	l.firstOpen.Store(min(l.firstOpen.Load(), from.firstOpen.Load())) // before the high watermark passes it
 	l.flush.Lock()
 	l.start.Store(from.StartOffset())
+	l.unproven.Store(nil)
 	l.tierMark.Store(from.tierMark.Load())
 	l.flush.limit = high
 	l.high.store(list.unplaced(high))

@@ -17,7 +17,7 @@ func Open(o Options) (*Log, error) {
 	l.fs = l.handles.Reclaiming(l.fs)
 	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
 		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
-		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents}
+		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents, checkStart: o.CheckStart}
 	shared := commitLogOf(o.Committer)
 	err := r.readCommitLog(shared)
 	defer r.redo.Close()
@@ -37,7 +37,10 @@ func Open(o Options) (*Log, error) {
 		err = r.holdUndecided()
 	}
 	if err == nil {
-		err = r.skipLostEnd()
+		err = r.keepBelowStart()
+	}
+	if err == nil && !r.replicated {
+		err = l.SkipLostEnd()
 	}
 	if err != nil {
 		l.Abandon()
@@ -74,6 +77,7 @@ type recovery struct {
 
 	replicated bool  // Options.Replicated
 	committed  int64 // Options.HighWatermark
+	checkStart bool  // Options.CheckStart
 
 	list   segments
 	end    int64     // log end offset so far
@@ -130,7 +134,11 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.markKafkasTier(logStart); err != nil {
 		return err
 	}
+	if logStart > r.end && r.doubtsStart() {
+		logStart = 0 // the other replicas would delete everything for it
+	}
 	r.publish(max(logStart, r.lowestStart()))
+	r.judgeStart(logStart)
 	if err := r.checkHoles(); err != nil {
 		return err
 	}
@@ -165,7 +173,7 @@ func (r *recovery) loadAll(logStart int64) error {
 		r.list, r.high, r.clean, r.trust, r.epoch = nil, mark{}, false, false, r.stored
 		err = r.loadSegments()
 	}
-	if err == nil && r.end < logStart && r.end >= r.point {
+	if err == nil && r.end < logStart && r.end >= r.point && !(r.replicated && r.doubtsStart()) {
 		err = r.startOver(logStart)
 	}
 	return err

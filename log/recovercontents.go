@@ -7,8 +7,6 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-
-	"gregor/internal/tierlog"
 )
 
 // checkContents compares the files with Options.Contents, reports what they lack, and leaves them so that the rest can
@@ -44,36 +42,13 @@ func (r *recovery) checkContents(logStart int64) error {
 // checkFirstSegment keeps a replica without Options.Contents from imposing a log start that nobody has decided. At a
 // clean stop, every gregor has checkpointed its log start, and Kafka has dropped the leader epochs below it.
 func (r *recovery) checkFirstSegment(logStart int64) error {
-	tiered := r.tierMark.Load() != nil || tierlog.Enabled(&r.cfg.Load().tierSetting)
-	if !r.replicated || !r.clean || r.keepGaps || tiered || len(r.stored) == 0 || len(r.inv.bases) == 0 {
+	if !r.replicated || !r.clean || r.keepGaps || r.isTiered() || len(r.stored) == 0 || len(r.inv.bases) == 0 {
 		return nil
 	}
 	if start := max(logStart, r.stored[0].Start); start < r.inv.bases[0] {
 		return r.ReportLoss(Loss{From: start, To: r.inv.bases[0], Reason: "the oldest segments are gone"})
 	}
 	return nil
-}
-
-// checkHoles looks for gaps between the loaded segments of a replica without Options.Contents, if it was never
-// compacted. It reads the end of each, which only the first start after an upgrade pays for.
-func (r *recovery) checkHoles() error {
-	compacted := r.cfg.Load().Compacted || r.cleanBelow.Load() > 0 || r.NeedsRebuild()
-	if r.contents != "" || !r.replicated || r.fast || r.keepGaps || compacted {
-		return nil
-	}
-	var holes []Loss
-	for i, next := range r.list[1:] {
-		s := r.list[i]
-		end, err := s.cutPoint(next.base)
-		if err != nil || end.pos < s.size.Load() {
-			continue // damage is left to scrubbing
-		}
-		if from := max(end.offset, r.StartOffset()); from < next.base && next.base-end.offset < wideGap {
-			reason := s.name(logExt) + " was shortened, or the segment after it is gone"
-			holes = append(holes, Loss{From: from, To: next.base, Reason: reason})
-		}
-	}
-	return r.ReportLoss(holes...)
 }
 
 func (r *recovery) checkSegments(c *contents) error {

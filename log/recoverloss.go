@@ -149,21 +149,22 @@ func (r *recovery) lostUpTo(base int64) bool {
 // fillerSize is the size of a segment that has only an empty batch.
 const fillerSize = batch.HeaderSize
 
-// skipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. A
+// SkipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. A
 // filler, which is an empty batch with the last of them, takes consumers to the new end. It has a segment of its own,
-// so the lost files can be put back. A replica fetches the records instead.
-func (r *recovery) skipLostEnd() error {
-	end := r.end
-	for _, m := range r.Losses() {
+// so the lost files can be put back. Open calls it unless the log is a replica, which can usually fetch the records.
+// Nobody may append meanwhile.
+func (l *Log) SkipLostEnd() error {
+	end := l.EndOffset()
+	for _, m := range l.Losses() {
 		end = max(end, m.To)
 	}
-	if r.replicated || end == r.end {
+	if end == l.EndOffset() {
 		return nil
 	}
-	if err := r.writeFiller(end - 1); err != nil {
+	if err := l.writeFiller(end - 1); err != nil {
 		return err
 	}
-	return r.Flush()
+	return l.Flush()
 }
 
 func (l *Log) writeFiller(offset int64) error {

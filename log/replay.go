@@ -32,13 +32,13 @@ func (r *recovery) loadEpochs() error {
 			return err
 		}
 	}
-	list = r.withRemoteEpochs(list).truncateEnd(r.end).truncateStart(r.start.Load())
+	list = r.withRemoteEpochs(list).truncateEnd(r.end).truncateStart(r.epochsStart())
 	r.epochsNow.Store(&list)
 	if slices.Equal(r.stored, list) && (r.stored != nil || empty) {
 		return nil
 	}
 	err := r.writeEpochs(list)
-	if syserr.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.start.Load()), list) {
+	if syserr.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.epochsStart()), list) {
 		r.setEpochsInMemory(list) // the next Open gets the same list from the old checkpoint
 		return nil
 	}

@@ -186,3 +186,23 @@ func TestLostMarkerShowsNoAbortedRecords(t *testing.T) {
 		t.Errorf("after retention the last stable offset is %d, with the losses %v", l.LastStable(), l.Losses())
 	}
 }
+
+func TestSegmentsBelowAnUncheckedLogStartComeBack(t *testing.T) {
+	o, _ := stoppedSet(t)
+	shell(t, `rm a/gregor-manifest; printf '0\n1\nt 0 3\n' >a/log-start-offset-checkpoint`)
+	if got := servedOffsets(t, o); got != "34" {
+		t.Fatalf("got offsets %s", got)
+	}
+	shell(t, `for f in a/t-0/*.cut; do mv $f ${f%.*.cut}; done
+		rm a/gregor-manifest; printf '0\n1\nt 0 0\n' >a/log-start-offset-checkpoint`)
+	if got := servedOffsets(t, o); got != "01234" {
+		t.Errorf("got offsets %s after the fix", got)
+	}
+}
+
+func TestFormerlyCompactedReplicaHasNoHoles(t *testing.T) {
+	o, _ := stoppedSet(t)
+	o.Replicated = func(TopicPartition) bool { return true }
+	shell(t, "rm a/gregor-manifest; cd a/t-0; mv ${z}1.log ${z}0.log; rm ${z}[01].*index ${z}3.*")
+	wantMissing(t, o, "")
+}

@@ -62,6 +62,7 @@ func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, e
 	d.checkTopicID(p)
 	o := d.logOptions(p, together)
 	o.RecoveryPoint, o.LogStart = d.read[recoveryPoints][tp], noOffset(d.read[logStarts], tp)
+	o.CheckStart = true
 	o.CleanBelow = d.read[cleanOffsets][tp]
 	o.Replicated, o.HighWatermark = d.opts.Replicated != nil && d.opts.Replicated(tp), p.hw
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
@@ -91,7 +92,8 @@ func (d *Dir) open(p *Partition, o log.Options) {
 		p.store, p.err = d.opts.open(o)
 	}
 	if p.err == nil {
-		p.storedStart, p.openedStart = o.LogStart, p.store.StartOffset()
+		p.openedStart = p.store.StartOffset()
+		p.storedStart = min(o.LogStart, p.openedStart)
 	}
 	if l := p.Log(); l != nil && promisesHighWatermark(&o) && l.EndOffset() < p.hw {
 		p.err = l.ReportLoss(log.Loss{From: l.EndOffset(), To: p.hw, Reason: "the log ends below its high watermark"})

@@ -30,6 +30,10 @@ func (f *fetch) readForFollower(i int) error {
 		return err
 	}
 	l := p.partition.Log
+	proven := l.CompareStart(p.LogStartOffset, p.FetchOffset)
+	if f.spreadsLoss(p, proven) {
+		return kerr.ReplicaNotAvailable
+	}
 	state := f.followerState(i)
 	// The log start is taken before the records, so that it is not above them: Kafka stops following a partition
 	// whose log start it cannot adopt.
@@ -44,6 +48,9 @@ func (f *fetch) readForFollower(i int) error {
 	}
 	p.readWatermarks()
 	p.logStart = min(state.seenStart, p.highWatermark) // Kafka cannot adopt a higher one either
+	if !proven {
+		p.logStart = min(p.logStart, max(p.LogStartOffset, 0))
+	}
 	if p.highWatermark > state.knownHigh || p.logStart > state.knownStart {
 		f.urgent = true
 	}
@@ -69,6 +76,16 @@ func (f *fetch) checkFollower(p *partitionFetch) error {
 		return kerr.UnknownLeaderEpoch
 	}
 	return kerr.NotLeaderForPartition
+}
+
+// spreadsLoss reports whether the follower has to wait. A new copy of a log with missing offsets would pass for a whole
+// one, and a follower that ends below an unproven log start would delete its records.
+func (f *fetch) spreadsLoss(p *partitionFetch, startProven bool) bool {
+	l := p.partition.Log
+	if l.HasCertainLoss() {
+		return !slices.Contains(p.leadership.ISR, f.sender.replicaID)
+	}
+	return !startProven && p.LogStartOffset < p.FetchOffset && p.FetchOffset < l.StartOffset()
 }
 
 // followerState returns the state of the i-th partition. What the session has told the follower counts as known, so

@@ -41,6 +41,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 			default:
 				if err := f.checkLeaderStart(ctx, p, r.LogStartOffset); err == nil {
 					p.leaderStart = r.LogStartOffset
+					p.Log.CompareStart(r.LogStartOffset, r.HighWatermark)
 				} else if !errors.Is(err, errLeaderCannotTier) {
 					return err
 				}

@@ -27,7 +27,7 @@ func (r *Repairer) formerEnd(l *loss) (end election.LogEnd, known bool) {
 		return end, known
 	case l.kind != short && l.kind != incomplete || !found || dir.Log() == nil:
 		return end, false
-	case dir.MissingRecords() == 0:
+	case !slices.ContainsFunc(dir.Log().Losses(), func(m log.Loss) bool { return m.To >= dir.Log().EndOffset() }):
 		end.Epoch = logend.LastEpoch(dir.Log())
 	}
 	end.Offset = dir.Log().EndOffset() + dir.MissingRecords()

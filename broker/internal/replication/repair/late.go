@@ -52,6 +52,7 @@ func (r *Repairer) admitLate(ctx context.Context) error {
 		return err
 	}
 	r.reportOutdated(replicas)
+	r.watchStarts(replicas)
 	for _, one := range replicas {
 		if one.loss == nil || r.settle(one) {
 			r.resume(one.id)

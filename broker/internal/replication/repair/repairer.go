@@ -49,6 +49,7 @@ type Repairer struct {
 
 	// These belong to the goroutine, and to Prepare while that does not run.
 	suspended           map[logdir.TopicPartition]*loss
+	unproven            []logdir.TopicPartition // see checkStarts
 	noSuccessor, failed loglimit.Limiter
 }
 
@@ -102,6 +103,8 @@ type loss struct {
 	kind    kind
 	cause   error
 	end     *election.LogEnd // set if the partition waits for this replica, and its former end is known
+	// suspected says that the log only has gaps which compaction might have left.
+	suspected bool
 }
 
 type kind int8

@@ -26,6 +26,9 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 			if t := systemtopic.Protected(settings, p.ID().Topic); t != nil {
 				what += fmt.Sprintf("; the topic holds %s, so whatever needs this partition waits", t.Holds)
 			}
+			if p.Log().HasCertainLoss() {
+				what += "; no new replica can copy this one"
+			}
 			add("partition %s on broker %d: %s; put the files back while the broker is stopped, from a backup or "+
 				"from a replica that has these offsets, or accept the loss: delete %s and restart the broker",
 				p.ID(), nodeID, what, filepath.Join(p.Dir(), log.LossFile))

@@ -67,6 +67,7 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 		return fmt.Errorf("recording the start of this broker: %w", err)
 	}
 	r.reportOutdated(replicas)
+	r.watchStarts(replicas)
 	var rebuilt []*loss
 	for _, one := range replicas {
 		if one.loss != nil && r.settle(one) {
@@ -106,6 +107,7 @@ func (r *Repairer) settle(one local) bool {
 			one.loss.end = &end
 		}
 		r.suspend(one.loss)
+		r.reserveLostEnd(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"unless another replica turns out to have them all, "+
 			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
@@ -128,6 +130,20 @@ func (r *Repairer) settle(one local) bool {
 	}
 	r.config.Replicas.Resume(one.id)
 	return true
+}
+
+// reserveLostEnd continues the log of the last in-sync replica above the offsets that it has lost. Once the operator has
+// accepted the loss, nothing else shows that they were used.
+func (r *Repairer) reserveLostEnd(l *loss) {
+	dir, found := r.config.Dirs.Get(l.id)
+	if !found || l.kind != short && l.kind != incomplete || dir.MissingRecords() == 0 {
+		return
+	}
+	l.kind = incomplete // fetching from its end cannot repair it any more
+	if err := dir.Log().SkipLostEnd(); err != nil {
+		r.logger.Error("lost offsets cannot be reserved; fix the cause and restart the broker before you accept the loss",
+			"partition", l.id.String(), "error", err)
+	}
 }
 
 // readReplicas reads the current states. Those that the broker read at its start may be from before the end of its
@@ -202,6 +218,7 @@ func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 	case dir.Log() != nil && len(dir.Log().Losses()) > 0:
 		losses := dir.Log().Losses()
 		l.kind, l.cause = incomplete, fmt.Errorf("log %s: %s", dir.Dir(), log.DescribeLosses(losses))
+		l.suspected = !dir.Log().HasCertainLoss() && r.runs.of(id) != election.Lost
 		if dir.Log().LostOnlyNewest() && r.runs.of(id) != election.Lost {
 			l.kind = short
 		}
@@ -219,7 +236,9 @@ func (r *Repairer) writeStates(ctx context.Context, replicas []local, registered
 	for {
 		var ops []meta.Op
 		next := make([]controller.Partition, len(replicas))
-		for i, one := range replicas {
+		for i := range replicas {
+			one := &replicas[i]
+			r.keepIfNeeded(one, registered)
 			var changed bool
 			if next[i], changed = one.next(r.nodeID, registered); changed {
 				// The controller epoch stays as it was read, as in a leader's own writes in Kafka.

@@ -15,11 +15,11 @@ import (
 // which a leader's last request to add it to the ISR is decided.
 const checkInterval = time.Second
 
-// run has no timer while no replica is suspended.
+// run has no timer while no replica is suspended or has an unproven log start.
 func (r *Repairer) run(ctx context.Context) {
 	var next <-chan time.Time
 	for {
-		if next == nil && len(r.suspended) > 0 {
+		if next == nil && len(r.suspended)+len(r.unproven) > 0 {
 			next = time.After(checkInterval)
 		}
 		select {
@@ -31,8 +31,9 @@ func (r *Repairer) run(ctx context.Context) {
 			}
 		case <-next:
 			next = nil
-			if err := r.checkSuspended(ctx); err != nil && ctx.Err() == nil && r.failed.Allow() {
-				r.logger.Warn("a suspended replica cannot be repaired yet, trying again", "error", err)
+			err := errors.Join(r.checkSuspended(ctx), r.checkStarts())
+			if err != nil && ctx.Err() == nil && r.failed.Allow() {
+				r.logger.Warn("a replica cannot be repaired yet, trying again", "error", err)
 			}
 		}
 	}

@@ -1,0 +1,117 @@
+package log
+
+import (
+	"fmt"
+
+	"gregor/internal/tierlog"
+)
+
+// unprovenStart is a replica's log start for which there is only a number without a checksum, or only the absence of
+// older segments.
+type unprovenStart struct {
+	offset int64
+	// lowest is the first offset that the files have.
+	lowest int64
+	// lacking names the records that another replica has below lowest. It is nil until one is known to.
+	lacking error
+}
+
+func (r *recovery) isTiered() bool {
+	return r.tierMark.Load() != nil || tierlog.Enabled(&r.cfg.Load().tierSetting)
+}
+
+// doubtsStart reports whether Options.LogStart needs a second source. That of a tiered log is not in the local files.
+func (r *recovery) doubtsStart() bool { return r.checkStart && r.contents == "" && !r.isTiered() }
+
+// judgeStart notes a log start on which no two of the checkpoint, the first segment and the leader epochs agree.
+func (r *recovery) judgeStart(checkpointed int64) {
+	start, lowest := r.StartOffset(), r.list[0].base
+	if !r.doubtsStart() || checkpointed == lowest || checkpointed < lowest && r.lostUpTo(start) {
+		return
+	}
+	if len(r.stored) > 0 {
+		if r.stored[0].Start >= start {
+			return
+		}
+		lowest = max(lowest, r.stored[0].Start)
+	}
+	r.unproven.Store(&unprovenStart{offset: start, lowest: lowest})
+}
+
+// keepBelowStart accepts the unproven start of a log that has no replica to ask, but renames the segments below it.
+func (r *recovery) keepBelowStart() error {
+	if r.replicated || r.unproven.Swap(nil) == nil {
+		return nil
+	}
+	below := r.list[:r.list.find(r.StartOffset())]
+	if len(below) == 0 {
+		return nil
+	}
+	if err := r.Flush(); err != nil {
+		return err
+	}
+	suffix := fmt.Sprintf(".%d.cut", r.now().UnixMilli())
+	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
+		"or see docs/operations/missing-offsets.md", "dir", r.Dir(), "start", r.StartOffset(), "suffix", suffix)
+	for _, s := range below {
+		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+suffix); err != nil {
+			return err
+		}
+	}
+	return r.DeleteBelowStart()
+}
+
+// doubtedStart returns nil if the start is proven, or has been moved since.
+func (l *Log) doubtedStart() *unprovenStart {
+	if u := l.unproven.Load(); u != nil && u.offset == l.StartOffset() {
+		return u
+	}
+	return nil
+}
+
+// epochsStart returns the offset below which leader epochs are dropped. If they were cut at an unproven start, they
+// would confirm it at the next Open.
+func (r *recovery) epochsStart() int64 {
+	if r.replicated && r.doubtedStart() != nil {
+		return 0
+	}
+	return r.StartOffset()
+}
+
+// StartUnproven reports whether the log start waits for CompareStart; see Options.CheckStart. The log then deletes
+// nothing, and no other replica may adopt its start. lacking is set if the log needs a Rebuild to be whole.
+func (l *Log) StartUnproven() (unproven bool, lacking error) {
+	if u := l.doubtedStart(); u != nil {
+		return true, u.lacking
+	}
+	return false, nil
+}
+
+// CompareStart checks an unproven log start against a replica that has the offsets in [start, end), and lowers it if
+// that one has more. It reports whether the log start is proven. It does no I/O.
+func (l *Log) CompareStart(start, end int64) (proven bool) {
+	if l.doubtedStart() == nil {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch u := l.doubtedStart(); {
+	case u == nil:
+	case u.lacking != nil:
+		return false
+	case start >= u.offset:
+	case start < 0 || start >= end: // an empty replica knows nothing
+		return false
+	case u.lowest < u.offset:
+		l.start.Store(max(start, u.lowest))
+		l.logger.Warn("the checkpointed log start is above that of another replica, and is lowered",
+			"dir", l.Dir(), "from", u.offset, "to", l.StartOffset())
+	default:
+		disputed := *u
+		disputed.lacking = fmt.Errorf("log %s starts at offset %d, but another replica at %d", l.Dir(), u.offset, start)
+		l.unproven.Store(&disputed)
+		return false
+	}
+	l.unproven.Store(nil)
+	return true
+}
