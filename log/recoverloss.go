@@ -146,6 +146,14 @@ func (r *recovery) lostUpTo(base int64) bool {
 	return slices.ContainsFunc(r.Losses(), func(m Loss) bool { return m.From <= base && base <= m.To })
 }
 
+// formerEnd returns how far a log that ends at end is known to have reached before its losses.
+func (l *Log) formerEnd(end int64) int64 {
+	for _, m := range l.Losses() {
+		end = max(end, m.To)
+	}
+	return end
+}
+
 // fillerSize is the size of a segment that has only an empty batch.
 const fillerSize = batch.HeaderSize
 
@@ -154,10 +162,7 @@ const fillerSize = batch.HeaderSize
 // so the lost files can be put back. Open calls it unless the log is a replica, which can usually fetch the records.
 // Nobody may append meanwhile.
 func (l *Log) SkipLostEnd() error {
-	end := l.EndOffset()
-	for _, m := range l.Losses() {
-		end = max(end, m.To)
-	}
+	end := l.formerEnd(l.EndOffset())
 	if end == l.EndOffset() {
 		return nil
 	}

@@ -73,7 +73,7 @@ func (r *recovery) checkEnd() error {
 	}
 	usesCommitLog := r.cfg.Load().FlushMessages == 1 || len(r.redo.Entries) > 0
 	if lost := r.redo.Loss; lost != nil && usesCommitLog && lost.HidesEnd(r.redo.Entries) {
-		if err := r.ReportLoss(Loss{From: r.end, To: UnknownEnd, Reason: lost.Reason()}); err != nil {
+		if err := r.ReportLoss(Loss{From: r.formerEnd(r.end), To: UnknownEnd, Reason: lost.Reason()}); err != nil {
 			return err
 		}
 	}

@@ -174,7 +174,7 @@ func TestTextFilesSavedOnWindows(t *testing.T) {
 		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		o, warnings := stoppedSet(t)
-		shell(t, `printf '0\n1\nt 0 2\n' >a/log-start-offset-checkpoint; printf '0\n1\n0 0\n' >a/t-0/leader-epoch-checkpoint`)
+		shell(t, `printf '0\n1\nt 0 2\n' >a/log-start-offset-checkpoint; printf '0\n1\n0 2\n' >a/t-0/leader-epoch-checkpoint`)
 		shell(t, "rm -r a/.gregor-*")
 		files, err := filepath.Glob("a/*checkpoint")
 		must(t, err)

@@ -221,8 +221,9 @@ func (st *status) judge(c *topology.Cluster) {
 	for _, p := range st.Offline {
 		members := slices.Concat(p.ISR, p.ELR)
 		if len(members) == 1 && c.IsUp(members[0]) && p.Leader < 0 {
-			problem("broker %d runs but does not lead %v, of which it is the only in-sync replica; if its log says that "+
-				"the replica is damaged or an old copy, run gregor cluster elect --unclean for each offline topic", members[0], p.ID)
+			problem("broker %d runs but does not lead %v, of which it is the only in-sync replica; if it names missing "+
+				"offsets, follow that advice first; if its log says that the replica is damaged or an old copy, "+
+				"run gregor cluster elect --unclean for each offline topic", members[0], p.ID)
 			break
 		}
 		if i := slices.IndexFunc(members, c.IsUp); i >= 0 && p.Leader < 0 && len(members) > 1 {
