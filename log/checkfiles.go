@@ -16,6 +16,11 @@ const fileCheckInterval = time.Second
 type fileChecks struct {
 	last       time.Duration // when the writer's handle was last checked, counted from Log.opened
 	nextSealed int
+
+	// A write to a truncated file restores its size, and leaves zeros in place of the earlier writes. These are the
+	// positions in written of the latest write, and of the one that the next check reads back.
+	written       *segment
+	latest, probe int64
 }
 
 // CheckFiles takes the log offline if another program has removed or replaced its active segment or its directory.
@@ -59,7 +64,40 @@ func (s *segment) checkFile() error {
 	if open != nil && open.Size() < s.size.Load() {
 		return l.setOffline(s.shrunkTo(open.Size()))
 	}
+	if err := s.checkWritten(); err != nil {
+		return err
+	}
 	return l.offlineIf(openfile.Check(l.fs.Stat, s.path(logExt), open))
+}
+
+// noteWrite precedes a write at the end of s, the active segment. If there is no earlier write to read back, it checks
+// the size instead, while that still shows a truncation.
+func (s *segment) noteWrite() error {
+	c := &s.log.fileChecks
+	c.latest = s.size.Load()
+	if c.written == s && c.probe < c.latest {
+		return nil
+	}
+	c.written, c.probe = s, c.latest
+	if open := openfile.Describe(s.data.file); open != nil && open.Size() < c.latest {
+		return s.log.setOffline(s.shrunkTo(open.Size()))
+	}
+	return nil
+}
+
+// checkWritten takes the log offline if a batch that it wrote to s, the active segment, has turned into zeros.
+func (s *segment) checkWritten() error {
+	c := &s.log.fileChecks
+	if c.written != s || !s.writer.pinned || c.probe >= s.size.Load() {
+		return nil
+	}
+	var offsetAndLength, zeros [12]byte
+	if _, err := s.data.file.ReadAt(offsetAndLength[:], c.probe); err == nil && offsetAndLength == zeros {
+		return s.log.setOffline(fmt.Errorf("%s has zeros at position %d, as after a truncation: its content was %w",
+			s.path(logExt), c.probe, openfile.ErrVanished))
+	}
+	c.probe = c.latest
+	return nil
 }
 
 // shrunkTo is the error for a file that another program has truncated, or overwritten with an older copy.

@@ -82,3 +82,30 @@ func TestOwnChangesAreNotTakenForVanishedFiles(t *testing.T) {
 		must(t, l.TruncateFullyAndStartAt(l.EndOffset()))
 	}
 }
+
+func TestTruncationIsNoticedAlthoughAWriteRestoresTheSize(t *testing.T) {
+	for _, name := range []string{"emptied", "shortened", "emptied before the first write"} {
+		o := options(newFS(t))
+		o.Config.SegmentBytes = 1 << 20
+		l := mustOpen(t, o)
+		fill(t, l, 1)
+		var size int64
+		switch name {
+		case "shortened":
+			size = l.list.Load().active().size.Load()
+			fill(t, l, 1)
+		case "emptied before the first write":
+			must(t, l.Close())
+			l = mustOpen(t, reopened(o, l, true))
+		}
+		l.CheckFiles()
+		f, err := o.FS.Open(l.list.Load().active().path(logExt))
+		must(t, err)
+		must(t, errors.Join(f.Truncate(size), f.Close()))
+		_, _ = appendTo(l, batchOf(t, 1, 10, 1, batch.Options{}), 0) // it may be the one to notice
+		l.CheckFiles()
+		if !errors.Is(l.Err(), openfile.ErrVanished) {
+			t.Errorf("%s: the log's error is %v", name, l.Err())
+		}
+	}
+}

@@ -63,6 +63,9 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if err := old.openForWrite(); err != nil {
 		return nil, err
 	}
+	if err := old.checkWritten(); err != nil {
+		return nil, err
+	}
 	if err := l.sealForRoll(old, base); err != nil {
 		return nil, l.storageFailed(err)
 	}
