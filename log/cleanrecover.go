@@ -18,7 +18,7 @@ type leftovers struct {
 // endSwaps ends or takes back the compactions that an earlier process did not end. It does what Apache Kafka's start does with its own, so that the
 // directory may come from either. While a .cleaned file is there whose base is not above a swap's, not all files have got their .swap and nothing was
 // replaced: the swap is taken back. Else it is ended: the segments that it replaces go, and it gets their name. It reports whether files changed.
-func (l *Log) endSwaps(entries []fs.DirEntry) (bool, error) {
+func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 	left := leftovers{swaps: make(map[int64][]string), cleaned: math.MaxInt64}
 	for _, e := range entries {
 		name, swap := strings.CutSuffix(e.Name(), swapExt)
@@ -37,7 +37,13 @@ func (l *Log) endSwaps(entries []fs.DirEntry) (bool, error) {
 	}
 	for base, exts := range left.swaps {
 		var err error
-		if base >= left.cleaned {
+		begun := base < left.cleaned
+		if begun && contents != "" {
+			if begun, err = l.swapHasBegun(base, contents); err != nil {
+				return true, err
+			}
+		}
+		if !begun {
 			err = l.takeBackSwap(base, exts)
 		} else {
 			err = l.endSwap(base, exts, entries)

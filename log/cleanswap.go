@@ -15,7 +15,7 @@ import (
 // swap puts out in the place of old. What a power cut leaves at each step:
 //
 //	files with .cleaned, some of them with .swap: the clean did not happen; they are removed
-//	all with .swap, durably: the clean happened; the start deletes what they replace and takes the suffix off
+//	all with .swap, durably: unless Contents shows that no original has gone, the start deletes what they replace and takes the suffix off
 //	some without suffix, the others with .swap: likewise
 //
 // The old segments go one after the other, durably: those that are left after a cut are the newest, so that no record comes back without what
@@ -42,6 +42,7 @@ func (c *clean) swap(out *output, old segments) error {
 		return err
 	}
 	snapshots := c.exchange(fresh, old)
+	c.changing.Store(nil) // discard records the size of fresh before the first original goes; see swapHasBegun
 	err = c.replace(fresh, old)
 	for _, f := range []*sharedFile{&fresh.data, &fresh.offsets.file, &fresh.times.file, &fresh.aborted.file} {
 		if f.file != nil {
@@ -102,7 +103,7 @@ func closeFresh(s *segment) {
 	}
 }
 
-// armSwap renames the files from .cleaned to .swap, durably: from then on the clean has happened. When it fails nothing of them may stay, since a
+// armSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails nothing of them may stay, since a
 // later start would take it for a clean of what the log is then.
 func (c *clean) armSwap(out *output) error {
 	dir := c.Dir()

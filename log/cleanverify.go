@@ -8,9 +8,37 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
+	"slices"
 
 	"gregor/log/batch"
 )
+
+// swapHasBegun reports whether originals of a swap may be gone. Before the first goes, Contents has the size of the new
+// segment. Nothing else tells a file that was cut between two batches from one whose last batches were compacted away.
+func (l *Log) swapHasBegun(base int64, recorded string) (bool, error) {
+	c, err := decodeContents(recorded)
+	if err != nil {
+		return false, err
+	}
+	path := filepath.Join(l.Dir(), fileName(base, logExt))
+	i := slices.IndexFunc(c.segments, func(s segmentSpan) bool { return s.base == base })
+	if i < 0 {
+		_, err := l.fs.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return true, nil
+		}
+		return base >= c.end, err
+	}
+	info, err := l.fs.Stat(path + swapExt)
+	if errors.Is(err, fs.ErrNotExist) {
+		return true, nil // it has its final name, under which checkContents looks for it
+	}
+	if want := c.segments[i].size; err == nil && info.Size() < want {
+		err = &CorruptError{File: path + swapExt, Pos: info.Size(), Err: fmt.Errorf("it has %d of its %d bytes; restore it, "+
+			"or move the *.swap files out of the directory to see which offsets are missing", info.Size(), want)}
+	}
+	return true, err
+}
 
 // swapEnd returns the offset after the last entry of a .log with .swap. The segments below it are about to be deleted,
 // and no checksum covers an offset, so that entry is compared with its original if that still exists.

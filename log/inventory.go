@@ -27,7 +27,7 @@ type fileKey struct {
 
 // takeInventory lists dir, making it when it is missing, and removes what an earlier process left half done: files that were to
 // be deleted, output of an unfinished compaction, temporary files.
-func (l *Log) takeInventory() (*inventory, error) {
+func (l *Log) takeInventory(contents string) (*inventory, error) {
 	dir := l.Dir()
 	inv := &inventory{files: make(map[fileKey]struct{})}
 	entries, err := l.fs.List(dir)
@@ -38,7 +38,8 @@ func (l *Log) takeInventory() (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, l.endSwaps} {
+	endSwaps := func(entries []fs.DirEntry) (bool, error) { return l.endSwaps(entries, contents) }
+	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, endSwaps} {
 		changed, err := finish(entries)
 		if err == nil && changed {
 			entries, err = l.fs.List(dir)

@@ -99,7 +99,7 @@ type recovery struct {
 
 func (r *recovery) run(logStart int64) error {
 	var err error
-	if r.inv, err = r.takeInventory(); err != nil {
+	if r.inv, err = r.takeInventory(r.contents); err != nil {
 		return err
 	}
 	if err := r.inv.visitLinks(r.link); err != nil {
