@@ -2,6 +2,7 @@ package replication_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path"
@@ -228,6 +229,30 @@ func TestMetadataFromBeforeAnElection(t *testing.T) {
 	})
 }
 
+func TestEpochIsRepeatedWhileTheNewerReplicaIsInTheISR(t *testing.T) {
+	c := startForRestore(t, 0, 1)
+	backup, state := c.backUp(), c.State("t", 0)
+	c.Brokers[0].Kill()
+	c.WaitForISR("t", 0, 1)
+	c.produce("second")
+	state.LeaderEpoch = c.State("t", 0).LeaderEpoch
+	c.restore(backup)
+
+	// Broker 0 leads under the same epoch, and writes a record that it cannot commit.
+	op := meta.SetOp(meta.PartitionStatePath("t", 0), state.Encode(), meta.AnyVersion)
+	other := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", "other", kafkatest.NowMillis()))
+	binary.BigEndian.PutUint64(other, 1)
+	binary.BigEndian.PutUint32(other[12:], uint32(state.LeaderEpoch))
+	file := filepath.Join(c.Dirs[0], "t-0", "00000000000000000000.log")
+	segment, err := os.ReadFile(file)
+	brokertest.Must(t, err, os.WriteFile(file, append(segment, other...), 0o600), backup.Multi(t.Context(), op))
+
+	c.start(1, 0)
+	wantValues(t, c.WaitForISR("t", 0, 0, 1), "t", "first", "second")
+	c.Brokers[1].Stop()
+	wantValues(t, c.WaitForISR("t", 0, 0), "t", "first", "second")
+}
+
 // The killed replica has not checkpointed that its last record was committed.
 func TestNewerReplicaTakesOverAfterARestore(t *testing.T) {
 	c := startForRestore(t, 0, 1)
@@ -286,4 +311,25 @@ func TestRestoreUnderARunningBroker(t *testing.T) {
 	c.start(1)
 	wantHealthy(t, c.Brokers[1])
 	wantValues(t, c.Leader("t", 0), "t", "first")
+}
+
+func TestForgottenTopicIsCreatedAgainInACluster(t *testing.T) {
+	c := startForRestore(t, 0, 1)
+	backup := c.backUp()
+	c.CreateTopic("new", []int32{1})
+	produceValue(t, c.Leader("new", 0), "new", 0, "kept")
+	kafkatest.WaitFor(t, func() bool {
+		data, _ := os.ReadFile(filepath.Join(c.Dirs[1], "gregor-replicas.ledger"))
+		return bytes.Contains(data, []byte("new-0"))
+	})
+	c.restore(backup)
+	c.start(0, 1)
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 2}}
+	kafkatest.Do[*kmsg.CreateTopicsResponse](c.Controller().Dial(), 5, req)
+	kafkatest.WaitFor(t, func() bool { return c.Brokers[1].Replicas().Catalog().ByName("new") != nil })
+	wantProblem(t, c.Brokers[1], filepath.Join(c.Dirs[1], "new-0"))
+	c.Brokers[1].Stop()
+	c.start(1)
+	wantProblem(t, c.Brokers[1], strayOf(t, c.Dirs[1], "new-0"))
 }

@@ -119,3 +119,20 @@ func TestOldMetadataRepeatsNoProducerIDOrEpoch(t *testing.T) {
 	}
 	wantHealthy(t, b)
 }
+
+func TestForgottenTopicIsCreatedAgain(t *testing.T) {
+	b, dir := startOnOldMetadata(t, func(b *brokertest.Broker) {
+		b.Dial().CreateTopic("new", 1)
+		produceValue(t, b, "new", 0, "kept")
+	})
+	autoCreate(t, b, "new")
+	wantProblem(t, b, "unserved_logs", filepath.Join(dir, "new-0"))
+	b.Stop()
+	wantProblem(t, brokertest.Start(t, dir), "unserved_logs", filepath.Join(dir, "new-0"))
+}
+
+func autoCreate(t *testing.T, b *brokertest.Broker, topic string) {
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, AllowAutoTopicCreation: true}
+	kafkatest.Do[*kmsg.MetadataResponse](b.Dial(), 9, req)
+	kafkatest.WaitFor(t, func() bool { return b.Replicas().Catalog().ByName(topic) != nil })
+}

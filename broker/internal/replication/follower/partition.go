@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
@@ -81,6 +82,13 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 	if !p.agrees && lastEpoch == replica.NoEpoch {
 		// Old message formats have no epochs to compare, so only what was committed is known to agree.
 		p.agrees = true
+		if high := max(p.Log.HighWatermark(), p.Log.StartOffset()); high < end {
+			f.truncate(ctx, p, high)
+			return
+		}
+	}
+	if !p.agrees && election.Jumped(lastEpoch, p.epoch) && !slices.Contains(p.Leadership().ISR, f.NodeID) {
+		// Restored metadata may have given out an epoch twice, so equal epochs prove nothing about uncommitted records.
 		if high := max(p.Log.HighWatermark(), p.Log.StartOffset()); high < end {
 			f.truncate(ctx, p, high)
 			return

@@ -11,14 +11,12 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
-
-// epochJump takes a leader epoch past all that lost metadata may have given to other replicas.
-const epochJump = 100_000
 
 // verdict is what a log needs. The zero value is that of a log which fits the metadata.
 type verdict struct {
@@ -26,6 +24,8 @@ type verdict struct {
 	unserved bool   // it stays in place, so that the right metadata brings it back
 	minEpoch int32  // the leader epoch that the partition must have at least
 	keepTail bool   // records above the checkpointed high watermark may have been committed without the stored ISR
+	takeOver bool   // this broker becomes the leader and the only member of the ISR
+	version  int32  // of the state that minEpoch and takeOver were chosen for
 }
 
 func byName(topics []controller.Topic) map[string]*controller.Topic {
@@ -36,7 +36,16 @@ func byName(topics []controller.Topic) map[string]*controller.Topic {
 	return named
 }
 
+// reviewLogs starts over when a controller or another replica changes a partition meanwhile.
 func (l *Ledger) reviewLogs(ctx context.Context, control *controller.Controller, topics []controller.Topic) error {
+	for {
+		if err := l.reviewOnce(ctx, control, topics); !errors.Is(err, meta.ErrBadVersion) {
+			return err
+		}
+	}
+}
+
+func (l *Ledger) reviewOnce(ctx context.Context, control *controller.Controller, topics []controller.Topic) error {
 	l.unserved = nil
 	loaded := byName(topics)
 	var suspects []*logdir.Partition
@@ -109,15 +118,25 @@ func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
 		return verdict{}
 	case len(p.Replicas) == 1:
 		if recordEpoch > p.LeaderEpoch {
-			return verdict{minEpoch: recordEpoch + 1}
+			return verdict{minEpoch: recordEpoch + 1, version: p.Version}
 		}
 		return verdict{}
-	case !newer || p.LeaderEpoch-recordEpoch > epochJump/2: // another replica has made the jump
+	case !newer || election.Jumped(recordEpoch, p.LeaderEpoch): // another replica has made the jump
 		return verdict{keepTail: newer || c.Shrunk == lost}
 	case !slices.Contains(p.ISR, l.config.NodeID):
 		return verdict{setAside: "another replica may have written other records under the same leader epochs"}
 	}
-	return verdict{minEpoch: max(recordEpoch, p.LeaderEpoch) + epochJump, keepTail: true}
+	return verdict{
+		minEpoch: max(recordEpoch, p.LeaderEpoch) + election.EpochJump, version: p.Version, keepTail: true,
+		takeOver: mayRepeatEpochs(p, c) && len(dir.Log().Losses()) == 0,
+	}
+}
+
+// mayRepeatEpochs reports whether another replica may have led, since the restore, under a lost epoch of the local log.
+// It has committed nothing while this broker was in the ISR, so it gives up those records once it has to follow.
+func mayRepeatEpochs(p *controller.Partition, c changes) bool {
+	mayLead := func(id int32) bool { return !slices.Contains(p.Unverified, id) }
+	return (c.Earlier == lost || p.LeaderEpoch >= c.LeaderEpoch) && slices.ContainsFunc(p.ISR, mayLead)
 }
 
 // protect carries out a verdict.
@@ -134,7 +153,7 @@ func (l *Ledger) protect(ctx context.Context, dir *logdir.Partition, v verdict, 
 		}
 	}
 	if v.minEpoch > 0 {
-		if err := l.raiseEpoch(ctx, t, dir.ID().Partition, v.minEpoch); err != nil {
+		if err := l.raiseEpoch(ctx, t, dir.ID().Partition, v); err != nil {
 			return fmt.Errorf("raising the leader epoch of %s: %w", dir.ID(), err)
 		}
 	}
@@ -160,29 +179,30 @@ func (l *Ledger) setAside(dir *logdir.Partition, reason string) error {
 }
 
 // raiseEpoch leaves no notification: a controller reads the state when it handles this broker's arrival.
-func (l *Ledger) raiseEpoch(ctx context.Context, t *controller.Topic, n, epoch int32) error {
+// It returns meta.ErrBadVersion if the state has changed since the verdict.
+func (l *Ledger) raiseEpoch(ctx context.Context, t *controller.Topic, n int32, v verdict) error {
 	path := meta.PartitionStatePath(t.Name, n)
-	for {
-		data, version, err := l.config.Tree.Get(ctx, path)
-		if err != nil {
-			return err
-		}
-		state, err := meta.DecodePartitionState(data)
-		if err != nil || state.LeaderEpoch >= epoch {
-			return err
-		}
-		if state.UncleanEpoch == nil && l.config.InCluster { // or the new epoch would count as an unclean election
-			state.UncleanEpoch = new(state.LeaderEpoch)
-		}
-		state.LeaderEpoch = epoch
-		err = l.config.Tree.Multi(ctx, meta.SetOp(path, state.Encode(), version))
-		if err == nil && !l.config.InCluster { // a single broker does not read its topics again
-			t.Partitions[n].SetState(state, version+1)
-		}
-		if !errors.Is(err, meta.ErrBadVersion) {
-			return err
-		}
+	data, _, err := l.config.Tree.Get(ctx, path)
+	if err != nil {
+		return err
 	}
+	state, err := meta.DecodePartitionState(data)
+	if err != nil {
+		return err
+	}
+	if state.UncleanEpoch == nil && l.config.InCluster { // or the new epoch would count as an unclean election
+		state.UncleanEpoch = new(state.LeaderEpoch)
+	}
+	state.LeaderEpoch = v.minEpoch
+	if v.takeOver {
+		state.Leader, state.ISR = l.config.NodeID, []int32{l.config.NodeID}
+		state.ELR, state.LastKnownELR, state.Unverified = nil, nil, nil
+	}
+	err = l.config.Tree.Multi(ctx, meta.SetOp(path, state.Encode(), v.version))
+	if err == nil && !l.config.InCluster { // a single broker does not read its topics again
+		t.Partitions[n].SetState(state, v.version+1)
+	}
+	return err
 }
 
 // unservedProblems reports the logs that Review has left in place, until they are served or gone.
