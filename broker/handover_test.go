@@ -207,6 +207,8 @@ func TestHandoverNeedsRetention(t *testing.T) {
 	importedKRaft(t, config.Layer{Source: config.SourceStatic, Values: map[string]string{"log.retention.hours": "-1"}})
 	brokertest.WantStartError(t, "data", "log.retention.ms=-1")
 	brokertest.WantStartError(t, "data", "--config")
+	brokertest.Must(t, os.Remove(handoverInData), os.Remove(handoverInM))
+	brokertest.WantStartError(t, "data", "log.retention.ms=-1")
 	brokertest.Start(t, "data", "log.retention.hours", "168").Stop()
 	brokertest.Start(t, "data")
 }

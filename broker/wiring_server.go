@@ -115,6 +115,9 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 
 func (b *Broker) newGroupConfig(s *services) *groupconfig.Source {
 	source := groupconfig.New(b.settings.Current())
+	if b.store.SettingsLost() { // any share group may have been a queue with waiting jobs
+		source.DefaultToEarliest()
+	}
 	source.SetCluster(groupconfig.Cluster{Levels: s.server.featureLevels, Brokers: s.server.brokerFeatures})
 	b.settings.Subscribe(source.SetServer)
 	return source

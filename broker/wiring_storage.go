@@ -31,6 +31,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard()
+	b.checks.Add(b.store.Problems)
 	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
 	s.storage.archiver = b.startArchiver()

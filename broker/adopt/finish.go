@@ -16,6 +16,7 @@ const (
 // finish decides what follows from all that was read.
 func (in *inspection) finish() error {
 	p := in.plan
+	p.SettingsLost = in.metadataLost && !p.KRaft
 	if len(p.Topics) == 0 && in.image == nil {
 		p.block("there is no partition in " + strings.Join(in.Dirs, ", ") + "; name Kafka's log.dirs")
 	}

@@ -45,6 +45,8 @@ type Plan struct {
 	MetadataVersion int16
 	// MetadataLogDir is the one of Dirs that Kafka used only for __cluster_metadata, "" for none.
 	MetadataLogDir string
+	// SettingsLost says that gregor has run last, and that its metadata is gone.
+	SettingsLost bool
 
 	Topics         []Topic // sorted by name
 	Quotas         []controller.Entity

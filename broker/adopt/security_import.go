@@ -55,7 +55,7 @@ func (in *inspection) planSecurity(s kraft.Security) {
 // noteSecurity says what the settings have to add to the metadata, or expect of it in vain.
 func (in *inspection) noteSecurity() {
 	p, authorizer := in.plan, config.Merge(in.Settings...)["authorizer.class.name"] != ""
-	if authorizer && !p.KRaft {
+	if authorizer && !p.KRaft && !in.metadataLost { // every start checks that case
 		p.Lost = append(p.Lost, "ACLs, SCRAM credentials and delegation tokens, which are in ZooKeeper; "+
 			"to keep them, use gregor meta import instead, or serve with zookeeper.connect")
 		if in.server.Authorization.AllowIfNoACL {

@@ -55,19 +55,24 @@ func (s *Store) planKafkaImport(ctx context.Context, location metadatadir.Locati
 
 // adoptInto fills a new tree from the plan. If the tree is new although its file existed, an earlier start was
 // interrupted before it filled the tree, and the plan is made here.
-func (s *Store) adoptInto(ctx context.Context, tree meta.Tree, plan *adopt.Plan, clusterID string) error {
+func (s *Store) adoptInto(
+	ctx context.Context, tree meta.Tree, location metadatadir.Location, plan *adopt.Plan, clusterID string,
+) error {
 	isNew, err := controller.IsNew(ctx, tree)
 	if err != nil || !isNew {
 		return err
 	}
 	if plan == nil {
-		if plan, err = s.planAdoption(ctx, true); plan == nil || err != nil {
+		if plan, err = s.planAdoption(ctx, true); err != nil {
 			return err
 		}
 	}
+	if err := markIfSettingsLost(s.config.FS, location, plan); plan == nil || err != nil {
+		return err
+	}
 	adoption := plan.Adoption()
 	adoption.ClusterID = clusterID // with none in the directory, the one that it just got
-	if err := markImported(s.config.FS, metadatadir.SearchPath(s.config.Initial), plan, nil); err != nil {
+	if err := markImported(s.config.FS, metadatadir.SearchPath(s.config.Initial), plan, 0); err != nil {
 		s.config.Logger.Warn("cannot record the state in which Kafka left the directories", "error", err)
 	}
 	if err := controller.Adopt(ctx, tree, s.NodeID, adoption); err != nil {

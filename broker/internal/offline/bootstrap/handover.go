@@ -1,9 +1,13 @@
 package bootstrap
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
@@ -11,37 +15,78 @@ import (
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/kraft"
+	"gregor/broker/meta"
 	"gregor/log/vfs"
 )
 
+// importedRetentionPath repeats handover.Import.RetentionMs, so that the loss of an optional file deletes no records.
+const importedRetentionPath = "/gregor/imported-retention"
+
 // markImported saves what later starts must know of an import.
-func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, settings []config.Layer) error {
+func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, retentionMs int64) error {
+	i := handover.Import{MetadataLogDir: plan.MetadataLogDir, RetentionMs: retentionMs}
+	return handover.Read(fsys, dirs).MarkImported(i)
+}
+
+// raisedRetention returns the broker's retention in milliseconds if it is above the default, and otherwise 0.
+func raisedRetention(settings []config.Layer) (int64, error) {
 	var retention [2]int64
 	for i, layers := range [][]config.Layer{nil, settings} {
 		server, _, err := config.NewServer(layers...)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		retention[i] = server.Defaults.RetentionMs
 	}
-	i := handover.Import{MetadataLogDir: plan.MetadataLogDir}
 	if standard, given := retention[0], retention[1]; given < 0 || given > standard {
-		i.RetentionMs = given
+		return given, nil
 	}
-	return handover.Read(fsys, dirs).MarkImported(i)
+	return 0, nil
+}
+
+// requireRetention adds the node that checkImportedRetention reads.
+func requireRetention(a *controller.Adoption, retentionMs int64) {
+	if retentionMs == 0 {
+		return
+	}
+	parent := path.Dir(importedRetentionPath)
+	if !slices.ContainsFunc(a.More, func(op meta.Op) bool { return op.Path() == parent }) {
+		a.More = append(a.More, meta.CreateOp(parent, nil, meta.Persistent))
+	}
+	a.More = append(a.More, meta.CreateOp(importedRetentionPath, strconv.AppendInt(nil, retentionMs, 10), meta.Persistent))
+}
+
+// checkImportedRetention refuses the first start after an import if Kafka's retention was forgotten. retentionMs is
+// from the handover file, which is all that an import of an older release has left.
+func (s *Store) checkImportedRetention(ctx context.Context, retentionMs int64) error {
+	data, _, err := s.Tree.Get(ctx, importedRetentionPath)
+	stored := err == nil
+	if stored {
+		retentionMs, err = strconv.ParseInt(string(data), 10, 64)
+	}
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return fmt.Errorf("reading %s: %w", importedRetentionPath, err)
+	}
+	if retentionMs != 0 && !handover.HasRetention(s.config.Settings.Current()) {
+		return fmt.Errorf("the import saw a broker retention of %[1]d ms, but none is set now, and the default of 7 days "+
+			"would delete records: give Kafka's server.properties with --config at every start, or set log.retention.ms=%[1]d",
+			retentionMs)
+	}
+	if stored {
+		_ = s.Tree.Multi(ctx, meta.DeleteOp(importedRetentionPath, meta.AnyVersion)) // or the next start checks again
+	}
+	return nil
 }
 
 // finishHandover is the last check before the logs are opened. It returns Kafka's separate metadata.log.dir, if any,
 // where Kafka would not find partitions.
-func (s *Store) finishHandover(topics []controller.Topic) (kafkaMetadataDir string, err error) {
+func (s *Store) finishHandover(ctx context.Context, topics []controller.Topic) (kafkaMetadataDir string, err error) {
 	dirs := handover.Read(s.config.FS, metadatadir.SearchPath(s.config.Initial))
 	imported := dirs.Import()
-	if imported.RetentionMs != 0 && !handover.HasRetention(s.config.Settings.Current()) {
-		return "", fmt.Errorf("the import saw a broker retention of %[1]d ms, but none is set now, and the default of 7 days "+
-			"would delete records: give Kafka's server.properties with --config at every start, or set log.retention.ms=%[1]d",
-			imported.RetentionMs)
-	}
 	if err := s.checkMetadataLogDir(topics); err != nil {
+		return "", err
+	}
+	if err := s.checkImportedRetention(ctx, imported.RetentionMs); err != nil {
 		return "", err
 	}
 	if err := dirs.MarkServed(); err != nil {

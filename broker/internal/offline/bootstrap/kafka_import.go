@@ -110,7 +110,15 @@ func (i *Import) write(ctx context.Context, plan *adopt.Plan, location metadatad
 			return err
 		}
 	}
-	if err := markImported(i.FS, i.Dirs, plan, i.Settings); err != nil {
+	if err := markIfSettingsLost(i.FS, location, plan); err != nil {
+		return err
+	}
+	retentionMs, err := raisedRetention(i.Settings)
+	if err != nil {
+		return err
+	}
+	requireRetention(&adoption, retentionMs)
+	if err := markImported(i.FS, i.Dirs, plan, retentionMs); err != nil {
 		return err
 	}
 	tree, err := location.Open(i.FS)

@@ -39,7 +39,7 @@ func (s *Store) openEmbedded(
 	if err := location.CheckCurrent(ctx, s.config.FS, tree); err != nil {
 		return nil, err
 	}
-	if err := s.adoptInto(ctx, tree, found, d.ClusterID()); err != nil {
+	if err := s.adoptInto(ctx, tree, location, found, d.ClusterID()); err != nil {
 		return nil, err
 	}
 	if err := sasl.CreateInitialUsers(ctx, s.config.Initial, tree, s.config.Logger); err != nil {

@@ -65,6 +65,8 @@ type Store struct {
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
+
+	lostSettingsPath string // of lostSettingsFile, if that exists
 }
 
 // New returns a store that has not opened anything yet.
@@ -153,7 +155,10 @@ func (s *Store) planLogs(
 	if err != nil {
 		return err
 	}
-	if plan.kafkaMetadataDir, err = s.finishHandover(topics); err != nil {
+	if err := s.checkLostSettings(); err != nil {
+		return err
+	}
+	if plan.kafkaMetadataDir, err = s.finishHandover(ctx, topics); err != nil {
 		return err
 	}
 	d.SetParallel(s.config.Settings.RecoveryThreads())

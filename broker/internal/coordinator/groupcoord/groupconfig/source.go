@@ -14,6 +14,7 @@ type Source struct {
 
 	mu       sync.RWMutex
 	server   *config.Server
+	earliest bool // see DefaultToEarliest
 	defaults *group
 	byID     map[string]*group // the groups with keys of their own
 }
@@ -27,10 +28,15 @@ type group struct {
 	backoff  Backoff
 }
 
-func newGroup(server *config.Server, own map[string]string) *group {
-	return &group{
+// newGroup needs s.mu.
+func (s *Source) newGroup(server *config.Server, own map[string]string) *group {
+	g := &group{
 		own, server.ConsumerGroup(own), server.ShareGroup(own), streamsconfig.Of(server).Group(own), readBackoff(own),
 	}
+	if s.earliest && own["share.auto.offset.reset"] == "" {
+		g.share.Reset = config.OffsetReset{Strategy: config.ResetEarliest}
+	}
+	return g
 }
 
 // New returns a source in which no group has keys of its own.
@@ -38,6 +44,13 @@ func New(server *config.Server) *Source {
 	s := &Source{byID: map[string]*group{}}
 	s.SetServer(server)
 	return s
+}
+
+// DefaultToEarliest changes the default of share.auto.offset.reset. It must be called before s is in use.
+// DescribeConfigs does not show this temporary default, because tools do not store a value that a group seems to have.
+func (s *Source) DefaultToEarliest() {
+	s.earliest = true
+	s.SetServer(s.server)
 }
 
 // Consumer returns the configuration of a consumer group, which need not exist. The result never changes and must not
@@ -89,9 +102,9 @@ func (s *Source) find(groupID string) *group {
 func (s *Source) SetServer(server *config.Server) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.server, s.defaults = server, newGroup(server, nil)
+	s.server, s.defaults = server, s.newGroup(server, nil)
 	for id, g := range s.byID {
-		s.byID[id] = newGroup(server, g.own)
+		s.byID[id] = s.newGroup(server, g.own)
 	}
 }
 
@@ -103,7 +116,7 @@ func (s *Source) SetGroup(groupID string, own map[string]string) bool {
 	if len(own) == 0 {
 		delete(s.byID, groupID)
 	} else {
-		s.byID[groupID] = newGroup(s.server, own)
+		s.byID[groupID] = s.newGroup(s.server, own)
 	}
 	return true
 }

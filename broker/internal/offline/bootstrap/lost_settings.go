@@ -1,0 +1,72 @@
+package bootstrap
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/broker/adopt"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+const (
+	// lostSettingsFile exists from a rebuild of lost metadata until the operator deletes it. Its text is for people.
+	lostSettingsFile = "gregor-settings-lost.txt"
+	lostSettingsText = meta.FileName + " was lost and has been rebuilt from the logs, without users, ACLs, quotas, " +
+		"mirrors and the settings of topics, groups and the broker"
+)
+
+// markIfSettingsLost must precede the filling of new metadata, so that a crash leaves no loss unreported. The plan is
+// nil if there are no topics.
+func markIfSettingsLost(fsys vfs.FS, location metadatadir.Location, plan *adopt.Plan) error {
+	usedBefore := func(dir string) bool {
+		_, found := metadatadir.RecordedIdentity(fsys, dir)
+		return found
+	}
+	if plan != nil && !plan.SettingsLost || plan == nil && !slices.ContainsFunc(location.Searched, usedBefore) {
+		return nil
+	}
+	f, err := fsys.Create(filepath.Join(location.Dir, lostSettingsFile))
+	if errors.Is(err, fs.ErrExist) {
+		return fsys.SyncDir(location.Dir)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte(lostSettingsText+".\nRun gregor health for advice.\n"), 0)
+	return errors.Join(err, f.Sync(), f.Close(), fsys.SyncDir(location.Dir))
+}
+
+// checkLostSettings looks for the mark, and refuses a start that would allow what the lost ACLs have denied.
+func (s *Store) checkLostSettings() error {
+	for _, dir := range metadatadir.SearchPath(s.config.Initial) {
+		path := filepath.Join(dir, lostSettingsFile)
+		if _, err := s.config.FS.Stat(path); err == nil {
+			s.lostSettingsPath = path
+		}
+	}
+	if acls := s.config.Initial.Authorization; s.SettingsLost() && acls.Enabled && acls.AllowIfNoACL {
+		return fmt.Errorf("%s, so allow.everyone.if.no.acl.found=true would open every topic to everyone: restore that "+
+			"file, or start with the value false and add the ACLs again; then delete %s", lostSettingsText, s.lostSettingsPath)
+	}
+	return nil
+}
+
+// SettingsLost reports whether the metadata was rebuilt from the logs, and the operator has not acknowledged that.
+func (s *Store) SettingsLost() bool { return s.lostSettingsPath != "" }
+
+// Problems is the health check for SettingsLost.
+func (s *Store) Problems() []health.Problem {
+	if !s.SettingsLost() {
+		return nil
+	}
+	return []health.Problem{{Kind: "settings_lost", Text: fmt.Sprintf(
+		"on broker %d, %s; its topics keep all records, and share groups start at the earliest offset; "+
+			"restore that file, or set these again, for a queue with gregor queue create; then delete %s and restart the broker",
+		s.NodeID, lostSettingsText, s.lostSettingsPath)}}
+}
