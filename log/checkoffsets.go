@@ -1,15 +1,7 @@
 package log
 
-import (
-	"fmt"
-	"io"
-
-	"gregor/log/batch"
-)
-
-// CheckOffsets checks that the batches with the offsets in [from, to), and their neighbours, ascend and lie within
-// their segments. No checksum covers a base offset, and to a caller of Read a wrong one looks like a gap that
-// compaction has left. Damage is reported as by Verify. Offsets outside the local log are ignored.
+// CheckOffsets checks the offsets of the batches in [from, to) as Read does, but also if this process has written or
+// checked them before. Damage is reported as by Verify. Offsets outside the local log are ignored.
 func (l *Log) CheckOffsets(from, to int64) error {
 	for {
 		list := l.list.Load()
@@ -41,32 +33,22 @@ func (l *Log) checkOffsets(list segments, from, to int64) error {
 
 // checkOffsets is CheckOffsets for a segment that ends at the offset and the position of limit.
 func (s *segment) checkOffsets(from, to int64, limit mark) error {
-	if err := s.ensure(); err != nil {
-		return err
-	}
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {
 		return err
 	}
 	defer handles.release(&s.data)
-	buf := handles.blocks.get()
-	defer handles.blocks.put(buf)
-	scan, next := scanner{file: file, end: limit.pos, buf: buf.b}, s.base
-	for err = s.startScan(&scan, from-1); err == nil; err = scan.next() {
-		e := &scan.entry
-		deleted := max(next, e.LastOffset) < s.log.StartOffset()
-		if !deleted && (e.BaseOffset < next || e.LastOffset >= limit.offset) {
-			return s.corrupt(scan.at, fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt,
-				e.BaseOffset, e.LastOffset, next, limit.offset-1))
-		}
-		if next >= to { // an offset that is too high shows only in the batch after it
-			return nil
-		}
-		next = e.LastOffset + 1
+	from = max(from, s.log.StartOffset())
+	first, err := s.seekOrEnd(file, from, limit.pos)
+	if err != nil || from >= to {
+		return err
 	}
-	if err == io.EOF {
-		return nil
+	last, err := s.seekOrEnd(file, to, limit.pos) // passes the batches whose offsets are too low
+	if err != nil {
+		return err
 	}
-	return s.damaged(&scan, err)
+	check := readCheck{segment: s, limit: limit.offset, offset: from}
+	_, err = check.scan(file, first, max(first.pos, last.pos)+1, limit.pos)
+	return err
 }

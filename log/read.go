@@ -200,9 +200,7 @@ func (s *segment) locate(file vfs.File, check readCheck, bound mark) (first plac
 	if end, err = s.endBelow(bound, file); err != nil {
 		return place{}, 0, err
 	}
-	if first, err = s.seek(file, check.offset, end); err == io.EOF {
-		first = place{pos: end}
-	} else if err != nil {
+	if first, err = s.seekOrEnd(file, check.offset, end); err != nil {
 		return place{}, 0, err
 	}
 	intact, err := check.run(file, first)
@@ -238,6 +236,15 @@ func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
 	at := place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
 	s.lastSeek.set(offset, at)
 	return at, nil
+}
+
+// seekOrEnd is seek, but returns an empty place at end instead of io.EOF.
+func (s *segment) seekOrEnd(file vfs.File, offset, end int64) (place, error) {
+	at, err := s.seek(file, offset, end)
+	if err == io.EOF {
+		return place{pos: end}, nil
+	}
+	return at, err
 }
 
 // startScan reads the first entry for a scan that looks for offset, where the index says. An index whose ends are right may still

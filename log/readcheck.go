@@ -53,6 +53,15 @@ func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 	if s.inherited == 0 || first.pos > s.inherited || s.checked.covers(first.pos, to) {
 		return math.MaxInt64, nil
 	}
+	if end, err = c.scan(file, first, to, size); end <= first.pos {
+		return 0, err
+	}
+	return end, nil
+}
+
+// scan reports and returns the first damage between first and position to. Without any, end is math.MaxInt64.
+func (c readCheck) scan(file vfs.File, first place, to, size int64) (end int64, err error) {
+	s := c.segment
 	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
 	chunks := &s.log.handles.chunks
 	buf := chunks.get()
@@ -65,10 +74,7 @@ func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 		return math.MaxInt64, nil
 	}
 	scan.pos = end
-	if err = s.damaged(&scan, err); end <= first.pos {
-		return 0, err
-	}
-	return end, nil
+	return end, s.damaged(&scan, err)
 }
 
 // walk returns the first damage that affects the positions [from, to). It begins before them, because the search passes
