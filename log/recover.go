@@ -121,6 +121,7 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.recreateSegments(); err != nil {
 		return err
 	}
+	logStart = r.confirmedTieredStart(logStart)
 	if err := r.loadAll(logStart); err != nil {
 		return err
 	}

@@ -20,8 +20,27 @@ func (r *recovery) isTiered() bool {
 	return r.tierMark.Load() != nil || tierlog.Enabled(&r.cfg.Load().tierSetting)
 }
 
-// doubtsStart reports whether Options.LogStart needs a second source. That of a tiered log is not in the local files.
-func (r *recovery) doubtsStart() bool { return r.checkStart && r.contents == "" && !r.isTiered() }
+// doubtsStart reports whether Options.LogStart needs a second source. A log with a tier mark has one.
+func (r *recovery) doubtsStart() bool {
+	return r.checkStart && r.contents == "" && r.tierMark.Load() == nil
+}
+
+// confirmedTieredStart lowers a checkpointed log start that the tier mark does not confirm, because the remote segments
+// below it would be deleted. If the mark is only behind, the leader finds the start again in the remote metadata.
+func (r *recovery) confirmedTieredStart(checkpointed int64) int64 {
+	m := r.tierMark.Load()
+	if !r.checkStart || r.contents != "" || m == nil || len(m.epochs) == 0 {
+		return checkpointed
+	}
+	m.start = min(m.start, m.epochs[0].Start) // the mark has no checksum either, and nobody else has seen it yet
+	if checkpointed <= m.epochs[0].Start || len(r.inv.bases) > 0 && checkpointed == r.inv.bases[0] {
+		return checkpointed
+	}
+	r.logger.Warn("the checkpointed log start is above that of the tier mark, and is lowered; repeat a trim that "+
+		"came just before the stop", "dir", r.Dir(), "from", checkpointed, "to", m.start)
+	r.visible = max(r.point, m.start)
+	return m.start
+}
 
 // judgeStart notes a log start on which no two of the checkpoint, the first segment and the leader epochs agree.
 func (r *recovery) judgeStart(checkpointed int64) {
@@ -43,8 +62,13 @@ func (r *recovery) keepBelowStart() error {
 	if r.replicated || r.unproven.Swap(nil) == nil {
 		return nil
 	}
+	if r.StartOffset() == r.list[0].base {
+		return nil
+	}
 	below := r.list[:r.list.find(r.StartOffset())]
 	if len(below) == 0 {
+		r.logger.Warn("a log start that has no checksum hides records; unless they were trimmed, see "+
+			"docs/operations/missing-offsets.md", "dir", r.Dir(), "first", r.list[0].base, "start", r.StartOffset())
 		return nil
 	}
 	if err := r.Flush(); err != nil {

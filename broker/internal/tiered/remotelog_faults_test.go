@@ -281,11 +281,26 @@ func TestFullDiskOffloadsWithoutAClaim(t *testing.T) {
 	tieredtest.AwaitCopied(b, topic, 40)
 }
 
+func TestWrongLogStartWithoutAManifestDeletesNothing(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	b.Stop()
+	checkpoint := filepath.Join(b.DataDir(), "log-start-offset-checkpoint")
+	brokertest.Must(t, os.WriteFile(checkpoint, []byte("0\n1\n"+topic+" 0 25\n"), 0o644))
+	b = restartWithout(b, store, "gregor-manifest")
+	if start := b.Partition(topic, 0).Log.StartOffset(); start != 0 {
+		t.Fatalf("the log starts at %d", start)
+	}
+	tieredtest.AwaitCopied(b, topic, 40)
+	awaitObjects(t, store, 0, 10, 20, 30)
+}
+
+// Without the manifest, only the remote metadata shows the loss.
 func TestLossOfTheOnlyReplicaIsReported(t *testing.T) {
 	t.Parallel()
 	b, store := filled(t)
 	b.Kill() // so that the next start begins a leader epoch
-	b = restartWithout(b, store, topic+"-0/[^p]*", "*-checkpoint", ".kafka_cleanshutdown")
+	b = restartWithout(b, store, topic+"-0/[^p]*", "*-checkpoint", ".kafka_cleanshutdown", "gregor-manifest")
 	awaitProblem(b, "earlier records up to offset 39")
 	awaitObjects(t, store, 0, 10, 20, 30)
 }
