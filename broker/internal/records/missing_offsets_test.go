@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/testkit/brokertest"
@@ -34,6 +36,8 @@ func TestQueueWaitsForMissingOffsets(t *testing.T) {
 			}
 			j.wantExplained(fmt.Sprintf("Its offsets %d to %[1]d are missing", lost))
 			j.wantExplained("share groups wait there")
+			next := max(int64(lost), j.Partition("jobs", 0).Log.StartOffset())
+			kafkatest.WantCode(t, "a consumer at the gap", j.Dial().Fetch("jobs", 0, next, 0).ErrorCode, kerr.KafkaStorageError)
 			j.awaitLosses("[]")
 			j.Stop()
 			putBack()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/replication/isr"
 )
 
@@ -22,12 +24,27 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 		p.preferred, p.redirected = f.followerInRack(p)
 	}
 	if !p.diverging && !p.redirected {
+		if p.skipsUnfinished() {
+			return kerr.KafkaStorageError
+		}
 		if err := f.readRecords(p, int(p.MaxBytes)); err != nil {
 			return err
 		}
 	}
 	p.readWatermarks()
 	return nil
+}
+
+// skipsUnfinished reports whether the read would pass missing offsets of a topic whose groups must finish every record.
+// Their commits would let retention delete those records as soon as the files are put back.
+func (p *partitionFetch) skipsUnfinished() bool {
+	l := p.partition.Log
+	if len(l.Losses()) == 0 || p.config.RetentionGroups() == nil {
+		return false
+	}
+	// If the oldest segments are missing, a new consumer begins behind them.
+	return l.FirstMissing(p.FetchOffset) == p.FetchOffset ||
+		p.FetchOffset == l.StartOffset() && l.FirstMissing(0) < p.FetchOffset
 }
 
 // checkReplica returns why this broker cannot serve the partition to the consumer. A follower serves those that know of
