@@ -111,11 +111,7 @@ func TestRecoverFromANodeThatIsBehind(t *testing.T) {
 		}
 		offline(t, 0, "unseen in "+name, "log", "dump", "--records", strays[0])
 	}
-	strays, err := filepath.Glob(filepath.Join(old.dir, "*-stray"))
-	must(t, err)
-	for _, dir := range strays { // the status reports them
-		must(t, os.RemoveAll(dir))
-	}
+	old.deleteStrays(t)
 	survivor.expectHealthy("1 2 3")
 	if id := producerID(t, survivor); id <= usedID {
 		t.Errorf("producer id %d is not above %d", id, usedID)
@@ -123,6 +119,15 @@ func TestRecoverFromANodeThatIsBehind(t *testing.T) {
 	survivor.Kill(t)
 	records.write(old, lost)
 	records.verify(old, lost)
+}
+
+// deleteStrays gives up the replicas that a recovery has set aside, which keep the status degraded.
+func (n *node) deleteStrays(t *testing.T) {
+	strays, err := filepath.Glob(filepath.Join(n.dir, "*-stray"))
+	must(t, err)
+	for _, dir := range strays {
+		must(t, os.RemoveAll(dir))
+	}
 }
 
 func TestRecoverFromANodeThatIsNotInSync(t *testing.T) {

@@ -53,6 +53,8 @@ func TestRecoverAfterARestoredNodeHasVoted(t *testing.T) {
 	witness.recover()
 	start(witness)
 	start(restored, away)
+	restored.deleteStrays(t)
+	away.deleteStrays(t)
 	witness.expectHealthy("1 2 3")
 	away.gregor("topic", "describe", "late")
 	records.verify(nodes...)

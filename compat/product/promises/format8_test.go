@@ -45,7 +45,7 @@ func TestFormat8Node(t *testing.T) {
 // requireMissing requires that the broker passes its probe, is not called healthy, and names exactly these offsets.
 func requireMissing(t *testing.T, b *harness.Broker, want ...string) {
 	t.Helper()
-	if first := gregor(t, "health", "--wait", "-b", b.Addr())[0]; !strings.HasPrefix(first, "ready, but records are missing") {
+	if first := gregor(t, "health", "--wait", "-b", b.Addr())[0]; !strings.HasPrefix(first, "ready, but data is missing") {
 		t.Errorf("gregor health begins with %q", first)
 	}
 	code, status := harness.RunArgs(t, harness.Binary(t), []string{"cluster", "status", "-b", b.Addr()}, waitLimit)

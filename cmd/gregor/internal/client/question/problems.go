@@ -17,11 +17,11 @@ type Problem struct {
 	Text  string `json:"text"`
 }
 
-// RecordsMissing reports whether clients cannot read some records. Such a problem does not fail a probe, because a
+// DataMissing reports whether records or settings are missing. Such a problem does not fail a probe, because a
 // restart would not help, but nothing that has it may be called healthy.
-func (p Problem) RecordsMissing() bool {
+func (p Problem) DataMissing() bool {
 	switch p.Kind {
-	case "missing_offsets", "damaged_segment", "files_vanished", "records_set_aside", "unserved_logs":
+	case "missing_offsets", "damaged_segment", "files_vanished", "records_set_aside", "unserved_logs", "settings_lost":
 		return true
 	}
 	return false

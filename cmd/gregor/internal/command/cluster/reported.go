@@ -29,7 +29,7 @@ func askProblems(ctx context.Context, s *admin.Session, c *topology.Cluster) []q
 func (st *status) addReported(problems []question.Problem) {
 	for _, p := range problems {
 		list := &st.Warnings
-		if p.Fails || p.RecordsMissing() {
+		if p.Fails || p.DataMissing() {
 			list = &st.Problems
 		}
 		if !slices.Contains(*list, p.Text) {

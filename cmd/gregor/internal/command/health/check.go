@@ -22,7 +22,7 @@ var errUnhealthy = errors.New("unhealthy")
 
 type report struct {
 	Healthy         bool     `json:"healthy"`
-	RecordsMissing  bool     `json:"records_missing,omitempty"`
+	DataMissing     bool     `json:"data_missing,omitempty"`
 	Problem         string   `json:"problem,omitempty"`
 	Brokers         int      `json:"brokers"`
 	Partitions      int      `json:"partitions"`
@@ -34,14 +34,14 @@ type report struct {
 
 func (r report) show(p *terminal.Page) {
 	if !r.Healthy {
-		if r.RecordsMissing || len(r.Offline) > 0 || len(r.Failed) > 0 {
+		if r.DataMissing || len(r.Offline) > 0 || len(r.Failed) > 0 {
 			r.showWarnings(p) // they may name the files that these partitions lack
 		}
 		return
 	}
 	verdict := "healthy"
-	if r.RecordsMissing {
-		verdict = "ready, but records are missing"
+	if r.DataMissing {
+		verdict = "ready, but data is missing"
 	}
 	p.Linef("%s: %s, %s", verdict, terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
 	if len(r.UnderReplicated) > 0 {
@@ -59,7 +59,7 @@ func (r report) showWarnings(p *terminal.Page) {
 // add adds the warnings among a broker's problems, and returns the first problem that makes it unhealthy.
 func (r *report) add(problems []question.Problem) (failure error) {
 	for _, p := range problems {
-		r.RecordsMissing = r.RecordsMissing || p.RecordsMissing()
+		r.DataMissing = r.DataMissing || p.DataMissing()
 		if p.Fails {
 			failure = cmp.Or(failure, errors.New(p.Text))
 		} else {
