@@ -280,7 +280,8 @@ func (c *campaign) leftoverDirectory(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	expected := map[string]bool{quorumDirectory: true}
+	const manifestSeal = ".gregor-0.00000000000000000000000000000000-delete"
+	expected := map[string]bool{quorumDirectory: true, manifestSeal: true}
 	for name, p := range s.partitions {
 		// A backup brings back replicas that have moved away since, and no controller knows of them.
 		expected[name.String()] = slices.Contains(p.Replicas, n.id) || n.backup != ""
