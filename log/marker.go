@@ -78,11 +78,11 @@ const (
 // replay brings a producer state up to date with the current entry of scan. It returns the transaction that the entry ended with an abort, nil
 // if there is none.
 func (l *Log) replay(state *producer.State, scan *scanner, file vfs.File, now int64) (*producer.Completed, error) {
-	head, err := scan.header()
+	b, err := l.headerOrMarker(scan)
 	if err != nil {
 		return nil, err
 	}
-	h, err := batch.ReadHeader(head)
+	h, err := batch.ReadHeader(b)
 	if err != nil || h.ProducerID < 0 {
 		return nil, err
 	}
@@ -90,9 +90,10 @@ func (l *Log) replay(state *producer.State, scan *scanner, file vfs.File, now in
 		state.Append(producerBatch(&h), h.BaseOffset, now)
 		return nil, nil
 	}
-	b, err := readAt(file, scan.at, scan.entry.Size)
-	if err != nil {
-		return nil, err
+	if len(b) < scan.entry.Size {
+		if b, err = readAt(file, scan.at, scan.entry.Size); err != nil {
+			return nil, err
+		}
 	}
 	marker, ok := l.markerIn(b, &h)
 	if !ok {

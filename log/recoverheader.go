@@ -108,10 +108,6 @@ func (c *headerCheck) correct(pos int64, damage error) error {
 	return nil
 }
 
-// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit and tells it from up to
-// four.
-const markerSize = 78
-
 // correctMarker corrects one wrong bit in a transaction marker, or returns damage. Without its marker, a transaction would
 // share the outcome of the producer's next one.
 func (c *headerCheck) correctMarker(pos int64, damage error) error {
@@ -125,12 +121,8 @@ func (c *headerCheck) correctMarker(pos int64, damage error) error {
 	if size, _ := batch.EntrySize(b); size != markerSize {
 		return damage
 	}
-	for bit := 8 * batch.CRCPos; bit < 8*markerSize; bit++ {
-		flipped := slices.Clone(b)
-		flipped[bit/8] ^= 1 << (bit % 8)
-		if h, err := batch.ReadHeader(flipped); err == nil && h.Control() && batch.Verify(flipped) == nil {
-			return c.overwrite(pos, flipped)
-		}
+	if corrected := correctedMarker(b); corrected != nil {
+		return c.overwrite(pos, corrected)
 	}
 	return damage
 }
