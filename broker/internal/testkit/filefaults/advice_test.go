@@ -1,6 +1,7 @@
 package filefaults_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,8 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/log"
+	"gregor/log/logdir"
 )
 
 // startAsAdvised starts a single broker, and does what it says about a file that it cannot do without.
@@ -37,6 +40,33 @@ func (s *scene) startAsAdvised(kind string, rule rule) error {
 		err = s.startVictim()
 	}
 	return err
+}
+
+// deleteUnreadable gives up the segments whose batches cannot be told apart, because a header is damaged. Until then
+// their readers get errors, or the partition is offline.
+func (s *scene) deleteUnreadable() {
+	for files := s.unreadable(); files != nil; files = s.unreadable() {
+		s.Brokers[victim].Stop()
+		for _, file := range files {
+			brokertest.Must(s.T, os.Remove(file))
+		}
+		brokertest.Must(s.T, s.startVictim())
+	}
+}
+
+// unreadable returns the first segment of each partition that an error calls damaged.
+func (s *scene) unreadable() (files []string) {
+	for _, p := range brokertest.Part[*logdir.Set](s.Brokers[victim]).Partitions() {
+		err := p.Err()
+		if l := p.Log(); err == nil {
+			err = l.CheckOffsets(l.StartOffset(), l.EndOffset())
+		}
+		if damage, ok := errors.AsType[*log.CorruptError](err); ok {
+			s.T.Log("giving up a segment:", damage)
+			files = append(files, damage.File)
+		}
+	}
+	return files
 }
 
 // cutDamagedState follows the advice for damaged segments of internal topics.

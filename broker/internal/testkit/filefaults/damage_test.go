@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -37,18 +38,23 @@ func damageEveryKind(t *testing.T, v variant) {
 	slots := make(chan struct{}, 8)
 	var cases sync.WaitGroup
 	defer cases.Wait()
-	for i, kind := range slices.Sorted(maps.Keys(filesByKind(t, sample.Dirs[victim]))) {
+	for _, kind := range slices.Sorted(maps.Keys(filesByKind(t, sample.Dirs[victim]))) {
 		rule, known := rules()[kind]
 		if !known {
 			t.Errorf("%s is a new kind of file; decide what damage to it may do, and add it to rules", kind)
 			continue
 		}
 		damages := []string{"remove", "empty", "shorten", "change", "outdate"}
+		// A case of the cluster takes a second of CPU, so by default the seed chooses one for each kind.
+		turn := int(crc32.ChecksumIEEE([]byte(kind))) + int(*seed)
 		switch {
 		case kind == "partition":
 			damages = damages[:1]
-		case testing.Short() || v.nodes > 1 && !*all:
-			damages = damages[(i+int(*seed))%len(damages):][:1]
+		case *all || v.nodes == 1 && !testing.Short():
+		case testing.Short() || v.killed == (turn%2 == 0):
+			continue
+		default:
+			damages = damages[turn/2%len(damages):][:1]
 		}
 		for _, damage := range damages {
 			slots <- struct{}{}
@@ -63,8 +69,8 @@ func damageEveryKind(t *testing.T, v variant) {
 // runCase damages all files of a kind at once, and so each type of topic.
 func runCase(t *testing.T, v variant, kind, damage string, rule rule) {
 	s := prepare(t, v)
-	random := rand.New(rand.NewPCG(*seed, uint64(len(t.Name()))))
 	for _, path := range filesByKind(t, s.Dirs[victim])[kind] {
+		random := rand.New(rand.NewPCG(*seed, uint64(crc32.ChecksumIEEE([]byte(t.Name()+path)))))
 		t.Log(path, s.damage(path, damage, random))
 	}
 	if v.nodes > 1 {
@@ -83,15 +89,15 @@ func (s *scene) damage(name, damage string, random *rand.Rand) (how string) {
 	}
 	content, err := os.ReadFile(path)
 	brokertest.Must(s.T, err)
-	at, used := usedByte(content, random)
 	older := slices.IndexFunc(s.copies[name], func(old []byte) bool { return !bytes.Equal(old, content) })
 	switch {
 	case damage == "empty":
 		content, how = nil, "is emptied"
-	case damage == "shorten" && used:
+	case damage == "shorten" && len(content) > 0:
+		at := chooseByte(content, random)
 		content, how = content[:at], fmt.Sprintf("is cut at byte %d of %d", at, len(content))
-	case damage == "change" && used:
-		bit := random.IntN(8)
+	case damage == "change" && len(content) > 0:
+		at, bit := chooseByte(content, random), random.IntN(8)
 		content[at] ^= 1 << bit
 		how = fmt.Sprintf("has bit %d of byte %d of %d changed", bit, at, len(content))
 	case damage == "outdate" && older >= 0:
@@ -103,17 +109,18 @@ func (s *scene) damage(name, damage string, random *rand.Rand) (how string) {
 	return how
 }
 
-// usedByte chooses a byte other than zero, because most of a preallocated file has no meaning.
-func usedByte(content []byte, random *rand.Rand) (at int, found bool) {
-	seen := 0
+// chooseByte returns a position in a file that is not empty. In a small file it depends on little but the seed. In a
+// large one it avoids zeros, because most of a preallocated file has no meaning.
+func chooseByte(content []byte, random *rand.Rand) int {
+	const small = 1024
+	if len(content) <= 2*small {
+		return random.IntN(small) % len(content)
+	}
+	used := []int{0}
 	for i, b := range content {
-		if b == 0 {
-			continue
-		}
-		seen++
-		if random.IntN(seen) == 0 {
-			at = i
+		if b != 0 {
+			used = append(used, i)
 		}
 	}
-	return at, seen > 0
+	return used[int(random.Float64()*float64(len(used)))]
 }

@@ -57,6 +57,7 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	brokertest.Must(s.T, s.startAsAdvised(kind, rule))
 	var accepted []health.Problem
 	if rule != staysWhole {
+		s.deleteUnreadable()
 		s.cutDamagedState()
 		accepted = s.acceptLostState()
 	}
@@ -105,7 +106,10 @@ func needsNobody(b *brokertest.Broker) error {
 	return nil
 }
 
-type offsetRange struct{ first, last int64 }
+type offsetRange struct {
+	first, last int64
+	gone        bool // a batch that is only damaged may still be readable
+}
 
 // namedRanges returns the offsets of a topic that the problems call missing or damaged.
 func namedRanges(problems []health.Problem, topic string) (ranges []offsetRange) {
@@ -119,7 +123,7 @@ func namedRanges(problems []health.Problem, topic string) (ranges []offsetRange)
 			if err != nil {
 				last = math.MaxInt64
 			}
-			ranges = append(ranges, offsetRange{first, last})
+			ranges = append(ranges, offsetRange{first, last, err == nil && p.Kind == "missing_offsets"})
 		}
 	}
 	return ranges
@@ -139,7 +143,7 @@ func (s *scene) checkRecords(c *kafkatest.Client, problems []health.Problem) err
 			switch {
 			case got[offset] == "" && i < 0:
 				return fmt.Errorf("offset %d of %s is neither served nor named (%v)", offset, topic, err)
-			case got[offset] != "" && i >= 0 && ranges[i].last != math.MaxInt64 && topic != "tiered":
+			case got[offset] != "" && i >= 0 && ranges[i].gone && topic != "tiered":
 				return fmt.Errorf("offset %d of %s is served, but named as missing", offset, topic)
 			}
 		}
