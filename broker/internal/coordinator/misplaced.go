@@ -11,8 +11,8 @@ import (
 // Apache Kafka and older releases let an internal topic grow. Nothing records its first size, but the state that was
 // written before is then in partitions to which its keys do not hash, where no request finds it.
 
-// misplaced counts the loaded keys that belong to another of count partitions, and still exist.
-func (s *Shard[M, I, E]) misplaced(count int) int {
+// Misplaced counts the loaded keys that belong to another of count partitions, and still exist.
+func (s *Shard[M, I, E]) Misplaced(count int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.suspects = slices.DeleteFunc(s.suspects, func(key string) bool {
@@ -27,7 +27,7 @@ func (s *Shard[M, I, E]) misplaced(count int) int {
 // GrowthCheck returns the health check for state that was cut off when the topic got more partitions.
 func GrowthCheck[S interface {
 	Loadable
-	misplaced(count int) int
+	Misplaced(count int) int
 }](r *Runtime[S], fix string) func() []health.Problem {
 	return func() []health.Problem {
 		count := r.PartitionCount()
@@ -36,7 +36,7 @@ func GrowthCheck[S interface {
 		}
 		keys := 0
 		for _, s := range r.Shards() {
-			keys += s.misplaced(count)
+			keys += s.Misplaced(count)
 		}
 		if keys == 0 {
 			return nil
