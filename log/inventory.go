@@ -58,7 +58,6 @@ func (l *Log) takeInventory(contents string) (*inventory, error) {
 
 func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	name := e.Name()
-	path := filepath.Join(l.Dir(), name)
 	if name == tierDir {
 		return l.readTierMark()
 	}
@@ -67,6 +66,7 @@ func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	}
 	switch filepath.Ext(name) {
 	case deletedExt, cleanedExt, ".tmp":
+		path := filepath.Join(l.Dir(), name)
 		l.logger.Info("removing a file that an earlier process left", "file", path)
 		return l.fs.Remove(path)
 	}
@@ -88,12 +88,12 @@ func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 		l.noteOtherExt(ext)
 		if strings.HasPrefix(ext, logExt) {
 			l.logger.Warn("a compressed, copied or renamed segment is ignored: it is not served or deleted by retention",
-				"file", path)
+				"file", filepath.Join(l.Dir(), name))
 		}
 		return nil
 	}
 	if e.Type()&fs.ModeSymlink != 0 {
-		inv.links = append(inv.links, path)
+		inv.links = append(inv.links, filepath.Join(l.Dir(), name))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
@@ -125,7 +126,10 @@ func (o offsets) format() []byte {
 }
 
 func compareNames(a, b TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	if a.Topic == b.Topic {
+		return cmp.Compare(a.Partition, b.Partition)
+	}
+	return strings.Compare(a.Topic, b.Topic)
 }
 
 // checkpointSet is the content of all checkpoint files.

@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -88,8 +89,9 @@ func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, e
 func (d *Dir) open(p *Partition, o log.Options) {
 	o.Contents = d.expectedContents(p)
 	p.checked = o.Contents != ""
-	if p.err = checkLink(p.dir); p.err == nil {
-		p.store, p.err = d.opts.open(o)
+	p.store, p.err = d.opts.open(o)
+	if p.err != nil {
+		p.err = cmp.Or(checkLink(p.dir), p.err)
 	}
 	if p.err == nil {
 		p.openedStart = p.store.StartOffset()

@@ -123,7 +123,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 		return err
 	}
 	s.Topics = plan.topics
-	if n := len(s.Dirs.Partitions()); n > 0 && !s.Dirs.WasClean() {
+	if n := len(plan.replicas); n > 0 && !s.Dirs.WasClean() {
 		s.config.Logger.Info("last stop was not clean: syncing what was recovered before clients are served",
 			"partitions", n)
 	}
