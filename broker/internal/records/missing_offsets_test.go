@@ -114,8 +114,8 @@ func TestRedeliveryFindsAWrongChecksum(t *testing.T) {
 	j := startBacklog(t, dir)
 	j.startShareGroup()
 	w := j.worker("w")
-	w.acquire(0, 0)
-	w.close()
+	w.acquire(0, 3) // so that the next worker has to wait for the release
+	w.close(acks(1, 3, sharepartition.Accept))
 	file, err := os.OpenFile(filepath.Join(dir, "jobs-0", "00000000000000000000.log"), os.O_WRONLY, 0)
 	brokertest.Must(t, err)
 	_, err = file.WriteAt([]byte("rot!"), batch.CRCPos)
