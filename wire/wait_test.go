@@ -385,8 +385,7 @@ func TestSlowReaderEnds(t *testing.T) {
 	log := newLines()
 	s, addr := running(t, Config{Logger: log.logger(), IdleTimeout: 100 * time.Millisecond, Handler: handlerFunc(func(ctx context.Context, req *Request) Reply {
 		r := versioned(kmsg.NewPtrMetadataResponse(), 9)
-		id := string(make([]byte, 1<<20))
-		r.ClusterID = &id
+		r.UnknownTags.Set(99, make([]byte, 1<<20))
 		return Reply{Body: Message(r)}
 	})})
 	untilSlow(t, s, addr, func(c client) {
