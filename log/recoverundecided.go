@@ -15,7 +15,8 @@ import (
 func (r *recovery) holdUndecided() error {
 	losses := slices.Clone(r.Losses())
 	for i, m := range losses {
-		if r.replicated || m.To == UnknownEnd || m.From <= r.StartOffset() || i > 0 && m.From <= losses[i-1].To {
+		oldest := m.From <= r.StartOffset() && !r.hasRemoteOnly()
+		if r.replicated || m.To == UnknownEnd || oldest || i > 0 && m.From <= losses[i-1].To {
 			continue
 		}
 		first, open, err := r.firstOpenAt(m.From)
@@ -34,11 +35,22 @@ func (r *recovery) holdUndecided() error {
 	return nil
 }
 
+// firstOpenRemotely bounds the open transactions of a log that has lost its oldest local segments, from offset on. The
+// remote store may still have some of their records, but not the markers that follow.
+func (r *recovery) firstOpenRemotely(offset int64) int64 {
+	if mark := r.tierMark.Load(); mark != nil {
+		for _, first := range mark.open.first {
+			offset = min(offset, first)
+		}
+	}
+	return max(offset, r.StartOffset())
+}
+
 // firstOpenAt returns the first offset of the oldest transaction that the batches below offset leave open.
 func (r *recovery) firstOpenAt(offset int64) (first int64, open bool, err error) {
 	before := &recovery{Log: r.Log, list: r.list[:r.list.find(offset-1)+1]}
 	if len(before.list) == 0 {
-		return 0, false, nil
+		return r.firstOpenRemotely(offset), r.hasRemoteOnly(), nil
 	}
 	state, now := producer.New(math.MaxInt64), r.now().UnixMilli()
 	from, err := r.stateBefore(state, before.list, now)

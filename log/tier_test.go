@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -147,6 +148,17 @@ func TestRemoteRecordsStayAbortedWithoutAnyHint(t *testing.T) {
 			}
 		}
 		wantRemoteHistory(t, p.openCut(disk))
+	}
+}
+
+func TestRemoteRecordsWaitForMarkersThatWereLostLocally(t *testing.T) {
+	p := newTieredLog(t).offload(tieredLocal)
+	p.o.LogStart, p.o.Contents = tieredStart, p.Contents()
+	must(t, p.Close())
+	removeFiles(t, p.o, logExt)
+	removeFiles(t, p.o, snapshotExt)
+	if l := mustOpen(t, p.o); l.LastStable() > tieredLocal || !strings.Contains(DescribeLosses(l.Losses()), "read_committed") {
+		t.Errorf("the last stable offset is %d, with the losses %v", l.LastStable(), l.Losses())
 	}
 }
 

@@ -55,6 +55,8 @@ func (s *Session) Review(ctx context.Context) (w Work, err error) {
 		_, resumes := s.nextToResume(&state)
 		w.Copy, w.Delete = w.Ready || resumes, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
 		w.Missing, w.Restarted = s.findGaps(&state), s.findRestart(&state)
+	} else if len(state.Losses) > 0 && remote.Version > 0 { // a log that lacks copied records cannot claim
+		w.Missing = s.findGaps(&state)
 	}
 	return w, err
 }
