@@ -20,7 +20,7 @@ import (
 
 var (
 	seed = flag.Uint64("seed", 1, "chooses the bits that change and where files are cut")
-	all  = flag.Bool("all", false, "give each file of the cluster every damage, instead of one that the seed chooses")
+	all  = flag.Bool("all", false, "give each kind of file every damage, instead of one that the seed chooses")
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -45,13 +45,13 @@ func damageEveryKind(t *testing.T, v variant) {
 			continue
 		}
 		damages := []string{"remove", "empty", "shorten", "change", "outdate"}
-		// A case of the cluster takes a second of CPU, so by default the seed chooses one for each kind.
+		// All cases together take minutes, so by default the seed chooses one damage for each kind.
 		turn := int(crc32.ChecksumIEEE([]byte(kind))) + int(*seed)
 		switch {
 		case kind == "partition":
 			damages = damages[:1]
-		case *all || v.nodes == 1 && !testing.Short():
-		case testing.Short() || v.killed == (turn%2 == 0):
+		case *all:
+		case testing.Short() || v.nodes > 1 && v.killed == (turn%2 == 0):
 			continue
 		default:
 			damages = damages[turn/2%len(damages):][:1]
