@@ -90,12 +90,13 @@ func (j *jobs) awaitLosses(want string) {
 func (j *jobs) wantExplained(want string) {
 	j.T.Helper()
 	caller := brokertest.Part[*relay.Registry](j.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
-	topic, err := topicview.Explain(j.T.Context(), caller, topicview.Query{Name: jobTopic})
-	brokertest.Must(j.T, err)
-	g, _ := groupexplain.Explain(j.T.Context(), caller, group) // it may not exist
-	if got := fmt.Sprint(topic.Summary, g.Summary); !strings.Contains(got, want) {
-		j.T.Errorf("%q is missing from %s", want, got)
-	}
+	j.T.Logf("waiting for %q", want)
+	kafkatest.WaitFor(j.T, func() bool { // a coordinator may still be loading
+		topic, err := topicview.Explain(j.T.Context(), caller, topicview.Query{Name: jobTopic})
+		brokertest.Must(j.T, err)
+		g, _ := groupexplain.Explain(j.T.Context(), caller, group) // it may not exist
+		return strings.Contains(fmt.Sprint(topic.Summary, g.Summary), want)
+	})
 }
 
 func TestRetentionWaitsForGroups(t *testing.T) {

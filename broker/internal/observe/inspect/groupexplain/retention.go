@@ -118,7 +118,8 @@ func (f *facts) retentionNotes() (notes []string) {
 	for _, topic := range slices.Sorted(maps.Keys(f.retained)) {
 		r := f.retained[topic]
 		if r.Missing != "" && slices.Contains(f.view.Topics, topic) {
-			notes = append(notes, r.Missing+" Until then, share groups wait there, and other groups skip them.")
+			notes = append(notes, r.Missing+" Until then, share groups wait there, and so do other groups "+
+				"if the topic has gregor.retention.groups.")
 		}
 		if _, compacted := r.Lost[unfinished.Compacted]; compacted {
 			notes = append(notes, fmt.Sprintf("The group has read %s as a compacted topic, where a newer record with the "+
