@@ -68,7 +68,7 @@ RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
 race: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race -short $(TESTFLAGS) $(RACE)
+	go test -race -short $(TESTFLAGS) -timeout 20m $(RACE)
 
 race-core: race ## The same as race
 
