@@ -50,6 +50,7 @@ type Dir struct {
 	ceilings   ceilings
 	removal    removalQueue
 	futures    []futureDir // found by Open
+	strays     []string    // likewise
 	stop       chan struct{}
 	running    sync.WaitGroup // the two goroutines
 
@@ -296,6 +297,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:
+			d.strays = append(d.strays, path)
 			d.opts.Logger.Warn("directory is left alone: its log was set aside; delete it if you do not need it", "dir", path)
 		case oldQuorum:
 			d.opts.Logger.Warn("directory is left alone: it has metadata that this node no longer uses; "+

@@ -79,6 +79,14 @@ func (s *Set) SetAside(tp TopicPartition) (path string, err error) {
 	return path, d.opts.FS.SyncDir(d.Path())
 }
 
+// Strays returns the paths of the logs that had been set aside when their log directories were opened.
+func (s *Set) Strays() (paths []string) {
+	for _, d := range s.live() {
+		paths = append(paths, d.strays...)
+	}
+	return paths
+}
+
 // SetAside is like [Set.SetAside] for a log directory that is locked and not open. The caller syncs that directory.
 func (f Found) SetAside(fsys vfs.FS) (path string, err error) {
 	path = filepath.Join(filepath.Dir(f.Path), retiredName(f.TopicPartition, straySuffix))

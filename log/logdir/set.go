@@ -110,11 +110,21 @@ func (s *Set) find(tp TopicPartition) (*Partition, *Dir) {
 
 // Partitions returns all partitions, sorted by topic and number.
 func (s *Set) Partitions() []*Partition {
-	var all []*Partition
-	for _, d := range s.live() {
-		all = append(all, d.Partitions()...)
-	}
+	all := s.Unsorted()
 	slices.SortFunc(all, func(a, b *Partition) int { return compareNames(a.id, b.id) })
+	return all
+}
+
+// Unsorted is like Partitions without the cost of sorting.
+func (s *Set) Unsorted() (all []*Partition) {
+	for _, d := range s.live() {
+		d.mu.RLock()
+		all = slices.Grow(all, len(d.mu.partitions))
+		for _, p := range d.mu.partitions {
+			all = append(all, p)
+		}
+		d.mu.RUnlock()
+	}
 	return all
 }
 

@@ -7,8 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
@@ -39,42 +38,78 @@ func Mark(fsys vfs.FS, dir, reason string) error {
 	return errors.Join(err, f.Sync(), f.Close(), fsys.SyncDir(dir))
 }
 
-// Watch returns the health check for the marked directories that are in logDirs now. It follows their removal until
-// ctx ends.
-func Watch(ctx context.Context, fsys vfs.FS, logDirs []string, broker int32) func() []health.Problem {
-	var marked atomic.Pointer[[]string]
-	marked.Store(new(withNotes(fsys, strays(fsys, logDirs))))
-	go func() {
-		for len(*marked.Load()) > 0 && ctxtime.Sleep(ctx, recheckInterval) == nil {
-			marked.Store(new(withNotes(fsys, *marked.Load())))
-		}
-	}()
-	return func() []health.Problem {
-		dirs := *marked.Load()
-		if len(dirs) == 0 {
-			return nil
-		}
-		return []health.Problem{{Kind: "records_set_aside", Text: fmt.Sprintf(
-			"broker %d has set aside %s with records that the metadata is too old for, such as %s; %s; "+
-				"delete it if you do not need it", broker, prose.Count(len(dirs), "log"), dirs[0], Advice)}}
+// Report has the marked directories of a broker.
+type Report struct {
+	fs     vfs.FS
+	broker int32
+	added  chan struct{}
+
+	mu   sync.Mutex
+	dirs []string
+}
+
+// NewReport returns a report of those strays that are marked.
+func NewReport(fsys vfs.FS, strays []string, broker int32) *Report {
+	r := &Report{fs: fsys, broker: broker, added: make(chan struct{}, 1)}
+	r.dirs = slices.DeleteFunc(slices.Clone(strays), r.lacksNote)
+	return r
+}
+
+// Add reports a directory that has been marked since.
+func (r *Report) Add(dir string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.dirs, dir) {
+		r.dirs = append(r.dirs, dir)
+	}
+	select {
+	case r.added <- struct{}{}:
+	default:
 	}
 }
 
-func strays(fsys vfs.FS, logDirs []string) (dirs []string) {
-	for _, logDir := range logDirs {
-		entries, _ := fsys.List(logDir) // a log directory that cannot be read is reported as offline
-		for _, e := range entries {
-			if strings.HasSuffix(e.Name(), "-stray") {
-				dirs = append(dirs, filepath.Join(logDir, e.Name()))
+// Watch follows the removal of the directories until ctx ends.
+func (r *Report) Watch(ctx context.Context) {
+	for ctxtime.Sleep(ctx, recheckInterval) == nil {
+		dirs := r.list()
+		for _, dir := range dirs {
+			if r.lacksNote(dir) {
+				r.remove(dir)
+			}
+		}
+		if len(dirs) == 0 {
+			select {
+			case <-r.added:
+			case <-ctx.Done():
 			}
 		}
 	}
-	return dirs
 }
 
-func withNotes(fsys vfs.FS, dirs []string) []string {
-	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
-		_, err := fsys.Stat(filepath.Join(dir, NoteFile))
-		return errors.Is(err, fs.ErrNotExist)
-	})
+// Problems is the health check.
+func (r *Report) Problems() []health.Problem {
+	dirs := r.list()
+	if len(dirs) == 0 {
+		return nil
+	}
+	return []health.Problem{{Kind: "records_set_aside", Text: fmt.Sprintf(
+		"broker %d has set aside %s with records that the metadata is too old for, such as %s; %s; "+
+			"delete it if you do not need it", r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), Advice)}}
+}
+
+func (r *Report) list() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.dirs)
+}
+
+func (r *Report) remove(dir string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dirs = slices.DeleteFunc(r.dirs, func(other string) bool { return other == dir })
+}
+
+func (r *Report) lacksNote(dir string) bool {
+	_, err := r.fs.Stat(filepath.Join(dir, NoteFile))
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -34,6 +34,7 @@ type Ledger struct {
 
 	config   Config
 	dirs     *logdir.Set             // set by Review
+	aside    *setaside.Report        // likewise
 	unserved []logdir.TopicPartition // logs that Review has left in place, although they belong to no partition
 }
 
@@ -48,6 +49,7 @@ func (l *Ledger) Review(
 	ctx context.Context, dirs *logdir.Set, control *controller.Controller, topics []controller.Topic,
 ) error {
 	l.dirs = dirs
+	l.aside = setaside.NewReport(l.config.FS, dirs.Strays(), l.config.NodeID)
 	l.Retention.keepOnly(topics)
 	for _, step := range []func() error{
 		func() error { return l.Replicas.findLost(ctx) },
@@ -84,7 +86,8 @@ func (l *Ledger) Start(checks *health.Checks) (stop func()) {
 	checks.Add(l.Retention.problems)
 	checks.Add(l.Replicas.problems)
 	checks.Add(l.unservedProblems)
-	checks.Add(setaside.Watch(ctx, c.FS, c.LogDirs, c.NodeID))
+	checks.Add(l.aside.Problems)
+	go l.aside.Watch(ctx) // a stop does not wait for its disk
 	return func() {
 		cancel()
 		running.Wait()

@@ -47,7 +47,7 @@ func (l *Ledger) skipUsedProducerIDs(ctx context.Context, topics []controller.To
 // producerIDs returns the ids that the logs know, except those that mirrors have copied from other clusters.
 func (l *Ledger) producerIDs(topics []controller.Topic) (ids []int64) {
 	named := byName(topics)
-	for _, dir := range l.dirs.Partitions() {
+	for _, dir := range l.dirs.Unsorted() {
 		if t := named[dir.ID().Topic]; dir.Log() == nil || t != nil && t.Config["gregor.mirror"] != "" {
 			continue
 		}

@@ -34,6 +34,8 @@ type Replicas struct {
 	config Config
 	file   *file[changes]
 	path   string
+	// restored says that the metadata lacked changes at the start.
+	restored bool
 
 	mu       sync.Mutex
 	logs     map[string]changes // by the name of the directory
@@ -105,9 +107,11 @@ func (r *Replicas) findLost(ctx context.Context) (err error) {
 		return fmt.Errorf("reading %s: %w", r.path, err)
 	}
 	r.next = r.stored + 1
-	if latest > r.stored {
-		r.config.Manager.Catalog().SetMayLackTopics()
+	r.restored = latest > r.stored
+	if !r.restored {
+		return nil
 	}
+	r.config.Manager.Catalog().SetMayLackTopics()
 	for name, c := range r.logs {
 		for _, number := range []*int64{&c.Elected, &c.Earlier, &c.Shrunk} {
 			if *number > r.stored {
@@ -120,6 +124,9 @@ func (r *Replicas) findLost(ctx context.Context) (err error) {
 }
 
 func (r *Replicas) changesOf(id logdir.TopicPartition) changes {
+	if !r.config.InCluster {
+		return changes{}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.logs[id.String()]
@@ -127,6 +134,9 @@ func (r *Replicas) changesOf(id logdir.TopicPartition) changes {
 
 // reviewed notes that the metadata has been brought in line with a log, which counts as a change.
 func (r *Replicas) reviewed(id logdir.TopicPartition) {
+	if !r.restored {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.logs[id.String()]; c.latest() == lost {
@@ -181,7 +191,7 @@ func (r *Replicas) keepCurrent(ctx context.Context, dirs *logdir.Set) {
 func (r *Replicas) snapshot(dirs *logdir.Set) (map[string]changes, int64) {
 	complete := dirs.Offline() == nil
 	exists := map[string]bool{}
-	for _, dir := range dirs.Partitions() {
+	for _, dir := range dirs.Unsorted() {
 		exists[dir.ID().String()] = true
 	}
 	r.mu.Lock()

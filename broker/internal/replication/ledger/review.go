@@ -50,7 +50,7 @@ func (l *Ledger) reviewOnce(ctx context.Context, control *controller.Controller,
 	loaded := byName(topics)
 	var suspects []*logdir.Partition
 	var names []string
-	for _, dir := range l.dirs.Partitions() {
+	for _, dir := range l.dirs.Unsorted() {
 		t := loaded[dir.ID().Topic]
 		switch v := l.judge(dir, t); {
 		case v.unserved:
@@ -172,6 +172,7 @@ func (l *Ledger) setAside(dir *logdir.Partition, reason string) error {
 	}
 	path, err := l.dirs.SetAside(dir.ID())
 	if err == nil {
+		l.aside.Add(path)
 		l.config.Logger.Warn("log is newer than the metadata and is set aside; "+setaside.Advice,
 			"partition", dir.ID().String(), "dir", path, "reason", reason)
 	}
@@ -221,5 +222,5 @@ func (l *Ledger) unservedProblems() []health.Problem {
 	return []health.Problem{{Kind: "unserved_logs", Text: fmt.Sprintf(
 		"broker %d has %s that the metadata does not know, such as %s, as after a restore from a backup; %s; "+
 			"if you do not need it, stop the broker and delete it",
-		l.config.NodeID, prose.Count(len(paths), "log"), paths[0], setaside.Advice)}}
+		l.config.NodeID, prose.Count(len(paths), "log"), slices.Min(paths), setaside.Advice)}}
 }
