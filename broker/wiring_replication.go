@@ -83,6 +83,7 @@ func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 	heartbeats.Start()
 	b.onStop(heartbeats.Stop)
 	b.checks.Add(heartbeats.Problems)
+	b.checks.Add(b.replicas.UnprovenStarts)
 	return heartbeats
 }
 

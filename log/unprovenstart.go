@@ -139,3 +139,20 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 	l.unproven.Store(nil)
 	return true
 }
+
+// SettleStart ends the doubt about a log start that no other replica can prove. A start that would delete segments is
+// lowered. It does no I/O.
+func (l *Log) SettleStart() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u := l.doubtedStart()
+	if u == nil {
+		return
+	}
+	if segments, _ := l.SizeBelow(u.offset); segments > 0 {
+		l.start.Store(u.lowest)
+	}
+	l.logger.Warn("no other replica has records to confirm the log start; if it is wrong, see "+
+		"docs/operations/missing-offsets.md", "dir", l.Dir(), "checkpoint", u.offset, "start", l.StartOffset())
+	l.unproven.Store(nil)
+}

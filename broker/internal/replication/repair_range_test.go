@@ -151,6 +151,41 @@ func TestLeaderWithoutAManifestDoesNotImposeItsStart(t *testing.T) {
 	}
 }
 
+func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
+	for _, damage := range []string{"checkpoint", "segment", "checkpoint and both followers"} {
+		t.Run(damage, func(t *testing.T) {
+			c := startClusterWith(t, []int32{2, 1, 0}, "segment.bytes", "100", "min.insync.replicas", "2")
+			c.awaitRange(0, 2)
+			c.Brokers[1].Stop()
+			c.WaitForISR(topic, 0, 2, 0)
+			c.Brokers[0].Stop()
+			c.WaitForISR(topic, 0, 2)
+			c.Brokers[2].Stop()
+			if damage == "segment" {
+				c.checkpoint(2, "log-start", "0")
+				c.removeSegments(2, 0)
+				brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), "leader-epoch-checkpoint")))
+			} else {
+				c.checkpoint(2, "log-start", "1")
+			}
+			brokertest.Must(t, os.RemoveAll(c.Dirs[1]))
+			c.Start(2, broker.Config{})
+			c.Start(1, broker.Config{})
+			kafkatest.WaitFor(t, func() bool { return len(c.Brokers[2].Replicas().UnprovenStarts()) > 0 })
+			if got := problems(c.Brokers[2]); !strings.Contains(got, "start brokers [0]") {
+				t.Fatalf("the problems are %q", got)
+			}
+
+			if damage == "checkpoint and both followers" {
+				brokertest.Must(t, os.RemoveAll(c.Dirs[0]))
+			}
+			c.Start(0, broker.Config{})
+			c.awaitRange(0, 2)
+			c.wantRepaired("first", "second")
+		})
+	}
+}
+
 func TestReplicasWithoutManifestsConfirmTheirStart(t *testing.T) {
 	c := startWithLastInSync(t)
 	c.Brokers[2].Stop()

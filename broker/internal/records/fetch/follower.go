@@ -85,7 +85,11 @@ func (f *fetch) spreadsLoss(p *partitionFetch, startProven bool) bool {
 	if l.HasCertainLoss() {
 		return !slices.Contains(p.leadership.ISR, f.sender.replicaID)
 	}
-	return !startProven && p.LogStartOffset < p.FetchOffset && p.FetchOffset < l.StartOffset()
+	if startProven || p.FetchOffset >= l.StartOffset() {
+		return false
+	}
+	hasRecords := max(p.LogStartOffset, 0) < p.FetchOffset
+	return hasRecords || !p.partition.AdmitEmpty(f.sender.replicaID)
 }
 
 // followerState returns the state of the i-th partition. What the session has told the follower counts as known, so

@@ -69,7 +69,11 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 	others := slices.DeleteFunc(slices.Clone(l.ISR), func(id int32) bool {
 		return id == r.nodeID || !live.IsLive(id) || slices.Contains(l.Offline, id)
 	})
-	if !l.Active() || slices.Contains(l.ISR, r.nodeID) && len(others) < p.MinISR() {
+	needed := p.MinISR()
+	if len(p.StartWitnesses()) > 0 {
+		needed = 1 // the empty replicas can only join under another leader
+	}
+	if !l.Active() || slices.Contains(l.ISR, r.nodeID) && len(others) < needed {
 		if r.noSuccessor.Allow() {
 			r.logger.Error("replica is damaged, but the other in-sync replicas are too few to do without it; "+
 				"it serves what it can read", "partition", p.ID().String(), "error", damage)

@@ -65,6 +65,7 @@ type Manager struct {
 
 	suspended sync.Map // from logdir.TopicPartition to the cause; see Suspend
 	undeleted sync.Map // from logdir.TopicPartition to the topic id; see deleteLater
+	uncopied  sync.Map // its keys are the partitions that have refused an empty follower; see AdmitEmpty
 
 	logsChanged chan struct{} // wakes RetryFailures
 

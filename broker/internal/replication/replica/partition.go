@@ -32,6 +32,8 @@ type Partition struct {
 	check     checkRequest
 	// excluded are the replicas that are known not to be eligible to lead; guarded by mu.
 	excluded Exclusion
+	// emptyFollowers are those that AdmitEmpty has seen; guarded by mu.
+	emptyFollowers []int32
 	// transferEnds is the time until which acks=1 is treated as acks=all; see BeginTransfer.
 	transferEnds atomic.Pointer[time.Time]
 	// acknowledged is the end of the last write that was acknowledged without waiting for its sync.
