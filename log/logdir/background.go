@@ -55,9 +55,6 @@ func (d *Dir) runCheckpoints() {
 			}
 		case <-d.highMoved.wake:
 			highDue = time.After(d.opts.HighWatermarkInterval)
-		case <-d.startMoved.wake:
-			d.startMoved.armed.Store(false)
-			err = d.checkpointOne(logStarts)
 		case <-allDue:
 			allDue, drained = nil, d.commitLog.Drain(false) // recovery points move only when segments are synced
 		case <-drained:
@@ -68,10 +65,15 @@ func (d *Dir) runCheckpoints() {
 			d.highMoved.armed.Store(false)
 			err = d.checkpointOne(highWatermarks)
 		}
-		if err != nil {
-			d.opts.Logger.Warn("checkpoints were not written, trying again later", "dir", d.opts.Dir, "error", err)
-			d.Touch()
-		}
+		d.retryCheckpoints(err)
+	}
+}
+
+// retryCheckpoints schedules another checkpoint if writing one has failed with err.
+func (d *Dir) retryCheckpoints(err error) {
+	if err != nil {
+		d.opts.Logger.Warn("checkpoints were not written, trying again later", "dir", d.opts.Dir, "error", err)
+		d.Touch()
 	}
 }
 

@@ -44,15 +44,14 @@ type Dir struct {
 	// replayedElsewhere were moved to other directories by hand, and have got their records from this commit log.
 	replayedElsewhere []TopicPartition
 
-	moved      trigger // something moved since the last checkpoint
-	highMoved  trigger // the high watermark of a replicated log did
-	startMoved trigger // the log start of a follower did
-	ceilings   ceilings
-	removal    removalQueue
-	futures    []futureDir // found by Open
-	strays     []string    // likewise
-	stop       chan struct{}
-	running    sync.WaitGroup // the two goroutines
+	moved     trigger // something moved since the last checkpoint
+	highMoved trigger // the high watermark of a replicated log did
+	ceilings  ceilings
+	removal   removalQueue
+	futures   []futureDir // found by Open
+	strays    []string    // likewise
+	stop      chan struct{}
+	running   sync.WaitGroup // the two goroutines
 
 	checkpoints struct {
 		sync.Mutex
@@ -100,7 +99,7 @@ type futureDir struct {
 // claim takes the directory and reads whose it is and how it was left. It changes nothing in one that is there but the lock.
 func claim(opts Options) (*Dir, error) {
 	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
-	for _, t := range []*trigger{&d.moved, &d.highMoved, &d.startMoved} {
+	for _, t := range []*trigger{&d.moved, &d.highMoved} {
 		t.wake = make(chan struct{}, 1)
 	}
 	d.SetParallel(d.opts.Parallel)

@@ -19,18 +19,33 @@ func (s *Set) StartOver(tp TopicPartition, f *log.Follower, offset int64) error 
 	return s.withCeiling(tp, func(prepare func(int64) error) error { return f.StartOver(offset, prepare) })
 }
 
-// FollowStart raises the log start offset of tp to the leader's, at most to the high watermark. The checkpoint is
-// written at once, but in the background: retention may move thousands of starts, and replication must not wait for a
-// sync for each. The next retention check deletes the segments below it.
+// FollowStart raises the log start offset of tp to the leader's, at most to the high watermark. It waits for the
+// checkpoint, which concurrent calls share: retention may move thousands of starts. The next retention check deletes
+// the segments below it.
 func (s *Set) FollowStart(tp TopicPartition, f *log.Follower, leadersStart int64) error {
 	moved, err := f.MoveStart(leadersStart)
 	if !moved {
 		return err
 	}
-	if _, d := s.find(tp); d != nil {
-		d.startMoved.set()
+	if p, d := s.find(tp); d != nil {
+		d.retryCheckpoints(d.checkpointStart(p)) // a full disk must not stop what frees it
 	}
 	return nil
+}
+
+// checkpointStart makes the log start of p durable, unless a checkpoint for another partition has done so.
+func (d *Dir) checkpointStart(p *Partition) error {
+	if d.begin() != nil {
+		return nil // closing writes the checkpoints
+	}
+	defer d.end()
+	d.checkpoints.Lock()
+	defer d.checkpoints.Unlock()
+	stored := d.checkpoints.onDisk[logStarts]
+	if start, _ := p.checkpointEntry(logStarts, stored); start <= stored[p.id] {
+		return nil
+	}
+	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk, logStarts))
 }
 
 // withCeiling runs a truncation. The directory is looked up in prepare, when the log is locked and cannot be moved.

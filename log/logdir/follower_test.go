@@ -241,7 +241,6 @@ func TestOffsetsOfTheLeaderAreCheckpointedWithoutAWrite(t *testing.T) {
 			t.Fatalf("the high watermarks are %q", got)
 		}
 		must(t, f.set.FollowStart(followed(), f.Follower, 3))
-		synctest.Wait()
 		if got := readFile(t, disk, "/d1/log-start-offset-checkpoint"); got != "0\n1\na 0 2\n" {
 			t.Fatalf("the log starts are %q", got)
 		}

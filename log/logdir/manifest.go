@@ -66,10 +66,7 @@ func (d *Dir) updateManifest() {
 	if err == nil {
 		err = d.checkpoint()
 	}
-	if err != nil {
-		d.opts.Logger.Warn("checkpoints were not written, trying again later", "dir", d.Path(), "error", err)
-		d.Touch()
-	}
+	d.retryCheckpoints(err)
 }
 
 // recorded returns the entry of a partition.

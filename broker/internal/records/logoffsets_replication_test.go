@@ -129,11 +129,29 @@ func TestDeleteRecordsWaitsForFollowers(t *testing.T) {
 	call = start(3, hour)
 	report(1, 3)
 	b.Cluster().Update(func(s *cluster.Snapshot) { s.Brokers = s.Brokers[:2] })
+	call.Expire().WantWaiting("a member of the ISR has the record")
+	b.Elect(0, 2, 0, 1)
+	report(1, 3)
 	want(call.Expire(), nil, 3)
 
 	call = start(-1, hour).WantWaiting("a follower has the record")
-	b.Elect(1, 2, 0, 1)
+	b.Elect(1, 3, 0, 1)
 	want(call.Expire(), kerr.NotLeaderForPartition, -1)
+}
+
+func TestDeleteRecordsNeedsMinISR(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
+	b.Write("a", "b")
+	b.Commit(2)
+	b.Cluster().Update(func(s *cluster.Snapshot) { s.Brokers = s.Brokers[:1] })
+	b.Elect(0, 2, 0)
+	r := kafkatest.DeleteRecordsRequest(replicatedTopic, 0, 1)
+	r.TimeoutMillis = 1
+	got := b.Call(2, r).Expire().Response().(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
+	kafkatest.WantCode(t, "delete", got.ErrorCode, kerr.RequestTimedOut)
+	if start := b.Partition().Log.StartOffset(); start != 1 {
+		t.Errorf("the leader starts at %d, want 1, because a trim must still free its disk", start)
+	}
 }
 
 func TestFollowerDescribesProducers(t *testing.T) {

@@ -196,6 +196,24 @@ func TestFollowsTheLogStartUpToTheHighWatermark(t *testing.T) {
 	})
 }
 
+func TestLogStartIsReportedOnceItIsDurable(t *testing.T) {
+	run(t, func(h *harness) {
+		h.start("a").reply(part{topic: "a", high: 4, records: records(5, 0, 4)})
+		parked := h.next()
+		release := h.stallSyncs("a")
+		for range 3 {
+			parked.reply(part{topic: "a", start: 2, high: 4})
+			parked = h.next()
+			if t := parked.fetch().Topics; len(t) > 0 && t[0].Partitions[0].LogStartOffset != 0 {
+				h.t.Fatalf("%q reports a log start that a crash would take back", parked)
+			}
+		}
+		release()
+		parked.timeOut()
+		h.untilLogStart(2)
+	})
+}
+
 func TestLeadersLogStartsInsideABatch(t *testing.T) {
 	run(t, func(h *harness) {
 		h.start("a").reply(part{topic: "a", err: kerr.OffsetOutOfRange})

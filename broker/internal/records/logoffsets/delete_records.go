@@ -23,8 +23,8 @@ import (
 //   - Mirror topics get POLICY_VIOLATION too, because they follow the log start of their source.
 //   - The response is sent when the new start offsets are durable, which takes one write for the whole request. The
 //     segments below them are deleted shortly afterwards.
-//   - With several replicas, it also waits until every live one has reported the new start. After the request's timeout
-//     it is REQUEST_TIMED_OUT, and the followers still delete the records when they get to it.
+//   - With several replicas, it also waits until each that is alive or could be elected has stored the new start. After
+//     the request's timeout it is REQUEST_TIMED_OUT, and the followers still delete the records when they get to it.
 
 // toHighWatermark asks for all records that can be read.
 const toHighWatermark = -1

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// jobsPerDisk bounds the truncations and changes of log starts that one fetcher runs at a time in a log directory.
+// jobsPerDisk bounds the truncations that one fetcher runs at a time in a log directory.
 const jobsPerDisk = 8
 
 // disk returns the log directory of the partition.
@@ -136,15 +136,20 @@ func (f *fetcher) followStart(ctx context.Context, p *partition) {
 	}
 	p.movingStart = true
 	f.movingStarts++
-	f.inBackground(ctx, p, startMoved, func() error {
-		if p.keepsOldState() {
-			if err := p.Log.Flush(); err != nil { // flush.messages may be above 1
-				return err
-			}
-		}
-		defer p.Log.WakeAll() // the fetch sessions of consumers pass the new start on
-		return f.Dirs.FollowStart(p.ID(), p.follower, start)
+	// The number of these jobs is not bounded by jobsPerDisk, so that they all share one checkpoint.
+	f.goroutines.Go(func() {
+		f.inbox.post(event{kind: startMoved, partition: p, err: f.moveStart(p, start)})
 	})
+}
+
+func (f *fetcher) moveStart(p *partition, start int64) error {
+	if p.keepsOldState() {
+		if err := p.Log.Flush(); err != nil { // flush.messages may be above 1
+			return err
+		}
+	}
+	defer p.Log.WakeAll() // the fetch sessions of consumers pass the new start on
+	return f.Dirs.FollowStart(p.ID(), p.follower, start)
 }
 
 // startMoved tells the leader of the new log start, for which a DeleteRecords may be waiting.

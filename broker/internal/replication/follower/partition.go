@@ -34,6 +34,8 @@ type partition struct {
 	// The rest belongs to the goroutine of the fetcher.
 	fetchclient.Entry
 	leaderStart int64
+	// storedStart is the log start that the leader is told. A DeleteRecords takes it for durable.
+	storedStart int64
 	agrees      bool // the log is known to be a prefix of the leader's
 	confirmed   bool // the last response for it had neither an error nor a diverging epoch
 	marked      bool // the log needed a rebuild from the start; see awaitsRebuild
@@ -98,9 +100,12 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 		f.startCopier(ctx, p)
 		return
 	}
+	if !p.movingStart {
+		p.storedStart = p.Log.StartOffset()
+	}
 	f.followStart(ctx, p)
 
-	at := fetchclient.Position{Offset: end, LastEpoch: lastEpoch, LogStart: p.Log.StartOffset(),
+	at := fetchclient.Position{Offset: end, LastEpoch: lastEpoch, LogStart: p.storedStart,
 		HighWatermark: fetchclient.NoHighWatermark}
 	if s := f.Settings(); s.Replication.RackAwareFetch && s.Rack != "" && !p.Topic.Internal {
 		// The leader then responds as soon as its high watermark is higher, which costs another round per write and

@@ -220,11 +220,11 @@ func (l *Leader) Followers() []Follower {
 }
 
 // LowWatermark returns the smallest log start among the leader, whose log starts at start, and the followers that are
-// alive.
+// alive or could be elected. While the ISR is below its minimum, that may be any of them.
 func (l *Leader) LowWatermark(start int64, c Conditions) int64 {
 	l.applyStandingClaims()
 	for i := range l.followers {
-		if f := &l.followers[i]; !f.gone(c) {
+		if f := &l.followers[i]; f.InSync || len(l.state.ISR) < c.MinISR || !f.gone(c) {
 			start = min(start, f.LogStart)
 		}
 	}

@@ -117,7 +117,7 @@ func (p *Partition) EpochStart() int64 {
 	return p.followers.Start()
 }
 
-// LowWatermark returns the smallest log start among the live replicas.
+// LowWatermark returns the smallest log start among the replicas that are alive or could be elected.
 func (p *Partition) LowWatermark() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

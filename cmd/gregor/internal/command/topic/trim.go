@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -138,7 +139,10 @@ func (o *trimming) apply(ctx context.Context, cuts []cut) error {
 	responses, err := o.Admin.DeleteRecords(ctx, offsets)
 	errs := []error{err}
 	for _, r := range responses.Sorted() {
-		if r.Err != nil {
+		if errors.Is(r.Err, kerr.RequestTimedOut) {
+			errs = append(errs, fmt.Errorf("%s-%d is not trimmed on all of its replicas, so the records may return; "+
+				"repeat this when gregor cluster status shows them in sync: %w", r.Topic, r.Partition, r.Err))
+		} else if r.Err != nil {
 			errs = append(errs, fmt.Errorf("%s-%d was not trimmed: %w", r.Topic, r.Partition, r.Err))
 		}
 	}
