@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -134,8 +133,14 @@ func TestTurningOffAndOnAgain(t *testing.T) {
 	if start := b.Partition(topic, 0).Log.StartOffset(); start != 30 {
 		t.Errorf("the log starts at %d, want 30", start)
 	}
+	if _, set := load(b); !set.Purging {
+		t.Error("the purge is not recorded")
+	}
 	configure(b, "remote.storage.enable", "true")
 	tieredtest.AwaitCopied(b, topic, 40)
+	if _, set := load(b); set.Purging {
+		t.Error("the purge is still recorded")
+	}
 	checkCopies(b, store, 40)
 }
 
@@ -158,10 +163,7 @@ func TestLostFilesDeleteNothingFromTheStore(t *testing.T) {
 	tieredtest.AwaitCopied(b, topic, 40)
 	awaitObjects(t, store, 0, 10, 20, 30)
 
-	b = restartWithout(b, store, replica.RemoteMetadataTopic+"-*/0*", "*-checkpoint")
-	awaitProblem(b, "is not loaded")
-	b = restartWithout(b, store, "*/"+log.LossFile)
-	awaitProblem(b, "offsets 0 to 29 are neither")
+	awaitWhole(forgetSegments(b, store), store, 0)
 	awaitObjects(t, store, 0, 10, 20, 30, 30)
 }
 
@@ -182,11 +184,8 @@ func TestCopyWhoseLastRecordWasLostIsFinishedAgain(t *testing.T) {
 	}
 	brokertest.Must(t, os.Truncate(path, int64(end)))
 	b = restartWithout(restartWithout(b, store), store, "*/"+log.LossFile)
-	kafkatest.WaitFor(t, func() bool {
-		return strings.Contains(fmt.Sprint(brokertest.Part[*health.Checks](b).Problems()), ": offsets 20 to 29 are neither")
-	})
 	awaitObjects(t, store, 0, 10, 20, 30, 30)
-	kafkatest.WaitFor(t, func() bool { return len(b.Dial().Fetch(topic, 0, 10, time.Second).RecordBatches) > 0 })
+	awaitWhole(b, store, 0)
 }
 
 func TestLogThatBeganAgainDoesNotCountAsCopied(t *testing.T) {

@@ -12,17 +12,6 @@ import (
 	"gregor/log"
 )
 
-// epochAt returns the leader epoch of an offset, given the first offset of each epoch.
-func epochAt(starts map[int32]int64, offset int64) int32 {
-	found := int32(replica.NoEpoch)
-	for epoch, start := range starts {
-		if start <= offset {
-			found = max(found, epoch)
-		}
-	}
-	return found
-}
-
 func startsByEpoch(history []log.EpochStart) map[int32]int64 {
 	starts := map[int32]int64{}
 	for _, e := range history {
@@ -31,7 +20,9 @@ func startsByEpoch(history []log.EpochStart) map[int32]int64 {
 	return starts
 }
 
-func lastEpoch(m *layout.Manifest) int32 { return epochAt(m.Segment.LeaderEpochs, m.Segment.EndOffset) }
+func lastEpoch(m *layout.Manifest) int32 {
+	return layout.EpochAt(m.Segment.LeaderEpochs, m.Segment.EndOffset)
+}
 
 // newest chooses as an election does: after an unclean election or a restore, a longer log may be a dead one.
 func newest(copies []*layout.Manifest) *layout.Manifest {
@@ -57,8 +48,8 @@ func lineage(last *layout.Manifest, copies []*layout.Manifest, history []log.Epo
 		if m.Segment.StartOffset > offset || m.Segment.EndOffset < offset {
 			continue
 		}
-		has, want := epochAt(m.Segment.LeaderEpochs, offset), epochAt(starts, offset)
-		if has == want || want == replica.NoEpoch && has <= epochAt(next.LeaderEpochs, next.StartOffset) {
+		has, want := layout.EpochAt(m.Segment.LeaderEpochs, offset), layout.EpochAt(starts, offset)
+		if has == want || want == replica.NoEpoch && has <= layout.EpochAt(next.LeaderEpochs, next.StartOffset) {
 			chain = append(chain, m)
 		}
 	}

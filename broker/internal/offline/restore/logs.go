@@ -9,7 +9,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/mirrorlog"
 	"gregor/internal/tierlog"
@@ -97,26 +96,12 @@ func (p *plan) segmentRecords(all []*partition) map[*partition][]backup.Record {
 		for _, m := range part.segments {
 			id := segments.Partition{Topic: part.Topic, TopicID: m.Segment.TopicID, Index: part.Index}
 			home := metadata.partition(id.MetadataPartition(len(metadata.partitions)))
-			for _, r := range id.History(finishedSegment(m)) {
+			for _, r := range id.History(segments.FromManifest(m)) {
 				records[home] = append(records[home], backup.Record{Timestamp: p.made.UnixMilli(), Value: r.Encode()})
 			}
 		}
 	}
 	return records
-}
-
-func finishedSegment(m *layout.Manifest) segments.Segment {
-	s := segments.Segment{
-		ID: m.Segment.ID, Start: m.Segment.StartOffset, End: m.Segment.EndOffset, MaxTimestamp: m.Segment.MaxTimestamp,
-		Size: int32(m.Size), CopiedAt: uint32(m.Segment.EventTimestamp / 1000), State: segments.CopyFinished,
-		TxnIndexEmpty: m.Indexes.Transaction == nil,
-	}
-	var epochs []log.EpochStart
-	for epoch, start := range m.Segment.LeaderEpochs {
-		epochs = append(epochs, log.EpochStart{Epoch: epoch, Start: start})
-	}
-	s.SetEpochs(epochs)
-	return s
 }
 
 func appendRecords(l *log.Log, epoch int32, records []backup.Record) error {

@@ -85,12 +85,14 @@ func (p *plan) readManifests(ctx context.Context, objects map[layout.Name]int) (
 	return copies, err
 }
 
-func unreadable(err error, name layout.Name) error {
+func unreadable(err error, name layout.Name) error { return withDryRun(layout.Unreadable(err, name)) }
+
+// withDryRun completes the advice of layout.Unreadable.
+func withDryRun(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return fmt.Errorf("%w; if the segment is damaged, move %s out of the bucket and see with --dry-run what remains",
-		err, name.Manifest())
+	return fmt.Errorf("%w and see with --dry-run what remains", err)
 }
 
 // choose sets the segments and offsets of a partition whose start is that of the backup, and returns notes for the user.

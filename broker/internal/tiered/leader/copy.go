@@ -26,10 +26,14 @@ const (
 // ErrLeftovers means that Delete has to succeed before the next copy.
 var ErrLeftovers = errors.New("earlier attempts to copy have failed, and their objects are not deleted yet")
 
-// Copy copies the next segment, and reports whether there was one.
+// Copy copies the next segment, and reports whether there was one. Copies that the metadata has lost come first.
 func (s *Session) Copy(ctx context.Context) (copied bool, err error) {
 	if !s.Claimed() {
 		return false, nil
+	}
+	if s.searchDue() {
+		err = s.searchStore(ctx)
+		return err == nil, err
 	}
 	a := attempt{Session: s, ctx: ctx}
 	defer a.end()

@@ -2,11 +2,9 @@ package leader
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"gregor/broker/internal/tiered/layout"
-	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
 )
@@ -32,7 +30,7 @@ func (s *Session) resume(ctx context.Context, p segments.Partition, segment segm
 	if err == nil {
 		err = layout.Probe(ctx, s.shared.Store, p.Name(segment))
 	}
-	if errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrDamaged) {
+	if isIncomplete(err) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.incomplete[segment.ID] = true

@@ -53,8 +53,9 @@ func (s *Session) Review(ctx context.Context) (w Work, err error) {
 	w.Since = s.dueSince(w.Backlog, time.UnixMilli(state.Now))
 	if s.Claimed() {
 		_, resumes := s.nextToResume(&state)
-		w.Copy, w.Delete = w.Ready || resumes, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
 		w.Missing, w.Restarted = s.findGaps(&state), s.findRestart(&state)
+		w.Copy = w.Ready || resumes || s.searchDue()
+		w.Delete = len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
 	} else if len(state.Losses) > 0 && remote.Version > 0 { // a log that lacks copied records cannot claim
 		w.Missing = s.findGaps(&state)
 	}
@@ -143,11 +144,26 @@ func (s *Session) findGaps(state *plan.State) error {
 	if s.intact = len(gaps) == 0; s.intact {
 		return nil
 	}
+	fix := "the leader looks for them in the store once it can tier the partition"
+	switch search := s.wantSearch(); {
+	case search.conflict != nil:
+		fix = search.conflict.Error() + ", and restart this broker"
+	case search.done:
+		fix = "the store has no complete segment with them: put its objects back, and restart this broker"
+	}
+	return GapError(gaps, fix)
+}
+
+// GapError describes offsets that are in neither tier. It returns nil if there are none.
+func GapError(gaps []plan.Gap, fix string) error {
+	if len(gaps) == 0 {
+		return nil
+	}
 	var ranges []string
 	for _, gap := range gaps {
 		ranges = append(ranges, fmt.Sprintf("offsets %d to %d", gap.From, gap.Next-1))
 	}
 	return fmt.Errorf("%s are neither on this broker nor listed in __remote_log_metadata, so consumers and retention "+
-		"wait there; if that topic has lost records, gregor restore finds the segments in the store again; only to give "+
-		"them up for good, delete the records below %d", strings.Join(ranges, ", "), gaps[len(gaps)-1].Next)
+		"wait there; %s; only to give them up for good, delete the records below %d",
+		strings.Join(ranges, ", "), fix, gaps[len(gaps)-1].Next)
 }

@@ -67,6 +67,7 @@ type Session struct {
 	swept   map[[16]byte]time.Time // segments whose objects were deleted once, and have to be deleted again
 	// incomplete has the unfinished copies whose objects resume did not find.
 	incomplete map[[16]byte]bool
+	search     searchState
 
 	// Only Review uses these.
 	seen   []sighting
@@ -128,7 +129,8 @@ func (s *Session) change(ctx context.Context, decide func(*plan.State) ([]segmen
 		return err
 	}
 	if s.log != nil && (!s.Claimed() || len(records) > 0 && state.Start != remote.LogStart) {
-		records = append(records, remote.Partition.Claim(segments.Leader{Epoch: s.epoch, LogStart: state.Start}))
+		claim := segments.Leader{Epoch: s.epoch, LogStart: state.Start, Purges: state.Purge}
+		records = append(records, remote.Partition.Claim(claim))
 	}
 	if len(records) == 0 {
 		return nil

@@ -148,12 +148,25 @@ func (p *partition) MoveStart(offset int64) error {
 
 // finishPurge moves the log start past records that an earlier leader has purged. That leader may have had them locally.
 func (p *partition) finishPurge() {
-	set := p.journal.Known().Set
-	purged := set != nil && set.Version > 0 && len(set.Finished) == 0 &&
-		!slices.ContainsFunc(set.Unfinished, func(s segments.Segment) bool { return s.State == segments.CopyStarted })
-	if purged && p.role.leads && !p.role.enabled && p.Err() == nil && hasRemoteOnly(p.replica) {
+	if purged(p.journal.Known().Set) && p.role.leads && !p.role.enabled && p.Err() == nil && hasRemoteOnly(p.replica) {
 		_ = p.MoveStart(p.LocalStart()) // the next poll tries again
 	}
+}
+
+// purged needs the claim of a leader that purged, because metadata that has lost its records lists no segments either.
+func purged(set *segments.Set) bool {
+	return set != nil && set.Purging && len(set.Finished) == 0 &&
+		!slices.ContainsFunc(set.Unfinished, func(s segments.Segment) bool { return s.State == segments.CopyStarted })
+}
+
+// missingWhileOff names the offsets that are in neither tier, for a leader that has no session to find them.
+func (p *partition) missingWhileOff(known segments.Known) error {
+	if !p.role.leads || p.session != nil || known.Set == nil || known.At.Before(p.since) || purged(known.Set) {
+		return nil
+	}
+	local := plan.Local{LocalStart: p.LocalStart(), Start: p.replica.Log.StartOffset(), Lineage: p.lineage()}
+	gaps := plan.State{Local: local, Remote: known.Set}.Gaps()
+	return leader.GapError(gaps, "to have the store searched for them, set remote.storage.enable=true")
 }
 
 // outline changes whenever a review could find something new, other than by the passing of time.

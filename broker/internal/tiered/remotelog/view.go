@@ -83,14 +83,15 @@ func (s *Service) Status(r *replica.Partition) (status Status) {
 	if known.Set != nil {
 		status.RemoteBytes, status.RemoteSegments = known.Set.Bytes, len(known.Set.Finished)
 	}
+	missing := p.missingWhileOff(known)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.role.enabled {
 		status.PendingBytes, status.PendingSegments, status.PendingSince = p.work.Bytes, p.work.Segments, p.work.Since
 	}
-	status.Missing = p.work.Missing
+	status.Missing = cmp.Or(p.work.Missing, missing)
 	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting],
-		p.work.Missing, p.work.Restarted, known.Err)
+		status.Missing, p.work.Restarted, known.Err)
 	if status.Err == nil && p.role.enabled && p.role.leads {
 		status.Err = s.metadata.CheckReplicas(p.id, len(r.Leadership().Replicas))
 	}

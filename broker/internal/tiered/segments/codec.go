@@ -21,6 +21,7 @@ const (
 	tagTxnIndexEmpty = 0
 	tagLastBatchCRC  = 10000
 	tagLeader        = 10001
+	tagPurges        = 10002 // has no content, and follows tagLeader
 )
 
 var errDamaged = errors.New("the record of a remote segment is damaged")
@@ -59,6 +60,9 @@ func (r Record) Encode() []byte {
 	}
 	if r.Leader != nil {
 		tags.Set(tagLeader, kbin.AppendInt64(kbin.AppendInt32(nil, r.Leader.Epoch), r.Leader.LogStart))
+		if r.Leader.Purges {
+			tags.Set(tagPurges, nil)
+		}
 	}
 	return tags.AppendEach(kbin.AppendUvarint(b, uint32(tags.Len())))
 }
@@ -125,7 +129,9 @@ func (r *Record) readTags(in *kbin.Reader) bool {
 		case tag == tagLastBatchCRC && r.Kind == KindSegment:
 			r.Segment.LastBatchCRC = field.Uint32()
 		case tag == tagLeader:
-			r.Leader = &Leader{field.Int32(), field.Int64()}
+			r.Leader = &Leader{Epoch: field.Int32(), LogStart: field.Int64()}
+		case tag == tagPurges && r.Leader != nil:
+			r.Leader.Purges = true
 		}
 		if !field.Ok() {
 			return false

@@ -24,7 +24,7 @@ func examples() []Record {
 	sealed.LastBatchCRC = 0xcafe
 	all := []Record{
 		orders.Started(s), orders.Update(custom, CopyFinished), orders.Deleting(DeletionStarted),
-		orders.Started(sealed), orders.Claim(Leader{5, 120}),
+		orders.Started(sealed), orders.Claim(Leader{5, 120, false}), orders.Claim(Leader{5, 120, true}),
 	}
 	for i := range all {
 		all[i].Broker, all[i].Time = 7, 1700000001000

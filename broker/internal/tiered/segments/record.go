@@ -35,6 +35,8 @@ type Record struct {
 type Leader struct {
 	Epoch    int32
 	LogStart int64
+	// Purges says that tiered storage was turned off with remote.log.delete.on.disable.
+	Purges bool
 }
 
 // Started returns the record that must be durable before any object of s is stored.

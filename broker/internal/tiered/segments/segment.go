@@ -66,6 +66,21 @@ type Segment struct {
 	rare    *rareFields
 }
 
+// FromManifest returns the finished segment that a manifest describes.
+func FromManifest(m *layout.Manifest) Segment {
+	s := Segment{
+		ID: m.Segment.ID, Start: m.Segment.StartOffset, End: m.Segment.EndOffset, MaxTimestamp: m.Segment.MaxTimestamp,
+		Size: int32(m.Size), CopiedAt: uint32(m.Segment.EventTimestamp / 1000), State: CopyFinished,
+		TxnIndexEmpty: m.Indexes.Transaction == nil,
+	}
+	var epochs []log.EpochStart
+	for epoch, start := range m.Segment.LeaderEpochs {
+		epochs = append(epochs, log.EpochStart{Epoch: epoch, Start: start})
+	}
+	s.SetEpochs(epochs)
+	return s
+}
+
 // rareFields holds what most segments do not have. It is immutable.
 type rareFields struct {
 	epochs []log.EpochStart // nil if there is only one

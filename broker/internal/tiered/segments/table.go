@@ -16,6 +16,8 @@ type Header struct {
 	LeaderEpoch int32 `json:"leader_epoch"`
 	// LogStart is the log start offset of the leader that wrote last. Segments below it may have been deleted.
 	LogStart int64 `json:"log_start"`
+	// Purging says that the leader that wrote last was told to delete all segments.
+	Purging bool `json:"purging,omitempty"`
 	// Deleted says that the topic is deleted, and that all segments are to go.
 	Deleted bool `json:"deleted,omitempty"`
 }
@@ -65,7 +67,7 @@ func (t *Table) Set() *Set {
 func (t *Table) Apply(r Record, version int64) {
 	t.set.Version = version
 	if r.Leader != nil {
-		t.set.LeaderEpoch, t.set.LogStart = r.Leader.Epoch, r.Leader.LogStart
+		t.set.LeaderEpoch, t.set.LogStart, t.set.Purging = r.Leader.Epoch, r.Leader.LogStart, r.Leader.Purges
 	}
 	switch r.Kind {
 	case KindSegment:
@@ -186,7 +188,7 @@ func (s *Set) Records() iter.Seq[[]Record] {
 				}
 			}
 		}
-		header := []Record{s.Partition.Claim(Leader{s.LeaderEpoch, s.LogStart})}
+		header := []Record{s.Partition.Claim(Leader{s.LeaderEpoch, s.LogStart, s.Purging})}
 		if s.Deleted {
 			header = append(header, s.Partition.Deleting(DeletionStarted))
 		}

@@ -20,7 +20,7 @@ const (
 	lateAfter = 15 * time.Minute
 	// damageShown is how long a damaged object is reported after a consumer last asked for it.
 	damageShown = time.Hour
-	// maxNamed bounds the partitions whose missing offsets are reported. All of them count as failing.
+	// maxNamed bounds the partitions whose missing offsets are reported.
 	maxNamed = 100
 )
 
@@ -146,10 +146,7 @@ func (r *Reporter) Problems() (problems []health.Problem) {
 		warn("remote_object_damaged", "could not serve a consumer, because an object in the remote store is missing "+
 			"or damaged; its log names the object")
 	}
-	if total.Failing > 0 {
-		problems = append(problems, r.missingOffsets()...)
-	}
-	return problems
+	return append(problems, r.missingOffsets()...)
 }
 
 func (r *Reporter) missingOffsets() (problems []health.Problem) {
