@@ -129,12 +129,15 @@ func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
 		Catalog:     b.replicas.Catalog(),
 		Groups:      s.coordinators.groups,
 		GroupConfig: s.server.groupConfig,
+		Peers:       s.controlPlane.peers,
 		Relay:       b.newRelay(),
 		Losses:      s.records.losses,
 		SkipDeleted: s.records.shareFetches.SkipDeleted,
 		Logger:      b.logger,
 	})
 	b.maintenance.SetGroups(tracker)
+	s.controlPlane.topics.BeforeDelete = tracker.BeforeTopicsDeleted
+	s.coordinators.groups.BeforeShareCall = tracker.BeforeShareCall
 	return tracker
 }
 

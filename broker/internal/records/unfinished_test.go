@@ -55,14 +55,16 @@ func (j *jobs) commit(group string, offset int64) {
 }
 
 // startShareGroup creates the share group at offset 0.
-func (j *jobs) startShareGroup() {
+func (j *jobs) startShareGroup() { j.resetShareGroup(0) }
+
+func (j *jobs) resetShareGroup(offset int64) {
 	j.T.Helper()
 	j.admin.FindCoordinator(group)
 	req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-		{Topic: jobTopic, Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
+		{Topic: jobTopic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},
 	}}
 	kafkatest.WaitFor(j.T, func() bool {
-		return kafkatest.Do[*kmsg.AlterShareGroupOffsetsResponse](j.admin, 0, req).ErrorCode == 0 && j.storedStart() == 0
+		return kafkatest.Do[*kmsg.AlterShareGroupOffsetsResponse](j.admin, 0, req).ErrorCode == 0 && j.storedStart() == offset
 	})
 }
 

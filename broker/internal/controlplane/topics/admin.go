@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 
@@ -68,6 +69,10 @@ func (standalone) RetryDeletions()            {}
 
 // Admin changes topics.
 type Admin struct {
+	// BeforeDelete is called without a lock before a client's topics are deleted, and its result with those that were.
+	// It may be set before the first request.
+	BeforeDelete func(context.Context, []*replica.Topic) (deleted func(names []string))
+
 	replicas  *replica.Manager
 	catalog   *replica.Catalog
 	control   *controller.Controller

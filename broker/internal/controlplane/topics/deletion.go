@@ -36,6 +36,10 @@ func (a *Admin) delete(ctx context.Context, topics []*replica.Topic, by slog.Att
 	for i, t := range topics {
 		names[i] = t.Name
 	}
+	deleted := func([]string) {}
+	if a.BeforeDelete != nil {
+		deleted = a.BeforeDelete(ctx, topics)
+	}
 	a.retryLater(a.FinishDeletions(ctx, nil))
 	defer a.replicas.Locks().Lock(names...)()
 	if !a.announcer.Ready() {
@@ -47,7 +51,11 @@ func (a *Admin) delete(ctx context.Context, topics []*replica.Topic, by slog.Att
 			current = append(current, t.Name)
 		}
 	}
-	return a.DeleteLocked(ctx, current, by)
+	if err := a.DeleteLocked(ctx, current, by); err != nil {
+		return err
+	}
+	deleted(current)
+	return nil
 }
 
 // DeleteLocked deletes topics of the catalog whose locks the caller holds. It marks them in the metadata, removes them

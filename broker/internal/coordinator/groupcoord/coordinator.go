@@ -40,6 +40,9 @@ type Config struct {
 // Coordinator is a broker's group coordinator.
 type Coordinator struct {
 	*coordinator.Runtime[*shard]
+	// BeforeShareCall may be set before the coordinator is given partitions.
+	BeforeShareCall ShareCallHook
+
 	config Config
 	limits group.Config
 	topics *topicCache

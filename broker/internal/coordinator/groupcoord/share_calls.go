@@ -19,6 +19,9 @@ type ShareState interface {
 	ReadSummary(context.Context, []sharestate.Key) []sharecoord.Summary
 }
 
+// ShareCallHook is called before the offsets of a share group are set or deleted, and its result afterwards. No lock is held.
+type ShareCallHook func(ctx context.Context, group string, call *sharegroup.Call) (done func(sharegroup.Outcome))
+
 // task is a waiter that goes on in a goroutine of its own.
 type task struct {
 	c   *Coordinator
@@ -91,6 +94,10 @@ func (s *shareCall) report(m *machine, at group.Instant, o sharegroup.Outcome) (
 // send blocks until the share coordinator has responded for every partition, or its client has given up.
 func (s *shareCall) send(ctx context.Context) sharegroup.Outcome {
 	o := sharegroup.Outcome{Failed: make(map[assignor.Partition]*kerr.Error)}
+	if before := s.shard.c.BeforeShareCall; before != nil {
+		done := before(ctx, s.group, s.Call)
+		defer func() { done(o) }()
+	}
 	s.delete(ctx, &o)
 	s.initialize(ctx, &o)
 	if len(o.Failed) > 0 && ctx.Err() == nil {

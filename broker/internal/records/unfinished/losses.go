@@ -24,6 +24,12 @@ const (
 	Compacted Reason = "compacted"
 	// Missing offsets are a gap in a topic that is not compacted, such as an accepted loss.
 	Missing Reason = "missing"
+	// TopicDeleted records were unfinished when their topic was deleted.
+	TopicDeleted Reason = "topic_deleted"
+	// GroupDeleted records were unfinished when their share group, or its offsets, were deleted.
+	GroupDeleted Reason = "group_deleted"
+	// Reset records were passed over by a reset of a share group's offsets.
+	Reset Reason = "reset"
 	// DeadLetterDeleted records were removed from a dead-letter topic that names no groups. They belong to no group.
 	DeadLetterDeleted Reason = "dead_letter_deleted"
 )
@@ -42,12 +48,20 @@ func (r Reason) message() string {
 	case Missing:
 		return "a share group has passed offsets that the log does not have, as after an accepted loss; " +
 			"produce these jobs again if they are needed"
+	case TopicDeleted:
+		return "a topic was deleted before a group had finished its records"
+	case GroupDeleted:
+		return "a share group or its offsets were deleted before it had finished its records"
+	case Reset:
+		return "a share group was reset past records that it had not finished; " +
+			"to deliver them, reset it to first_offset before retention deletes them"
 	case DeadLetterDeleted:
 		return "dead letters were deleted that may not have been replayed; " +
 			"to keep them until then, run gregor queue create for their queue"
 	}
 	return "records were deleted before a group had finished them; " +
-		"retention waits only for the topic's gregor.retention.groups, and a trim waits for none"
+		"retention waits only for the topic's gregor.retention.groups, and a trim waits for none; " +
+		"to make retention wait for the group of a queue, run gregor queue create again"
 }
 
 // maxCounters bounds the memory, since clients choose the names of groups.

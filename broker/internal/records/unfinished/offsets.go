@@ -30,16 +30,29 @@ type topicOffsets struct {
 	ID [16]byte `json:"id"`
 	// Offsets is by partition. An offset is nil if its share coordinator has not answered.
 	Offsets map[int32]*int64 `json:"offsets"`
+	// Finished counts, by partition, the offsets after its start offset that a share group has finished.
+	Finished map[int32]int64 `json:"finished,omitempty"`
 }
 
-func (g *groupOffsets) set(t *replica.Topic, partition int32, offset *int64) {
+func (g *groupOffsets) set(t *replica.Topic, partition int32, offset *int64, finished int64) {
 	if t == nil {
 		return
 	}
 	if g.Topics[t.Name] == nil {
-		g.Topics[t.Name] = &topicOffsets{t.ID, map[int32]*int64{}}
+		g.Topics[t.Name] = &topicOffsets{t.ID, map[int32]*int64{}, map[int32]int64{}}
 	}
 	g.Topics[t.Name].Offsets[partition] = offset
+	if finished > 0 {
+		g.Topics[t.Name].Finished[partition] = finished
+	}
+}
+
+// in returns the group's offsets in a topic, or nil. g may be nil.
+func (g *groupOffsets) in(t *replica.Topic) *topicOffsets {
+	if g == nil || g.Topics[t.Name] == nil || g.Topics[t.Name].ID != t.ID {
+		return nil
+	}
+	return g.Topics[t.Name]
 }
 
 // find returns the first offset of p that the group needs. g is nil if the coordinator has not answered.
@@ -47,8 +60,8 @@ func (g *groupOffsets) find(p *replica.Partition) (int64, maintenance.Basis) {
 	if g == nil {
 		return 0, maintenance.OffsetUnknown
 	}
-	t := g.Topics[p.Topic.Name]
-	if t == nil || t.ID != p.Topic.ID {
+	t := g.in(p.Topic)
+	if t == nil {
 		return 0, maintenance.OffsetMissing
 	}
 	switch offset, listed := t.Offsets[p.Index]; {
@@ -65,6 +78,17 @@ func (g *groupOffsets) find(p *replica.Partition) (int64, maintenance.Basis) {
 
 // Register lets other brokers ask for the offsets of the groups that this one coordinates.
 func (t *Tracker) Register(r *relay.Registry) { relay.AnswerBrokers(r, offsetsQuestion, t.answer) }
+
+// askWithQueues is ask for the named groups and those with a dead-letter topic. Such a group works on a queue, so its
+// losses count even if no topic names it.
+func (t *Tracker) askWithQueues(ctx context.Context, named []string) map[string]*groupOffsets {
+	groups := append(t.config.GroupConfig.WithDeadLetters(), named...)
+	if len(groups) == 0 {
+		return nil
+	}
+	slices.Sort(groups)
+	return t.ask(ctx, slices.Compact(groups))
+}
 
 // ask returns the offsets of the groups whose coordinators answer. It sends one request to each broker.
 func (t *Tracker) ask(ctx context.Context, groups []string) map[string]*groupOffsets {
@@ -106,7 +130,7 @@ func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*grou
 		g := &groupOffsets{Topics: map[string]*topicOffsets{}}
 		err := c.Groups.View(id, func(v groupcoord.View) {
 			for at, committed := range v.Offsets {
-				g.set(c.Catalog.ByName(at.Topic), at.Number, new(committed.Offset))
+				g.set(c.Catalog.ByName(at.Topic), at.Number, new(committed.Offset), 0)
 			}
 			keys = v.ShareKeys(keys)
 		})
@@ -123,7 +147,7 @@ func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*grou
 			offset = &starts[i].Offset
 		}
 		found[key.Group].Share = true
-		found[key.Group].set(c.Catalog.ByID(key.TopicID), key.Partition, offset)
+		found[key.Group].set(c.Catalog.ByID(key.TopicID), key.Partition, offset, starts[i].Complete)
 	}
 	return found, nil
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
@@ -27,6 +28,8 @@ type Config struct {
 	Catalog     *replica.Catalog
 	Groups      *groupcoord.Coordinator
 	GroupConfig *groupconfig.Source
+	// Peers reaches the leaders of partitions.
+	Peers cluster.Client
 	// Relay is for the Tracker's own questions.
 	Relay  *relay.Registry
 	Losses *Losses
@@ -130,13 +133,7 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	// A group with a dead-letter topic works on a queue, so its losses count even if no topic names it.
-	groups := append(t.watchAll(), t.config.GroupConfig.WithDeadLetters()...)
-	slices.Sort(groups)
-	var offsets map[string]*groupOffsets
-	if len(groups) > 0 {
-		offsets = t.ask(ctx, slices.Compact(groups))
-	}
+	offsets := t.askWithQueues(ctx, t.watchAll())
 	if ctx.Err() != nil {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/log"
 )
 
 // HighWatermarks returns the high watermark of each partition whose leader is available. It asks other leaders through
@@ -13,7 +14,19 @@ import (
 func HighWatermarks(
 	ctx context.Context, peers cluster.Client, partitions []*replica.Partition,
 ) map[*replica.Partition]int64 {
-	ends := make(map[*replica.Partition]int64, len(partitions))
+	return askLeaders(ctx, peers, partitions, timeLatest, (*log.Log).HighWatermark)
+}
+
+// LogStarts is like HighWatermarks for the log start offsets.
+func LogStarts(ctx context.Context, peers cluster.Client, partitions []*replica.Partition) map[*replica.Partition]int64 {
+	return askLeaders(ctx, peers, partitions, timeEarliest, (*log.Log).StartOffset)
+}
+
+// askLeaders lists the offsets for a special timestamp. local gives the same offset of a log that this broker leads.
+func askLeaders(
+	ctx context.Context, peers cluster.Client, partitions []*replica.Partition, timestamp int64, local func(*log.Log) int64,
+) map[*replica.Partition]int64 {
+	found := make(map[*replica.Partition]int64, len(partitions))
 	byLeader := make(map[int32][]*replica.Partition)
 	seen := map[*replica.Partition]bool{nil: true}
 	for _, p := range partitions {
@@ -23,7 +36,7 @@ func HighWatermarks(
 		seen[p] = true
 		switch l := p.Leadership(); {
 		case l.IsLeader && p.Log != nil:
-			ends[p] = p.Log.HighWatermark()
+			found[p] = local(p.Log)
 		case !l.IsLeader && l.Leader != replica.NoLeader:
 			byLeader[l.Leader] = append(byLeader[l.Leader], p)
 		}
@@ -32,16 +45,16 @@ func HighWatermarks(
 	var running sync.WaitGroup
 	for id, led := range byLeader {
 		running.Go(func() {
-			offsets := (&remote{peers: peers, id: id}).listOffsets(ctx, led, timeLatest, readUncommitted)
+			offsets := (&remote{peers: peers, id: id}).listOffsets(ctx, led, timestamp, readUncommitted)
 			mu.Lock()
 			defer mu.Unlock()
 			for _, p := range led {
-				if end, ok := offsets[p.ID()]; ok {
-					ends[p] = end
+				if offset, ok := offsets[p.ID()]; ok {
+					found[p] = offset
 				}
 			}
 		})
 	}
 	running.Wait()
-	return ends
+	return found
 }

@@ -134,6 +134,9 @@ func (f *facts) retentionNotes() (notes []string) {
 			{unfinished.GivenUp, "The group gave up %s of %s without a dead letter."},
 			{unfinished.Compacted, "Compaction removed at least %s of %s that the group had not finished."},
 			{unfinished.Missing, "The group passed %s of %s that the log had lost."},
+			{unfinished.TopicDeleted, "The group had not finished %s of %s when that topic was deleted."},
+			{unfinished.GroupDeleted, "The group had not finished %s of %s when its offsets were deleted."},
+			{unfinished.Reset, "A reset skipped %s of %s that the group had not finished."},
 		} {
 			if n := r.Lost[loss.reason]; n > 0 {
 				notes = append(notes, fmt.Sprintf(loss.format, prose.Count(n, "record"), topic))
