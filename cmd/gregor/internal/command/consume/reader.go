@@ -16,6 +16,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -69,7 +70,7 @@ type Reader struct {
 
 // NewReader connects and turns the positions into offsets. The caller must call Run.
 func NewReader(ctx context.Context, cluster *connect.Options, s Selection, warnings io.Writer) (*Reader, error) {
-	control, err := cluster.Client(ctx, kgo.MetadataMinAge(idleAfter))
+	control, err := cluster.Client(ctx, append(question.ClientOptions(), kgo.MetadataMinAge(idleAfter))...)
 	if err != nil {
 		return nil, err
 	}

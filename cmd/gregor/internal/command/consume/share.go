@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 )
 
 // maxShareRecords limits the records that are locked for this member while the output is blocked.
@@ -156,6 +157,11 @@ func (r *Reader) startsAtEnd(ctx context.Context) bool {
 	if err != nil || len(resp.Resources) != 1 || len(resp.Resources[0].Configs) != 1 {
 		return false
 	}
-	value := resp.Resources[0].Configs[0].Value
-	return value != nil && *value == "latest"
+	reset := resp.Resources[0].Configs[0]
+	if reset.Value == nil || *reset.Value != "latest" {
+		return false
+	}
+	// A broker that has lost its settings takes earliest as the default, and does not describe that.
+	settingsLost := func(p question.Problem) bool { return p.Kind == "settings_lost" }
+	return reset.Source == kmsg.ConfigSourceGroupConfig || !slices.ContainsFunc(question.Problems(ctx, r.control), settingsLost)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -67,6 +69,22 @@ func TestNewShareGroupSaysThatItSkipsRecords(t *testing.T) {
 		if strings.Contains(warnings.String(), "starts at its end") != want {
 			t.Errorf("group %s: got %q", group, warnings.String())
 		}
+	}
+}
+
+func TestNewShareGroupSkipsNothingAfterSettingsWereLost(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	b := clitest.StartBroker(t, "log.dirs="+dir)
+	b.CreateTopic("t", 1)
+	b.Produce(&kgo.Record{Topic: "t", Value: []byte("a")})
+	clitest.Check(t, b.Shutdown(t.Context()))
+	clitest.Check(t, os.Remove(filepath.Join(dir, "gregor-meta.db")))
+
+	b = clitest.StartBroker(t, "log.dirs="+dir)
+	stdout, stderr, err := b.Command(Command).Run("t", "--share", "new", "-c", "1")
+	if stdout != "a\n" || stderr != "" || err != nil {
+		t.Errorf("got %q, the warnings %q and the error %v", stdout, stderr, err)
 	}
 }
 
