@@ -162,13 +162,6 @@ func (s *State) HasContext(context string) bool {
 	return context == DefaultContext || config != nil || mode != "" || s.highest[context] > 0
 }
 
-// Retired returns, by context, the highest id that compaction may remove from the log.
-func (s *State) Retired() map[string]int32 {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return maps.Clone(s.retired)
-}
-
 // Highest returns the highest id that each context has seen.
 func (s *State) Highest() map[string]int32 {
 	s.mu.RLock()

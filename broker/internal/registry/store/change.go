@@ -27,6 +27,9 @@ func (s *Shard) Change(ctx context.Context, plan func(IDs) ([]model.Record, erro
 	if err := cmp.Or(refusal, ctx.Err()); err != nil {
 		return err
 	}
+	if err := s.ids.retirePlanned(ctx, records); err != nil {
+		return err
+	}
 	appended, _, err := coordinator.Append(s.Log, batch.Options{}, records)
 	switch {
 	case coordinator.HasMoved(err):

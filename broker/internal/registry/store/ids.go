@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -11,8 +12,8 @@ import (
 	"gregor/broker/meta"
 )
 
-// retiredPath has a node for each context, with the highest id that was deleted permanently. Records in other topics
-// may still carry it, although the log has no trace of it if another registry has deleted it, or the topic is new.
+// retiredPath has a node for each context, with the highest id that was given out. Records in other topics may carry it
+// although the log has no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is new.
 const retiredPath = "/gregor/retired-schema-ids"
 
 // IDs gives out ids. It may be used only while a change is planned.
@@ -48,6 +49,23 @@ func (i IDs) Retire(ctx context.Context, schemaContext string, id int32) error {
 	}
 	i.saved[schemaContext] = id
 	return nil
+}
+
+// retireAll retires every id that a state has seen.
+func (i IDs) retireAll(ctx context.Context, state *model.State) (err error) {
+	for schemaContext, id := range state.Highest() {
+		err = cmp.Or(err, i.Retire(ctx, schemaContext, id))
+	}
+	return err
+}
+
+// retirePlanned retires the ids of records before they are written, so that no client sees an id that only the log has.
+func (i IDs) retirePlanned(ctx context.Context, records []model.Record) error {
+	planned := model.NewState()
+	for _, r := range records {
+		_ = planned.Apply(0, r) // the id of a record that is skipped counts too
+	}
+	return i.retireAll(ctx, planned)
 }
 
 func (i IDs) read(ctx context.Context, schemaContext string) (version int32, err error) {

@@ -50,6 +50,7 @@ func (s *Shard) State() *model.State { return s.state }
 // Load implements coordinator.Loadable.
 func (s *Shard) Load(_ context.Context, stop func() bool) (int, error) {
 	err := s.read(stop)
+	s.store.runtime.Go(s.saveIDs)
 	return s.state.Stats().Schemas, cmp.Or(err, s.Partition.Log.Err())
 }
 
@@ -96,8 +97,7 @@ func (s *Shard) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// follow applies what a mirror appends while no request comes. It also saves the ids that another registry has
-// deleted, before compaction removes them.
+// follow applies what a mirror appends while no request comes, and saves its ids.
 func (s *Shard) follow(ctx context.Context) {
 	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
@@ -109,16 +109,21 @@ func (s *Shard) follow(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if s.Err() != nil || s.catchUp(ctx) != nil || s.writing.acquire(ctx) != nil {
-			continue
+		if s.Err() == nil && s.catchUp(ctx) == nil {
+			s.saveIDs(ctx)
 		}
-		limited, cancel := context.WithTimeout(ctx, followInterval)
-		for schemaContext, id := range s.state.Retired() {
-			_ = s.ids.Retire(limited, schemaContext, id) // the next round tries again
-		}
-		cancel()
-		s.writing.release()
 	}
+}
+
+// saveIDs retires the ids that another registry or an older gregor has given out.
+func (s *Shard) saveIDs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, followInterval)
+	defer cancel()
+	if s.writing.acquire(ctx) != nil {
+		return
+	}
+	defer s.writing.release()
+	_ = s.ids.retireAll(ctx, s.state) // follow tries again
 }
 
 // Confirm implements View.
