@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/link"
@@ -210,4 +212,28 @@ func TestMirrorWithMissingOffsetsIsNotPromoted(t *testing.T) {
 	mirror.awaitState("t", mirrorapi.Mirroring)
 	mirror.promoteUntil("")
 	mirror.awaitValues("t", "a", "b", "c")
+}
+
+func TestMirrorWithMissingOffsetsIsCopiedAgain(t *testing.T) {
+	dir := t.TempDir()
+	source, mirror := start(t), startIn(t, dir)
+	source.fill("t")
+	source.commit("g", 2)
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	mirror.awaitValues("t", "a", "b", "c")
+	mirror.awaitOffset("g", 2)
+	mirror.broker.Stop()
+	brokertest.RemoveSegment(t, filepath.Join(dir, "t-0"), 0)
+
+	mirror = startIn(t, dir)
+	const advice = "delete the topic here to copy it again"
+	mirror.await(func(l mirrorapi.Link) bool { return len(l.Topics) == 1 && strings.Contains(l.Topics[0].Reason, advice) })
+	mirror.promoteUntil(advice)
+	deleted := kafkatest.Do[*kmsg.DeleteTopicsResponse](mirror.Client, 5, kafkatest.DeleteTopicsRequest("t"))
+	wantCodes(t, 0, deleted.Topics[0].ErrorCode)
+	mirror.awaitValues("t", "a", "b", "c")
+	mirror.awaitOffset("g", 2)
+	mirror.promoteUntil("")
+	mirror.write("t", "d")
+	mirror.awaitValues("t", "a", "b", "c", "d")
 }

@@ -45,6 +45,10 @@ func (p *partition) report(now int64) link.PartitionReport {
 	}
 	if err := p.Log.CheckComplete(0, r.End); err != nil {
 		r.Loss, r.FirstMissing = err.Error(), p.Log.FirstMissing(0)
+		// Unless the source is known to have the records, the rest of this copy may be all that is left.
+		if s.verified && s.reason == "" && s.failure == "" && s.sourceStart <= r.FirstMissing {
+			r.Loss += "; or, since the source still has these offsets, delete the topic here to copy it again"
+		}
 	}
 	if s.confirmed {
 		r.Generation = p.state.Generation
