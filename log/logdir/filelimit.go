@@ -1,6 +1,9 @@
 package logdir
 
 import (
+	"sync"
+
+	"gregor/internal/filelimit"
 	"gregor/log"
 )
 
@@ -11,6 +14,17 @@ func (o Options) newHandleCache() *log.HandleCache {
 	c := log.NewHandleCache(o.FS, min(quarter, DefaultIdleHandles))
 	c.SetLimits(quarter, quarter)
 	return c
+}
+
+// reserveFiles prepares the process for the open segments of the checkpointed partitions.
+func (s *Set) reserveFiles() (wait func()) {
+	partitions := 0
+	for _, d := range s.live() {
+		partitions += len(d.read[recoveryPoints])
+	}
+	var reserving sync.WaitGroup
+	reserving.Go(func() { filelimit.Reserve(min(partitions, s.opts.FileLimit/2)) })
+	return reserving.Wait
 }
 
 // createBatch is how many new partitions wait for one sync. Each holds its partition.metadata open until then.

@@ -48,6 +48,7 @@ func OpenSet(o SetOptions) (*Set, error) {
 	s.reopenDue.Store(true) // nothing is scheduled before the Set is open
 	err := s.claimAll()
 	if err == nil {
+		defer s.reserveFiles()()
 		err = s.first().format()
 	}
 	if err == nil && o.Locked != nil {
