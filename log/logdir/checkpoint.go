@@ -72,9 +72,13 @@ func parseCheckpoint(b []byte) (offsets, error) {
 	return entries, nil
 }
 
+// nextLine ignores the spaces and blank lines that an editor leaves.
 func nextLine(b []byte) (string, []byte) {
-	line, rest, _ := bytes.Cut(b, []byte("\n"))
-	return string(bytes.TrimSuffix(line, []byte("\r"))), rest
+	end := bytes.IndexAny(b, "\r\n")
+	if end < 0 {
+		end = len(b)
+	}
+	return string(bytes.TrimSpace(b[:end])), bytes.TrimSpace(b[end:])
 }
 
 func parseEntry(line string) (tp TopicPartition, offset int64, ok bool) {

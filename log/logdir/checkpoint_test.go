@@ -24,6 +24,8 @@ func TestParseCheckpoint(t *testing.T) {
 		{"two", "0\n2\na 0 5\nb-c 12 9223372036854775807\n", offsets{{"a", 0}: 5, {"b-c", 12}: 9223372036854775807}},
 		{"no last newline", "0\n1\na 0 5", offsets{{"a", 0}: 5}},
 		{"windows lines", "0\r\n1\r\na 0 5\r\n", offsets{{"a", 0}: 5}},
+		{"carriage returns", "0\r1\ra 0 5\r", offsets{{"a", 0}: 5}},
+		{"spaces and blank lines", "0 \n1\n  \na 0 5\t \n\n\n", offsets{{"a", 0}: 5}},
 		{"nothing", "", nil},
 		{"zeros", strings.Repeat("\x00", 100), nil},
 		{"another version", "1\n0\n", nil},
