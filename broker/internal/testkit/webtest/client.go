@@ -47,7 +47,7 @@ func For(b *brokertest.Broker) *Client {
 func NewClient(t *testing.T, url string) *Client {
 	jar, _ := cookiejar.New(nil) // never fails
 	c := &Client{T: t, URL: url, header: http.Header{}, HTTP: &http.Client{
-		Transport:     &http.Transport{},
+		Transport:     &http.Transport{ExpectContinueTimeout: kafkatest.Timeout},
 		Jar:           jar,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
