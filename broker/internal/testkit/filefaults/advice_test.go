@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/log"
@@ -32,6 +33,12 @@ func (s *scene) startAsAdvised(kind string, rule rule) error {
 	}
 	if file := filepath.Join(s.Dirs[victim], kind); outdated || says(file) {
 		brokertest.Must(s.T, os.Remove(file))
+		err = s.startVictim()
+	}
+	if says("delete " + handover.FileName + " and " + handover.ShutdownFile) {
+		for _, name := range []string{handover.FileName, handover.ShutdownFile} {
+			brokertest.Must(s.T, os.RemoveAll(filepath.Join(s.Dirs[victim], name)))
+		}
 		err = s.startVictim()
 	}
 	if says("delete the object " + owner.Key) {

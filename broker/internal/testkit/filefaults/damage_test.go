@@ -38,20 +38,25 @@ func damageEveryKind(t *testing.T, v variant) {
 	slots := make(chan struct{}, 8)
 	var cases sync.WaitGroup
 	defer cases.Wait()
-	for _, kind := range slices.Sorted(maps.Keys(filesByKind(t, sample.Dirs[victim]))) {
+	kinds := slices.AppendSeq(slices.Collect(maps.Keys(rareKinds(v))), maps.Keys(filesByKind(t, sample.Dirs[victim])))
+	slices.Sort(kinds)
+	for _, kind := range slices.Compact(kinds) {
 		rule, known := rules()[kind]
 		if !known {
 			t.Errorf("%s is a new kind of file; decide what damage to it may do, and add it to rules", kind)
 			continue
 		}
 		damages := []string{"remove", "empty", "shorten", "change", "outdate"}
+		if kind == "partition:gregor-missing-offsets" {
+			damages = damages[1:] // its removal is how an operator accepts the loss
+		}
 		// All cases together take minutes, so by default the seed chooses one damage for each kind.
 		turn := int(crc32.ChecksumIEEE([]byte(kind))) + int(*seed)
 		switch {
 		case kind == "partition":
 			damages = damages[:1]
 		case *all:
-		case testing.Short() || v.nodes > 1 && v.killed == (turn%2 == 0):
+		case testing.Short() || (v.nodes > 1 || rareKinds(v)[kind] != nil) && v.killed == (turn%2 == 0):
 			continue
 		default:
 			damages = damages[turn/2%len(damages):][:1]
@@ -69,6 +74,12 @@ func damageEveryKind(t *testing.T, v variant) {
 // runCase damages all files of a kind at once, and so each type of topic.
 func runCase(t *testing.T, v variant, kind, damage string, rule rule) {
 	s := prepare(t, v)
+	if add := rareKinds(v)[kind]; add != nil {
+		add(s)
+		if filesByKind(t, s.Dirs[victim])[kind] == nil {
+			t.Fatal("the victim has no such file")
+		}
+	}
 	for _, path := range filesByKind(t, s.Dirs[victim])[kind] {
 		random := rand.New(rand.NewPCG(*seed, uint64(crc32.ChecksumIEEE([]byte(t.Name()+path)))))
 		t.Log(path, s.damage(path, damage, random))

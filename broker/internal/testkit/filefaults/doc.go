@@ -3,7 +3,8 @@
 // be whole, or say exactly what is missing.
 //
 // The cases are generated from the files that a broker leaves, so a new kind of file fails until rules_test.go has a
-// rule for it. To run one case with the brokers' logs:
+// rule for it. So does one in the list of docs/design/storage.md; rare_files_test.go adds those that an ordinary run
+// does not leave. To run one case with the brokers' logs:
 //
 //	go test ./broker/internal/testkit/filefaults -all -v -run 'Kind/cluster/kill/gregor-commitlog/change'
 package filefaults

@@ -17,6 +17,7 @@ type rule int
 
 const (
 	staysWhole   rule = iota + 1 // it serves every record
+	keepsWarning                 // it serves every record; the file itself is a warning
 	namesOffsets                 // it serves the other records, and names the missing offsets
 	refusesStart                 // it names the file, and serves every record once that is moved away
 )
@@ -67,26 +68,49 @@ func rules() map[string]rule {
 		"partition:partition.metadata":      staysWhole,
 
 		"partition:tiered-needs-newer-gregor.cleaned:start-and-epochs": staysWhole,
+
+		"gregor-handover.json":             refusesStart,
+		"gregor-meta.location":             staysWhole,
+		"gregor-quorum.oldN:raft.db":       staysWhole,
+		"gregor-settings-lost.txt":         keepsWarning,
+		"N-N.unreplayed":                   staysWhole,
+		"partition:gregor-missing-offsets": namesOffsets,
+		"partition:gregor-set-aside.txt":   keepsWarning,
+		"partition:N-N.damaged":            staysWhole,
+		"partition:N-N.torn":               staysWhole,
+		"partition:N-N.truncated":          staysWhole,
+		"partition:N-N.unconfirmed":        staysWhole,
+		"partition:N-N.unreplayed":         staysWhole,
+		"partition:rebuild-needed":         staysWhole,
+		"partition:rebuild:N.log":          staysWhole,
 	}
 }
 
 // filesByKind returns the relative paths of the files and the partitions in a data directory.
 func filesByKind(t *testing.T, dir string) map[string][]string {
 	kinds := map[string][]string{}
-	partition, number := regexp.MustCompile(`^\w+-\d+\b`), regexp.MustCompile(`\d+`)
 	brokertest.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
-		kind := number.ReplaceAllString(partition.ReplaceAllString(path, "partition"), "N")
+		kind := kindOf(path)
 		if err != nil || entry.IsDir() && kind != "partition" || isTemporary(path) {
 			return err
 		}
-		if kind == "partition/N.log" {
-			kind = "partition/" + positionOf(filepath.Join(dir, path)) + ".log"
+		if kind == "partition:N.log" {
+			kind = "partition:" + positionOf(filepath.Join(dir, path)) + ".log"
 		}
-		kind = strings.ReplaceAll(kind, "/", ":") // a slash would separate subtests
 		kinds[kind] = append(kinds[kind], path)
 		return nil
 	}))
 	return kinds
+}
+
+var (
+	partitionName = regexp.MustCompile(`^[a-z_]+-\d+\b(\.0+-stray)?`)
+	number        = regexp.MustCompile(`\d+`)
+)
+
+func kindOf(path string) string {
+	kind := number.ReplaceAllString(partitionName.ReplaceAllString(path, "partition"), "N")
+	return strings.ReplaceAll(kind, "/", ":") // a slash would separate subtests
 }
 
 // isTemporary reports whether a file exists only during a change. The tests that cut the power cover those.

@@ -34,6 +34,7 @@ func (v variant) String() string {
 // scene is a broker or a cluster, and what its clients were promised.
 type scene struct {
 	*brokertest.Quorum
+	killed    bool
 	settings  []string
 	records   map[string]map[int64]string // by topic and offset: what a read_committed consumer must get
 	starts    map[string]int64
@@ -44,6 +45,7 @@ type scene struct {
 // prepare returns a scene whose victim has ended its second run.
 func prepare(t *testing.T, v variant) *scene {
 	s := &scene{records: map[string]map[int64]string{}, starts: map[string]int64{}, copies: map[string][][]byte{}}
+	s.killed = v.killed
 	s.settings = tieredtest.Settings(t.TempDir(), "node.id", "0",
 		"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",
 		"rlmm.config.remote.log.metadata.topic.num.partitions", "1", "log.cleaner.backoff.ms", "50",
@@ -71,12 +73,16 @@ func prepare(t *testing.T, v variant) *scene {
 	s.scrub()
 	s.copyFiles()
 	s.write(1)
-	if v.killed {
+	s.endRun()
+	return s
+}
+
+func (s *scene) endRun() {
+	if s.killed {
 		s.Brokers[victim].Kill()
 	} else {
 		s.Brokers[victim].Stop()
 	}
-	return s
 }
 
 func (s *scene) startVictim() error {

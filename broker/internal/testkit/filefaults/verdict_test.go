@@ -56,7 +56,7 @@ func (s *scene) wantHealed() {
 func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	brokertest.Must(s.T, s.startAsAdvised(kind, rule))
 	var accepted []health.Problem
-	if rule != staysWhole {
+	if rule >= namesOffsets {
 		s.deleteUnreadable()
 		s.cutDamagedState()
 		accepted = s.acceptLostState()
@@ -67,9 +67,9 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	c := b.Dial()
 	s.eventually(func() error {
 		var named []health.Problem
-		if rule != staysWhole {
+		if rule >= namesOffsets {
 			named = slices.Concat(accepted, problems(b))
-		} else if err := needsNobody(b); err != nil {
+		} else if err := needsNobody(b); err != nil && rule == staysWhole {
 			return err
 		}
 		if err := s.checkRecords(c, named); err != nil {

@@ -1,0 +1,122 @@
+package filefaults_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gregor/broker/internal/storage/handover"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// rareKinds has the kinds that an ordinary run does not leave, each with a step that gives one to a stopped victim.
+func rareKinds(v variant) map[string]func(*scene) {
+	if v.nodes > 1 {
+		return map[string]func(*scene){
+			"gregor-handover.json":       (*scene).takeOverFromKafka,
+			"gregor-quorum.oldN:raft.db": plant("gregor-quorum.old1/raft.db"),
+			"partition:rebuild-needed":   plant("plain-0/rebuild-needed"),
+			"partition:rebuild:N.log":    plant("plain-0/rebuild/00000000000000000000.log"),
+		}
+	}
+	const saved = "plain-0/1798222583000-00000000000000000004"
+	return map[string]func(*scene){
+		"gregor-handover.json":             (*scene).takeOverFromKafka,
+		"gregor-meta.location":             (*scene).moveMetadata,
+		"partition:gregor-missing-offsets": (*scene).loseSegment,
+
+		"gregor-settings-lost.txt":       plant("gregor-settings-lost.txt"),
+		"N-N.unreplayed":                 plant("1798222583000-0.unreplayed"),
+		"partition:N-N.damaged":          plant(saved + ".damaged"),
+		"partition:N-N.torn":             plant(saved + ".torn"),
+		"partition:N-N.truncated":        plant(saved + ".truncated"),
+		"partition:N-N.unreplayed":       plant(saved + ".unreplayed"),
+		"partition:N-N.unconfirmed":      plant("plain-0/00000000000000000004-1.unconfirmed"),
+		"partition:gregor-set-aside.txt": plant("plain-0." + strings.Repeat("0", 32) + "-stray/gregor-set-aside.txt"),
+	}
+}
+
+// plant is for the kinds whose content a broker must not depend on.
+func plant(name string) func(*scene) {
+	return func(s *scene) {
+		path := filepath.Join(s.Dirs[victim], name)
+		brokertest.Must(s.T, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte("any content"), 0o644))
+	}
+}
+
+func (s *scene) takeOverFromKafka() {
+	brokertest.Must(s.T, handover.Read(vfs.OS(), s.Dirs[victim:][:1]).MarkImported(handover.Import{}))
+	s.copyFiles()
+	s.runAgain()
+}
+
+func (s *scene) moveMetadata() {
+	from := s.Dirs[victim]
+	for range 2 { // the first place is for an outdated copy
+		to := s.T.TempDir()
+		brokertest.Must(s.T, os.Rename(filepath.Join(from, meta.FileName), filepath.Join(to, meta.FileName)))
+		s.settings, from = append(s.settings, "metadata.log.dir", to), to
+		s.copyFiles()
+		s.runAgain()
+	}
+}
+
+func (s *scene) loseSegment() {
+	for range 2 { // the first loss is for an outdated copy
+		segments, err := filepath.Glob(filepath.Join(s.Dirs[victim], "plain-0", "*.log"))
+		brokertest.Must(s.T, err, os.Remove(segments[0]))
+		s.copyFiles()
+		s.runAgain()
+	}
+}
+
+func (s *scene) runAgain() {
+	brokertest.Must(s.T, s.startVictim())
+	s.awaitInSync()
+	s.endRun()
+}
+
+func TestEveryDocumentedKindHasARule(t *testing.T) {
+	ruled := map[string]bool{"partition:N.log": true} // by its position
+	for kind := range rules() {
+		for i, c := range kind + ":" {
+			if c == ':' { // a directory has the rules of its files
+				ruled[kind[:i]] = true
+			}
+		}
+	}
+	for _, path := range documentedFiles(t) {
+		if !ruled[kindOf(path)] {
+			t.Errorf("docs/design/storage.md lists %s; add %s to rules, and to rareKinds if an ordinary run leaves none",
+				path, kindOf(path))
+		}
+	}
+}
+
+// documentedFiles returns the paths in the list of files.
+func documentedFiles(t *testing.T) (paths []string) {
+	page, err := os.ReadFile("../../../../docs/design/storage.md")
+	brokertest.Must(t, err)
+	list := strings.TrimPrefix(strings.Split(string(page), "```")[1], "text")
+	var dir string
+	for _, m := range regexp.MustCompile(`(?m)^( {4})?([^\s,]+)((?:, \.\w+)*)`).FindAllStringSubmatch(list, -1) {
+		path := strings.ReplaceAll(m[2], "...", "")
+		if m[1] == "" {
+			dir = path
+		} else {
+			path = dir + path
+		}
+		paths = append(paths, strings.TrimSuffix(path, "/"))
+		for _, ext := range strings.Split(m[3], ", ")[1:] {
+			paths = append(paths, strings.TrimSuffix(path, filepath.Ext(path))+ext)
+		}
+	}
+	if len(paths) == 0 {
+		t.Fatal("docs/design/storage.md lists no files")
+	}
+	return paths
+}
