@@ -114,6 +114,7 @@ func (b *Broker) startISRChanges(fence *controlapi.Fence, active *activecontroll
 
 func (b *Broker) newRepairer(session metatree.Tree) *repair.Repairer {
 	return repair.New(repair.Config{
+		Ledger:           b.store.Ledger,
 		Tree:             session,
 		Metadata:         b.store.Controller,
 		Replicas:         b.replicas,
@@ -137,6 +138,7 @@ func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repaire
 		DiskAlarm:   s.storage.diskAlarm,
 		AdmitCopy:   s.storage.disks.AdmitCopy,
 		Arbiter:     repairer,
+		Keeper:      b.store.Ledger,
 		Settings:    b.settings.Current,
 		Logger:      b.logger,
 	})

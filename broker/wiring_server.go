@@ -138,6 +138,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 		Settings:      b.settings,
 		Catalog:       b.replicas.Catalog(),
 		AlterTopic:    s.controlPlane.topics.AlterConfig,
+		AwaitNoted:    b.store.Ledger.Retention.Await,
 		Groups:        groups,
 		ClientMetrics: s.server.telemetry.Subscriptions,
 		Levels:        b.logLevels,

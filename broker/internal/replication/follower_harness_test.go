@@ -99,6 +99,7 @@ func newHarness(t *testing.T, disk *crashfs.FS, settings ...string) *harness {
 		DiskAlarm:   replica.NewDiskAlarm(logger, "/disk1", time.Now),
 		AdmitCopy:   func(*replica.Partition, int) error { return nil },
 		Arbiter:     &h.arbiter,
+		Keeper:      currentMetadata{},
 		Settings:    current,
 		Logger:      logger,
 	})
@@ -266,3 +267,12 @@ func records(epoch int32, base, end int64) []byte {
 	}
 	return encoded
 }
+
+// currentMetadata is a follower.Keeper that has no doubts.
+type currentMetadata struct{}
+
+func (currentMetadata) KeepHead(*replica.Partition, int64) error { return nil }
+func (currentMetadata) KeepTail(*replica.Partition, int64) error { return nil }
+func (currentMetadata) MayRepeat(*replica.Partition, int32) bool { return false }
+func (currentMetadata) Repeated(*replica.Partition)              {}
+func (currentMetadata) Agrees(*replica.Partition)                {}

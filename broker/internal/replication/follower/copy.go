@@ -83,6 +83,9 @@ func (p *partition) hasRewrite() bool {
 // cut truncates the log. Committed records may have made compaction or a coordinator remove older ones, which the
 // leader still has. A log that loses such records is therefore rebuilt once it agrees with the leader's.
 func (f *fetcher) cut(p *partition, offset int64) error {
+	if err := f.Keeper.KeepTail(p.Partition, offset); err != nil {
+		return err
+	}
 	replaces := p.keepsOldState() || p.Topic.Config().CleanupPolicy.Compact
 	if replaces && offset < max(p.Log.HighWatermark(), p.Log.CleanBelow()) {
 		if err := p.follower.SetNeedsRebuild(true); err != nil {
@@ -94,7 +97,7 @@ func (f *fetcher) cut(p *partition, offset int64) error {
 
 // startCopier takes a partition out of the session until a copier has caught up.
 func (f *fetcher) startCopier(ctx context.Context, p *partition) {
-	p.confirmed = false
+	p.confirmed, p.covered = false, false
 	f.awaitDisk(p)
 	c := &copier{fetcher: newFetcher(f.shared, f.id), original: p}
 	c.interrupted = ctx
@@ -200,6 +203,15 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	end := c.p.Log.EndOffset()
 	empty := c.p.Log.StartOffset() == end && len(c.p.Log.Producers()) == 0 // a transaction can outlast its records
 	c.rebuilding = end < c.start || c.p.Log.NeedsRebuild() || !empty && (!known || purged.Below > end)
+	if c.rebuilding {
+		replaced := end // the leader may have compacted any record
+		if c.p.Log.NeedsRebuild() {
+			replaced = c.start // a damaged log cannot be read to its end
+		}
+		if err := c.Keeper.KeepHead(c.p.Partition, replaced); err != nil {
+			return err
+		}
+	}
 	c.since, c.committed = purged.Generation, max(c.committed, c.start, purged.JoinFrom)
 	if !known && c.start < c.end {
 		c.committed = max(c.committed, c.start+1) // the first response brings the high watermark

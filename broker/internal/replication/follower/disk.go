@@ -71,7 +71,7 @@ func (f *fetcher) truncate(ctx context.Context, p *partition, offset int64) {
 
 // truncateBelow is truncate for a leader whose epochs, up to the newest of this log, end at leaderEnd.
 func (f *fetcher) truncateBelow(ctx context.Context, p *partition, offset, leaderEnd int64) {
-	p.confirmed = false
+	p.confirmed, p.compared = false, false
 	f.awaitDisk(p)
 	mustChange := !p.agrees // or the same question would get the same response for ever
 	f.inBackground(ctx, p, truncated, func() error {
@@ -97,10 +97,13 @@ func (f *fetcher) truncateBelow(ctx context.Context, p *partition, offset, leade
 
 // startOver replaces a log that ends before offset with an empty one that starts there, and then resumes the partition.
 func (f *fetcher) startOver(ctx context.Context, p *partition, offset int64) {
-	p.confirmed = false
+	p.confirmed, p.covered = false, false
 	f.awaitDisk(p)
 	f.inBackground(ctx, p, truncated, func() error {
 		start, end := p.Log.StartOffset(), p.Log.EndOffset()
+		if err := f.Keeper.KeepHead(p.Partition, end); err != nil {
+			return err
+		}
 		if err := f.Dirs.StartOver(p.ID(), p.follower, offset); err != nil {
 			return fmt.Errorf("starting the log again at offset %d: %w", offset, err)
 		}
@@ -131,10 +134,7 @@ func (f *fetcher) followStart(ctx context.Context, p *partition) {
 	if p.movingStart || !p.confirmed || start <= p.Log.StartOffset() || p.keepsOldState() && !p.hasRewrite() {
 		return
 	}
-	if !p.Topic.Internal && p.Topic.CleanupHeld(p.Topic.Config()) {
-		return // the leader may not know that its retention is from old metadata
-	}
-	p.movingStart = true
+	p.movingStart, p.covered = true, false
 	f.movingStarts++
 	// The number of these jobs is not bounded by jobsPerDisk, so that they all share one checkpoint.
 	f.goroutines.Go(func() {
@@ -147,6 +147,9 @@ func (f *fetcher) moveStart(p *partition, start int64) error {
 		if err := p.Log.Flush(); err != nil { // flush.messages may be above 1
 			return err
 		}
+	}
+	if err := f.Keeper.KeepHead(p.Partition, start); err != nil {
+		return err
 	}
 	defer p.Log.WakeAll() // the fetch sessions of consumers pass the new start on
 	return f.Dirs.FollowStart(p.ID(), p.follower, start)

@@ -179,6 +179,9 @@ func (f *fetcher) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if partitions := f.toCompare(); len(partitions) > 0 {
+		return f.compareEpochs(ctx, partitions, version)
+	}
 	if partitions := f.toVerify(version); len(partitions) > 0 {
 		return f.verifyEpochs(ctx, partitions)
 	}

@@ -27,6 +27,7 @@ type Config struct {
 	// AdmitCopy returns an error if the disk of a partition has no room for size more bytes.
 	AdmitCopy func(p *replica.Partition, size int) error
 	Arbiter   Arbiter
+	Keeper    Keeper
 	Settings  func() *config.Server
 	Logger    *slog.Logger
 }

@@ -38,6 +38,8 @@ type partition struct {
 	storedStart int64
 	agrees      bool // the log is known to be a prefix of the leader's
 	confirmed   bool // the last response for it had neither an error nor a diverging epoch
+	compared    bool // compareEpochs has found nothing against the last epoch
+	covered     bool // the Keeper has been told that the leader has all records of the log
 	marked      bool // the log needed a rebuild from the start; see awaitsRebuild
 	dropped     bool
 	watching    bool // it waits for a sync
@@ -102,6 +104,10 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 	}
 	if !p.movingStart {
 		p.storedStart = p.Log.StartOffset()
+	}
+	if p.confirmed && !p.covered && p.leaderStart <= p.Log.StartOffset() {
+		p.covered = true
+		f.Keeper.Agrees(p.Partition)
 	}
 	f.followStart(ctx, p)
 

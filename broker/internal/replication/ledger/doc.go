@@ -8,5 +8,6 @@
 // A ledger can only prevent a deletion. One that is missing, damaged or old is written again. docs/design/deletion.md
 // has the rules.
 //
-// Retention.mu and Replicas.mu are never held over I/O. Each ledger has one goroutine that writes it.
+// Retention.mu and Replicas.mu are never held over I/O. Each ledger has one goroutine that writes it. A third
+// exchanges holds with the other brokers.
 package ledger

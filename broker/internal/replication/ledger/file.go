@@ -1,15 +1,16 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/stamp"
 	"gregor/log/logdir"
@@ -19,6 +20,8 @@ import (
 const (
 	maxFileSize   = 256 << 20
 	retryInterval = time.Second
+	// patience is how long a request waits for a disk that hangs.
+	patience = 5 * time.Second
 	// pausePerEntry separates two writes, so that a series of changes takes a fixed share of the time.
 	pausePerEntry = 50 * time.Microsecond
 )
@@ -31,6 +34,12 @@ type file[E any] struct {
 	due      chan struct{}
 	sequence int64
 	failures loglimit.Limiter
+	urgent   chan struct{} // ends the pause between two writes
+
+	mu sync.Mutex
+	// Each of these is closed when its write has ended, and nil if there is none.
+	pending, writing chan struct{}
+	failing          bool // the last write has failed, or takes longer than patience
 }
 
 // contents is stored as JSON, in the format of a stamp.
@@ -53,7 +62,7 @@ func (c *contents[E]) decode(data []byte) error {
 }
 
 func readFile[E any](c Config, name string) (*file[E], map[string]E) {
-	f := &file[E]{name: name, fs: c.FS, logger: c.Logger, due: make(chan struct{}, 1)}
+	f := &file[E]{name: name, fs: c.FS, logger: c.Logger, due: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
 	entries := map[string]E{}
 	for _, dir := range c.LogDirs {
 		path := filepath.Join(dir, name)
@@ -76,10 +85,53 @@ func readFile[E any](c Config, name string) (*file[E], map[string]E) {
 
 // changed has the file written soon. It does not block.
 func (f *file[E]) changed() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.pending == nil {
+		f.pending = make(chan struct{})
+	}
+	signal(f.due)
+}
+
+func signal(c chan<- struct{}) {
 	select {
-	case f.due <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
+}
+
+// await returns when the changes so far are durable, or the disk turns out to be full or to hang.
+func (f *file[E]) await(ctx context.Context) {
+	f.mu.Lock()
+	done, failing := cmp.Or(f.pending, f.writing), f.failing
+	f.mu.Unlock()
+	if done == nil || failing {
+		return
+	}
+	signal(f.urgent)
+	select {
+	case <-done:
+	case <-ctx.Done():
+	case <-time.After(patience):
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.failing = f.writing != nil
+	}
+}
+
+func (f *file[E]) beginWrite() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.writing, f.pending = f.pending, nil
+}
+
+func (f *file[E]) endWrite(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.writing != nil {
+		close(f.writing)
+	}
+	f.writing, f.failing = nil, err != nil
 }
 
 // keepCurrent writes a snapshot after each change. When ctx ends, it makes one more attempt if a change is left.
@@ -93,10 +145,12 @@ func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot fu
 			}
 		}
 		last = ctx.Err() != nil
+		f.beginWrite()
 		entries, err := snapshot()
 		if err == nil {
 			err = f.write(dirs, entries)
 		}
+		f.endWrite(err)
 		pause := time.Duration(len(entries)) * pausePerEntry
 		if err != nil {
 			if ctx.Err() == nil && f.failures.Allow() {
@@ -105,7 +159,11 @@ func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot fu
 			f.changed()
 			pause = retryInterval
 		}
-		_ = ctxtime.Sleep(ctx, pause) // the loop handles the end of ctx
+		select {
+		case <-time.After(pause):
+		case <-f.urgent:
+		case <-ctx.Done():
+		}
 	}
 }
 

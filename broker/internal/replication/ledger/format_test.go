@@ -8,6 +8,9 @@ import (
 func TestFormat(t *testing.T) {
 	wantFormat(t, map[string]changes{"t-0": {LeaderEpoch: 4, Elected: 7, Earlier: 2, Shrunk: 8}},
 		`496de34b {"sequence":3,"entries":{"t-0":{"leader_epoch":4,"elected":7,"earlier":2,"shrunk":8}}}`+"\n")
+	wantFormat(t, map[string]changes{"/config/topics/t": {Earlier: 5}, "t-0": {KeepStart: true}},
+		`182d2f43 {"sequence":3,"entries":{"/config/topics/t":{"leader_epoch":0,"elected":0,"earlier":5},`+
+			`"t-0":{"leader_epoch":0,"elected":0,"earlier":0,"keep_start":true}}}`+"\n")
 	wantFormat(t, map[string]settings{"/config/topics/t": {
 		TopicID: "id", Version: 2, Keys: map[string]string{"retention.ms": "-1"},
 		Held: true, Found: map[string]string{"retention.ms": "1"},

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"sync"
@@ -36,11 +37,16 @@ type Ledger struct {
 	dirs     *logdir.Set             // set by Review
 	aside    *setaside.Report        // likewise
 	unserved []logdir.TopicPartition // logs that Review has left in place, although they belong to no partition
+	// cleanedUp reports whether other brokers may have applied old settings to a topic. Review sets it.
+	cleanedUp func(topic string) bool
+	doubts    sync.Map   // from logdir.TopicPartition to doubt
+	run       string     // tells the directories of this run's copies from earlier ones
+	copying   sync.Mutex // held during a copy, because a fetcher that has lost a partition may still be copying it
 }
 
 // Read reads the ledger from the log directories, which must be locked.
 func Read(c Config) *Ledger {
-	return &Ledger{Retention: readRetention(c), Replicas: readReplicas(c), config: c}
+	return &Ledger{Retention: readRetention(c), Replicas: readReplicas(c), config: c, run: rand.Text()}
 }
 
 // Review compares the open logs with the stored topics, before the catalog is filled and the broker registers. It sets
@@ -52,7 +58,7 @@ func (l *Ledger) Review(
 	l.aside = setaside.NewReport(l.config.FS, dirs.Strays(), l.config.NodeID)
 	l.Retention.keepOnly(topics)
 	for _, step := range []func() error{
-		func() error { return l.Replicas.findLost(ctx) },
+		func() error { return l.findLost(ctx) },
 		func() error { return l.skipUsedProducerIDs(ctx, topics) },
 		func() error { return l.reviewLogs(ctx, control, topics) },
 	} {
@@ -72,15 +78,32 @@ func (l *Ledger) Review(
 	return nil
 }
 
+func (l *Ledger) findLost(ctx context.Context) error {
+	if err := l.Replicas.findLost(ctx); err != nil {
+		return err
+	}
+	l.cleanedUp = l.Retention.holdLost(l.Replicas.takeLostSettings())
+	return nil
+}
+
+func (l *Ledger) snapshotSettings() (map[string]settings, error) {
+	nodes, changed := l.Retention.snapshot()
+	l.Replicas.settingsChanged(nodes, changed)
+	return nodes, nil
+}
+
 // Start keeps the ledger up to date until stop is called. It must come after Review, and before the broker registers.
 func (l *Ledger) Start(checks *health.Checks) (stop func()) {
 	c := &l.config
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	c.Manager.Observe(replica.Observer{TopicRemoved: l.Retention.topicRemoved})
-	running.Go(func() { l.Retention.file.keepCurrent(ctx, l.dirs, l.Retention.snapshot) })
+	running.Go(func() { l.Retention.file.keepCurrent(ctx, l.dirs, l.snapshotSettings) })
 	if c.InCluster {
-		c.Manager.Observe(replica.Observer{ReplicaChanged: l.Replicas.replicaChanged, ISRShrunk: l.Replicas.isrShrunk})
+		c.Manager.Observe(replica.Observer{
+			ReplicaChanged: l.Replicas.replicaChanged, ISRShrunk: l.Replicas.isrShrunk, LeadershipChanged: l.leadershipChanged,
+		})
+		running.Go(func() { l.Retention.shareHolds(ctx) })
 		running.Go(func() { l.Replicas.keepCurrent(ctx, l.dirs) })
 	}
 	checks.Add(l.Retention.problems)

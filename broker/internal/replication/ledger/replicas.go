@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"strconv"
+	"strings"
 	"sync"
 
 	"gregor/broker/internal/core/health"
@@ -34,11 +35,11 @@ type Replicas struct {
 	config Config
 	file   *file[changes]
 	path   string
-	// restored says that the metadata lacked changes at the start.
-	restored bool
+	// restored says that the metadata lacked changes at the start, and justRestored that no earlier start knew that.
+	restored, justRestored bool
 
 	mu       sync.Mutex
-	logs     map[string]changes // by the name of the directory
+	logs     map[string]changes // by the name of the directory, or the path of a configuration node
 	stored   int64              // the number that the metadata is known to have
 	next     int64              // the number of the changes that are being made
 	wentBack bool
@@ -53,7 +54,21 @@ type changes struct {
 	Earlier int64 `json:"earlier"`
 	// Shrunk is the last change in which this broker, as the leader, took a follower out of the ISR.
 	Shrunk int64 `json:"shrunk,omitempty"`
+	// KeepStart says that the leader may have deleted records of this log on the word of old metadata.
+	KeepStart bool `json:"keep_start,omitempty"`
 }
+
+func (c changes) exists() bool { return c.Elected != 0 }
+
+func (c changes) notedEpoch() int32 {
+	if !c.exists() {
+		return replica.NoEpoch
+	}
+	return c.LeaderEpoch
+}
+
+// misses reports whether a log has records of a change that was not noted, as when a kill came before the write.
+func (c changes) misses(recordEpoch int32) bool { return !c.exists() || recordEpoch > c.LeaderEpoch }
 
 func (c changes) latest() int64 { return max(c.Elected, c.Earlier, c.Shrunk) }
 
@@ -114,7 +129,8 @@ func (r *Replicas) findLost(ctx context.Context) (err error) {
 	r.config.Manager.Catalog().SetMayLackTopics()
 	for name, c := range r.logs {
 		for _, number := range []*int64{&c.Elected, &c.Earlier, &c.Shrunk} {
-			if *number > r.stored {
+			if *number > r.stored && *number != lost {
+				r.justRestored = true
 				*number = lost
 			}
 		}
@@ -140,7 +156,7 @@ func (r *Replicas) reviewed(id logdir.TopicPartition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.logs[id.String()]; c.latest() == lost {
-		r.logs[id.String()] = changes{LeaderEpoch: c.LeaderEpoch, Elected: r.next, Earlier: r.next}
+		r.logs[id.String()] = changes{LeaderEpoch: c.LeaderEpoch, Elected: r.next, Earlier: r.next, KeepStart: c.KeepStart}
 		r.file.changed()
 	}
 }
@@ -153,10 +169,12 @@ func (r *Replicas) replicaChanged(p *replica.Partition) {
 	name, recordEpoch := p.ID().String(), logend.LastEpoch(p.Log)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, known := r.logs[name]
+	c := r.logs[name]
 	switch {
-	case !known || p.Log.EndOffset() == 0: // the replica may have been here before
+	case p.Log.EndOffset() == 0: // the replica may have been here before
 		c = changes{Earlier: r.next}
+	case !c.exists():
+		c.Earlier = r.next
 	case c.LeaderEpoch == l.Epoch:
 		return
 	default:
@@ -175,6 +193,52 @@ func (r *Replicas) isrShrunk(p *replica.Partition) {
 	c.Shrunk = r.next
 	r.logs[name] = c
 	r.file.changed()
+}
+
+func (r *Replicas) setKeepStart(id logdir.TopicPartition, keep bool) {
+	name := id.String()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.logs[name]; c.KeepStart != keep {
+		c.KeepStart = keep
+		r.logs[name] = c
+		r.file.changed()
+	}
+}
+
+func isConfigPath(name string) bool { return strings.HasPrefix(name, "/") }
+
+// settingsChanged numbers the changes in a snapshot of Retention.
+func (r *Replicas) settingsChanged(nodes map[string]settings, changed map[string]bool) {
+	if !r.config.InCluster || len(changed) == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for path := range changed {
+		if !nodes[path].Held {
+			r.logs[path] = changes{Earlier: r.next}
+		}
+	}
+	maps.DeleteFunc(r.logs, func(name string, _ changes) bool {
+		_, exists := nodes[name]
+		return isConfigPath(name) && !exists
+	})
+	r.file.changed()
+}
+
+// takeLostSettings returns the configuration nodes whose last change the metadata lacks, and forgets those changes.
+func (r *Replicas) takeLostSettings() map[string]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	paths := map[string]bool{}
+	for name, c := range r.logs {
+		if c.Earlier == lost && isConfigPath(name) {
+			paths[name] = true
+			delete(r.logs, name)
+		}
+	}
+	return paths
 }
 
 func (r *Replicas) keepCurrent(ctx context.Context, dirs *logdir.Set) {
@@ -199,7 +263,7 @@ func (r *Replicas) snapshot(dirs *logdir.Set) (map[string]changes, int64) {
 	number := r.next
 	r.next++
 	maps.DeleteFunc(r.logs, func(name string, c changes) bool {
-		return complete && !exists[name] && c.Elected != number // a new log may have missed the list
+		return complete && !exists[name] && !isConfigPath(name) && c.Elected != number // a new log may have missed the list
 	})
 	return maps.Clone(r.logs), number
 }

@@ -34,9 +34,13 @@ type Retention struct {
 	config      Config
 	file        *file[settings]
 	brokerPaths []string // the nodes that have defaults for this broker
+	sharingDue  chan struct{}
+	atStart     map[string]settings // what the file had; nil after holdLost
 
 	mu    sync.Mutex
 	nodes map[string]settings // by path
+	// These have the paths whose changes Replicas has yet to number, and those whose holds are yet to be published.
+	unnumbered, unshared map[string]bool
 	// outdated has the configurations that were in effect when a hold ended. The right keys are applied only after they
 	// were read, so these stay held until the given time.
 	outdated map[*config.Topic]time.Time
@@ -53,11 +57,24 @@ type settings struct {
 }
 
 func readRetention(c Config) *Retention {
-	r := &Retention{config: c, outdated: map[*config.Topic]time.Time{}}
+	r := &Retention{config: c, outdated: map[*config.Topic]time.Time{}, sharingDue: make(chan struct{}, 1),
+		unnumbered: map[string]bool{}, unshared: map[string]bool{}}
 	r.brokerPaths = []string{controller.BrokerConfigPath(controller.ClusterDefault), meta.BrokerConfigPath(c.NodeID)}
 	r.file, r.nodes = readFile[settings](c, retentionFile)
+	if c.InCluster {
+		r.atStart = maps.Clone(r.nodes)
+	}
 	return r
 }
+
+// covers reports whether a configuration node applies to this broker's logs.
+func (r *Retention) covers(path string) bool {
+	return strings.HasPrefix(path, meta.TopicConfigPath("")) || slices.Contains(r.brokerPaths, path)
+}
+
+// Await returns when the settings that were observed are durable. A disk that is full or hangs does not block it,
+// because a shorter retention may be the cure.
+func (r *Retention) Await(ctx context.Context) { r.file.await(ctx) }
 
 // cleanupKeys returns the keys of a topic or broker that decide which records are deleted.
 func cleanupKeys(keys map[string]string) map[string]string {
@@ -76,7 +93,7 @@ func cleanupKeys(keys map[string]string) map[string]string {
 // Observe implements controller.Config.ObserveConfig. It reads the metadata only if cleanup settings have changed.
 func (r *Retention) Observe(ctx context.Context, path string, keys map[string]string, version int32) error {
 	topic, isTopic := strings.CutPrefix(path, meta.TopicConfigPath(""))
-	if !isTopic && !slices.Contains(r.brokerPaths, path) {
+	if !r.covers(path) {
 		return nil
 	}
 	seen := settings{Version: version, Keys: cleanupKeys(keys)}
@@ -129,18 +146,56 @@ func (r *Retention) replace(path string, before, seen settings) bool {
 	}
 	wentBack := known && noted.TopicID == seen.TopicID && (noted.Held || seen.Version < noted.Version)
 	if wentBack && !maps.Equal(noted.Keys, seen.Keys) {
-		noted.Held, noted.Found = true, seen.Keys
-		r.nodes[path] = noted
-		r.config.Logger.Warn("the metadata has lost a change of settings, as after a restore from a backup; retention and "+
-			"compaction wait until it is repeated", "node", path, "command", noted.command(path))
-	} else {
-		if noted.Held {
-			r.markOutdated(path)
+		if !noted.Held {
+			r.holdChanged(path)
 		}
-		r.nodes[path] = seen
+		r.hold(path, noted, seen)
+		return true
 	}
+	if noted.Held {
+		r.markOutdated(path)
+		r.holdChanged(path)
+	}
+	if seen.Version > 0 || seen.TopicID == "" { // a topic's first settings are lost only with the topic
+		r.unnumbered[path] = true
+	}
+	r.nodes[path] = seen
 	r.file.changed()
 	return true
+}
+
+// hold stops the cleanup that a node configures. The caller holds mu.
+func (r *Retention) hold(path string, noted, seen settings) {
+	noted.Held, noted.Found = true, seen.Keys
+	r.nodes[path] = noted
+	r.file.changed()
+	r.config.Logger.Warn("the metadata has lost a change of settings, as after a restore from a backup; retention and "+
+		"compaction wait until it is repeated", "node", path, "command", noted.command(path))
+}
+
+// holdLost holds the nodes whose changes are lost, even if other changes have made their versions catch up while this
+// broker was away. It returns a test for the topics that other brokers may have cleaned up under old settings.
+func (r *Retention) holdLost(lostPaths map[string]bool) (affected func(topic string) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	paths := map[string]bool{}
+	for path, noted := range r.atStart {
+		switch seen, exists := r.nodes[path]; {
+		case !exists || seen.TopicID != noted.TopicID || !seen.Held && !noted.Held && !lostPaths[path]:
+			continue
+		case seen.Held:
+		case maps.Equal(noted.Keys, seen.Keys):
+			r.unnumbered[path] = true
+			r.file.changed()
+		default:
+			r.hold(path, noted, seen)
+			r.holdChanged(path)
+		}
+		paths[path] = true
+	}
+	r.atStart = nil
+	all := slices.ContainsFunc(r.brokerPaths, func(path string) bool { return paths[path] })
+	return func(topic string) bool { return all || len(paths) > 0 && paths[meta.TopicConfigPath(topic)] }
 }
 
 // markOutdated follows the end of a node's hold. The caller holds mu.
@@ -215,10 +270,12 @@ func (r *Retention) topicRemoved(t *replica.Topic, deleted bool) {
 	}
 }
 
-func (r *Retention) snapshot() (map[string]settings, error) {
+// snapshot also returns the paths that have changed since the last one.
+func (r *Retention) snapshot() (nodes map[string]settings, changed map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return maps.Clone(r.nodes), nil
+	changed, r.unnumbered = r.unnumbered, map[string]bool{}
+	return maps.Clone(r.nodes), changed
 }
 
 func (r *Retention) problems() (all []health.Problem) {

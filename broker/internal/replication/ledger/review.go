@@ -18,9 +18,12 @@ import (
 	"gregor/log/logdir"
 )
 
+const otherTopic = "the metadata has another topic of this name"
+
 // verdict is what a log needs. The zero value is that of a log which fits the metadata.
 type verdict struct {
 	setAside string // the reason
+	unproven bool   // nothing shows that the metadata is old, so it is set aside without a health warning
 	unserved bool   // it stays in place, so that the right metadata brings it back
 	minEpoch int32  // the leader epoch that the partition must have at least
 	keepTail bool   // records above the checkpointed high watermark may have been committed without the stored ISR
@@ -58,6 +61,7 @@ func (l *Ledger) reviewOnce(ctx context.Context, control *controller.Controller,
 		case v != verdict{}:
 			suspects, names = append(suspects, dir), append(names, t.Name)
 		default:
+			l.noteDoubt(dir, v)
 			l.Replicas.reviewed(dir.ID())
 		}
 	}
@@ -93,13 +97,13 @@ func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
 		}
 		recordEpoch = logend.LastEpoch(dir.Log())
 	}
-	newer := c.neededFor(recordEpoch) == lost
+	newer := c.neededFor(recordEpoch) == lost || l.Replicas.justRestored && c.misses(recordEpoch)
 	switch {
 	case t == nil:
 		return verdict{unserved: true}
 	case !replica.SameID(dir.TopicID(), t.ID):
 		if newer || t.Deleting && l.config.InCluster { // StopReplica names no topic id
-			return verdict{setAside: "the metadata has another topic of this name"}
+			return verdict{setAside: otherTopic}
 		}
 		return verdict{unserved: true}
 	case t.Deleting:
@@ -108,12 +112,16 @@ func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
 		return verdict{setAside: "its topic has fewer partitions in the metadata"}
 	}
 	p := &t.Partitions[dir.ID().Partition]
-	switch {
-	case !slices.Contains(p.Replicas, l.config.NodeID):
-		if l.config.InCluster && (newer || recordEpoch > p.LeaderEpoch) {
-			return verdict{setAside: "the metadata is from before the replica came to this broker"}
-		}
-		return verdict{unserved: !l.config.InCluster}
+	newer = newer || l.config.InCluster && c.misses(recordEpoch) && recordEpoch > p.LeaderEpoch
+	switch assigned := slices.Contains(p.Replicas, l.config.NodeID); {
+	case !assigned && !l.config.InCluster:
+		return verdict{unserved: true}
+	case !assigned && (newer || c.Shrunk == lost || recordEpoch > p.LeaderEpoch):
+		return verdict{setAside: "the metadata has lost changes of the replica, and does not assign it to this broker"}
+	case !assigned && c.misses(recordEpoch):
+		return verdict{setAside: "the metadata does not assign it to this broker, and may not know it", unproven: true}
+	case !assigned:
+		return verdict{}
 	case p.LeaderEpoch < 0 || dir.Log() == nil:
 		return verdict{}
 	case len(p.Replicas) == 1:
@@ -142,10 +150,12 @@ func mayRepeatEpochs(p *controller.Partition, c changes) bool {
 // protect carries out a verdict.
 func (l *Ledger) protect(ctx context.Context, dir *logdir.Partition, v verdict, t *controller.Topic) error {
 	if v.setAside != "" {
-		if err := l.setAside(dir, v.setAside); err != nil {
+		if err := l.setAside(dir, v); err != nil {
 			return fmt.Errorf("setting %s aside, because %s: %w; correct that, or move it out of the log directory",
 				dir.Dir(), v.setAside, err)
 		}
+	} else {
+		l.noteDoubt(dir, v)
 	}
 	if v.keepTail { // a follower does not truncate below its high watermark
 		if err := dir.Log().Follow(replica.NoEpoch).SetHighWatermark(dir.Log().EndOffset()); err != nil {
@@ -161,22 +171,43 @@ func (l *Ledger) protect(ctx context.Context, dir *logdir.Partition, v verdict, 
 	return nil
 }
 
-func (l *Ledger) setAside(dir *logdir.Partition, reason string) error {
+func (l *Ledger) setAside(dir *logdir.Partition, v verdict) error {
 	if dir.Log() != nil {
 		if err := dir.Log().Flush(); err != nil { // the commit log is never replayed into it again
 			return err
 		}
 	}
-	if err := setaside.Mark(l.config.FS, dir.Dir(), reason); err != nil {
-		return err
+	if !v.unproven {
+		if err := setaside.Mark(l.config.FS, dir.Dir(), v.setAside); err != nil {
+			return err
+		}
 	}
 	path, err := l.dirs.SetAside(dir.ID())
-	if err == nil {
-		l.aside.Add(path)
-		l.config.Logger.Warn("log is newer than the metadata and is set aside; "+setaside.Advice,
-			"partition", dir.ID().String(), "dir", path, "reason", reason)
+	if err != nil {
+		return err
 	}
-	return err
+	logger := l.config.Logger.With("partition", dir.ID().String(), "dir", path, "reason", v.setAside)
+	if v.unproven {
+		logger.Warn("log is set aside; delete it, unless the metadata was restored from a backup")
+		return nil
+	}
+	l.aside.Add(path)
+	logger.Warn("log is newer than the metadata and is set aside; " + setaside.Advice)
+	return nil
+}
+
+// SetAsideIfForgotten is for a log that is in the way of another topic of its name. Unless the metadata has known the
+// log, nobody has deleted its topic, so it is set aside and reported.
+func (l *Ledger) SetAsideIfForgotten(dir *logdir.Partition) (forgotten bool, err error) {
+	c := l.Replicas.changesOf(dir.ID())
+	forgotten = !c.exists() || c.latest() == lost
+	if dir.Log() != nil {
+		forgotten = dir.Log().EndOffset() > 0 && (forgotten || c.misses(logend.LastEpoch(dir.Log())))
+	}
+	if !forgotten {
+		return false, nil
+	}
+	return true, l.setAside(dir, verdict{setAside: otherTopic})
 }
 
 // raiseEpoch leaves no notification: a controller reads the state when it handles this broker's arrival.

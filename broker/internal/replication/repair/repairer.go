@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -24,6 +25,7 @@ type Config struct {
 	Replicas *replica.Manager
 	Dirs     *logdir.Set
 	FS       vfs.FS // that of Dirs
+	Ledger   *ledger.Ledger
 	Cluster  *cluster.Cache
 	// Peers reaches the leaders of this broker's replicas. Stop closes it.
 	Peers cluster.Client
@@ -132,19 +134,31 @@ func (r *Repairer) release(l *loss) error {
 		// The log stays until the copy is complete, since the other replicas may turn out to be damaged elsewhere.
 		return dir.Log().Follow(replica.NoEpoch).SetNeedsRebuild(true)
 	case l.kind != missing:
-		path, err := r.config.Dirs.SetAside(l.id)
-		if err != nil {
+		if err := r.setAside(dir, l); err != nil {
 			return err
 		}
-		r.logger.Warn("damaged replica is set aside and copied from its leader again; delete the old directory when "+
-			"the replica is back in the ISR, unless a loss was accepted on the leader or it was elected uncleanly: "+
-			"the directory may then have the only copy of some records",
-			"partition", l.id.String(), "dir", path, "error", l.cause)
 		// While another log directory is offline, the replica manager would assume that a missing log is there.
 		if _, err := r.config.Dirs.Create(logdir.Spec{TopicPartition: l.id, TopicID: l.topicID}); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+func (r *Repairer) setAside(dir *logdir.Partition, l *loss) error {
+	if l.kind == foreign {
+		if forgotten, err := r.config.Ledger.SetAsideIfForgotten(dir); forgotten {
+			return err
+		}
+	}
+	path, err := r.config.Dirs.SetAside(l.id)
+	if err != nil {
+		return err
+	}
+	r.logger.Warn("damaged replica is set aside and copied from its leader again; delete the old directory when "+
+		"the replica is back in the ISR, unless a loss was accepted on the leader or it was elected uncleanly: "+
+		"the directory may then have the only copy of some records",
+		"partition", l.id.String(), "dir", path, "error", l.cause)
 	return nil
 }
 

@@ -41,6 +41,7 @@ func (h *Handlers) handleAlter(ctx context.Context, req api.Request, r *kmsg.Alt
 		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Resources = append(resp.Resources, out)
 	}
+	h.AwaitNoted(ctx)
 	return resp
 }
 
@@ -71,6 +72,7 @@ func (h *Handlers) handleIncrementalAlter(
 		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Resources = append(resp.Resources, out)
 	}
+	h.AwaitNoted(ctx)
 	return resp
 }
 

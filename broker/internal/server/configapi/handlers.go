@@ -28,6 +28,8 @@ type Handlers struct {
 	ClientMetrics *configsync.Resources
 	Levels        *loglevel.Levels
 	Logger        *slog.Logger
+	// AwaitNoted returns when a restore of the metadata can no longer undo the changes so far unnoticed.
+	AwaitNoted func(context.Context)
 }
 
 // Routes returns the routes of the requests.
