@@ -1,8 +1,10 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -35,18 +37,25 @@ func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 	if len(left.swaps) == 0 {
 		return false, nil
 	}
-	for base, exts := range left.swaps {
+	for _, base := range slices.Sorted(maps.Keys(left.swaps)) {
+		exts := left.swaps[base]
 		var err error
-		begun := base < left.cleaned
+		begun, sized := base < left.cleaned, false
 		if begun && contents != "" {
-			if begun, err = l.swapHasBegun(base, contents); err != nil {
+			if begun, sized, err = l.swapHasBegun(base, contents); err != nil {
 				return true, err
 			}
 		}
-		if !begun {
+		switch {
+		case !begun:
 			err = l.takeBackSwap(base, exts)
-		} else {
+		case !sized && slices.Contains(exts, logExt):
+			err = l.endUnsizedSwap(base, exts, entries)
+		default:
 			err = l.endSwap(base, exts, entries)
+		}
+		if err == nil {
+			entries, err = l.fs.List(l.Dir())
 		}
 		if err != nil {
 			return true, err
@@ -58,12 +67,17 @@ func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 // takeBackSwap removes the files of a swap that did not begin. The .cleaned file that says so goes after it, when all of it is durably gone.
 func (l *Log) takeBackSwap(base int64, exts []string) error {
 	l.logger.Info("removing the output of a compaction that did not end", "dir", l.Dir(), "segment", base)
-	for _, ext := range exts {
-		if err := l.fs.Remove(filepath.Join(l.Dir(), fileName(base, ext)+swapExt)); err != nil {
+	all := segmentExts()
+	for _, ext := range slices.Backward(all[:]) { // indexes that outlast their .log would be swapped in
+		if !slices.Contains(exts, ext) {
+			continue
+		}
+		path := filepath.Join(l.Dir(), fileName(base, ext)+swapExt)
+		if err := errors.Join(l.fs.Remove(path), l.fs.SyncDir(l.Dir())); err != nil {
 			return err
 		}
 	}
-	return l.fs.SyncDir(l.Dir())
+	return nil
 }
 
 // endSwap gives a compacted segment its name. If its .log has it already, the others follow.

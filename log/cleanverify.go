@@ -14,30 +14,30 @@ import (
 )
 
 // swapHasBegun reports whether originals of a swap may be gone. Before the first goes, Contents has the size of the new
-// segment. Nothing else tells a file that was cut between two batches from one whose last batches were compacted away.
-func (l *Log) swapHasBegun(base int64, recorded string) (bool, error) {
+// segment, and sized says that it does.
+func (l *Log) swapHasBegun(base int64, recorded string) (begun, sized bool, err error) {
 	c, err := decodeContents(recorded)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
 	path := filepath.Join(l.Dir(), fileName(base, logExt))
 	i := slices.IndexFunc(c.segments, func(s segmentSpan) bool { return s.base == base })
 	if i < 0 {
 		_, err := l.fs.Stat(path)
 		if errors.Is(err, fs.ErrNotExist) {
-			return true, nil
+			return true, false, nil
 		}
-		return base >= c.end, err
+		return base >= c.end, false, err
 	}
 	info, err := l.fs.Stat(path + swapExt)
 	if errors.Is(err, fs.ErrNotExist) {
-		return true, nil // it has its final name, under which checkContents looks for it
+		return true, true, nil // it has its final name, under which checkContents looks for it
 	}
 	if want := c.segments[i].size; err == nil && info.Size() < want {
 		err = &CorruptError{File: path + swapExt, Pos: info.Size(), Err: fmt.Errorf("it has %d of its %d bytes; restore it, "+
 			"or move the *.swap files out of the directory to see which offsets are missing", info.Size(), want)}
 	}
-	return true, err
+	return true, true, err
 }
 
 // swapEnd returns the offset after the last entry of a .log with .swap. The segments below it are about to be deleted,

@@ -1,0 +1,171 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"gregor/log/batch"
+)
+
+// unsizedSwap is a swap whose size is not on record. If it ends below the next segment, either compaction has removed
+// the records between them, or the file was cut. Going back to the originals is right in both cases.
+type unsizedSwap struct {
+	*Log
+	base, end int64
+	next      int64     // the base of the first segment that it leaves in place; math.MaxInt64 if there is none
+	originals []fileKey // the .log and .log.deleted files from base up to next, ascending
+	split     bool      // Kafka was dividing one segment among several swaps
+}
+
+// endUnsizedSwap rolls the swap back if it may have been cut. Without its originals, it reports the offsets in doubt.
+func (l *Log) endUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) error {
+	end, err := l.swapEnd(base, entries)
+	if err != nil {
+		return err
+	}
+	s := unsizedSwap{Log: l, base: base, end: end, next: math.MaxInt64}
+	s.findOriginals(entries)
+	if s.next == end || s.next == math.MaxInt64 {
+		return l.endSwap(base, exts, entries)
+	}
+	originals, err := s.restorable()
+	if err != nil {
+		return err
+	}
+	if len(originals) > 0 && !s.split {
+		if err := s.restore(originals); err != nil {
+			return err
+		}
+		return l.takeBackSwap(base, exts)
+	}
+	if err := s.keepAndReport(); err != nil {
+		return err
+	}
+	if entries, err = l.fs.List(l.Dir()); err != nil {
+		return err
+	}
+	return l.endSwap(base, exts, entries)
+}
+
+func (s *unsizedSwap) path(base int64, ext string) string {
+	return filepath.Join(s.Dir(), fileName(base, ext))
+}
+
+func (s *unsizedSwap) findOriginals(entries []fs.DirEntry) {
+	for _, e := range entries {
+		offset, ext, _ := parseFileName(e.Name())
+		otherSwap := ext == logExt+swapExt && offset != s.base
+		s.split = s.split || otherSwap
+		switch {
+		case offset < s.base || offset >= s.next:
+		case (ext == logExt || otherSwap) && offset >= max(s.end, s.base+1):
+			s.next = offset
+		case ext == logExt || ext == logExt+deletedExt:
+			s.originals = append(s.originals, fileKey{offset, ext})
+		}
+	}
+}
+
+// restorable returns the segments that the swap was made from, or nothing if one is missing or in doubt. A file that an
+// earlier compaction has deleted must not come back, because the tombstones and markers of its records may be gone.
+func (s *unsizedSwap) restorable() (files []fileKey, err error) {
+	var ends []int64
+	var reached, lastWritten int64
+	for _, f := range s.originals {
+		if f.base < reached {
+			continue // it was merged into the one before
+		}
+		info, err := s.fs.Stat(s.path(f.base, f.ext))
+		if err != nil {
+			return nil, err
+		}
+		// A compacted segment has the time of the newest one that was merged into it.
+		written := info.ModTime().UnixMilli()
+		if f.ext != logExt && f.base > s.base && written <= lastWritten {
+			return nil, nil
+		}
+		last, _, err := s.readEntryAt(s.path(f.base, f.ext), math.MaxInt64)
+		if _, damaged := errors.AsType[*CorruptError](err); damaged {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		reached, lastWritten = max(last.LastOffset, f.base)+1, written
+		files, ends = append(files, f), append(ends, reached)
+	}
+	if len(files) == 0 || files[0].base != s.base || reached > s.next {
+		return nil, nil
+	}
+	if covered, err := s.liesWithin(files, ends); !covered || err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// liesWithin reports whether each batch of the swap is in the range of one of files, which end at ends.
+func (s *unsizedSwap) liesWithin(files []fileKey, ends []int64) (bool, error) {
+	path := s.path(s.base, logExt+swapExt)
+	file, err := s.fs.OpenRead(path)
+	if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return false, err
+	}
+	within := true
+	_, err = SurveySegment(file, path, 0, size, false, func(_ int64, e batch.Entry) error {
+		i, _ := slices.BinarySearch(ends, e.LastOffset+1)
+		within = within && i < len(files) && files[i].base <= e.BaseOffset
+		return nil
+	})
+	return within, err
+}
+
+// restore gives the originals their names back. The newest comes first, so that a crash leaves an earlier step of the
+// swap. The offset and time indexes are rebuilt.
+func (s *unsizedSwap) restore(originals []fileKey) error {
+	for _, f := range slices.Backward(originals) {
+		for _, ext := range []string{txnExt, logExt} {
+			path := s.path(f.base, ext)
+			_, err := s.fs.Stat(path)
+			if errors.Is(err, fs.ErrNotExist) && f.ext != logExt {
+				err = s.fs.Rename(path+deletedExt, path)
+			}
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			if err := s.fs.SyncDir(s.Dir()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// keepAndReport reports the offsets behind the swap, and sets aside what is left of its originals.
+func (s *unsizedSwap) keepAndReport() error {
+	if err := s.readLosses(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	reason := "an interrupted compaction has removed them, or " + fileName(s.base, logExt+swapExt) + " was shortened"
+	err := s.ReportLoss(Loss{From: s.end, To: s.next, Reason: reason, file: segmentFile{size: unrecorded}})
+	if err != nil {
+		return err
+	}
+	for _, f := range s.originals {
+		path := s.path(f.base, f.ext)
+		kept := fmt.Sprintf("%s.%d.cut", path, s.now().UnixMilli())
+		s.logger.Warn("keeping a segment that an interrupted compaction replaces; delete the renamed file if you do "+
+			"not need it", "file", path, "renamed", kept)
+		if err := errors.Join(s.fs.Rename(path, kept), s.fs.SyncDir(s.Dir())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
