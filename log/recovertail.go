@@ -2,7 +2,6 @@ package log
 
 import (
 	"cmp"
-	"errors"
 	"io"
 	"math"
 	"slices"
@@ -23,25 +22,24 @@ func (r *recovery) cutTail(s *segment, damage error) error {
 		return err
 	}
 	if !isPadding(s.data.file, t.start, t.scan.end) {
-		name, err := t.keep(damage)
+		name, err := t.keep()
 		if err != nil {
 			return err
 		}
-		r.logger.Warn("cutting a torn tail off the log", "file", s.path(logExt), "position", t.start,
+		r.logger.Warn("cutting a torn tail off the log; that is normal after a crash, but damage to the last second of "+
+			"writes before a power cut looks the same", "file", s.path(logExt), "position", t.start,
 			"bytes", t.scan.end-t.start, "offset", r.end, "reason", damage, "copy", cmp.Or(name, "none"))
 	}
 	return r.cutSegment(s)
 }
 
-// keep copies a torn tail to a file, unless it is only zeros or the start of a batch. A full disk is an error only if
-// the tail has intact batches.
-func (t *segmentTail) keep(damage error) (name string, err error) {
+// keep copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
+func (t *segmentTail) keep() (name string, err error) {
 	_, hasBatches := t.nextIntact(math.MaxInt64)
 	if _, ok := t.batchAt(t.start, true); ok {
 		hasBatches = true
 	}
-	incomplete := errors.Is(damage, errCutOff) || errors.Is(damage, batch.ErrShort)
-	if !hasBatches && (incomplete || t.isBlank()) || t.err != nil {
+	if !hasBatches && t.isBlank() || t.err != nil {
 		return "", t.err
 	}
 	t.pruneSaved(tornExt)

@@ -198,6 +198,9 @@ func (l *Log) collect() (commit.Target, bool) {
 		list := *l.list.Load()
 		f.files = append(f.files, list[list.find(end.segment)])
 		f.gaps.inDoubt = false
+		if l.needsFirstSyncPoint(end) {
+			f.files = append(f.files, &firstSyncPoint{l, end})
+		}
 	}
 	t := commit.Target{Files: f.files, Offset: end.offset, Segment: end.segment, Position: end.pos,
 		Bytes: l.written.Load() - f.collected, Awaited: end.offset > f.durable.offset && l.cfg.Load().FlushMessages == 1}

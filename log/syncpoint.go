@@ -18,6 +18,36 @@ func (l *Log) advanceSyncPoint(end mark) {
 	c.AdvanceSyncPoint(syncpoint.Point{Offset: end.offset, Segment: end.segment, Position: end.pos, LeaderEpoch: epoch})
 }
 
+// firstSyncPoint ends the first sync of the records of a segment. With that point on the disk, a power cut does not hide
+// that the segment has existed.
+type firstSyncPoint struct {
+	log *Log
+	end mark
+}
+
+func (s *firstSyncPoint) Sync() error {
+	s.log.advanceSyncPointDurably(s.end)
+	return nil
+}
+
+func (l *Log) advanceSyncPointDurably(end mark) {
+	l.advanceSyncPoint(end)
+	if c := l.commitLog.Load(); c != nil {
+		c.FlushSyncPoint()
+	}
+}
+
+// needsFirstSyncPoint reports whether a sync up to end is the first with records of its segment, or of the one that a
+// roll has just sealed. flush must be locked.
+func (l *Log) needsFirstSyncPoint(end mark) bool {
+	c, last := l.commitLog.Load(), l.flush.syncedAt
+	if c == nil || last.segment == end.segment && last.pos > 0 && last.offset == l.synced.Load() {
+		return false
+	}
+	point := c.SyncPoint() // it may be from before the start
+	return point.Segment != end.segment || point.Position == 0
+}
+
 // withoutSyncPoint runs change, which may cut off or replace synced records, and leaves the log synced. A crash
 // meanwhile does not look like a loss.
 func (l *Log) withoutSyncPoint(change func() error) error {
@@ -30,7 +60,7 @@ func (l *Log) withoutSyncPoint(change func() error) error {
 		return err
 	}
 	if end := l.end.load(); end.pos > 0 && end.offset == l.synced.Load() {
-		l.advanceSyncPoint(end)
+		l.advanceSyncPointDurably(end)
 	}
 	return nil
 }

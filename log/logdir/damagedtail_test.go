@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/log"
 	"gregor/log/batch"
@@ -309,5 +311,39 @@ func TestSyncPointsEndWithTheRunOfAnotherBroker(t *testing.T) {
 		h.edit(c, plainSegment(0), func(b []byte) []byte { return b[:at[1]] })
 		c.promises[0].acked = 1
 		h.must(h.start(c, true))
+	})
+}
+
+func TestRemovedNewestSegmentAfterAPowerCut(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		config := h.plain.config()
+		config.SegmentBytes = large + block
+		h.plain.log.SetConfig(config)
+		for base := range int64(3) {
+			h.fill(large)
+			c := h.cut(crashfs.LoseAll())
+			h.must(errors.Join(c.disk.Remove(plainSegment(base)), c.disk.SyncDir("/d1/plain-0")))
+			h.expectMissing(c, base, base+1)
+		}
+	})
+}
+
+func TestOnlyTheLastSecondBeforeAPowerCutPassesForTorn(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		at := h.fill(large, large, large)
+		shortened := func() powerCut {
+			c := h.cut(crashfs.LoseAll())
+			h.edit(c, plainSegment(0), func(b []byte) []byte { return b[:at[2]+1000] })
+			return c
+		}
+		c := shortened()
+		c.promises[0].acked = 2
+		h.verify(c)
+		if kept := len(h.keptAside(c.disk, ".torn")); kept != 1000 {
+			t.Errorf("%d bytes of the last batch are kept", kept)
+		}
+		time.Sleep(time.Second)
+		synctest.Wait()
+		h.expectMissing(shortened(), 2, 3)
 	})
 }

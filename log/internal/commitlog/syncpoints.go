@@ -40,6 +40,9 @@ func (p *Partition) AdvanceSyncPoint(to syncpoint.Point) {
 	p.log.opts.SyncPoints.Advance(p.name, to)
 }
 
+// FlushSyncPoint makes the sync point durable.
+func (p *Partition) FlushSyncPoint() { p.log.opts.SyncPoints.Flush() }
+
 // RetractSyncPoint must succeed before synced records are cut off or replaced.
 func (p *Partition) RetractSyncPoint() error {
 	p.log.opts.SyncPoints.Retract(p.name)

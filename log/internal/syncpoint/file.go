@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"gregor/log/vfs"
 )
@@ -18,13 +19,16 @@ const FileName = "gregor-sync-points"
 
 const maxFileSize = slotSize << 22
 
+// flushDelay is how long a change waits for a sync of the file.
+const flushDelay = time.Second
+
 // File holds the sync points of one log directory. All methods may be called concurrently.
 type File struct {
 	fsys   vfs.FS
 	path   string
 	logger *slog.Logger
 
-	syncing sync.Mutex
+	syncing chan struct{} // a lock whose waiters are served in order
 
 	mu    sync.Mutex
 	file  vfs.File // nil unless it is open
@@ -32,8 +36,10 @@ type File struct {
 	free  []int64 // positions
 	size  int64
 	buf   [slotSize]byte
-	// syncDue says that the disk may have a promise that was taken back.
-	syncDue bool
+	// Changes are numbered. due is the last one for which Sync waits, such as a promise that was taken back.
+	written, due, synced uint64
+	flushTimer           *time.Timer // nil unless a change waits for it
+	created              bool        // the file's directory entry may not be durable
 	// failure is why the file may have such a promise even after a sync. It must then be removed.
 	failure error
 }
@@ -45,13 +51,15 @@ type slot struct {
 
 // Read returns the sync points of a directory, and changes nothing. Open must be called before any is changed.
 func Read(fsys vfs.FS, dir string) *File {
-	f := &File{fsys: fsys, path: filepath.Join(dir, FileName), slots: map[key]slot{}}
+	f := &File{fsys: fsys, path: filepath.Join(dir, FileName), slots: map[key]slot{}, syncing: make(chan struct{}, 1)}
 	b, err := vfs.ReadFile(fsys, f.path, maxFileSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return f
 	}
 	f.failure = err
-	f.syncDue = len(b) > 0 // a killed process may have left its last change in the page cache
+	if len(b) > 0 {
+		f.written, f.due = 1, 1 // a killed process may have left its last change in the page cache
+	}
 	for ; len(b) >= slotSize; b = b[slotSize:] {
 		k, v, ok := decodeSlot(b)
 		if _, twice := f.slots[k]; ok && twice {
@@ -81,13 +89,14 @@ func (f *File) Open(logger *slog.Logger) {
 	file, err := f.fsys.Open(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = f.fsys.Create(f.path)
+		f.created = true
 	}
 	if err != nil {
 		f.failure = err
 		return
 	}
 	f.file = file
-	if f.syncDue && f.size == 0 {
+	if f.due > f.synced && f.size == 0 {
 		f.failure = file.Truncate(0)
 	}
 }
@@ -96,6 +105,10 @@ func (f *File) Open(logger *slog.Logger) {
 func (f *File) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.flushTimer != nil {
+		f.flushTimer.Stop()
+		f.flushTimer = nil
+	}
 	if f.file != nil {
 		_ = f.file.Close() // what has to be durable was synced
 		f.file = nil
@@ -164,18 +177,62 @@ func (f *File) RetractOthers(names []string) {
 
 // Sync returns when no start can find a point that was taken back. A file that cannot be written is removed.
 func (f *File) Sync() error {
-	f.syncing.Lock()
-	defer f.syncing.Unlock()
 	f.mu.Lock()
-	file, due, failure := f.file, f.syncDue, f.failure
-	f.syncDue, f.failure = false, nil
+	due := f.due
+	idle := due <= f.synced && f.failure == nil && f.file != nil
 	f.mu.Unlock()
-	if due && failure == nil && file != nil {
-		failure = file.Sync()
-	}
-	if failure == nil {
+	if idle {
 		return nil
 	}
+	return f.syncUpTo(due, false)
+}
+
+// Flush makes the points so far durable. Concurrent calls share a sync. A failure only means less evidence.
+func (f *File) Flush() {
+	f.mu.Lock()
+	written, open := f.written, f.file != nil
+	f.mu.Unlock()
+	if open {
+		_ = f.syncUpTo(written, true) // the next Sync returns it
+	}
+}
+
+func (f *File) flushOnTimer() {
+	f.mu.Lock()
+	f.flushTimer = nil
+	f.mu.Unlock()
+	f.Flush()
+}
+
+// syncUpTo makes the changes up to the given one durable, and with withEntry the name of the file too.
+func (f *File) syncUpTo(change uint64, withEntry bool) error {
+	f.syncing <- struct{}{}
+	defer func() { <-f.syncing }()
+	f.mu.Lock()
+	file, written, synced, failure, created := f.file, f.written, f.synced, f.failure, f.created
+	f.mu.Unlock()
+	if failure == nil && file != nil {
+		if change > synced {
+			failure, synced = file.Sync(), written
+		}
+		if withEntry && created {
+			created = f.fsys.SyncDir(filepath.Dir(f.path)) != nil
+		}
+	}
+	f.mu.Lock()
+	closedMeanwhile := f.file != file
+	if failure == nil {
+		f.synced, f.created = synced, created
+	}
+	f.mu.Unlock()
+	if failure == nil || closedMeanwhile {
+		return failure
+	}
+	return f.giveUp(failure)
+}
+
+// giveUp removes a file that cannot be written.
+func (f *File) giveUp(failure error) error {
 	f.Close()
 	err := f.remove()
 	f.mu.Lock()
@@ -185,6 +242,7 @@ func (f *File) Sync() error {
 		f.failure = failure
 		return fmt.Errorf("removing %s, which cannot be written: %w", f.path, err)
 	}
+	f.failure = nil
 	f.logger.Warn("sync points are not recorded until the next start, so recent damage may be taken for a torn write; "+
 		"check the disk and the file's owner", "file", f.path, "error", failure)
 	return nil
@@ -232,6 +290,10 @@ func (f *File) erase(k key) {
 }
 
 func (f *File) write(position int64) error {
+	f.written++
+	if f.flushTimer == nil {
+		f.flushTimer = time.AfterFunc(flushDelay, f.flushOnTimer)
+	}
 	if n, err := f.file.WriteAt(f.buf[:], position); n < slotSize {
 		return cmp.Or(err, io.ErrShortWrite)
 	}
@@ -239,6 +301,6 @@ func (f *File) write(position int64) error {
 }
 
 func (f *File) needSync(writeErr error) {
-	f.syncDue = true
+	f.due = f.written
 	f.failure = cmp.Or(f.failure, writeErr)
 }
