@@ -216,8 +216,10 @@ type place struct {
 
 // seek finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
 func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
-	if err := s.ensure(); err != nil {
-		return place{}, err
+	if s.seekPoints.Load() == nil {
+		if err := s.ensure(); err != nil {
+			return place{}, err
+		}
 	}
 	if at, ok := s.lastSeek.get(offset, end); ok {
 		return at, nil
@@ -264,8 +266,18 @@ func (s *segment) startScan(scan *scanner, offset int64) error {
 	return scan.next()
 }
 
-// lookup is a position at or before the entry that holds offset, by the index.
+// lookup is a position at or before the entry that holds offset.
 func (s *segment) lookup(offset, end int64) (int64, error) {
+	points := s.seekPoints.Load()
+	intact := min(points.floor(offset).pos, end)
+	if points != nil && !s.loaded.Load() {
+		return intact, nil
+	}
+	indexed, err := s.lookupInIndex(offset, end)
+	return max(indexed, intact), err
+}
+
+func (s *segment) lookupInIndex(offset, end int64) (int64, error) {
 	at, err := s.offsets.floor(offset - s.base)
 	if err != nil || at.number < 0 {
 		return 0, err

@@ -63,6 +63,7 @@ func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 func (c readCheck) scan(file vfs.File, first place, to, size int64) (end int64, err error) {
 	s := c.segment
 	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
+	from = max(from, s.seekPoints.Load().floor(c.offset).pos)
 	chunks := &s.log.handles.chunks
 	buf := chunks.get()
 	defer chunks.put(buf)

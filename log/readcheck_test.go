@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/log/batch"
+	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -110,5 +111,31 @@ func TestCompactionStopsAtAWrongOffset(t *testing.T) {
 	must(t, errors.Join(err, file.Close()))
 	if _, err := m.l.Clean(t.Context(), m.options()); !errors.Is(err, batch.ErrCorrupt) || m.l.CheckDamage() == nil {
 		t.Fatalf("the damage is not reported: %v", err)
+	}
+}
+
+func TestOnlyTheOffsetsThatScrubNamesAreUnreadable(t *testing.T) {
+	for _, n := range []int64{0, 10, 11, 58, 59} {
+		for _, pos := range []int64{2, 7, 8, 10, 11, batch.MagicPos} {
+			for _, clean := range []bool{true, false} {
+				o, size := inheritedLog(t)
+				data, err := vfs.ReadFile(o.FS, testDir+"/"+fileName(0, logExt), 1<<20)
+				must(t, err)
+				data[n*int64(size)+pos] ^= 0x10
+				must(t, writeFile(o.FS, testDir+"/"+fileName(0, logExt), data))
+				o.Clean = clean
+				l := mustOpen(t, o)
+				found, err := l.Scrub(SegmentID{(*l.list.Load())[0]}, ScrubOptions{Cached: true})
+				must(t, err)
+				d := found.Damage[0]
+				for offset := range l.EndOffset() {
+					err := l.Verify(offset, 1)
+					if named := d.First <= offset && offset < d.Next; named != (err != nil) {
+						t.Fatalf("batch %d, byte %d: [%d, %d) is named, offset %d: %v", n, pos, d.First, d.Next, offset, err)
+					}
+				}
+				l.Abandon()
+			}
+		}
 	}
 }

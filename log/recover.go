@@ -228,5 +228,9 @@ func (r *recovery) loadSealed(s *segment) error {
 	if r.trust && (r.fast || r.inv.hasIndexes(s.base)) {
 		return nil
 	}
-	return s.ensure()
+	err = s.ensure()
+	if _, damaged := errors.AsType[*CorruptError](err); damaged && !r.replicated {
+		return nil // no other replica can serve the rest of the log, and Scrub names the damage
+	}
+	return err
 }

@@ -32,6 +32,9 @@ type Damage struct {
 	End     int64 // the position after the damaged bytes, which begin at Pos
 	// The records that were there have offsets of at least First, and below Next.
 	First, Next int64
+	// BadHeader says that the headers do not lead through the damage. Read goes around it after Scrub, but whatever needs
+	// all of the segment may fail: AbortedIn, a search by time, and retention.
+	BadHeader bool
 }
 
 // Scrubbed is what Scrub has found.
@@ -63,7 +66,9 @@ func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
 	if err == nil {
 		buf := l.handles.chunks.get()
 		c.scan.buf = buf.b
-		err = c.run()
+		if err = c.run(); err == nil {
+			c.markBadHeaders()
+		}
 		l.handles.chunks.put(buf)
 	}
 	l.mu.Lock() // waits for a truncation, which replaces the segments that it changes
@@ -76,7 +81,9 @@ func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
 		return Scrubbed{}, ErrSegmentChanged
 	case err != nil:
 		return Scrubbed{}, err
-	case len(c.found) == 0 && c.indexes.wrong != nil:
+	}
+	c.publishSeekPoints()
+	if len(c.found) == 0 && c.indexes.wrong != nil {
 		return Scrubbed{Reindexed: c.indexes.wrong}, l.reindex(c.segment)
 	}
 	start := l.StartOffset()
@@ -94,8 +101,9 @@ type segmentCheck struct {
 	limit   int64 // all offsets of the segment are lower
 	high    int64 // the high watermark
 
-	next  int64 // the lowest offset that the next batch can have
-	found []Damage
+	next   int64 // the lowest offset that the next batch can have
+	found  []Damage
+	points seekPoints
 	// The two batches before the current one. A size of 0 means that there is none, or that it was damaged.
 	last, beforeLast checked
 }
@@ -200,6 +208,7 @@ func isUnreadable(err error) bool {
 func (c *segmentCheck) accept(b checked) {
 	c.checkEpoch(&b)
 	c.checkIndexes(&b)
+	c.addSeekPoint(&b)
 	c.beforeLast, c.last, c.next = c.last, b, b.LastOffset+1
 }
 
@@ -240,7 +249,10 @@ func (c *segmentCheck) note(err error, pos, end, first, next int64) {
 		c.found[n-1].End, c.found[n-1].Next = end, next
 		return
 	}
-	c.found = append(c.found, Damage{CorruptError{c.segment.path(logExt), pos, err}, SegmentID{c.segment}, end, first, next})
+	c.found = append(c.found, Damage{
+		CorruptError: CorruptError{c.segment.path(logExt), pos, err}, Segment: SegmentID{c.segment},
+		End: end, First: first, Next: next,
+	})
 }
 
 // skip moves to the first intact batch at or after pos whose offset is at least first, or to the end. It tries every

@@ -88,6 +88,8 @@ type segment struct {
 	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
 	vouched  atomic.Pointer[[]int64] // see vouchFor
 
+	seekPoints atomic.Pointer[seekPoints] // nil unless Scrub has found damage
+
 	// appendable is set while the segment is the active one, whose writer may take over a reader's handle.
 	appendable atomic.Bool
 	queued     *list.Element // its place among the cache's writers; guarded by writers.mu

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -48,16 +49,7 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 		f.Source = &source
 		return f
 	}
-	resume := readableAfter(p.Log, d)
-	f.Reason = why.Error()
-	f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, move consumers to offset %d, or give up "+
-		"all records before it with %s", resume,
-		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, resume)))
-	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
-		f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, since the topic holds %s; or give up "+
-			"the file's records from offset %d on: shorten %s to %d bytes, start the broker and accept the missing offsets",
-			t.Holds, d.First, d.File, d.Pos)
-	}
+	f.Reason, f.Fix = why.Error(), advice(p, d)
 	switch {
 	case errors.Is(why, errNoPatch):
 		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
@@ -67,17 +59,34 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 	return f
 }
 
-// readableAfter returns an offset after d from which consumers can read. A damaged header also hides the batches up to
-// the next entry of the index, or all of its segment.
-func readableAfter(l *log.Log, d log.Damage) int64 {
-	end := following(l, d.Segment, d.First, l.EndOffset())
-	for offset := d.Next; offset < end; offset += offset - d.Next + 1 {
-		if slice, err := l.Read(offset, 0, log.ToLogEnd, false); err == nil {
-			slice.Release()
-			return offset
-		}
+// advice says what to do about damage of which there is no intact copy.
+func advice(p *replica.Partition, d log.Damage) string {
+	const restore = "stop the broker and restore the file from a backup"
+	id, end := p.ID(), following(p.Log, d.Segment, d.First, p.Log.EndOffset())
+	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
+		return fmt.Sprintf("%s, since the topic holds %s; or %s", restore, t.Holds, cutOut(d, end))
 	}
-	return max(end, d.Next)
+	skip := fmt.Sprintf("%s, move consumers to offset %d", restore, d.Next)
+	switch {
+	case d.BadHeader: // a trim would leave it in the file
+		return fmt.Sprintf("a batch header is damaged, so read_committed consumers, searches by time and retention can "+
+			"fail at offsets %d to %d; %s, or %s", d.Segment.Base(), end-1, skip, cutOut(d, end))
+	case !p.Topic.Config().CleanupPolicy.Delete: // it cannot be trimmed
+		return skip + ", or " + cutOut(d, end)
+	}
+	return skip + ", or give up all records before it with " +
+		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, d.Next))
+}
+
+// cutOut says how to take d out of its segment, whose offsets are below end. The batches after it get their own segment.
+func cutOut(d log.Damage, end int64) string {
+	var keepRest string
+	if d.Next < end {
+		rest := filepath.Join(filepath.Dir(d.File), fmt.Sprintf("%020d.log", d.Next))
+		keepRest = fmt.Sprintf("copy all but the file's first %d bytes to %s, ", d.End, rest)
+	}
+	return fmt.Sprintf("give up only the damaged records: stop the broker, %sshorten %s to %d bytes, start the broker and "+
+		"accept the missing offsets", keepRest, d.File, d.Pos)
 }
 
 // repairNote is the latest repair, and how many there have been with less than repairShown between them.
