@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -135,7 +136,7 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 	}
 	path := filepath.Join(l.Dir(), LossFile)
 	if len(all) > 0 {
-		err = replaceSynced(l.fs, path, encodeLosses(all))
+		err = atomicfile.Replace(l.fs, path, encodeLosses(all))
 	} else if err = l.fs.Remove(path); errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/syserr"
 	"gregor/internal/tierlog"
+	"gregor/log/internal/atomicfile"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
@@ -120,7 +121,7 @@ func (m *tierMark) write(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(filepath.Join(dir, tierDir)); err != nil {
 		return err
 	}
-	if err := replaceSynced(fsys, filepath.Join(dir, tierDir, tierMarkFile), m.encode()); err != nil {
+	if err := atomicfile.Replace(fsys, filepath.Join(dir, tierDir, tierMarkFile), m.encode()); err != nil {
 		return err
 	}
 	return syncTierDir(fsys, dir)
@@ -128,21 +129,6 @@ func (m *tierMark) write(fsys vfs.FS, dir string) error {
 
 func syncTierDir(fsys vfs.FS, dir string) error {
 	return errors.Join(fsys.SyncDir(filepath.Join(dir, tierDir)), fsys.SyncDir(dir))
-}
-
-// replaceSynced replaces a file so that a crash leaves the old or the new content. The caller syncs the directory.
-func replaceSynced(fsys vfs.FS, path string, content []byte) error {
-	if err := writeFile(fsys, path+".tmp", content); err != nil {
-		return err
-	}
-	f, err := fsys.Open(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return fsys.Rename(path+".tmp", path)
 }
 
 func (t tier) Unmark() error {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/tierlog"
+	"gregor/log/internal/atomicfile"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -107,11 +108,11 @@ func (l *Log) keepStateAt(list segments, base int64) error {
 // writeState durably writes the snapshot at offset and its .batches file.
 func (l *Log) writeState(state *producer.State, offset int64) error {
 	if batches := l.encodeBatches(state, offset); batches != nil {
-		if err := replaceSynced(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), batches); err != nil {
+		if err := atomicfile.Replace(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), batches); err != nil {
 			return err
 		}
 	}
-	err := replaceSynced(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), state.EncodeSnapshot(nil))
+	err := atomicfile.Replace(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), state.EncodeSnapshot(nil))
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
 	if err := l.removeSynced(*l.list.Load()); err != nil {
 		return err
 	}
-	if err := replaceSynced(l.fs, filepath.Join(l.Dir(), epochFile), m.epochs.encode()); err != nil {
+	if err := atomicfile.Replace(l.fs, filepath.Join(l.Dir(), epochFile), m.epochs.encode()); err != nil {
 		return err
 	}
 	l.setEpochsInMemory(m.epochs)

@@ -11,6 +11,7 @@ import (
 
 	"gregor/log"
 	"gregor/log/commit"
+	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -178,7 +179,7 @@ func mustCreate(t *testing.T, d *Dir, specs ...Spec) {
 func writeFile(t *testing.T, fsys vfs.FS, name, content string) {
 	t.Helper()
 	must(t, fsys.MkdirAll(filepath.Dir(name)))
-	must(t, writeNew(fsys, name, []byte(content)))
+	must(t, atomicfile.WriteSynced(fsys, name, []byte(content)))
 }
 
 func readFile(t *testing.T, fsys vfs.FS, name string) string {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -48,7 +49,7 @@ func writeMarker(fsys vfs.FS, dir string, brokerEpoch int64) error {
 	if err != nil {
 		return err
 	}
-	if err := writeNew(fsys, filepath.Join(dir, markerFile), b); err != nil {
+	if err := atomicfile.WriteSynced(fsys, filepath.Join(dir, markerFile), b); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/log"
+	"gregor/log/internal/atomicfile"
 )
 
 // Moves between directories (AlterReplicaLogDirs). The copy grows in a directory with the suffix -future while the log goes on; when it has caught up
@@ -132,7 +133,7 @@ func (d *Dir) makeFuture(p *Partition, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}
-	if err := writeNew(fsys, filepath.Join(dir, topicIDFile), formatTopicID(p.topicID)); err != nil {
+	if err := atomicfile.WriteSynced(fsys, filepath.Join(dir, topicIDFile), formatTopicID(p.topicID)); err != nil {
 		return err
 	}
 	return errors.Join(fsys.SyncDir(dir), fsys.SyncDir(d.opts.Dir))

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/log/internal/atomicfile"
 	"gregor/log/internal/commitlog"
 )
 
@@ -60,7 +61,7 @@ func (d *Dir) saveRecords(shared *commitlog.Partition, recoveryPoint int64, name
 	if len(batches) == 0 {
 		return false, nil
 	}
-	if err := writeNew(d.opts.FS, filepath.Join(d.Path(), name), batches); err != nil {
+	if err := atomicfile.WriteSynced(d.opts.FS, filepath.Join(d.Path(), name), batches); err != nil {
 		return false, err
 	}
 	return true, d.opts.FS.SyncDir(d.Path())

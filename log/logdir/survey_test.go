@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs/crashfs"
 )
 
@@ -26,7 +27,7 @@ func TestLook(t *testing.T) {
 		"recovery-point-offset-checkpoint": "0\n1\na 0 9\n",
 		"log-start-offset-checkpoint":      "nonsense",
 	} {
-		if err := writeNew(mem, "/d/"+name, []byte(text)); err != nil {
+		if err := atomicfile.WriteSynced(mem, "/d/"+name, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -62,7 +63,7 @@ func TestLookWithoutIdentity(t *testing.T) {
 	if err != nil || s.Identity.Version != -1 || s.Clean || s.BrokerEpoch != -1 || s.Partitions != nil {
 		t.Errorf("%+v %v", s, err)
 	}
-	if err := writeNew(mem, "/d/"+metaFile, []byte("version=9")); err != nil {
+	if err := atomicfile.WriteSynced(mem, "/d/"+metaFile, []byte("version=9")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Look(mem, "/d"); err == nil {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -186,21 +187,7 @@ func (m *Manifest) rewrite() error {
 		b = appendEntry(b, key, e)
 	}
 	b = append([]byte(header), endCommit(b, m.number)...)
-	path := filepath.Join(m.dir, FileName)
-	if err := m.fs.Remove(path + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	file, err := m.fs.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	if _, err = file.WriteAt(b, 0); err == nil {
-		err = file.Sync()
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	if err := m.fs.Rename(path+".tmp", path); err != nil {
+	if err := atomicfile.Replace(m.fs, filepath.Join(m.dir, FileName), b); err != nil {
 		return err
 	}
 	m.size, m.firstSize = len(b), len(b)
