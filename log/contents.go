@@ -1,6 +1,7 @@
 package log
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -17,6 +18,7 @@ type contents struct {
 	epochs     uint32 // the checksum of the leader epochs between them
 	segments   []segmentSpan
 	tier       *tierMark // nil unless the log is tiered
+	losses     []Loss    // repeats LossFile, whose older copy would hide the later ones
 }
 
 // segmentSpan says that a file has the records from its base up to next, in its first size bytes.
@@ -42,7 +44,7 @@ func (l *Log) Contents() string {
 	}
 	end := l.syncedEnd()
 	list := *l.list.Load()
-	c := contents{start: l.StartOffset(), end: end.offset}
+	c := contents{start: l.StartOffset(), end: end.offset, losses: l.Losses()}
 	epochs := l.epochs().between(c.start, c.end)
 	c.epochs = epochs.checksum()
 	for i := max(list.find(c.start), 0); i < len(list) && (i == 0 || list[i].base < c.end); i++ {
@@ -113,7 +115,7 @@ func (l *Log) reinstate() {
 }
 
 // encode returns "START END EPOCHS", " BASE SIZE NEXT" for each segment, and the lines of a tier mark, each after a
-// semicolon. Frozen: this is on disk.
+// semicolon. A log with losses adds "|" and LossFile in hexadecimal. Frozen: this is on disk.
 func (c *contents) encode() string {
 	b := make([]byte, 0, 32*(1+len(c.segments)))
 	add := func(numbers ...int64) {
@@ -129,12 +131,16 @@ func (c *contents) encode() string {
 		b = append(b, ';')
 		b = append(b, strings.ReplaceAll(string(c.tier.encode()), "\n", ";")...)
 	}
+	if len(c.losses) > 0 {
+		b = hex.AppendEncode(append(b, '|'), encodeLosses(c.losses))
+	}
 	return string(b[1:])
 }
 
 var errContents = errors.New("not a result of Log.Contents")
 
 func decodeContents(text string) (c contents, err error) {
+	text, losses, incomplete := strings.Cut(text, "|")
 	head, tier, tiered := strings.Cut(text, ";")
 	numbers := make([]int64, 0, 12)
 	for field := range strings.SplitSeq(head, " ") {
@@ -150,6 +156,10 @@ func decodeContents(text string) (c contents, err error) {
 	c = contents{start: numbers[0], end: numbers[1], epochs: uint32(numbers[2])}
 	for n := numbers[3:]; len(n) > 0; n = n[3:] {
 		c.segments = append(c.segments, segmentSpan{segmentFile{n[0], n[1]}, n[2]})
+	}
+	if incomplete {
+		list, _ := hex.DecodeString(losses) // the list has a checksum
+		c.losses = decodeLosses(string(list))
 	}
 	if tiered {
 		c.tier, err = decodeTierMark([]byte(strings.ReplaceAll(tier, ";", "\n")))

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"path/filepath"
@@ -98,13 +99,29 @@ func (r *recovery) reach(base int64) (_ mark, err error) {
 	return r.reached, err
 }
 
+// knownLosses adds to Losses what an outdated or damaged LossFile lacks. A removed one has accepted them all.
+func (r *recovery) knownLosses() []Loss {
+	if len(r.Losses()) == 0 {
+		return nil
+	}
+	recorded, _ := decodeContents(r.contents) // checkContents reports an error
+	all := slices.Clone(r.Losses())
+	for _, m := range recorded.losses {
+		if !slices.ContainsFunc(r.Losses(), func(known Loss) bool { return known.contains(m) || m.contains(known) }) {
+			all = append(all, m)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Loss) int { return cmp.Compare(a.From, b.From) })
+	return all
+}
+
 // reviewLosses ends the losses whose records are back, and logs the others.
 func (r *recovery) reviewLosses() error {
 	if err := r.removeFillers(); err != nil {
 		return err
 	}
 	var left []Loss
-	for _, m := range r.Losses() {
+	for _, m := range r.knownLosses() {
 		parts, err := r.stillMissing(m)
 		if err != nil {
 			return err

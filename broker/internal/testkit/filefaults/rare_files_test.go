@@ -80,6 +80,11 @@ func (s *scene) runAgain() {
 	s.endRun()
 }
 
+func TestOlderListOfMissingOffsets(t *testing.T) {
+	t.Parallel()
+	runCase(t, variant{nodes: 1}, "partition:gregor-missing-offsets", "outdate", namesOffsets)
+}
+
 func TestEveryDocumentedKindHasARule(t *testing.T) {
 	ruled := map[string]bool{"partition:N.log": true} // by its position
 	for kind := range rules() {
