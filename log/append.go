@@ -131,7 +131,7 @@ func (l *Log) appended(end int64, deferred bool) {
 
 // writeAtEnd writes b after the last entry of s, the active segment. Log.mu must be held.
 func (l *Log) writeAtEnd(s *segment, b []byte) error {
-	if err := s.noteWrite(b); err != nil {
+	if err := s.noteWrite(); err != nil {
 		return err
 	}
 	n, err := s.data.file.WriteAt(b, s.size.Load())

@@ -1,11 +1,9 @@
 package log
 
 import (
-	"bytes"
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"gregor/internal/openfile"
@@ -19,14 +17,11 @@ type fileChecks struct {
 	last       time.Duration // when the writer's handle was last checked, counted from Log.opened
 	nextSealed int
 
-	// A write to a truncated file restores its size, and leaves zeros up to the end of the write before it. So probes has
-	// the position in written of the last non-zero byte of each write that the next check reads back.
-	written *segment
-	probes  []int64
+	// A write to a truncated file restores its size, and leaves zeros in place of the earlier writes. These are the
+	// positions in written of the latest write, and of the one that the next check reads back.
+	written       *segment
+	latest, probe int64
 }
-
-// maxProbes bounds the memory of fileChecks, and the time of a check.
-const maxProbes = 128
 
 // CheckFiles takes the log offline if another program has removed or replaced its active segment or its directory.
 // Appends do the same once a second. Each call also looks for one of the older segments, in turn, and reports a missing
@@ -75,56 +70,33 @@ func (s *segment) checkFile() error {
 	return l.offlineIf(openfile.Check(l.fs.Stat, s.path(logExt), open))
 }
 
-// noteWrite precedes the write of b at the end of s, the active segment. If there is no earlier write to read back, it
-// checks the size instead, while that still shows a truncation.
-func (s *segment) noteWrite(b []byte) error {
-	c, size := &s.log.fileChecks, s.size.Load()
-	if len(c.probes) == maxProbes {
-		if err := s.checkWritten(); err != nil {
-			return err
-		}
+// noteWrite precedes a write at the end of s, the active segment. If there is no earlier write to read back, it checks
+// the size instead, while that still shows a truncation.
+func (s *segment) noteWrite() error {
+	c := &s.log.fileChecks
+	c.latest = s.size.Load()
+	if c.written == s && c.probe < c.latest {
+		return nil
 	}
-	if c.keepProbesOf(s); len(c.probes) == 0 {
-		if open := openfile.Describe(s.data.file); open != nil && open.Size() < size {
-			return s.log.setOffline(s.shrunkTo(open.Size()))
-		}
-	}
-	if n := len(bytes.TrimRight(b, "\x00")); n > 0 {
-		c.probes = append(c.probes, size+int64(n)-1)
+	c.written, c.probe = s, c.latest
+	if open := openfile.Describe(s.data.file); open != nil && open.Size() < c.latest {
+		return s.log.setOffline(s.shrunkTo(open.Size()))
 	}
 	return nil
 }
 
-// keepProbesOf drops the probes of other segments, and those of writes that were taken back.
-func (c *fileChecks) keepProbesOf(s *segment) {
-	n := len(c.probes)
-	for n > 0 && (c.written != s || c.probes[n-1] >= s.size.Load()) {
-		n--
-	}
-	c.written, c.probes = s, c.probes[:n]
-}
-
-// checkWritten takes the log offline if the end of a write to s, the active segment, has turned into zeros.
+// checkWritten takes the log offline if a batch that it wrote to s, the active segment, has turned into zeros.
 func (s *segment) checkWritten() error {
 	c := &s.log.fileChecks
-	if c.keepProbesOf(s); len(c.probes) == 0 || !s.writer.pinned {
+	if c.written != s || !s.writer.pinned || c.probe >= s.size.Load() {
 		return nil
 	}
-	buf := s.log.handles.blocks.get()
-	defer s.log.handles.blocks.put(buf)
-	for rest := c.probes; len(rest) > 0; {
-		from := rest[0]
-		n, _ := slices.BinarySearch(rest, from+int64(len(buf.b)))
-		read, _ := s.data.file.ReadAt(buf.b[:rest[n-1]-from+1], from) // a failure proves nothing
-		for _, pos := range rest[:n] {
-			if pos-from < int64(read) && buf.b[pos-from] == 0 {
-				return s.log.setOffline(fmt.Errorf("%s has zeros at position %d, as after a truncation: its content was %w",
-					s.path(logExt), pos, openfile.ErrVanished))
-			}
-		}
-		rest = rest[n:]
+	var offsetAndLength, zeros [12]byte
+	if _, err := s.data.file.ReadAt(offsetAndLength[:], c.probe); err == nil && offsetAndLength == zeros {
+		return s.log.setOffline(fmt.Errorf("%s has zeros at position %d, as after a truncation: its content was %w",
+			s.path(logExt), c.probe, openfile.ErrVanished))
 	}
-	c.probes = slices.Delete(c.probes, 0, len(c.probes)-1) // the last write can still be cut
+	c.probe = c.latest
 	return nil
 }
 

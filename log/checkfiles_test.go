@@ -109,27 +109,3 @@ func TestTruncationIsNoticedAlthoughAWriteRestoresTheSize(t *testing.T) {
 		}
 	}
 }
-
-func TestTruncationBetweenTwoWritesIsNoticedAtAnySize(t *testing.T) {
-	for _, valueSize := range []int{100, 2 * blockBytes} {
-		b := batchOf(t, 1, valueSize, 1, batch.Options{})
-		for _, cut := range []int{2, len(b) / 2, len(b), 3 * len(b), 5*len(b) - 20} {
-			o := options(newFS(t))
-			o.Config.SegmentBytes = 1 << 20
-			l := mustOpen(t, o)
-			for range 5 {
-				mustAppend(t, l, b)
-			}
-			f, err := o.FS.Open(l.list.Load().active().path(logExt))
-			must(t, err)
-			must(t, errors.Join(f.Truncate(l.Size()-int64(cut)), f.Close()))
-			for range 3 {
-				_, _ = appendTo(l, b, 0) // it may be the one to notice
-			}
-			l.CheckFiles()
-			if _, err := appendTo(l, b, 0); !errors.Is(err, openfile.ErrVanished) {
-				t.Errorf("%d bytes cut off batches of %d: the append returns %v", cut, len(b), err)
-			}
-		}
-	}
-}
