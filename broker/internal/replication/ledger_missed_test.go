@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -140,6 +142,18 @@ func TestLedgerMissesAnElection(t *testing.T) {
 		c.editState(func(s *meta.PartitionState) { s.ISR = []int32{0} })
 		c.start(0)
 		c.produce("other")
+		c.start(1)
+		c.wantReported(1, "second")
+	})
+	t.Run("the repeated epoch has nothing committed", func(t *testing.T) {
+		c := failOver(t)
+		c.editState(func(s *meta.PartitionState) { s.ISR = []int32{0} })
+		c.start(0)
+		leader := c.Leader("t", 0)
+		leader.Dial().SetTopicConfig("t", "min.insync.replicas", "2")
+		leader.Partition("t", 0).Log.LimitHighWatermark(0)
+		other := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", "other", kafkatest.NowMillis()))
+		kafkatest.Do[*kmsg.ProduceResponse](leader.Dial(), 9, kafkatest.ProduceRequest("t", 0, 1, other))
 		c.start(1)
 		c.wantReported(1, "second")
 	})

@@ -83,10 +83,14 @@ func (f *fetch) readPart(i int) {
 	p.remote, p.aborted = remoteState{}, nil
 	p.leadership, p.config, p.limit = p.partition.Leadership(), p.topic.Config(), f.limit
 	var err error
-	if f.sender.follows(p.leadership) {
+	switch {
+	case f.sender.follows(p.leadership):
 		p.limit = log.ToLogEnd
 		err = f.readForFollower(i)
-	} else {
+	case f.sender.replicaID == futureID && f.idle == nil && f.req.May(api.ClusterAction, api.Cluster()):
+		p.limit = log.ToLogEnd
+		err = f.readForComparison(p)
+	default:
 		err = f.readForConsumer(p)
 	}
 	if err != nil {

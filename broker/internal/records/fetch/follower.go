@@ -63,6 +63,17 @@ func (f *fetch) readForFollower(i int) error {
 	return nil
 }
 
+// readForComparison reads up to the log end for a replica that does not claim to agree with this one. It never waits.
+func (f *fetch) readForComparison(p *partitionFetch) error {
+	f.urgent = true
+	if err := p.checkLeader(); err != nil {
+		return err
+	}
+	err := f.readRecords(p, int(p.MaxBytes))
+	p.readWatermarks()
+	return err
+}
+
 // checkFollower returns why the sender cannot follow the partition from here.
 func (f *fetch) checkFollower(p *partitionFetch) error {
 	if err := p.checkLeader(); err != nil {

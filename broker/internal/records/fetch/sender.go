@@ -11,6 +11,7 @@ import (
 const (
 	consumerID = -1
 	debuggerID = -2 // a tool that compares replicas, and may therefore read from followers at any version
+	futureID   = -3 // reads up to the log end, but is no follower; Kafka uses it for a move between disks
 )
 
 // sender is who a request says it comes from.

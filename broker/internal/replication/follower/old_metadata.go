@@ -26,8 +26,8 @@ type Keeper interface {
 	Agrees(*replica.Partition)
 }
 
-// debuggerID is the replica id of a fetch that claims nothing about the local log.
-const debuggerID = -2
+// futureID is the replica id of a fetch that reads uncommitted records too, and claims nothing about the local log.
+const futureID = -3
 
 // toCompare returns the unverified partitions for which equal leader epochs do not prove equal records.
 func (f *fetcher) toCompare() (partitions []*partition) {
@@ -88,7 +88,7 @@ func (f *fetcher) leaderBatch(ctx context.Context, p *partition, offset int64, v
 	wanted := kmsg.NewFetchRequestTopicPartition()
 	wanted.Partition, wanted.CurrentLeaderEpoch, wanted.FetchOffset, wanted.PartitionMaxBytes = p.Index, p.epoch, offset, 1
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaID, req.SessionEpoch = min(version, fetchclient.TopicIDVersion-1), debuggerID, -1
+	req.Version, req.ReplicaID, req.SessionEpoch = min(version, fetchclient.TopicIDVersion-1), futureID, -1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic.Name, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	kresp, err := f.conn.Poll(ctx, context.Background(), req, new([]byte))
 	if err != nil {
