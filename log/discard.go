@@ -199,6 +199,7 @@ func (l *Log) DeleteBelowStart() error {
 	if gone, err := l.deleteBelow(start); err != nil || len(gone) == 0 {
 		return err
 	}
+	l.expireCopies(start)
 	return l.expireLosses(start)
 }
 

@@ -89,3 +89,23 @@ func (l *Log) pruneSaved(ext string) {
 		l.logger.Warn("removing the oldest copy of truncated records", "file", path, "error", l.fs.Remove(path))
 	}
 }
+
+// UnconfirmedExt names a copy of truncated records that were not known to be committed. Kafka ignores such files.
+const UnconfirmedExt = ".unconfirmed"
+
+// expireCopies removes the copies that ordinary crashes leave once the log start has passed their offsets. Nobody is
+// asked to look at them, so they would keep records beyond their retention. The next deletion tries again.
+func (l *Log) expireCopies(start int64) {
+	entries, _ := l.fs.List(l.Dir())
+	for _, e := range entries {
+		ext := filepath.Ext(e.Name())
+		if ext != tornExt && ext != UnconfirmedExt {
+			continue
+		}
+		for part := range strings.SplitSeq(strings.TrimSuffix(e.Name(), ext), "-") {
+			if offset, _, ok := parseFileName(part + ext); ok && offset < start {
+				_ = l.fs.Remove(filepath.Join(l.Dir(), e.Name()))
+			}
+		}
+	}
+}

@@ -18,9 +18,7 @@ import (
 )
 
 const (
-	// unconfirmedExt names a copy of truncated records that were not known to be committed. Kafka ignores it.
-	unconfirmedExt = ".unconfirmed"
-	// earlierUnconfirmed is how many such files of earlier truncations a log keeps.
+	// earlierUnconfirmed is how many copies of earlier truncations a log keeps.
 	earlierUnconfirmed = 3
 	maxNameLength      = 255
 )
@@ -54,13 +52,13 @@ func CopyUnconfirmed(fsys vfs.FS, l *log.Log, from int64) (path string, err erro
 	if err != nil {
 		return "", err
 	}
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != unconfirmedExt })
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != log.UnconfirmedExt })
 	for _, e := range entries[:max(len(entries)-earlierUnconfirmed, 0)] {
 		_ = fsys.Remove(filepath.Join(l.Dir(), e.Name())) // the next copy tries again
 	}
 	epoch, _ := l.LatestEpoch()
 	err = eachSegment(l, from, math.MaxInt64, func(base int64, batches *io.SectionReader) error {
-		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, unconfirmedExt))
+		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, log.UnconfirmedExt))
 		return writeFile(fsys, path, batches)
 	})
 	return path, err
