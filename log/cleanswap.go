@@ -103,8 +103,8 @@ func closeFresh(s *segment) {
 	}
 }
 
-// armSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails nothing of them may stay, since a
-// later start would take it for a clean of what the log is then.
+// armSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails
+// nothing of them may stay, since a later start would take it for a clean of what the log is then.
 func (c *clean) armSwap(out *output) error {
 	dir := c.Dir()
 	err := c.renameAll(out.base, cleanedExt, swapExt)

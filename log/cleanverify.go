@@ -72,8 +72,8 @@ func (l *Log) swapEnd(base int64, entries []fs.DirEntry) (int64, error) {
 	return last.LastOffset + 1, nil
 }
 
-// readEntryAt verifies a file up to the entry that holds offset, or else to its last one, and returns that entry with its
-// bytes. They are nil for an empty file.
+// readEntryAt verifies a file up to the entry that holds offset, or else to its last one, and returns that entry with
+// its bytes. They are nil for an empty file.
 func (l *Log) readEntryAt(path string, offset int64) (e batch.Entry, data []byte, err error) {
 	f, err := l.fs.OpenRead(path)
 	if err != nil {

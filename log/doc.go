@@ -10,8 +10,8 @@
 // In a directory of package logdir, the end of the last sync tells damage from a torn tail, and it becomes a Loss.
 // Indexes, snapshots and checkpoints are hints, checked against the log and rebuilt when wrong.
 //
-// Losses. Given what Contents returned last, Open finds segments that are gone or shortened, and serves the rest. Losses
-// names the missing offsets until the files are back or the loss is accepted.
+// Losses. Given what Contents returned last, Open finds segments that are gone or shortened, and serves the rest.
+// Losses names the missing offsets until the files are back or the loss is accepted.
 //
 // Replication. The high watermark is the smaller of the durable end and a limit, and only truncation lowers it. A log
 // has no limit until Lead or Follow is called, or it is opened as replicated. A leader sets the limit with

@@ -6,8 +6,8 @@ import (
 	"gregor/log/batch"
 )
 
-// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit and tells it from up to
-// four.
+// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit and tells it from up
+// to four.
 const markerSize = 78
 
 // correctedMarker returns the transaction marker that differs from b in one bit, or nil.

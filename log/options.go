@@ -99,8 +99,9 @@ type Options struct {
 	FastBoot bool
 	// KeepGaps says that the recovery point was lost, so a gap between segments is not taken for a power cut.
 	KeepGaps bool
-	// CheckStart says that without Contents, LogStart may be wrong and the oldest segments may have been removed. Unless
-	// the files confirm the log start, a replica waits for Log.CompareStart, and any other log renames what is below it.
+	// CheckStart says that without Contents, LogStart may be wrong and the oldest segments may have been removed.
+	// Unless the files confirm the log start, a replica waits for Log.CompareStart, and any other log renames what is
+	// below it.
 	CheckStart bool
 	// Link is called by Open for each segment file that is a symbolic link. Its error fails Open. It may be nil.
 	Link func(path string) error

@@ -11,8 +11,8 @@ import (
 	"gregor/log/batch"
 )
 
-// A batch's checksum does not cover its offset, length, leader epoch and magic. Recovery checks them against the batch's
-// neighbours, the sync point and the commit log, and corrects a field whose value those prove.
+// A batch's checksum does not cover its offset, length, leader epoch and magic. Recovery checks them against the
+// batch's neighbours, the sync point and the commit log, and corrects a field whose value those prove.
 
 // prefix is the bytes of those fields.
 type prefix [batch.MagicPos + 1]byte
@@ -61,8 +61,8 @@ func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
 }
 
 // leaveToScrub steps over a damaged batch below the recovery point whose bounds are certain, and marks the segment as
-// suspect. Most such batches are not read by a recovery at all, so one that happens to be must not take the only copy of
-// a log offline.
+// suspect. Most such batches are not read by a recovery at all, so one that happens to be must not take the only copy
+// of a log offline.
 func (c *headerCheck) leaveToScrub(pos int64, damage error) bool {
 	e, ok := c.peek(pos, nil)
 	if !ok || c.replicated || e.BaseOffset != c.end || e.LastOffset >= min(c.point, c.provenEnd) {
@@ -108,8 +108,8 @@ func (c *headerCheck) correct(pos int64, damage error) error {
 	return nil
 }
 
-// correctMarker corrects one wrong bit in a transaction marker, or returns damage. Without its marker, a transaction would
-// share the outcome of the producer's next one.
+// correctMarker corrects one wrong bit in a transaction marker, or returns damage. Without its marker, a transaction
+// would share the outcome of the producer's next one.
 func (c *headerCheck) correctMarker(pos int64, damage error) error {
 	if c.scan.end-pos < markerSize {
 		return damage
@@ -191,8 +191,8 @@ func (c *headerCheck) fromNeighbours(pos int64, p prefix) prefix {
 	return p
 }
 
-// rightEpoch returns the checkpoint's leader epoch for e, and whether that overrules the one in e. The checkpoint may be
-// wrong itself, so it needs a witness: leader epochs never fall.
+// rightEpoch returns the checkpoint's leader epoch for e, and whether that overrules the one in e. The checkpoint may
+// be wrong itself, so it needs a witness: leader epochs never fall.
 func (c *headerCheck) rightEpoch(e *batch.Entry, after boundary) (epoch int32, wrong bool) {
 	epoch, known := c.stored.at(e.BaseOffset)
 	if !known || e.Magic < 2 {

@@ -32,8 +32,8 @@ type Damage struct {
 	End     int64 // the position after the damaged bytes, which begin at Pos
 	// The records that were there have offsets of at least First, and below Next.
 	First, Next int64
-	// BadHeader says that the headers do not lead through the damage. Read goes around it after Scrub, but whatever needs
-	// all of the segment may fail: AbortedIn, a search by time, and retention.
+	// BadHeader says that the headers do not lead through the damage. Read goes around it after Scrub, but whatever
+	// needs all of the segment may fail: AbortedIn, a search by time, and retention.
 	BadHeader bool
 }
 

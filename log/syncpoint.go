@@ -18,8 +18,8 @@ func (l *Log) advanceSyncPoint(end mark) {
 	c.AdvanceSyncPoint(syncpoint.Point{Offset: end.offset, Segment: end.segment, Position: end.pos, LeaderEpoch: epoch})
 }
 
-// firstSyncPoint ends the first sync of the records of a segment. With that point on the disk, a power cut does not hide
-// that the segment has existed.
+// firstSyncPoint ends the first sync of the records of a segment. With that point on the disk, a power cut does not
+// hide that the segment has existed.
 type firstSyncPoint struct {
 	log *Log
 	end mark

@@ -15,8 +15,8 @@ import (
 // The checksum of a file is the sum of the checksums of its nodes and counters. A transaction can update it without
 // reading the rest, and a lost entry changes it too.
 //
-// It is stored in a bucket of its own, with the id of the transaction that wrote it. Releases before format 8 leave that
-// bucket alone, so an older id shows that one of them has changed the file, and that the sum does not apply.
+// It is stored in a bucket of its own, with the id of the transaction that wrote it. Releases before format 8 leave
+// that bucket alone, so an older id shows that one of them has changed the file, and that the sum does not apply.
 const (
 	checksumBucket = "checksum"
 	checksumKey    = "sum"

@@ -171,7 +171,8 @@ func (d *Dir) recordContents(durably bool, all ...*Partition) error {
 		d.Touch()
 	}
 	if err != nil && durably {
-		// Only deleting frees a full disk, and no manifest is better than a wrong one. The next checkpoint writes it again.
+		// Only deleting frees a full disk, and no manifest is better than a wrong one. The next checkpoint writes it
+		// again.
 		return d.manifest.Remove()
 	}
 	return err

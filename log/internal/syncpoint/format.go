@@ -76,8 +76,8 @@ func decodePoint(v value) Point {
 
 // CommitLog is the state of a directory's commit log. The zero value promises nothing.
 type CommitLog struct {
-	// InUse says that the file exists, and that the frames below the sequence number Next were durable. Otherwise Next is
-	// where the next file begins.
+	// InUse says that the file exists, and that the frames below the sequence number Next were durable. Otherwise Next
+	// is where the next file begins.
 	InUse bool
 	Next  uint64
 }

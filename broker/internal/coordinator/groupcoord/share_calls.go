@@ -19,7 +19,8 @@ type ShareState interface {
 	ReadSummary(context.Context, []sharestate.Key) []sharecoord.Summary
 }
 
-// ShareCallHook is called before the offsets of a share group are set or deleted, and its result afterwards. No lock is held.
+// ShareCallHook is called before the offsets of a share group are set or deleted, and its result afterwards. No lock is
+// held.
 type ShareCallHook func(ctx context.Context, group string, call *sharegroup.Call) (done func(sharegroup.Outcome))
 
 // task is a waiter that goes on in a goroutine of its own.

@@ -68,7 +68,8 @@ func (f *fetcher) probeUnserved(ctx context.Context, req kmsg.FetchRequest, now 
 func (f *fetcher) probe(ctx context.Context, req kmsg.FetchRequest, c *cursor, now time.Time) error {
 	c.probeAt = now.Add(probeInterval)
 	c.AddTo(&req, req.MaxBytes)
-	// A source may have tiered storage without telling its first local offset. It usually has the end of the log at hand.
+	// A source may have tiered storage without telling its first local offset. It usually has the end of the log at
+	// hand.
 	last := c.probes == probesToSkip-1 && c.probeEnd > c.At.Offset
 	if last {
 		req.Topics[0].Partitions[0].FetchOffset, req.MaxWaitMillis = c.probeEnd-1, int32(maxWait.Milliseconds())

@@ -27,7 +27,8 @@ type backlog struct {
 	finished  int64 // how many offsets after from are finished, also beyond below
 }
 
-// BeforeTopicsDeleted measures the unfinished records of topics. The result counts those of the topics that it is given.
+// BeforeTopicsDeleted measures the unfinished records of topics. The result counts those of the topics that it is
+// given.
 func (t *Tracker) BeforeTopicsDeleted(ctx context.Context, topics []*replica.Topic) (deleted func(names []string)) {
 	// The groups of a mirror run at its source.
 	topics = slices.DeleteFunc(slices.Clone(topics), func(topic *replica.Topic) bool { return topic.Config().Mirror != "" })

@@ -20,7 +20,8 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 )
 
-// refreshInterval keeps the offsets recent for tiered storage and the disk watermarks, which act between retention checks.
+// refreshInterval keeps the offsets recent for tiered storage and the disk watermarks, which act between retention
+// checks.
 const refreshInterval = 10 * time.Second
 
 // Config is what a Tracker needs.

@@ -13,7 +13,8 @@ import (
 )
 
 // retiredPath has a node for each context, with the highest id that was given out. Records in other topics may carry it
-// although the log has no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is new.
+// although the log has no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is
+// new.
 const retiredPath = "/gregor/retired-schema-ids"
 
 // IDs gives out ids. It may be used only while a change is planned.

@@ -22,7 +22,8 @@ type doubt struct {
 	notedEpoch int32
 }
 
-// noteDoubt notes what a leader may lack of a log that stays. It runs before the high watermark is changed for a verdict.
+// noteDoubt notes what a leader may lack of a log that stays. It runs before the high watermark is changed for a
+// verdict.
 func (l *Ledger) noteDoubt(dir *logdir.Partition, v verdict) {
 	if !l.config.InCluster || dir.Log() == nil || dir.Log().EndOffset() == 0 {
 		return

@@ -132,8 +132,8 @@ func (r *Repairer) settle(one local) bool {
 	return true
 }
 
-// reserveLostEnd continues the log of the last in-sync replica above the offsets that it has lost. Once the operator has
-// accepted the loss, nothing else shows that they were used.
+// reserveLostEnd continues the log of the last in-sync replica above the offsets that it has lost. Once the operator
+// has accepted the loss, nothing else shows that they were used.
 func (r *Repairer) reserveLostEnd(l *loss) {
 	dir, found := r.config.Dirs.Get(l.id)
 	if !found || l.kind != short && l.kind != incomplete || dir.MissingRecords() == 0 {

@@ -78,7 +78,8 @@ func advice(p *replica.Partition, d log.Damage) string {
 		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, d.Next))
 }
 
-// cutOut says how to take d out of its segment, whose offsets are below end. The batches after it get their own segment.
+// cutOut says how to take d out of its segment, whose offsets are below end. The batches after it get their own
+// segment.
 func cutOut(d log.Damage, end int64) string {
 	var keepRest string
 	if d.Next < end {

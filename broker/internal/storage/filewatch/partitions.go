@@ -56,7 +56,8 @@ func (c *partitionChecker) findVanished() []*logdir.Partition {
 	})
 	if len(vanished) > 0 {
 		c.checkDirs() // a log may be the first to notice that its whole log directory is gone
-		// The next start learns from the checkpoints which offsets are missing, and a stop with an offline log writes none.
+		// The next start learns from the checkpoints which offsets are missing, and a stop with an offline log writes
+		// none.
 		_ = c.config.Dirs.Checkpoint() // fails in a fenced directory
 	}
 	return vanished

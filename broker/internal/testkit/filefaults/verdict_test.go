@@ -142,7 +142,8 @@ func (s *scene) checkRecords(c *kafkatest.Client, problems []health.Problem) err
 			i := slices.IndexFunc(ranges, func(r offsetRange) bool { return r.first <= offset && offset <= r.last })
 			switch {
 			case topic == "tiered" && ranges != nil && errors.Is(err, kerr.KafkaStorageError):
-				// A remote segment cannot be read without the markers of its transactions, which may be among the named.
+				// A remote segment cannot be read without the markers of its transactions, which may be among the
+				// named.
 			case got[offset] == "" && i < 0:
 				return fmt.Errorf("offset %d of %s is neither served nor named (%v)", offset, topic, err)
 			case got[offset] != "" && i >= 0 && ranges[i].gone && topic != "tiered":

@@ -26,8 +26,8 @@ func EpochAt(starts map[int32]int64, offset int64) int32 {
 	return found
 }
 
-// FindConflict returns the first two copies that have different records under one offset and epoch, or nil. It downloads
-// only copies that overlap, which are rare. The copies must be in the order of their starts.
+// FindConflict returns the first two copies that have different records under one offset and epoch, or nil. It
+// downloads only copies that overlap, which are rare. The copies must be in the order of their starts.
 func FindConflict(ctx context.Context, store objectstore.Store, sorted []*Manifest) (_, _ *Segment, _ error) {
 	for i, a := range sorted {
 		for _, b := range sorted[i+1:] {

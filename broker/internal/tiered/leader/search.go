@@ -75,7 +75,8 @@ func (s *Session) searchStore(ctx context.Context) error {
 	return nil
 }
 
-// findForgotten returns the unlisted copies of this log's history that have offsets of a gap, in the order of their starts.
+// findForgotten returns the unlisted copies of this log's history that have offsets of a gap, in the order of their
+// starts.
 func (s *Session) findForgotten(ctx context.Context, state *plan.State) (found []*layout.Manifest, err error) {
 	names, err := s.unlistedCopies(ctx, state.Remote)
 	if err != nil {

@@ -50,7 +50,8 @@ type batchPlan struct {
 	source  *replica.Partition
 	letters []sharepartition.DeadLetter
 	copy    bool
-	// mustCopy says that the source keeps its records for the group. A dead letter without the record would let it expire.
+	// mustCopy says that the source keeps its records for the group. A dead letter without the record would let it
+	// expire.
 	mustCopy bool
 	// delayed says that the dead-letter topic has gregor.deliver.to.
 	delayed bool

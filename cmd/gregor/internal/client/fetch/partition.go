@@ -14,7 +14,8 @@ import (
 )
 
 var (
-	// ErrPending means that the broker has sent nothing, although the offset may hold a record. A later read may succeed.
+	// ErrPending means that the broker has sent nothing, although the offset may hold a record. A later read may
+	// succeed.
 	ErrPending = errors.New("no records arrive")
 	// ErrUnreadable means that a batch has arrived, but cannot be decoded.
 	ErrUnreadable = errors.New("a batch cannot be decoded")
