@@ -57,6 +57,10 @@ func (r *reclaimingFS) Create(name string) (vfs.File, error) { return retryValue
 
 func (r *reclaimingFS) Open(name string) (vfs.File, error) { return retryValue(r, r.FS.Open, name) }
 
+func (r *reclaimingFS) ReadFile(name string, limit int64) ([]byte, error) {
+	return retryValue(r, func(name string) ([]byte, error) { return vfs.ReadFile(r.FS, name, limit) }, name)
+}
+
 func (r *reclaimingFS) OpenRead(name string) (vfs.File, error) {
 	return retryValue(r, r.FS.OpenRead, name)
 }

@@ -122,8 +122,20 @@ type ModTimeSetter interface {
 	SetModTime(name string, at time.Time) error
 }
 
+// FileReader is implemented by file systems that have a quicker way to do what [ReadFile] does.
+type FileReader interface {
+	ReadFile(name string, limit int64) ([]byte, error)
+}
+
 // ReadFile reads a whole small file, refusing one larger than limit bytes before allocating for it.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
+	if r, ok := fsys.(FileReader); ok {
+		return r.ReadFile(name, limit)
+	}
+	return openAndRead(fsys, name, limit)
+}
+
+func openAndRead(fsys FS, name string, limit int64) ([]byte, error) {
 	f, err := fsys.OpenRead(name)
 	if err != nil {
 		return nil, err

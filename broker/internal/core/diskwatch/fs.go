@@ -91,6 +91,11 @@ func (f *FS) Open(name string) (vfs.File, error) { return f.open(name, f.inner.O
 // OpenRead implements vfs.FS.
 func (f *FS) OpenRead(name string) (vfs.File, error) { return unlessFenced(f, name, f.inner.OpenRead) }
 
+// ReadFile implements vfs.FileReader.
+func (f *FS) ReadFile(name string, limit int64) ([]byte, error) {
+	return unlessFenced(f, name, func(name string) ([]byte, error) { return vfs.ReadFile(f.inner, name, limit) })
+}
+
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error { return f.watch(name, long, f.inner.Remove) }
 
