@@ -173,7 +173,12 @@ func deleteRecords(ctx context.Context, c relay.Caller, leader int32, req *kmsg.
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if code := kerr.TypedErrorForCode(p.ErrorCode); code != nil {
+			switch code := kerr.TypedErrorForCode(p.ErrorCode); code {
+			case nil:
+			case kerr.RequestTimedOut, kerr.KafkaStorageError:
+				return kafkaerr.New(code, "not every replica of %s-%d has stored the trim (%s), so the records may return; "+
+					"repeat it when the cluster is healthy", t.Topic, p.Partition, code.Message)
+			default:
 				return kafkaerr.New(code, "trimming %s-%d failed with %s; a new preview shows what is left to delete",
 					t.Topic, p.Partition, code.Message)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,8 @@ type trimming struct {
 	*admin.Session
 	before     position.Position
 	partitions []string
+	// trimmed are the log starts that need not move. They are sent too: an earlier trim may have missed a replica.
+	trimmed kadm.Offsets
 }
 
 // cut moves the start of one partition.
@@ -65,7 +68,9 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if len(cuts) == 0 {
-		return o.Execute(ctx, admin.NothingToChange())
+		change := admin.NothingToChange()
+		change.Apply = func(ctx context.Context) error { return o.apply(ctx, nil) }
+		return o.Execute(ctx, change)
 	}
 	var records int64
 	for _, c := range cuts {
@@ -112,6 +117,8 @@ func (o *trimming) plan(ctx context.Context, topic string) ([]cut, error) {
 		}
 		if starts[p] > bounds[p].Start {
 			cuts = append(cuts, cut{topic, p, bounds[p].Start, starts[p], bounds[p].End})
+		} else if starts[p] > 0 {
+			o.trimmed.AddOffset(topic, p, starts[p], -1)
 		}
 	}
 	return cuts, nil
@@ -136,13 +143,21 @@ func (o *trimming) apply(ctx context.Context, cuts []cut) error {
 	for _, c := range cuts {
 		offsets.AddOffset(c.Topic, c.Partition, c.NewStart, -1)
 	}
+	o.trimmed.Each(offsets.Add)
+	// The brokers must give up first, because only their responses name the partitions.
+	o.Admin.SetTimeoutMillis(int32(min(o.Connection.Timeout.Milliseconds()*3/4, math.MaxInt32)))
 	responses, err := o.Admin.DeleteRecords(ctx, offsets)
 	errs := []error{err}
 	for _, r := range responses.Sorted() {
-		if errors.Is(r.Err, kerr.RequestTimedOut) {
+		_, unchanged := o.trimmed.Lookup(r.Topic, r.Partition)
+		switch {
+		case errors.Is(r.Err, kerr.RequestTimedOut):
 			errs = append(errs, fmt.Errorf("%s-%d is not trimmed on all of its replicas, so the records may return; "+
 				"repeat this when gregor cluster status shows them in sync: %w", r.Topic, r.Partition, r.Err))
-		} else if r.Err != nil {
+		case errors.Is(r.Err, kerr.KafkaStorageError):
+			errs = append(errs, fmt.Errorf("%s-%d may be trimmed, but its leader could not store the new start, so the "+
+				"records may return; repeat this when its disk has room and works: %w", r.Topic, r.Partition, r.Err))
+		case r.Err != nil && !unchanged:
 			errs = append(errs, fmt.Errorf("%s-%d was not trimmed: %w", r.Topic, r.Partition, r.Err))
 		}
 	}
