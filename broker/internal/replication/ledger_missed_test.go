@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -95,14 +96,28 @@ func TestLedgerHasARetentionBeforeItIsAcknowledged(t *testing.T) {
 func TestLedgerOnABadDiskBlocksNoChange(t *testing.T) {
 	t.Parallel()
 	hung := make(chan struct{})
-	defer close(hung)
+	release := sync.OnceFunc(func() { close(hung) })
+	defer release()
 	for _, rule := range []faultfs.Rule{{Err: syscall.ENOSPC}, {Block: hung}} {
-		b, faults := brokertest.StartFaulty(t, t.TempDir())
+		dir := t.TempDir()
+		b, faults := brokertest.StartFaulty(t, dir)
 		b.Dial().CreateTopic("t", 1)
 		rule.Kind, rule.Path = faultfs.Write, "gregor-retention.ledger"
-		faults.Add(rule)
+		repair := faults.Add(rule)
 		b.Dial().SetTopicConfig("t", "retention.ms", "2000")
 		b.Dial().SetTopicConfig("t", "retention.ms", "1000")
+		if report := healthReport(b); !strings.Contains(report, "retention_unprotected") {
+			t.Fatalf("the health report is %q", report)
+		}
+
+		repair()
+		if rule.Block != nil {
+			release()
+		}
+		kafkatest.WaitFor(t, func() bool {
+			data, _ := os.ReadFile(filepath.Join(dir, rule.Path))
+			return bytes.Contains(data, []byte(`"1000"`)) && healthReport(b) == ""
+		})
 	}
 }
 
@@ -115,9 +130,24 @@ func TestLedgerMissesANewReplica(t *testing.T) {
 	c.restore(backup)
 	c.editState(func(s *meta.PartitionState) { s.LeaderEpoch = 50 })
 	c.start(0, 1)
-	if !c.hasCopy(1, "*-stray/*.log", "second") {
-		t.Fatal("the log is not set aside")
+	if !c.hasCopy(1, "*-stray/*.log", "second") || !c.reports(1, "records_set_aside") {
+		t.Fatal("the log is not set aside and reported")
 	}
+}
+
+func TestReplicaMovedDuringAnUpgradeIsReported(t *testing.T) {
+	c := startForRestore(t, 0, 1)
+	c.Brokers[1].Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[1], "gregor-replicas.ledger")))
+	c.WaitForISR("t", 0, 0)
+	c.moveTo(0)
+	c.start(1)
+	stray := strayOf(t, c.Dirs[1], "t-0")
+	if !c.reports(1, stray) {
+		t.Fatalf("%s is not reported", stray)
+	}
+	brokertest.Must(t, os.RemoveAll(stray))
+	kafkatest.WaitFor(t, func() bool { return !c.reports(1, "records_set_aside") })
 }
 
 func TestLedgerMissesAnElection(t *testing.T) {

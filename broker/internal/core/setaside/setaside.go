@@ -93,8 +93,9 @@ func (r *Report) Problems() []health.Problem {
 		return nil
 	}
 	return []health.Problem{{Kind: "records_set_aside", Text: fmt.Sprintf(
-		"broker %d has set aside %s with records that the metadata is too old for, such as %s; %s; "+
-			"delete it if you do not need it", r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), Advice)}}
+		"broker %d has set aside %s with records that the metadata may be too old for, such as %s, whose %s says why; "+
+			"%s; delete it if you do not need it",
+		r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), NoteFile, Advice)}}
 }
 
 func (r *Report) list() []string {

@@ -39,7 +39,8 @@ type file[E any] struct {
 	mu sync.Mutex
 	// Each of these is closed when its write has ended, and nil if there is none.
 	pending, writing chan struct{}
-	failing          bool // the last write has failed, or takes longer than patience
+	began            time.Time // of the write in progress
+	err              error     // of the last write
 }
 
 // contents is stored as JSON, in the format of a stamp.
@@ -103,9 +104,9 @@ func signal(c chan<- struct{}) {
 // await returns when the changes so far are durable, or the disk turns out to be full or to hang.
 func (f *file[E]) await(ctx context.Context) {
 	f.mu.Lock()
-	done, failing := cmp.Or(f.pending, f.writing), f.failing
+	done := cmp.Or(f.pending, f.writing)
 	f.mu.Unlock()
-	if done == nil || failing {
+	if done == nil || f.failure() != nil {
 		return
 	}
 	signal(f.urgent)
@@ -113,16 +114,24 @@ func (f *file[E]) await(ctx context.Context) {
 	case <-done:
 	case <-ctx.Done():
 	case <-time.After(patience):
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.failing = f.writing != nil
 	}
+}
+
+// failure returns why a change is not written yet, or nil if the disks work.
+func (f *file[E]) failure() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.writing != nil && time.Since(f.began) >= patience {
+		return errors.New("the disk does not respond")
+	}
+	return f.err
 }
 
 func (f *file[E]) beginWrite() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.writing, f.pending = f.pending, nil
+	f.began = time.Now()
 }
 
 func (f *file[E]) endWrite(err error) {
@@ -131,7 +140,7 @@ func (f *file[E]) endWrite(err error) {
 	if f.writing != nil {
 		close(f.writing)
 	}
-	f.writing, f.failing = nil, err != nil
+	f.writing, f.err = nil, err
 }
 
 // keepCurrent writes a snapshot after each change. When ctx ends, it makes one more attempt if a change is left.
@@ -175,7 +184,7 @@ func (f *file[E]) write(dirs *logdir.Set, entries map[string]E) error {
 	}
 	for _, dir := range dirs.Status() {
 		if dir.Err == nil {
-			err = errors.Join(err, f.replace(dir.Path, data))
+			err = cmp.Or(err, f.replace(dir.Path, data))
 		}
 	}
 	return err
@@ -192,7 +201,7 @@ func (f *file[E]) replace(dir string, data []byte) error {
 		return err
 	}
 	_, err = out.WriteAt(data, 0)
-	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
+	if err = cmp.Or(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
 	if err := f.fs.Rename(temporary, path); err != nil {

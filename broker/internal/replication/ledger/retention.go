@@ -279,6 +279,11 @@ func (r *Retention) snapshot() (nodes map[string]settings, changed map[string]bo
 }
 
 func (r *Retention) problems() (all []health.Problem) {
+	if err := r.file.failure(); err != nil {
+		all = append(all, health.Problem{Kind: "retention_unprotected", Text: fmt.Sprintf(
+			"broker %d cannot note a change of retention (%v), so it would not notice if a restore of the metadata "+
+				"undid it; free or repair the disk, and the broker tries again", r.config.NodeID, err)})
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var held []string

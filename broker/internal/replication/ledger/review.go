@@ -18,12 +18,16 @@ import (
 	"gregor/log/logdir"
 )
 
-const otherTopic = "the metadata has another topic of this name"
+const (
+	otherTopic    = "the metadata has another topic of this name"
+	probablyMoved = "the replica was moved away, and after an upgrade or a kill this broker cannot rule out old " +
+		"metadata; delete it, unless the metadata was restored from a backup"
+)
 
 // verdict is what a log needs. The zero value is that of a log which fits the metadata.
 type verdict struct {
 	setAside string // the reason
-	unproven bool   // nothing shows that the metadata is old, so it is set aside without a health warning
+	unproven bool   // nothing shows that the metadata is old, so the replica may just have been moved
 	unserved bool   // it stays in place, so that the right metadata brings it back
 	minEpoch int32  // the leader epoch that the partition must have at least
 	keepTail bool   // records above the checkpointed high watermark may have been committed without the stored ISR
@@ -119,7 +123,7 @@ func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
 	case !assigned && (newer || c.Shrunk == lost || recordEpoch > p.LeaderEpoch):
 		return verdict{setAside: "the metadata has lost changes of the replica, and does not assign it to this broker"}
 	case !assigned && c.misses(recordEpoch):
-		return verdict{setAside: "the metadata does not assign it to this broker, and may not know it", unproven: true}
+		return verdict{setAside: probablyMoved, unproven: true}
 	case !assigned:
 		return verdict{}
 	case p.LeaderEpoch < 0 || dir.Log() == nil:
@@ -177,22 +181,17 @@ func (l *Ledger) setAside(dir *logdir.Partition, v verdict) error {
 			return err
 		}
 	}
-	if !v.unproven {
-		if err := setaside.Mark(l.config.FS, dir.Dir(), v.setAside); err != nil {
-			return err
-		}
+	// A replica may have been moved because the disk is full, and that must not stop the start.
+	if err := setaside.Mark(l.config.FS, dir.Dir(), v.setAside); err != nil && !v.unproven {
+		return err
 	}
 	path, err := l.dirs.SetAside(dir.ID())
 	if err != nil {
 		return err
 	}
-	logger := l.config.Logger.With("partition", dir.ID().String(), "dir", path, "reason", v.setAside)
-	if v.unproven {
-		logger.Warn("log is set aside; delete it, unless the metadata was restored from a backup")
-		return nil
-	}
 	l.aside.Add(path)
-	logger.Warn("log is newer than the metadata and is set aside; " + setaside.Advice)
+	l.config.Logger.Warn("log may be newer than the metadata and is set aside; "+setaside.Advice,
+		"partition", dir.ID().String(), "dir", path, "reason", v.setAside)
 	return nil
 }
 
