@@ -139,7 +139,8 @@ func ValidateTopic(overrides map[string]string) error {
 
 func validateTopicKey(name, text string) error {
 	_, shown, problem := topicCatalog().byName[name].parse(text)
-	if l := splitList(text); name == "cleanup.policy" && len(l) > 1 && slices.Contains(l, "") {
+	if l := splitList(text); (name == "cleanup.policy" || name == retentionGroupsKey) &&
+		len(l) > 1 && slices.Contains(l, "") {
 		return &TopicError{Key: name, text: "Configuration '" + name + "' values must not be empty."}
 	}
 	if problem != "" {

@@ -88,3 +88,12 @@ func TestExpiredJobsOfAnOlderQueueAreLoggedWithTheFix(t *testing.T) {
 	j.awaitLosses("[{g jobs deleted 4}]")
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "run gregor queue create") })
 }
+
+func TestJobsOfADeletedGroupAreCountedOnce(t *testing.T) {
+	j := startBacklog(t, t.TempDir(), retentionGroups, group)
+	j.startShareGroup()
+	j.deleteGroup()
+	j.awaitLosses("[{g jobs group_deleted 4}]")
+	j.DeleteTopic(jobTopic)
+	j.awaitLosses("[{g jobs group_deleted 4}]")
+}

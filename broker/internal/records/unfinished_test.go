@@ -156,6 +156,14 @@ func TestRetentionGroupsExcludeCompaction(t *testing.T) {
 	}
 }
 
+func TestRetentionGroupsHaveNoEmptyName(t *testing.T) {
+	j := startBacklog(t, t.TempDir(), retentionGroups, group)
+	for _, groups := range []string{" ,,", "a,,b", "a,"} {
+		kafkatest.WantCode(t, groups, j.admin.SetTopicConfig(jobTopic, retentionGroups, groups), kerr.InvalidConfig)
+	}
+	j.admin.MustAlter(kafkatest.TopicResource, jobTopic, kafkatest.Set(retentionGroups, ""))
+}
+
 func TestTrimOfUnfinishedRecordsIsCounted(t *testing.T) {
 	j := startBacklog(t, t.TempDir(), retentionGroups, "audit,done,g,new")
 	j.commit("audit", 2)

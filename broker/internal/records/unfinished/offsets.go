@@ -22,8 +22,9 @@ const shareStateTimeout = relay.GatherTimeout * 3 / 4
 
 // groupOffsets has the committed offsets of a group, or the start offsets of a share group.
 type groupOffsets struct {
-	Share  bool                     `json:"share"`
-	Topics map[string]*topicOffsets `json:"topics"`
+	Share   bool                     `json:"share"`
+	Topics  map[string]*topicOffsets `json:"topics"`
+	Dropped map[string]int64         `json:"dropped,omitempty"` // see countedBelow
 }
 
 type topicOffsets struct {
@@ -127,7 +128,7 @@ func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*grou
 	found := map[string]*groupOffsets{}
 	var keys []sharestate.Key
 	for _, id := range groups {
-		g := &groupOffsets{Topics: map[string]*topicOffsets{}}
+		g := &groupOffsets{Topics: map[string]*topicOffsets{}, Dropped: t.droppedBy(id)}
 		err := c.Groups.View(id, func(v groupcoord.View) {
 			for at, committed := range v.Offsets {
 				g.set(c.Catalog.ByName(at.Topic), at.Number, new(committed.Offset), 0)

@@ -65,7 +65,7 @@ func (t *Tracker) backlogsOf(topic *replica.Topic, offsets map[string]*groupOffs
 	for _, group := range groups {
 		known := offsets[group].in(topic)
 		for _, p := range topic.Partitions() {
-			b := backlog{group: group, partition: p, reason: reason, below: math.MaxInt64}
+			b := backlog{group: group, partition: p, reason: reason, from: offsets[group].countedBelow(p), below: math.MaxInt64}
 			if known != nil && known.Offsets[p.Index] != nil {
 				b.from, b.finished = *known.Offsets[p.Index], known.Finished[p.Index]
 			}
@@ -148,5 +148,8 @@ func (t *Tracker) measure(ctx context.Context, backlogs []backlog) (count func(b
 		// It is not known where the finished offsets lie, so this is an upper bound unless the whole backlog goes.
 		records := min(min(b.below, end)-first, end-b.from-b.finished)
 		t.config.Losses.Add(b.group, b.partition, b.reason, first, records)
+		if b.reason == GroupDeleted {
+			t.noteDropped(b.group, b.partition, end)
+		}
 	}
 }

@@ -49,6 +49,7 @@ type Tracker struct {
 
 	mu         sync.Mutex
 	partitions map[*replica.Partition]*tracked
+	dropped    map[string]map[string]int64 // by group and droppedKey
 }
 
 // tracked is what is known about a partition in one leader epoch.
@@ -66,6 +67,7 @@ type progress struct {
 // NewTracker returns a Tracker for which every group holds everything until the first refresh.
 func NewTracker(c Config) *Tracker {
 	t := &Tracker{config: c, refreshing: make(chan struct{}, 1), partitions: map[*replica.Partition]*tracked{}}
+	t.dropped = map[string]map[string]int64{}
 	relay.AnswerLocally(c.Relay, offsetsQuestion,
 		func(ctx context.Context, _ api.Request, groups []string) (map[string]*groupOffsets, error) {
 			return t.answer(ctx, groups)
@@ -190,6 +192,9 @@ func (t *Tracker) update(p *replica.Partition, known *tracked, offsets map[strin
 			g.checkedBelow = start
 		default:
 			first := max(g.From, g.checkedBelow)
+			if g.Basis == maintenance.OffsetMissing {
+				first = max(first, offsets[group].countedBelow(p))
+			}
 			t.config.Losses.Add(group, p, Deleted, first, start-first)
 			g.checkedBelow = start
 		}
