@@ -37,6 +37,7 @@ type Link struct {
 	OffsetsAgeMs int64    `json:"offsets_age_ms"`   // since they were last copied
 	Warnings     []string `json:"warnings,omitempty"`
 	Topics       []Topic  `json:"topics,omitzero"`
+	Pending      []string `json:"pending,omitempty"` // topics that the link has yet to create here
 }
 
 // Topic sums up the partitions of a topic. The lag of a promoted topic is the last that was known at its stop.

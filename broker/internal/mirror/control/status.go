@@ -47,6 +47,9 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		if unreadable != nil {
 			l.Reason = unreadable.Error()
 		}
+		if len(r.Topics) == 0 {
+			l.Pending = w.pending(req, topics)
+		}
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
 		reports := w.gather(ctx, unpromoted(topics), false)
 		for _, t := range topics {
@@ -59,6 +62,19 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		report.Links = append(report.Links, l)
 	}
 	return report, nil
+}
+
+// pending returns the link's topics that are not among the sorted existing ones, as after their deletion here.
+func (w *worker) pending(req api.Request, existing []topic) (names []string) {
+	s, existingNames := w.stored(), namesOf(existing)
+	for name, record := range s.records {
+		_, exists := slices.BinarySearch(existingNames, name)
+		if !exists && !s.Stopped && record.Stop == nil && s.matchTopic(name) && req.May(api.Describe, api.Topic(name)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (w *worker) describe(req api.Request) mirrorapi.Link {

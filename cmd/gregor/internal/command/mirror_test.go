@@ -43,6 +43,16 @@ func TestMirrorVerifyComparesStarts(t *testing.T) {
 	}
 }
 
+func TestMirrorStatusWaitsForADeletedTopic(t *testing.T) {
+	source, local := startWithOrders(t, "a", "b"), clitest.StartBroker(t)
+	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
+	c.Output("create", "old", file, "--topics", "orders", "--timeout=1m")
+	c.Output("status", "--wait", "1m")
+	_, err := local.Admin.DeleteTopic(t.Context(), "orders")
+	clitest.Check(t, err)
+	c.Prints("orders mirroring 1 [##########]100% 0", "status", "--wait", "1m")
+}
+
 func TestMirrorThereAndBack(t *testing.T) {
 	source, local := startWithOrders(t, "a", "b"), clitest.StartBroker(t)
 	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())

@@ -77,6 +77,9 @@ func (s *session) awaitCopy(limit time.Duration) error {
 		report, err := ask[mirrorapi.Report](ctx, s, mirrorapi.Status, request)
 		var all mirrorapi.Topic
 		for _, l := range report.Links {
+			if len(l.Pending) > 0 {
+				obstacle = l.Pending[0] + ": " + cmp.Or(l.Reason, "the copy has not begun")
+			}
 			for _, t := range l.Topics {
 				if t.State == mirrorapi.Promoted {
 					continue
@@ -132,6 +135,9 @@ func printReport(p *terminal.Page, report mirrorapi.Report) {
 			p.Linef("Group offsets: not copied yet")
 		default:
 			p.Linef("Group offsets: %s, copied %s ago", terminal.Count(l.Groups, "group"), age(l.OffsetsAgeMs))
+		}
+		if len(l.Pending) > 0 {
+			p.Linef("Not copied yet: %s", strings.Join(l.Pending, ", "))
 		}
 		printTopics(p, l.Topics)
 		for _, t := range l.Topics {
