@@ -130,7 +130,7 @@ func TestLedgerMissesANewReplica(t *testing.T) {
 	c.restore(backup)
 	c.editState(func(s *meta.PartitionState) { s.LeaderEpoch = 50 })
 	c.start(0, 1)
-	if !c.hasCopy(1, "*-stray/*.log", "second") || !c.reports(1, "records_set_aside") {
+	if !c.hasCopy(1, "*-stray/*.log", "second") || !c.reports(1, "-stray") {
 		t.Fatal("the log is not set aside and reported")
 	}
 }
@@ -143,11 +143,11 @@ func TestReplicaMovedDuringAnUpgradeIsReported(t *testing.T) {
 	c.moveTo(0)
 	c.start(1)
 	stray := strayOf(t, c.Dirs[1], "t-0")
-	if !c.reports(1, stray) {
-		t.Fatalf("%s is not reported", stray)
+	if !c.reports(1, stray) || c.reports(1, "records_set_aside") {
+		t.Fatalf("%s is not reported as moved", stray)
 	}
 	brokertest.Must(t, os.RemoveAll(stray))
-	kafkatest.WaitFor(t, func() bool { return !c.reports(1, "records_set_aside") })
+	kafkatest.WaitFor(t, func() bool { return !c.reports(1, stray) })
 }
 
 func TestLedgerMissesAnElection(t *testing.T) {

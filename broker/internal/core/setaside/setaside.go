@@ -1,6 +1,7 @@
 package setaside
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,13 +17,19 @@ import (
 	"gregor/log/vfs"
 )
 
-// NoteFile tells a person why its directory was set aside. The broker only checks that it exists.
+// NoteFile tells a person why its directory was set aside.
 const NoteFile = "gregor-set-aside.txt"
 
 // Advice says how to get the records of a directory back.
 const Advice = "read it with gregor log dump --records, or serve it again as docs/operations/old-metadata.md describes"
 
-const recheckInterval = time.Second
+// Moved is the reason for a log that is probably not needed. It is not reported as missing data.
+const Moved = "its replica was moved to another broker"
+
+const (
+	recheckInterval = time.Second
+	maxNoteSize     = 4096
+)
 
 // Mark durably writes the note. Call it before the directory is renamed, so that a crash leaves none unreported.
 func Mark(fsys vfs.FS, dir, reason string) error {
@@ -44,21 +51,27 @@ type Report struct {
 	broker int32
 	added  chan struct{}
 
-	mu   sync.Mutex
-	dirs []string
+	mu    sync.Mutex
+	dirs  []string
+	moved map[string]bool
 }
 
 // NewReport returns a report of those strays that are marked.
 func NewReport(fsys vfs.FS, strays []string, broker int32) *Report {
-	r := &Report{fs: fsys, broker: broker, added: make(chan struct{}, 1)}
+	r := &Report{fs: fsys, broker: broker, added: make(chan struct{}, 1), moved: map[string]bool{}}
 	r.dirs = slices.DeleteFunc(slices.Clone(strays), r.lacksNote)
+	for _, dir := range r.dirs {
+		r.moved[dir] = r.wasMoved(dir)
+	}
 	return r
 }
 
 // Add reports a directory that has been marked since.
 func (r *Report) Add(dir string) {
+	moved := r.wasMoved(dir)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.moved[dir] = moved
 	if !slices.Contains(r.dirs, dir) {
 		r.dirs = append(r.dirs, dir)
 	}
@@ -87,15 +100,29 @@ func (r *Report) Watch(ctx context.Context) {
 }
 
 // Problems is the health check.
-func (r *Report) Problems() []health.Problem {
-	dirs := r.list()
-	if len(dirs) == 0 {
-		return nil
+func (r *Report) Problems() (all []health.Problem) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var dirs, moved []string
+	for _, dir := range r.dirs {
+		if r.moved[dir] {
+			moved = append(moved, dir)
+		} else {
+			dirs = append(dirs, dir)
+		}
 	}
-	return []health.Problem{{Kind: "records_set_aside", Text: fmt.Sprintf(
-		"broker %d has set aside %s with records that the metadata may be too old for, such as %s, whose %s says why; "+
-			"%s; delete it if you do not need it",
-		r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), NoteFile, Advice)}}
+	if len(moved) > 0 {
+		all = append(all, health.Problem{Kind: "moved_replicas_kept", Text: fmt.Sprintf(
+			"broker %d keeps %s of replicas that were moved away during an upgrade or after a kill, such as %s; "+
+				"delete it, unless the metadata was restored from a backup",
+			r.broker, prose.Count(len(moved), "log"), slices.Min(moved))})
+	}
+	if len(dirs) == 0 {
+		return all
+	}
+	return append(all, health.Problem{Kind: "records_set_aside", Text: fmt.Sprintf(
+		"broker %d has set aside %s with records that the metadata is too old for, such as %s; %s; "+
+			"delete it if you do not need it", r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), Advice)})
 }
 
 func (r *Report) list() []string {
@@ -113,4 +140,9 @@ func (r *Report) remove(dir string) {
 func (r *Report) lacksNote(dir string) bool {
 	_, err := r.fs.Stat(filepath.Join(dir, NoteFile))
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (r *Report) wasMoved(dir string) bool {
+	note, err := vfs.ReadFile(r.fs, filepath.Join(dir, NoteFile), maxNoteSize)
+	return err == nil && bytes.Contains(note, []byte(Moved))
 }

@@ -18,16 +18,11 @@ import (
 	"gregor/log/logdir"
 )
 
-const (
-	otherTopic    = "the metadata has another topic of this name"
-	probablyMoved = "the replica was moved away, and after an upgrade or a kill this broker cannot rule out old " +
-		"metadata; delete it, unless the metadata was restored from a backup"
-)
+const otherTopic = "the metadata has another topic of this name"
 
 // verdict is what a log needs. The zero value is that of a log which fits the metadata.
 type verdict struct {
 	setAside string // the reason
-	unproven bool   // nothing shows that the metadata is old, so the replica may just have been moved
 	unserved bool   // it stays in place, so that the right metadata brings it back
 	minEpoch int32  // the leader epoch that the partition must have at least
 	keepTail bool   // records above the checkpointed high watermark may have been committed without the stored ISR
@@ -123,7 +118,7 @@ func (l *Ledger) judge(dir *logdir.Partition, t *controller.Topic) verdict {
 	case !assigned && (newer || c.Shrunk == lost || recordEpoch > p.LeaderEpoch):
 		return verdict{setAside: "the metadata has lost changes of the replica, and does not assign it to this broker"}
 	case !assigned && c.misses(recordEpoch):
-		return verdict{setAside: probablyMoved, unproven: true}
+		return verdict{setAside: setaside.Moved} // or the metadata has never known it
 	case !assigned:
 		return verdict{}
 	case p.LeaderEpoch < 0 || dir.Log() == nil:
@@ -182,7 +177,7 @@ func (l *Ledger) setAside(dir *logdir.Partition, v verdict) error {
 		}
 	}
 	// A replica may have been moved because the disk is full, and that must not stop the start.
-	if err := setaside.Mark(l.config.FS, dir.Dir(), v.setAside); err != nil && !v.unproven {
+	if err := setaside.Mark(l.config.FS, dir.Dir(), v.setAside); err != nil && v.setAside != setaside.Moved {
 		return err
 	}
 	path, err := l.dirs.SetAside(dir.ID())
