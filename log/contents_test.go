@@ -16,7 +16,7 @@ func TestStoredContents(t *testing.T) {
 
 func TestStoredLosses(t *testing.T) {
 	const stored = "3 7 2 500 \"it is gone\"\na705271a\n"
-	if got := decodeLosses(stored); !slices.Equal(got, []Loss{{3, 7, "it is gone", segmentFile{2, 500}}}) {
+	if got := decodeLosses(stored); !slices.Equal(got, []Loss{{3, 7, "it is gone", false, segmentFile{2, 500}}}) {
 		t.Errorf("got %v", got)
 	}
 	for _, damaged := range []string{"", stored[:9], "4" + stored[1:]} {

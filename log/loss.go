@@ -32,6 +32,9 @@ type Loss struct {
 	From, To int64
 	// Reason says what was found, such as "00000000000000000100.log is gone".
 	Reason string
+	// Undecided says that a transaction may have ended among these offsets. Once the loss is accepted, its records may
+	// count as committed although it was aborted, unless the log starts at To or above. Open sets it.
+	Undecided bool
 
 	// file is the segment whose return ends the loss, although compaction has left gaps in it. It may be zero.
 	file segmentFile
@@ -126,7 +129,7 @@ func (l *Log) logLosses(all []Loss) {
 		return
 	}
 	l.logger.Error("log lacks records; unless another replica has them, stop the broker and put the files back, or "+
-		"accept the loss by deleting "+LossFile+" in its directory", "dir", l.Dir(), "loss", DescribeLosses(all))
+		"accept the loss as gregor health describes", "dir", l.Dir(), "loss", DescribeLosses(all))
 }
 
 // storeLosses replaces the list. Log.files must be held.
@@ -147,7 +150,7 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 		return fmt.Errorf("recording the missing offsets of %s: %w", l.Dir(), err)
 	}
 	l.losses.Store(&all)
-	if !slices.ContainsFunc(all, func(m Loss) bool { return m.To != UnknownEnd }) {
+	if !slices.ContainsFunc(all, func(m Loss) bool { return m.Undecided }) {
 		l.undecided.Store(math.MaxInt64)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 // Open opens the log in o.Dir, or makes it, and recovers it as far as needed: after a clean stop the newest segment is looked at,
 // after a crash everything above the recovery point is checked and what is not whole is cut off. Damage below the recovery
-// point is a *CorruptError and nothing is changed.
+// point is a *CorruptError and nothing is changed, but a Loss in a log that has Options.Contents and no replicas.
 //
 // When the log was not closed cleanly, the high watermark starts at the recovery point and moves on with the first sync.
 func Open(o Options) (*Log, error) {
@@ -173,6 +173,9 @@ func (r *recovery) loadAll(logStart int64) error {
 		}
 		r.list, r.high, r.clean, r.trust, r.epoch = nil, mark{}, false, false, r.stored
 		err = r.loadSegments()
+	}
+	if r.lostUpTo(r.point) && r.salvagesCheckpointed() {
+		r.point = min(r.point, r.end)
 	}
 	if err == nil && r.end < logStart && r.end >= r.point && !(r.replicated && r.doubtsStart()) {
 		err = r.startOver(logStart)

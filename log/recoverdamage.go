@@ -56,7 +56,12 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 	if damage != nil {
 		reason = fmt.Sprintf("%s was damaged at byte %d: %v", s.name(logExt), t.start, damage)
 	}
-	if err := r.reportUpTo(next.offset, reason); err != nil {
+	if damage != nil && r.end < r.point && r.salvagesCheckpointed() {
+		err = r.ReportLoss(Loss{From: r.end, To: next.offset, Reason: reason})
+	} else {
+		err = r.reportUpTo(next.offset, reason)
+	}
+	if err != nil {
 		return false, err
 	}
 	return true, r.split(i, t, next)

@@ -137,7 +137,9 @@ func (r *recovery) reviewLosses() error {
 }
 
 func (r *recovery) stillMissing(m Loss) ([]Loss, error) {
-	if m.file.size > 0 {
+	next, _ := slices.BinarySearch(r.inv.bases, m.file.base+1)
+	hidden := next < len(r.inv.bases) && r.inv.bases[next] < m.From // by a segment that was split from the file
+	if m.file.size > 0 && !hidden {
 		if size, err := r.fileSize(m.file.base); err != nil || size == m.file.size {
 			return nil, err
 		}

@@ -46,8 +46,10 @@ func (r *recovery) loadNewest(i int) (damage, err error) {
 func (r *recovery) joins(i int, damage error) (bool, error) {
 	s := r.list[i]
 	if damage != nil && r.end < r.point && !r.fast {
-		damage = fmt.Errorf("offsets %d to %d were durable and cannot be read: %w", r.end, r.point-1, damage)
-		return false, &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: damage}
+		if !r.salvagesCheckpointed() {
+			return false, r.unreadable(s, damage)
+		}
+		r.provenEnd = max(r.provenEnd, r.point)
 	}
 	if salvaged, err := r.salvage(i, damage); err != nil {
 		return false, err
@@ -74,6 +76,17 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 		return false, r.cutTail(s, damage)
 	}
 	return false, nil
+}
+
+// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
+// a recovery point with a checksum. A replica is copied from the others instead.
+func (r *recovery) salvagesCheckpointed() bool { return r.contents != "" && !r.replicated && !r.fast }
+
+// unreadable is the error for damage that ends s below the recovery point.
+func (r *recovery) unreadable(s *segment, damage error) error {
+	return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: fmt.Errorf(
+		"offsets %d to %d were durable and cannot be read: %w; unless another replica has them, %s",
+		r.end, r.point-1, damage, missingAdvice)}
 }
 
 // acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.

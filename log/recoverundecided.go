@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -11,27 +12,36 @@ import (
 )
 
 // holdUndecided keeps the last stable offset below the transactions whose markers may be among the missing offsets.
-// Their records would otherwise count as committed, even if they were aborted.
+// Their records would otherwise count as committed, even if they were aborted. A replica only sets Loss.Undecided,
+// because it is repaired before it serves.
 func (r *recovery) holdUndecided() error {
+	if len(r.Losses()) == 0 || r.replicated && !r.hadTransactions() {
+		return nil
+	}
 	losses := slices.Clone(r.Losses())
 	for i, m := range losses {
-		oldest := m.From <= r.StartOffset() && !r.hasRemoteOnly()
-		if r.replicated || m.To == UnknownEnd || oldest || i > 0 && m.From <= losses[i-1].To {
+		if oldest := m.From <= r.StartOffset() && !r.hasRemoteOnly(); oldest || m.To == UnknownEnd {
+			continue
+		}
+		if i > 0 && m.From <= losses[i-1].To {
+			losses[i].Undecided = losses[i-1].Undecided
 			continue
 		}
 		first, open, err := r.firstOpenAt(m.From)
-		if err != nil {
+		if _, damaged := errors.AsType[*CorruptError](err); damaged {
+			first, open = r.StartOffset(), r.hadTransactions()
+		} else if err != nil {
 			return err
 		}
-		if !open {
-			continue
+		losses[i].Undecided = open
+		if open && !r.replicated && first < r.undecided.Load() {
+			note := fmt.Sprintf("; a transaction may have ended there, so read_committed consumers do not get offsets "+
+				"from %d on", first)
+			losses[i].Reason = strings.TrimSuffix(m.Reason, note) + note
+			r.undecided.Store(first)
 		}
-		note := fmt.Sprintf("; a transaction may have ended there, so read_committed consumers do not get offsets from %d on", first)
-		losses[i].Reason = strings.TrimSuffix(m.Reason, note) + note
-		r.losses.Store(&losses)
-		r.undecided.Store(first)
-		break
 	}
+	r.losses.Store(&losses)
 	return nil
 }
 

@@ -55,17 +55,21 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 		return l.undeleted(), nil // the older records in the remote store have to expire first
 	}
 	below := q.below
-	if err := q.findGone(ctx); err != nil {
-		return below > 0, fmt.Errorf("retention of %s: %w", l.Dir(), err)
+	failure := q.findGone(ctx)
+	if failure != nil {
+		failure = fmt.Errorf("retention of %s: %w", l.Dir(), failure)
+		if _, damaged := errors.AsType[*CorruptError](failure); !damaged { // else the segments before it still go
+			return below > 0, failure
+		}
 	}
 	if q.gone == below {
-		return below > 0 || l.undeleted(), nil
+		return below > 0 || l.undeleted(), failure
 	}
 	start, err := q.start()
 	if err == nil {
 		err = l.MoveStart(start)
 	}
-	return err == nil, err
+	return err == nil, cmp.Or(err, failure)
 }
 
 // undeleted says that a deletion that failed is to be tried again.
