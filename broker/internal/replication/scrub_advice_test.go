@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
@@ -61,7 +63,7 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 			start(named)
 			advice := problems(b)
 			b.Stop()
-			cutOutAsAdvised(t, advice, data)
+			cutOutAsAdvised(t, advice)
 			start(named + " are missing")
 			b.Stop()
 			brokertest.Must(t, os.Remove(filepath.Join(dir, "t-0", log.LossFile)))
@@ -73,16 +75,126 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 	}
 }
 
-func cutOutAsAdvised(t *testing.T, advice string, segment []byte) {
+// cutOutAsAdvised takes the steps in the order in which they are printed.
+func cutOutAsAdvised(t *testing.T, advice string) {
 	t.Helper()
-	if m := regexp.MustCompile(`first (\d+) bytes to (\S+),`).FindStringSubmatch(advice); m != nil {
-		skip, err := strconv.Atoi(m[1])
-		brokertest.Must(t, err, os.WriteFile(m[2], segment[skip:], 0o644))
-	}
-	m := regexp.MustCompile(`shorten (\S+) to (\d+) bytes`).FindStringSubmatch(advice)
-	if m == nil || strings.Contains(advice, "topic trim") {
+	step := regexp.MustCompile(`(?:first (\d+) bytes to (\S+), )?shorten (\S+) to (\d+) bytes`)
+	if !step.MatchString(advice) {
 		t.Fatalf("the advice is %s", advice)
 	}
-	size, err := strconv.ParseInt(m[2], 10, 64)
-	brokertest.Must(t, err, os.Truncate(m[1], size))
+	for _, m := range step.FindAllStringSubmatch(advice, -1) {
+		segment, err := os.ReadFile(m[3])
+		brokertest.Must(t, err)
+		if m[1] != "" {
+			skip, err := strconv.Atoi(m[1])
+			brokertest.Must(t, err, os.WriteFile(m[2], segment[skip:], 0o644))
+		}
+		size, err := strconv.ParseInt(m[4], 10, 64)
+		brokertest.Must(t, err, os.Truncate(m[3], size))
+	}
+}
+
+// produceLarge writes batches of which five fill a segment of 1 MiB.
+func produceLarge(t *testing.T, b *brokertest.Broker, batches int) {
+	client := b.Dial()
+	for range batches {
+		record := kafkatest.NewRecord("k", strings.Repeat("v", 200_000), kafkatest.NowMillis())
+		client.Produce("t", 0, kafkatest.Batch(t, batch.None, record))
+	}
+}
+
+// damageAndCutOut damages the headers at some offsets of the first segment, and does what health says about that.
+func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...int64) *brokertest.Broker {
+	t.Helper()
+	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	data, err := os.ReadFile(path)
+	brokertest.Must(t, err)
+	for _, offset := range offsets {
+		s, err := b.Partition("t", 0).Log.Read(offset, 1, log.ToLogEnd, true)
+		brokertest.Must(t, err)
+		data[s.Pos+8] ^= 0x10
+		s.Release()
+	}
+	b.Stop()
+	brokertest.Must(t, os.WriteFile(path, data, 0o644))
+	b = brokertest.Start(t, dir)
+	scrubNow(t, b, "a")
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), "shorten") })
+	advice := problems(b)
+	b.Stop()
+	cutOutAsAdvised(t, advice)
+	return brokertest.Start(t, dir)
+}
+
+func TestAdviceCoversAllDamageOfASegment(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 6)
+	l := damageAndCutOut(t, b, dir, 1, 3).Partition("t", 0).Log
+	if got := l.Losses(); len(got) != 2 || got[0].From != 1 || got[0].To != 2 || got[1].From != 3 || got[1].To != 4 {
+		t.Errorf("the log lacks %v", got)
+	}
+	brokertest.Must(t, l.CheckOffsets(0, 6))
+}
+
+func TestAdviceForALostAbortMarkerServesNoAbortedRecord(t *testing.T) {
+	dir := t.TempDir()
+	b, client := brokertest.StartTxns(t, dir)
+	client.CreateTopic("t", 1, "segment.bytes", "1048576", "segment.ms", "9000000000000")
+	txn := client.InitTxn("txn", true)
+	if txn.Write(12, "t", 0, "aborted") != 0 || txn.End(false) != 0 {
+		t.Fatal("the transaction has failed")
+	}
+	kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0).Log.LastStable() == 2 })
+	produceLarge(t, b, 6)
+
+	b = damageAndCutOut(t, b, dir, 1)
+	if got := problems(b); !strings.Contains(got, "topic trim t -p 0 --before 2") {
+		t.Fatalf("the advice is %s", got)
+	}
+	l := b.Partition("t", 0).Log
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 2))
+	kafkatest.WaitFor(t, func() bool { return l.LastStable() == 8 && !strings.Contains(problems(b), "t-0") })
+}
+
+func TestAdviceForALogThatCannotBeOpened(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 7)
+	b.Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(dir, "gregor-manifest")),
+		os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
+
+	b = brokertest.Start(t, dir)
+	advice := regexp.MustCompile(`offsets 5 to 6 .* delete (\S+) and (\S+) in`).FindStringSubmatch(problems(b))
+	if advice == nil {
+		t.Fatalf("the problems are %s", problems(b))
+	}
+	b.Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(dir, advice[1])), os.RemoveAll(filepath.Join(dir, advice[2])))
+	b = brokertest.Start(t, dir)
+	if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
+		t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))
+	}
+}
+
+func TestAdviceForARestoredSegmentKeepsThoseSplitFromIt(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 6)
+	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	backup, err := os.ReadFile(path)
+	brokertest.Must(t, err)
+	damageAndCutOut(t, b, dir, 1, 3).Stop()
+	brokertest.Must(t, os.WriteFile(path, backup, 0o644))
+
+	// Offset 3 belongs to the segment that begins at 2, so no read finds it in the restored file.
+	l := damageAndCutOut(t, brokertest.Start(t, dir), dir).Partition("t", 0).Log
+	if got := l.Losses(); len(got) != 1 || got[0].From != 3 || got[0].To != 4 {
+		t.Errorf("the log lacks %v", got)
+	}
+	brokertest.Must(t, l.CheckOffsets(0, 6))
 }

@@ -1,11 +1,13 @@
 package repair
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -23,19 +25,47 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 		all := dirs.Incomplete()
 		for _, p := range all[:min(len(all), maxProblems)] {
 			what := log.DescribeLosses(p.Log().Losses())
-			if t := systemtopic.Protected(settings, p.ID().Topic); t != nil {
+			t := systemtopic.Protected(settings, p.ID().Topic)
+			if t != nil {
 				what += fmt.Sprintf("; the topic holds %s, so whatever needs this partition waits", t.Holds)
 			}
 			if p.Log().HasCertainLoss() {
 				what += "; no new replica can copy this one"
 			}
 			add("partition %s on broker %d: %s; put the files back while the broker is stopped, from a backup or "+
-				"from a replica that has these offsets, or accept the loss: delete %s and restart the broker",
-				p.ID(), nodeID, what, filepath.Join(p.Dir(), log.LossFile))
+				"from a replica that has these offsets, or %s", p.ID(), nodeID, what, howToAccept(p, t != nil))
 		}
 		if more := len(all) - maxProblems; more > 0 {
 			add("%d more partitions on broker %d lack offsets; its log names them", more, nodeID)
 		}
+		for _, p := range dirs.Unsorted() {
+			if damage, ok := errors.AsType[*log.CorruptError](p.Err()); ok && len(problems) < maxProblems {
+				add("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage)
+			}
+		}
 		return problems
 	}
+}
+
+// howToAccept says how to go on without the missing offsets of p.
+func howToAccept(p *logdir.Partition, internal bool) string {
+	accept := fmt.Sprintf("accept the loss: delete %s and restart the broker", filepath.Join(p.Dir(), log.LossFile))
+	var decidedFrom int64
+	for _, m := range p.Log().Losses() {
+		if m.Undecided {
+			decidedFrom = max(decidedFrom, m.To)
+		}
+	}
+	if decidedFrom <= p.Log().StartOffset() {
+		return accept
+	}
+	accept += fmt.Sprintf(", after which aborted records below offset %d may count as committed", decidedFrom)
+	if internal {
+		return accept
+	}
+	trim := prose.Command("gregor topic trim", p.ID().Topic,
+		fmt.Sprintf(" -p %d --before %d", p.ID().Partition, decidedFrom))
+	return fmt.Sprintf("give up all records before offset %d with %s; then gregor explain txn shows whether the "+
+		"transaction still hangs; only if no read_committed consumer will read those records again, you can keep them "+
+		"and %s", decidedFrom, trim, accept)
 }

@@ -88,7 +88,7 @@ func (s *Scrubber) repair(ctx context.Context, p *replica.Partition, id log.Segm
 		} else if why == nil || errors.Is(errs[i], errNoPatch) && !errors.Is(why, errNoPatch) {
 			why = errs[i]
 		}
-		result.findings = append(result.findings, describe(p, d, sources[i], errs[i]))
+		result.findings = append(result.findings, describe(p, d, left, sources[i], errs[i]))
 	}
 	if len(left) < len(damage) || len(left) == 0 {
 		s.config.Replicas.NoteRepair(p)
@@ -144,7 +144,7 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 		why = errNoCopy
 	}
 	d := &damagedSegment{partition: p.ID(), log: p.Log, damage: damage, since: now}
-	d.first, d.rebuild = describe(p, damage[0], replica.NoLeader, why), errors.Is(why, errNoPatch)
+	d.first, d.rebuild = describe(p, damage[0], damage, replica.NoLeader, why), errors.Is(why, errNoPatch)
 	if before != nil {
 		d.since = before.since
 	}
@@ -154,7 +154,7 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 	s.mu.Unlock()
 	for _, one := range damage {
 		if before == nil || !overlaps(before.damage, one) {
-			f := describe(p, one, replica.NoLeader, why)
+			f := describe(p, one, damage, replica.NoLeader, why)
 			s.logger.Error("segment is damaged, and "+why.Error()+"; "+f.Fix, "partition", p.ID().String(),
 				"file", f.File, "position", f.Position, "first_offset", f.FirstOffset, "last_offset", f.LastOffset,
 				"error", f.Error)

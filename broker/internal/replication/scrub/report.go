@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/broker/internal/core/health"
@@ -38,8 +39,9 @@ type finding struct {
 	Fix         string `json:"fix,omitempty"`
 }
 
-// describe describes damage that was repaired from source, or remains because of why.
-func describe(p *replica.Partition, d log.Damage, source int32, why error) finding {
+// describe describes damage that was repaired from source, or remains because of why. left is all the damage that
+// remains in its segment.
+func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int32, why error) finding {
 	id := p.ID()
 	f := finding{
 		Topic: id.Topic, Partition: id.Partition, File: d.File, Position: d.Pos, Bytes: d.End - d.Pos,
@@ -49,7 +51,7 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 		f.Source = &source
 		return f
 	}
-	f.Reason, f.Fix = why.Error(), advice(p, d)
+	f.Reason, f.Fix = why.Error(), advice(p, d, left)
 	switch {
 	case errors.Is(why, errNoPatch):
 		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
@@ -59,35 +61,53 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 	return f
 }
 
-// advice says what to do about damage of which there is no intact copy.
-func advice(p *replica.Partition, d log.Damage) string {
+// advice says what to do about d, of which there is no intact copy. left is all such damage in its segment.
+func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
 	const restore = "stop the broker and restore the file from a backup"
-	id, end := p.ID(), following(p.Log, d.Segment, d.First, p.Log.EndOffset())
+	id, end := p.ID(), following(p.Log, d.Segment, min(d.First, d.Next-1), p.Log.EndOffset())
+	if len(left) == 1 && d.First == end {
+		return fmt.Sprintf("the file goes on after its last offset, as when it is restored after a split; stop the broker, "+
+			"keep a copy elsewhere, shorten %s to %d bytes and start the broker", d.File, d.Pos)
+	}
 	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
-		return fmt.Sprintf("%s, since the topic holds %s; or %s", restore, t.Holds, cutOut(d, end))
+		return fmt.Sprintf("%s, since the topic holds %s; or %s", restore, t.Holds, cutOut(d, left, end))
+	}
+	canTrim := p.Topic.Config().CleanupPolicy.Delete
+	trim := func(before int64) string {
+		return prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, before))
+	}
+	if slices.ContainsFunc(left, func(d log.Damage) bool { return d.BadHeader }) {
+		text := fmt.Sprintf("a batch header is damaged, so read_committed consumers and searches by time can fail at "+
+			"offsets %d to %d, and retention can stop there; %s, move read_uncommitted consumers to offset %d",
+			d.Segment.Base(), end-1, restore, d.Next)
+		if canTrim && end < p.Log.EndOffset() { // only a trim that deletes the file gets rid of the header
+			text += ", give up this segment and all before it with " + trim(end)
+		}
+		return text + ", or " + cutOut(d, left, end)
 	}
 	skip := fmt.Sprintf("%s, move consumers to offset %d", restore, d.Next)
-	switch {
-	case d.BadHeader: // a trim would leave it in the file
-		return fmt.Sprintf("a batch header is damaged, so read_committed consumers, searches by time and retention can "+
-			"fail at offsets %d to %d; %s, or %s", d.Segment.Base(), end-1, skip, cutOut(d, end))
-	case !p.Topic.Config().CleanupPolicy.Delete: // it cannot be trimmed
-		return skip + ", or " + cutOut(d, end)
+	if !canTrim {
+		return skip + ", or " + cutOut(d, left, end)
 	}
-	return skip + ", or give up all records before it with " +
-		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, d.Next))
+	return skip + ", or give up all records before it with " + trim(d.Next)
 }
 
-// cutOut says how to take d out of its segment, whose offsets are below end. The batches after it get their own
-// segment.
-func cutOut(d log.Damage, end int64) string {
-	var keepRest string
-	if d.Next < end {
-		rest := filepath.Join(filepath.Dir(d.File), fmt.Sprintf("%020d.log", d.Next))
-		keepRest = fmt.Sprintf("copy all but the file's first %d bytes to %s, ", d.End, rest)
+// cutOut says how to take all damage out of a segment whose offsets are below end. The batches after each place get
+// their own segment. Each step shortens the file, so they go backwards, and are given only for the first place.
+func cutOut(d log.Damage, all []log.Damage, end int64) string {
+	if len(all) > 0 && all[0].Pos < d.Pos {
+		return fmt.Sprintf("cut out the damage with the steps for offset %d, which cover the whole file", all[0].First)
 	}
-	return fmt.Sprintf("give up only the damaged records: stop the broker, %sshorten %s to %d bytes, start the broker and "+
-		"accept the missing offsets", keepRest, d.File, d.Pos)
+	var steps strings.Builder
+	for _, d := range slices.Backward(all) {
+		if d.Next < end && d.End < d.Segment.Size() {
+			rest := filepath.Join(filepath.Dir(d.File), fmt.Sprintf("%020d.log", d.Next))
+			fmt.Fprintf(&steps, "copy all but the file's first %d bytes to %s, ", d.End, rest)
+		}
+		fmt.Fprintf(&steps, "shorten %s to %d bytes, ", d.File, d.Pos)
+	}
+	return "cut out the damage: stop the broker, " + steps.String() + "start the broker and do what gregor health " +
+		"says about the missing offsets, which can cost the earlier records too if a transaction was open there"
 }
 
 // repairNote is the latest repair, and how many there have been with less than repairShown between them.
@@ -98,7 +118,7 @@ type repairNote struct {
 }
 
 func (s *Scrubber) noteRepair(p *replica.Partition, d log.Damage, source int32) {
-	f := describe(p, d, source, nil)
+	f := describe(p, d, nil, source, nil)
 	s.logger.Warn("damaged records have been repaired from another replica; check this broker's disk",
 		"partition", p.ID().String(), "file", f.File, "position", f.Position, "first_offset", f.FirstOffset,
 		"last_offset", f.LastOffset, "source", source, "error", f.Error)
