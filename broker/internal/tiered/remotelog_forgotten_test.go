@@ -124,23 +124,3 @@ func TestPurgeOfAnEarlierLeaderIsFinished(t *testing.T) {
 	b, _ := unlisted(t, segments.Leader{Purges: true})
 	kafkatest.WaitFor(t, func() bool { return b.Partition(topic, 0).Log.StartOffset() == 30 })
 }
-
-func TestForgottenSegmentsGoWithTheirTopic(t *testing.T) {
-	t.Parallel()
-	b, store := filled(t)
-	b = restartWithout(b, store, replica.RemoteMetadataTopic+"-*/0*")
-	b.DeleteTopic(topic)
-	restartWithout(b, store, "*/"+log.LossFile)
-	awaitObjects(t, store)
-}
-
-func TestForgottenSegmentsGoWhenTheLogStartPassesThem(t *testing.T) {
-	t.Parallel()
-	b, store := filled(t)
-	b = restartWithout(b, store, replica.RemoteMetadataTopic+"-*/0*")
-	kafkatest.Do[kmsg.Response](b.Dial(), 2, kafkatest.DeleteRecordsRequest(topic, 0, 19))
-	b = restartWithout(b, store, "*/"+log.LossFile)
-	awaitObjects(t, store, 10, 20, 30, 30) // the local segment is copied again
-	kafkatest.Do[kmsg.Response](b.Dial(), 2, kafkatest.DeleteRecordsRequest(topic, 0, 40))
-	awaitObjects(t, store)
-}

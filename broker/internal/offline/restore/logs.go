@@ -93,18 +93,12 @@ func (p *plan) segmentRecords(all []*partition) map[*partition][]backup.Record {
 	records := map[*partition][]backup.Record{}
 	metadata := p.topic(replica.RemoteMetadataTopic)
 	for _, part := range all {
-		if metadata == nil || part.end == 0 {
-			continue
-		}
-		id := segments.Partition{Topic: part.Topic, TopicID: p.topic(part.Topic).id, Index: part.Index}
-		// With the start on record, the first leader leaves the unused segments below it alone.
-		history := []segments.Record{id.Claim(segments.Leader{LogStart: part.start})}
 		for _, m := range part.segments {
-			history = append(history, id.History(segments.FromManifest(m))...)
-		}
-		home := metadata.partition(id.MetadataPartition(len(metadata.partitions)))
-		for _, r := range history {
-			records[home] = append(records[home], backup.Record{Timestamp: p.made.UnixMilli(), Value: r.Encode()})
+			id := segments.Partition{Topic: part.Topic, TopicID: m.Segment.TopicID, Index: part.Index}
+			home := metadata.partition(id.MetadataPartition(len(metadata.partitions)))
+			for _, r := range id.History(segments.FromManifest(m)) {
+				records[home] = append(records[home], backup.Record{Timestamp: p.made.UnixMilli(), Value: r.Encode()})
+			}
 		}
 	}
 	return records

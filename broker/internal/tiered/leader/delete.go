@@ -46,9 +46,6 @@ func (s *Session) Delete(ctx context.Context) (advanced bool, err error) {
 	if len(finished) > 0 {
 		err = cmp.Or(err, s.change(ctx, func(*plan.State) ([]segments.Record, error) { return finished, nil }))
 	}
-	if err == nil && !advanced {
-		return s.giveUpUnlisted(ctx)
-	}
 	return advanced, err
 }
 

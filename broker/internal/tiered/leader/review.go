@@ -55,7 +55,7 @@ func (s *Session) Review(ctx context.Context) (w Work, err error) {
 		_, resumes := s.nextToResume(&state)
 		w.Missing, w.Restarted = s.findGaps(&state), s.findRestart(&state)
 		w.Copy = w.Ready || resumes || s.searchDue()
-		w.Delete = len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0 || s.unlistedDue(state.Start)
+		w.Delete = len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
 	} else if len(state.Losses) > 0 && remote.Version > 0 { // a log that lacks copied records cannot claim
 		w.Missing = s.findGaps(&state)
 	}
@@ -67,9 +67,6 @@ func (s *Session) claim(state *plan.State) ([]segments.Record, error) {
 		return nil, err
 	}
 	first := !s.sameLog.Swap(true)
-	if first {
-		s.nextUnlisted.Store(state.Remote.LogStart)
-	}
 	err := s.moveStart(state, state.InheritedStart(s.epoch))
 	if s.diverged = state.Diverged(); first && len(s.diverged) > 0 && !state.Purge {
 		s.shared.Logger.Warn("the store has records that this log lost with its directory or in an unclean election; "+

@@ -61,8 +61,6 @@ type Session struct {
 	sameLog  atomic.Bool
 	claimed  atomic.Bool
 	diverged []segments.Segment // set before claimed
-	// nextUnlisted is the lowest offset at which an unlisted copy that is to be deleted can end.
-	nextUnlisted atomic.Int64
 
 	mu      sync.Mutex
 	copying [16]byte

@@ -14,18 +14,15 @@ import (
 	"gregor/broker/meta"
 )
 
-// The controller leaves a tombstone for tiered storage when it deletes a topic, by which every coordinator
-// marks its partitions of that topic. The coordinators then delete the objects, so no replica needs to be running.
+// The controller leaves a tombstone for tiered storage when it deletes a topic, and removes it once every coordinator
+// has marked its partitions of that topic. The coordinators then delete the objects, so no replica needs to be running.
 // A topic that the metadata merely lacks keeps its segments.
 
 // deleteQuestion makes the coordinator of a partition of the internal topic act on the tombstones.
 const deleteQuestion = relay.Question[int32, struct{}]("remote.segments.deleted")
 
-// AnnounceDeletions passes deleted topics on to the coordinators, if this broker is the controller. A tombstone stays
-// until sweep reports that the topic has no objects left.
-func (s *Store) AnnounceDeletions(
-	ctx context.Context, sweep func(context.Context, tombstone.Tombstone) (empty bool, err error),
-) error {
+// AnnounceDeletions passes deleted topics on to the coordinators, if this broker is the controller.
+func (s *Store) AnnounceDeletions(ctx context.Context) error {
 	live, count := s.config.Self().Cluster(), s.runtime.PartitionCount()
 	if count == 0 || live.Controller != live.Self {
 		return nil
@@ -44,10 +41,7 @@ func (s *Store) AnnounceDeletions(
 		err = cmp.Or(err, unavailable(failure))
 	}
 	for i := 0; i < len(deleted) && err == nil; i++ {
-		var empty bool
-		if empty, err = sweep(ctx, deleted[i]); empty {
-			err = deleted[i].Remove(ctx, s.config.Metadata, tombstone.TieredStorage)
-		}
+		err = deleted[i].Remove(ctx, s.config.Metadata, tombstone.TieredStorage)
 	}
 	return err
 }

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/tierconfig"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/storage/copier"
-	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
@@ -27,9 +25,6 @@ const (
 
 // startPatience is how long the metadata may be unavailable after an election before that is logged.
 const startPatience = 10 * time.Second
-
-// sweepBatch limits the segments of one sweep, so that a large topic does not delay the announcement of others.
-const sweepBatch = 64
 
 // leaders returns the partitions that this broker leads and that match. match is called with the partition locked.
 func (s *Service) leaders(match func(*partition) bool) (found []*partition) {
@@ -169,32 +164,8 @@ func (s *Service) poll(ctx context.Context) []*partition {
 }
 
 func (s *Service) announce(ctx context.Context) []*partition {
-	if err := s.metadata.AnnounceDeletions(ctx, s.sweep); err != nil && ctx.Err() == nil && s.alarm.Allow() {
+	if err := s.metadata.AnnounceDeletions(ctx); err != nil && ctx.Err() == nil && s.alarm.Allow() {
 		s.config.Logger.Warn("segments of deleted topics stay in the store for now", "error", err)
 	}
 	return nil
-}
-
-// sweep deletes some segments of a deleted topic by their keys, since the coordinators may have lost their records.
-func (s *Service) sweep(ctx context.Context, t tombstone.Tombstone) (empty bool, err error) {
-	names := map[layout.Name]bool{}
-	for object, err := range s.config.Store.List(ctx, layout.TopicPrefix(t.Topic, t.ID)) {
-		if err != nil {
-			return false, err
-		}
-		if name, ok := layout.ParseKey(object.Key); ok {
-			names[name] = true
-		}
-		if len(names) == sweepBatch {
-			break
-		}
-	}
-	for name := range names {
-		for _, key := range name.Keys() {
-			if err := s.config.Store.Delete(ctx, key); err != nil {
-				return false, err
-			}
-		}
-	}
-	return len(names) < sweepBatch, nil
 }
