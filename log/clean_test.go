@@ -352,7 +352,11 @@ func (m *cleanModel) removeHints() {
 
 // TestCleanCut cuts the power at every call of the file system that a clean makes, and opens what is left.
 func TestCleanCut(t *testing.T) {
-	for seed := range uint64(2) {
+	seeds := uint64(2)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newCleanModel(t, seed+100)
 			m.keys = 12

@@ -386,7 +386,11 @@ func TestCrash(t *testing.T) {
 
 // TestCrashDuringRecovery cuts the power in recovery again and again.
 func TestCrashDuringRecovery(t *testing.T) {
-	for seed := range uint64(5) {
+	seeds := uint64(5)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		m := newCrashModel(t, 1000+seed)
 		for range 80 {
 			m.append()

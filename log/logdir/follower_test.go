@@ -114,7 +114,11 @@ func (f *follower) verify(disk *crashfs.FS, end int64) {
 
 // The power is cut at every call of a random history of appends, truncations, checkpoints and kills.
 func TestFollowerKeepsWhatItReports(t *testing.T) {
-	for seed := range uint64(6) {
+	seeds := uint64(6)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range seeds {
 		r, disk := rand.New(rand.NewPCG(seed, 1)), crashfs.New()
 		fsys := faultfs.New(disk)
 		f := startFollower(t, fsys, seed%2 == 0)
