@@ -69,7 +69,14 @@ func contradicts(theirs, ours batch.Header) bool {
 		return false
 	}
 	return theirs.BaseOffset != ours.BaseOffset || theirs.LastDelta != ours.LastDelta ||
-		theirs.ProducerID != ours.ProducerID || theirs.Count == ours.Count && theirs.Attributes == ours.Attributes
+		theirs.ProducerID != ours.ProducerID || !isCompacted(theirs) && !isCompacted(ours)
+}
+
+// isCompacted reports whether compaction has rewritten a batch. Each replica does that by itself and at its own time,
+// so the checksums differ.
+func isCompacted(h batch.Header) bool {
+	_, hasHorizon := h.DeleteHorizon()
+	return hasHorizon || h.Count != h.LastDelta+1
 }
 
 func firstOfLastEpoch(l *log.Log) (_ batch.Header, found bool) {
