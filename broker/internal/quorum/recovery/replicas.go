@@ -50,8 +50,8 @@ func KeepReplicas(ctx context.Context, disk Disk, tree meta.Tree, nodeID int32, 
 	}
 	for _, aside := range asides {
 		origin, _, err := tree.Get(ctx, originPath(aside.Identity))
-		if errors.Is(err, meta.ErrNoNode) {
-			err = nil // it was set aside for another reason
+		if errors.Is(err, meta.ErrNoNode) || errors.Is(err, meta.ErrBadPath) {
+			err = nil // it was set aside for another reason, such as a damaged identity
 		} else if err == nil {
 			k := keeper{Disk: disk, nodeID: nodeID, knewMore: knewMore(aside, origin), logger: logger}
 			err = k.run(ctx, tree)
