@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ReadFile implements FileReader. A start reads three tiny files for each partition, and making an os.File for one
+// ReadFile implements fileReader. A start reads three tiny files for each partition, and making an os.File for one
 // costs more than reading it.
 func (o *osFS) ReadFile(name string, limit int64) ([]byte, error) {
 	fd, err := retry(func() (int, error) { return unix.Open(name, unix.O_RDONLY|unix.O_CLOEXEC|unix.O_NOCTTY, 0) })

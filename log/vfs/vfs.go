@@ -122,14 +122,14 @@ type ModTimeSetter interface {
 	SetModTime(name string, at time.Time) error
 }
 
-// FileReader is implemented by file systems that have a quicker way to do what [ReadFile] does.
-type FileReader interface {
+// fileReader is implemented by file systems that have a quicker way to do what [ReadFile] does.
+type fileReader interface {
 	ReadFile(name string, limit int64) ([]byte, error)
 }
 
 // ReadFile reads a whole small file, refusing one larger than limit bytes before allocating for it.
 func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
-	if r, ok := fsys.(FileReader); ok {
+	if r, ok := fsys.(fileReader); ok {
 		return r.ReadFile(name, limit)
 	}
 	return openAndRead(fsys, name, limit)

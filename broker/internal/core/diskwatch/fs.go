@@ -91,7 +91,7 @@ func (f *FS) Open(name string) (vfs.File, error) { return f.open(name, f.inner.O
 // OpenRead implements vfs.FS.
 func (f *FS) OpenRead(name string) (vfs.File, error) { return unlessFenced(f, name, f.inner.OpenRead) }
 
-// ReadFile implements vfs.FileReader.
+// ReadFile lets vfs.ReadFile reach the fast path of the inner file system.
 func (f *FS) ReadFile(name string, limit int64) ([]byte, error) {
 	return unlessFenced(f, name, func(name string) ([]byte, error) { return vfs.ReadFile(f.inner, name, limit) })
 }
