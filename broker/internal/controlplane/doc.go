@@ -12,4 +12,6 @@
 //	isolation         finds out that this broker, or the controller, is cut off from the others
 //	clustertime       the time by which data is stamped and expires, from the clocks of all brokers
 //	zookeeper         opens a session with ZooKeeper, with TLS and a login
+//
+// Package integration tests all of these in running brokers.
 package controlplane

@@ -35,4 +35,6 @@
 //	streamsconfig  the settings of streams groups
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
+//
+// Package integration tests all of these in running brokers.
 package core

@@ -6,4 +6,6 @@
 //	rules    the controller's decisions, without I/O
 //	remote   reads topics, settings, group offsets and ACLs from a source
 //	control  the controller's loop for each link, and the answers to the commands
+//
+// Package integration tests all of these in running brokers.
 package mirror

@@ -33,4 +33,6 @@
 //
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
 // schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb.
+//
+// Package integration tests all of these in running brokers.
 package observe

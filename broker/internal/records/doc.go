@@ -24,4 +24,6 @@
 //	delivery/timetable      which records go next, without I/O
 //	delivery/deliverystate  the progress of each partition, in __gregor_delivery
 //	delivery                the worker that delivers the records of one partition
+//
+// Package integration tests all of these in running brokers.
 package records

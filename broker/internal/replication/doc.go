@@ -23,4 +23,6 @@
 //	repair    keeps replicas that have lost records from being elected, and has them rebuilt
 //	ledger    protects records from metadata that is older than the logs
 //	scrub     finds damage in stored segments, and repairs it from other replicas
+//
+// Package integration tests all of these in running brokers.
 package replication

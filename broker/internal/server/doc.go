@@ -14,4 +14,6 @@
 //	quotaapi       the requests that describe and alter client quotas
 //	features       finalized feature levels
 //	clientmetrics  subscriptions, and the metrics that clients push
+//
+// Package integration tests all of these in running brokers.
 package server

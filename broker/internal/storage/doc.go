@@ -20,4 +20,6 @@
 //
 //	metadatadir  finds the embedded metadata, and rejects it if it is outdated or was moved
 //	handover     tells whether gregor or Apache Kafka last ran on them
+//
+// Package integration tests all of these in running brokers.
 package storage

@@ -13,4 +13,6 @@
 //	reader       serves remote segments to consumers from a cache
 //	backup       stores the metadata, group offsets and schemas, for offline/restore
 //	status       sums all this up for health checks and metrics
+//
+// Package integration tests all of these in running brokers.
 package tiered

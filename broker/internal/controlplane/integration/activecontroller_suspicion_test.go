@@ -1,0 +1,100 @@
+package integration_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"testing"
+
+	"gregor/broker"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
+)
+
+// lingering is a session that outlives its broker, as after kill -9.
+type lingering struct{ *brokertest.Session }
+
+func (lingering) Close() error { return nil }
+
+// proxy stands in front of a broker. While gate is locked, nothing reaches the broker.
+type proxy struct {
+	net.Listener
+	gate sync.RWMutex
+}
+
+type gatedWriter struct {
+	io.Writer
+	gate *sync.RWMutex
+}
+
+func (w gatedWriter) Write(p []byte) (int, error) {
+	w.gate.RLock()
+	defer w.gate.RUnlock()
+	return w.Writer.Write(p)
+}
+
+func (p *proxy) forward(to string) {
+	for {
+		in, err := p.Accept()
+		if err != nil {
+			return
+		}
+		out, err := net.Dial("tcp", to)
+		if err != nil {
+			in.Close()
+			continue
+		}
+		pipe := func(w io.Writer, r io.Reader) {
+			_, _ = io.Copy(w, r)
+			in.Close()
+			out.Close()
+		}
+		go pipe(gatedWriter{out, &p.gate}, in)
+		go pipe(in, out)
+	}
+}
+
+// startWithSuspect starts three brokers, of which 2 leads topic a, is reached through the proxy, and keeps its session.
+func startWithSuspect(t *testing.T) (testCluster, *proxy) {
+	settings := []string{"gregor.broker.heartbeat.timeout.ms", "500", "controlled.shutdown.enable", "false"}
+	c := testCluster{brokertest.NewCluster(t, 3, settings...)}
+	c.Start(0, broker.Config{})
+	c.Start(1, broker.Config{})
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	brokertest.Must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	p := &proxy{Listener: listener}
+	settings = append(settings, "broker.id", "2", "advertised.listeners", fmt.Sprint("PLAINTEXT://", p.Addr()))
+	c.Brokers[2] = brokertest.NewMember(t, lingering{c.ZooKeeper.Session()}, broker.Config{}, c.Dirs[2], settings...).MustStart()
+	go p.forward(c.Brokers[2].Addr())
+	kafkatest.WaitFor(t, func() bool { return c.Brokers[0].Cluster().Snapshot().IsLive(2) })
+	c.CreateTopic("a", []int32{2, 1, 0})
+	c.produce("first")
+	return c, p
+}
+
+func TestKilledLeaderIsReplacedWhileItsSessionLives(t *testing.T) {
+	c, p := startWithSuspect(t)
+	c.CreateTopic("single", []int32{2})
+	p.Close()
+	c.Brokers[2].Kill()
+	c.WaitForISR("a", 0, 0, 1)
+	c.produce("second")
+	if state := c.State("single", 0); state.Leader != 2 || !c.Brokers[0].Exists(meta.BrokerPath(2)) {
+		t.Errorf("a partition without another replica has %+v", state)
+	}
+}
+
+func TestWronglySuspectedLeaderFollows(t *testing.T) {
+	c, p := startWithSuspect(t)
+	func() {
+		p.gate.Lock()
+		defer p.gate.Unlock()
+		c.WaitForISR("a", 0, 0, 1)
+		c.produce("second")
+	}()
+	c.WaitForISR("a", 0, 0, 1, 2)
+	kafkatest.WaitFor(t, func() bool { return c.Brokers[2].Partition("a", 0).Log.HighWatermark() >= 2 })
+}

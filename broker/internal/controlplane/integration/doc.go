@@ -1,0 +1,2 @@
+// Package integration tests the controller, membership and changes of topics in running brokers. It has only tests.
+package integration

@@ -1,0 +1,149 @@
+package integration_test
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/mirrorapi"
+)
+
+// proxy makes a source look like an old Kafka, and can let it hang or be replaced.
+type proxy struct {
+	t        *testing.T
+	address  string
+	versions *kversion.Versions
+	target   atomic.Pointer[side]
+	hangs    atomic.Bool
+	held     atomic.Int32 // requests other than Fetch that got no response
+}
+
+func startProxy(t *testing.T, versions *kversion.Versions) *proxy {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	brokertest.Must(t, err)
+	p := &proxy{t: t, address: listener.Addr().String(), versions: versions}
+	var running sync.WaitGroup
+	running.Go(func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			running.Go(func() { p.serve(conn) })
+		}
+	})
+	t.Cleanup(func() {
+		listener.Close()
+		running.Wait()
+	})
+	return p
+}
+
+// newSource puts a new cluster behind the proxy.
+func (p *proxy) newSource() *side {
+	source := start(p.t, "advertised.listeners", "PLAINTEXT://"+p.address)
+	source.fill("t")
+	if old := p.target.Swap(source); old != nil {
+		old.broker.Kill()
+	}
+	return source
+}
+
+func readFrame(conn net.Conn) []byte {
+	frame := make([]byte, 4)
+	if _, err := io.ReadFull(conn, frame); err != nil {
+		return nil
+	}
+	frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
+	if _, err := io.ReadFull(conn, frame[4:]); err != nil {
+		return nil
+	}
+	return frame
+}
+
+func (p *proxy) serve(client net.Conn) {
+	defer client.Close()
+	defer context.AfterFunc(p.t.Context(), func() { client.Close() })()
+	server, err := net.Dial("tcp", p.target.Load().broker.Addr())
+	if err != nil {
+		return
+	}
+	defer server.Close()
+	for frame := readFrame(client); frame != nil; frame = readFrame(client) {
+		key, version := kmsg.Key(binary.BigEndian.Uint16(frame[4:])), int16(binary.BigEndian.Uint16(frame[6:]))
+		switch highest, _ := p.versions.LookupMaxKeyVersion(int16(key)); {
+		case p.hangs.Load():
+			if key != kmsg.Fetch {
+				p.held.Add(1)
+			}
+		case key == kmsg.ApiVersions:
+			resp := new(kmsg.ApiVersionsResponse)
+			p.versions.EachMaxKeyVersion(func(key, highest int16) {
+				resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: highest})
+			})
+			if version > highest {
+				resp = &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code}
+			}
+			body := resp.AppendTo(slices.Clone(frame[8:12]))
+			client.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...))
+		case version > highest:
+			p.t.Errorf("%s was sent at version %d", key.Name(), version)
+		default:
+			server.Write(frame)
+			if frame = readFrame(server); frame == nil {
+				return
+			}
+			client.Write(frame)
+		}
+	}
+}
+
+func TestTheRequestsOfKafka21Suffice(t *testing.T) {
+	tooOld, old, mirror := startProxy(t, kversion.V2_0_0()), startProxy(t, kversion.V2_1_0()), start(t)
+	tooOld.newSource()
+	mirror.refuses(mirrorapi.Create, linkTo(tooOld.address), "older than Kafka 2.1")
+	source := old.newSource()
+	source.commit("g1", 1)
+	source.commit("g2", 2)
+	source.Member("g2")
+	mirror.must(mirrorapi.Create, linkTo(old.address))
+	mirror.awaitValues("t", "a", "b", "c")
+	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `not copied: "g2"`)
+	mirror.awaitOffset("g1", 1)
+	mirror.awaitOffset("g2", 2)
+}
+
+func TestAnotherClusterAtTheAddressFailsTheTopics(t *testing.T) {
+	p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
+	p.newSource()
+	mirror.must(mirrorapi.Create, linkTo(p.address))
+	mirror.awaitValues("t", "a", "b", "c")
+	p.newSource().write("t", "d")
+	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "cluster")
+	mirror.awaitValues("t", "a", "b", "c")
+}
+
+func TestFailoverDoesNotWaitForASourceThatHangs(t *testing.T) {
+	p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
+	txn := p.newSource().beginTransaction("open")
+	mirror.must(mirrorapi.Create, linkTo(p.address))
+	mirror.promoteUntil("a transaction is open")
+	p.hangs.Store(true)
+	kafkatest.WaitFor(t, func() bool { return p.held.Load() > 0 })
+	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Rate: new(int64(1 << 20))})
+	mirror.must(mirrorapi.Failover, named())
+	got := mirror.awaitState("t", mirrorapi.Promoted)
+	if got.Lag != 0 || !slices.Equal(got.Partitions[0].Aborted, []mirrorapi.Transaction{{ProducerID: txn.Producer.ID, FirstOffset: 3}}) {
+		t.Errorf("stopped as %+v", got)
+	}
+	mirror.write("t", "d")
+	mirror.awaitValues("t", "a", "b", "c", "d")
+}

@@ -1,0 +1,39 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/peers"
+)
+
+// awaitProblem waits until b reports a problem of the cluster, as gregor health asks for them.
+func awaitProblem(t *testing.T, b *brokertest.Broker, kind string, fails bool) {
+	t.Helper()
+	c := b.Dial()
+	kafkatest.WaitFor(t, func() bool {
+		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")})
+		var problems []health.Problem
+		brokertest.Must(t, json.Unmarshal(resp.Body, &problems))
+		return slices.ContainsFunc(problems, func(p health.Problem) bool { return p.Kind == kind && p.Fails == fails })
+	})
+}
+
+func TestHealthCoversTheOtherBrokers(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3)
+	brokertest.Part[*health.Checks](c.Brokers[1]).Add(func() []health.Problem {
+		return []health.Problem{{Kind: "own_trouble", Fails: true, Text: "broker 1 is in trouble"}}
+	})
+	awaitProblem(t, c.Brokers[1], "own_trouble", true)
+	awaitProblem(t, c.Brokers[0], "own_trouble", false)
+
+	c.CreateTopic("orders", []int32{1, 2}, "min.insync.replicas", "2")
+	c.WaitForISR("orders", 0, 1, 2)
+	c.Brokers[2].Stop()
+	awaitProblem(t, c.Brokers[0], "under_min_isr_partitions", true)
+}

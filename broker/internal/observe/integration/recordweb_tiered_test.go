@@ -1,0 +1,42 @@
+package integration_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"gregor/broker/internal/coordinator/groupcoord/lag"
+	"gregor/broker/internal/replication/wholelog"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/memstore"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/internal/testkit/webtest"
+)
+
+func TestPagesAndLagOfRemoteRecords(t *testing.T) {
+	t.Parallel()
+	store := memstore.New()
+	b := tieredtest.Start(t, t.TempDir(), store, webtest.Settings("log.initial.task.delay.ms", "0")...)
+	f := recordPages{Client: webtest.For(b), kafka: b.Dial()}
+	f.kafka.CreateTopic("t", 3, tieredtest.TopicConfig("segment.bytes", "300")...)
+	all := f.fill(rand.New(rand.NewPCG(1, 1)), func(n int) int64 { return 1000 + int64(n) })
+	for _, p := range b.Topic("t").Partitions() {
+		kafkatest.WaitFor(t, wholelog.ForConsumer(p).HasRemote)
+	}
+
+	store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+	f.Get(topicPath+"/records?limit=1").Want(200, "tiered storage", memstore.ErrInjected.Error())
+	store.SetFaults(nil)
+	kafkatest.WaitFor(t, func() bool { return len(f.read("limit=1000").Items) == len(all) })
+
+	f.want(f.walk("limit=7").values(), page{Items: all}.values())
+	f.want(f.walk("order=newest&limit=7").values(), page{Items: reversed(all)}.values())
+	f.want(f.read("time=1005&limit=3").values(), "5 6 7")
+	keyed := slices.DeleteFunc(reversed(all), func(r record) bool { return *r.Key != "k1" })
+	f.want(len(f.walk("key=k1").Items), len(keyed))
+
+	at := lag.Position{Partition: b.Partition("t", 0)}
+	meter := lag.NewMeter(nil, func() time.Time { return time.UnixMilli(61_000) })
+	f.want(meter.Measure(t.Context(), []lag.Position{at})[at].Age.Round(time.Second), time.Minute)
+}

@@ -1,0 +1,155 @@
+package integration_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"gregor/broker"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/registry"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/schemaclient"
+)
+
+const registryListener = "gregor.registry.listener"
+
+func startWithRegistry(t *testing.T) recordPages {
+	t.Parallel()
+	c := webtest.Start(t, registryListener, "127.0.0.1:0", "log.retention.ms", "-1")
+	f := recordPages{c, c.Broker.Dial()}
+	f.kafka.CreateTopic("t", 1)
+	return f
+}
+
+func (f recordPages) registry() schemaclient.Client {
+	admin, from := api.Principal{Type: "User", Name: "admin"}, netip.MustParseAddrPort("127.0.0.1:1")
+	return schemaclient.Over(registry.Transport(brokertest.Part[*relay.Registry](f.Broker).NewCaller(admin, from)))
+}
+
+// register adds an Avro record with one field.
+func (f recordPages) register(subject, field, fieldType string) {
+	f.T.Helper()
+	text := fmt.Sprintf(`{"type":"record","name":"R","doc":"<b>","fields":[{"name":%q,"type":%q}]}`, field, fieldType)
+	_, _, err := f.registry().Register(f.T.Context(), subject, schemaclient.Schema{Text: text})
+	brokertest.Must(f.T, err)
+}
+
+func TestTheConsoleWithoutARegistry(t *testing.T) {
+	f := startRecordPages(t, 1)
+	f.write(0, at(1, "k", "\x00\x00\x00\x00\x01\x02"))
+	f.Get("/schemas").Want(200, "registry is off")
+	f.Get("/api/v1/schemas/t-value").Want(404, registryListener)
+	f.Get("/topics/t?produce=1").Want(200, "00 01 02").Without("Not decoded", "key_schema")
+	f.Post(topicPath+"?schema=t-value", "1").Want(400, registryListener)
+}
+
+func TestSubjectPages(t *testing.T) {
+	f := startWithRegistry(t)
+	f.register("a/<b>", "n", "int")
+	f.register("a/<b>", "n", "long")
+	const path = "/schemas/a%2F%3Cb%3E"
+	f.Get("/schemas").Want(200, path).Without("<b>")
+	f.Get("/api/v1"+path).Want(200, `"version":2`, `"versions":[1,2]`, `"compatibility":"BACKWARD"`, `"mode":"READWRITE"`)
+	f.Get(path+"?compare=1").Want(200, "int&#34;</del>", "long&#34;</ins>").Without("<b>")
+	f.Get(path+"?compare=2").Want(200, "the same text")
+	f.Get(path + "?compare=3").Want(404)
+	_, err := f.registry().DeleteSubject(t.Context(), "a/<b>", sr.SoftDelete)
+	brokertest.Must(t, err)
+	f.Get(path).Want(404)
+	f.Get(path+"?version=1").Want(200, "Version 1 is deleted").Without("<b>")
+}
+
+func TestAKeySchemaWithUnknownRules(t *testing.T) {
+	f := startWithRegistry(t)
+	odd := schemaclient.Schema{Text: `"int"`, RuleSet: []byte(`{"domainRules":[{"name":"r","kind":"FUTURE"}]}`)}
+	_, _, err := f.registry().Register(t.Context(), "t-key", odd)
+	brokertest.Must(t, err)
+	f.Get("/schemas").Want(200, "t-key")
+	f.Post(topicPath+"?key_schema=t-key&key=7", "v").Want(400, "cannot run its rule")
+	f.write(0, at(1, "\x00\x00\x00\x00\x01\x0e", "v"))
+	f.Get("/topics/t").Want(200, "<bdi>7</bdi>")
+	f.Get("/topics/t?key=7").Want(200, "compares the stored bytes")
+}
+
+func TestProducingWithASchema(t *testing.T) {
+	f := startWithRegistry(t)
+	f.register("t-value", "n", "int")
+	const batch = topicPath + "/records?schema=t-value"
+	f.Post(batch, `{"records":[{"value":{"n":1}},{"value":{"n":"x"}}]}`).Want(400, "records[1]", "nothing was written")
+	f.Post(batch, `{"records":[{"value":"AA==","value_encoding":"base64"}]}`).Want(400, "must be JSON")
+	f.Post(topicPath+"?schema=absent", "{}").Want(404)
+	f.Post(topicPath+"?message=M", "{}").Want(400, "no schema")
+	f.Post(batch, `{"records":[{"key":"k","value":{"n":21}},{"value":null}]}`).Want(200, `"offset":"0"`)
+	f.want(f.Get(topicPath+"/0/records/0/value").Body, "\x00\x00\x00\x00\x01\x2a")
+	f.Get(topicPath + "/0/records/1/value").Want(204)
+	f.Get(topicPath + "/records").Want(200).Without("decoded")
+	f.Get("/topics/t?format=hex").Want(200, "00 01 2a").Without("version 1")
+}
+
+func TestPagesOfRecordsThatExpandLoseNone(t *testing.T) {
+	f := startWithRegistry(t)
+	f.register("t-value", "n", "string")
+	records := make([]kafkatest.Record, 50)
+	for i := range records {
+		// A string of 16 KiB, each byte of which takes six in JSON.
+		records[i] = at(1, "k", "\x00\x00\x00\x00\x01\x80\x80\x02"+strings.Repeat("\x01", 16<<10))
+	}
+	f.write(0, records...)
+	next, pages := int64(len(records)), 0
+	for p := (page{More: true}); p.More; pages++ {
+		p = f.read("decode&order=newest&after=%s", p.Next)
+		for _, r := range p.Items {
+			next--
+			f.want(r.Offset, next)
+		}
+	}
+	f.want([]any{next, pages > 1}, "[0 true]")
+}
+
+func TestDecodingNeedsTheRightToReadTheSchema(t *testing.T) {
+	t.Parallel()
+	security := webtest.NewSecurity(t, "admin", "alice")
+	settings := append(security.Settings, registryListener, "127.0.0.1:0", "gregor.http.behind.tls.proxy", "true")
+	b := brokertest.New(t, broker.Config{}, t.TempDir(), settings...).MustStart()
+	f := recordPages{security.For(b).As("admin"), b.DialAs("admin")}
+	f.kafka.CreateTopic("t", 1)
+	f.register("private", "salary", "int")
+	f.Post(topicPath+"?schema=private", `{"salary":7}`).Want(200)
+	f.Get("/topics/t").Want(200, "salary", "private?version=1") // the schema is in the cache now
+
+	f.setRight(kmsg.ACLPermissionTypeAllow, kmsg.ACLOperationAll)
+	alice := f.As("alice")
+	alice.Get("/topics/t").Want(200, "00 01 0e", "Not decoded: schema 1").Without("salary", "private")
+	alice.Get(topicPath+"/records?field=salary").Want(200, `"items":[]`, `"not_json":true`)
+	alice.Get(topicPath+"/records?text=salary").Want(200, `"items":[]`)
+	alice.Get("/schemas").Want(200).Without("private")
+	alice.Get("/schemas/private").Want(403)
+	alice.Post(topicPath+"?schema=private", "{}").Want(403)
+
+	f.register("t-value", "salary", "int")
+	alice.Get("/topics/t").Want(200, "salary", "t-value?version=1").Without("private")
+}
+
+func TestTheLeaderDecodesWholeValues(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 2, webtest.Settings(registryListener, "127.0.0.1:0")...)
+	c.CreateTopic("t", []int32{1})
+	f := recordPages{Client: webtest.For(c.Brokers[0])}
+	kafkatest.WaitFor(t, func() bool { return f.Get(topicPath+"/0/records").Status == 200 })
+	f.register("t-value", "name", "string")
+	f.Post(topicPath+"?schema=t-value", `{"name":"a long name"}`).Want(200)
+	for _, condition := range []string{"", "field=name=a+long+name", "text=%22name%22"} {
+		kafkatest.WaitFor(t, func() bool { // a lookup on a busy machine can run out of time
+			body := f.Get(topicPath + "/records?decode&max_field_bytes=10&" + condition).Body
+			return strings.Contains(body, `"value_decoded":{"json":"{\"name\":\"a","truncated":true`)
+		})
+	}
+}

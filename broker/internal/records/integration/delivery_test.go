@@ -1,0 +1,289 @@
+package integration_test
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/topicview"
+	"gregor/broker/internal/records/delivery/duetime"
+	"gregor/broker/internal/records/produce"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+func TestRecordsGoInTheOrderOfTheirTimes(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t, "gregor.metrics.listener", "127.0.0.1:0")
+	n.send("d 3h", "b 20ms", "c 2h", "a", "e 9h")
+	n.want(3, "a", "b")
+	n.jump(4 * time.Hour)
+	n.want(1, "a", "b", "c", "d")
+
+	n.jump(-4 * time.Hour) // the new records are due before some that have been delivered
+	n.send("g 1h", "f")
+	n.want(2, "a", "b", "c", "d", "f")
+	awaitSettled(t, n.Broker) // a repeated round would be counted again
+	n.Kill()
+	n.clock.move(10 * time.Hour)
+	n.start().want(0, "a", "b", "c", "d", "f", "g", "e")
+	for _, line := range []string{
+		`gregor_delivery_waiting_records{topic="later"} 0`, `gregor_delivery_delivered_records_total{topic="later"} 2`,
+		`gregor_delivery_failures_total{topic="later"} 0`, `gregor_delivery_overdue_seconds{topic="later"} 0`,
+		`gregor_delivery_lateness_seconds_bucket{le="600"} 0`, `gregor_delivery_lateness_seconds_count 2`,
+	} {
+		if !strings.Contains(n.Scrape(), line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
+}
+
+func TestRecordKeepsItsContentAlongAChain(t *testing.T) {
+	t.Parallel()
+	n := newNode(t).start()
+	n.create("last", 1)
+	n.create(target, 1, "gregor.deliver.to", "last")
+	n.create(source, 1, delivering()...)
+	var b batch.Builder
+	b.Reset(batch.Options{})
+	b.Append(0, nil, []byte{}, batch.RecordHeader{Key: "null"},
+		batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte("1h")}, batch.RecordHeader{Value: []byte("x")})
+	b.Append(0, []byte{}, nil, batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte("1h")})
+	sendBatch(t, n.Client, 0, &b)
+	n.want(2)
+	n.jump(time.Hour)
+	due := n.clock.now().UnixMilli()
+	kafkatest.WaitFor(t, func() bool { return len(values(t, n.Partition("last", 0))) == 2 })
+
+	var middle int64
+	visit(t, n.Partition(target, 0), func(r *batch.Record) { middle = r.Timestamp })
+	var got []string
+	visit(t, n.Partition("last", 0), func(r *batch.Record) {
+		line := fmt.Sprintf("key %#v, value %#v", r.Key, r.Value)
+		for h := range r.Headers.All() {
+			line += fmt.Sprintf(", %s=%s", h.Key, h.Value)
+		}
+		if got = append(got, line); r.Timestamp < middle || middle < due-time.Minute.Milliseconds() {
+			t.Errorf("delivered at %d and %d, due at about %d", middle, r.Timestamp, due)
+		}
+	})
+	want := []string{
+		fmt.Sprintf("key []byte(nil), value []byte{}, null=, =x, gregor-original-timestamp=%d", middle),
+		fmt.Sprintf("key []byte{}, value []byte(nil), gregor-original-timestamp=%d", middle),
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPartitionOfTheTarget(t *testing.T) {
+	t.Parallel()
+	for _, partitions := range []int32{2, 3} {
+		n := newNode(t).start()
+		n.create(target, partitions)
+		n.create(source, 2, delivering()...)
+		send(t, n.Client, 1, numbered(0, 30, "")...)
+		kafkatest.WaitFor(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
+		for _, p := range n.Topic(target).Partitions() {
+			for _, key := range values(t, p) {
+				if partitions == 2 && p.Index != 1 || partitions == 3 && p.Index != produce.PartitionForKey([]byte(key), 3) {
+					t.Errorf("key %s is in partition %d of %d", key, p.Index, partitions)
+				}
+			}
+		}
+	}
+}
+
+func TestOnlyCommittedRecordsAreDelivered(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t, "transaction.state.log.num.partitions", "1")
+	n.FindTxnCoordinator("producer")
+	producer := n.InitTxn("producer", true)
+	for _, value := range []string{"aborted", "committed"} {
+		kafkatest.WantCode(t, "write", producer.Write(12, source, 0, value), nil)
+		kafkatest.WantCode(t, "end", producer.End(value == "committed"), nil)
+	}
+	n.want(0, "committed")
+}
+
+func TestChangedSettingsApplyToWaitingRecords(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.force(source, delivering("gregor.deliver.after.ms", "3600000")...)
+	n.send("fixed", "own 1ms", "far 5h")
+	n.want(2, "own")
+	n.force(source, delivering()...)
+	n.want(1, "own", "fixed")
+
+	n.force(source)
+	if log := n.log.String(); !strings.Contains(log, "no longer delivers") {
+		t.Error("no warning that a record is left waiting")
+	}
+	n.create("other", 1)
+	n.clock.move(6 * time.Hour)
+	n.force(source, "gregor.deliver.to", "other", "gregor.deliver.after.ms", "7200000")
+	kafkatest.WaitFor(t, func() bool { return len(values(t, n.Partition("other", 0))) > 0 })
+	n.want(0, "own", "fixed")
+	if got := values(t, n.Partition("other", 0)); !slices.Equal(got, []string{"far"}) {
+		t.Errorf("the new target has %q", got)
+	}
+}
+
+func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	var b batch.Builder
+	b.Reset(batch.Options{})
+	after := func(d string) batch.RecordHeader {
+		return batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(d)}
+	}
+	large := fmt.Sprint(numbered(0, 1000, ""))
+	b.Append(0, []byte("k"), []byte("first"), after("1h"))
+	b.Append(0, []byte("k"), []byte(large), after("1h"))
+	b.Append(0, nil, []byte("keyless"), after("1h"))
+	sendBatch(t, n.Client, 0, &b)
+	n.want(3)
+
+	n.force(target, "max.message.bytes", "500")
+	n.jump(time.Hour)
+	n.awaitProblem("raise max.message.bytes")
+	n.want(2, "first")
+	wantExplained(t, n, "Records cannot be delivered to now", "2 records wait for delivery to now")
+	n.force(target, "max.message.bytes", "3000", "cleanup.policy", "compact") // enough for it with compression
+	n.awaitProblem("offset 2 has no key")
+	n.want(1, "first", large)
+	n.force(target)
+	n.want(0, "first", large, "keyless")
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(n.log.String(), "records are delivered again") })
+	problem := status(n.Broker, 0).Problem
+	if problem != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
+		t.Errorf("the problem is still %v, or was not logged", problem)
+	}
+}
+
+func TestRecordsWaitForARestoreOfTheTarget(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.force(target, "gregor.restoring", "true")
+	n.send("a")
+	n.awaitProblem("is being restored")
+	n.force(target)
+	n.want(0, "a")
+}
+
+func TestBacklogIsCutToWhatTheTargetTakes(t *testing.T) {
+	t.Parallel()
+	for _, settings := range [][]string{
+		{"segment.bytes", "20000"},
+		{"max.decompressed.message.bytes", "20000", "compression.type", "lz4"},
+		{"max.message.bytes", "20000", "compression.type", "gzip"},
+	} {
+		n := startTopics(t)
+		n.force(target, settings...)
+		var b batch.Builder
+		b.Reset(batch.Options{})
+		var sent []string
+		for range 20 {
+			value := make([]byte, 4900)
+			_, _ = rand.Read(value)
+			b.Append(0, nil, value)
+			sent = append(sent, string(value))
+		}
+		sendBatch(t, n.Client, 0, &b)
+		n.want(0, sent...)
+	}
+}
+
+func TestRetentionKeepsWaitingRecords(t *testing.T) {
+	t.Parallel()
+	n := newNode(t, "log.retention.check.interval.ms", "5", "log.initial.task.delay.ms", "0").start()
+	n.create(target, 1)
+	n.create(source, 1, delivering("retention.ms", "1", "segment.ms", "1")...)
+	for _, record := range []string{"a", "b 2h", "c"} {
+		n.send(record)
+		n.clock.move(time.Second) // each has a segment of its own
+	}
+	n.want(1, "a", "c")
+	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 1 })
+	wantExplained(t, n, "kept until its records have been delivered to now", "1 record waits for delivery")
+
+	n.Kill()
+	reached, release := n.stickAt("before save")
+	n.start()
+	kafkatest.WaitFor(t, reached)
+	if from := n.Partition(source, 0).FirstUndelivered(); from != 0 {
+		t.Errorf("before the progress is loaded, retention may delete up to offset %d", from)
+	}
+	release()
+	n.want(1, "a", "c")
+	n.jump(2 * time.Hour)
+	n.want(0, "a", "c", "b")
+	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 3 })
+}
+
+func TestDeleteRecordsDropsWaitingRecords(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.send("a 20s", "b 1h", "c 1h") // the first is held in memory
+	n.want(3)
+	n.deleteRecords(source, 2)
+	n.jump(time.Hour)
+	n.want(0, "c")
+	if !strings.Contains(n.log.String(), "records=2 below_offset=2") {
+		t.Error("no warning about the deleted records")
+	}
+}
+
+func TestProgressGoesWithItsTopic(t *testing.T) {
+	t.Parallel()
+	n := newNode(t).start()
+	n.create(target, 1)
+	if n.Topic(replica.DeliveryTopic) != nil {
+		t.Fatal("the internal topic exists before it is needed")
+	}
+	n.create(source, 1, delivering()...)
+	n.send("a")
+	n.want(0, "a")
+	n.DeleteTopic(source)
+	kafkatest.WaitFor(t, func() bool { return len(storedProgress(t, n.Broker)) == 0 })
+	n.create(source, 1, delivering()...)
+	n.send("b")
+	n.want(0, "a", "b")
+}
+
+func wantExplained(t *testing.T, n *node, texts ...string) {
+	t.Helper()
+	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
+	e, err := relay.Ask(t.Context(), caller, n.NodeID(), topicview.Question, topicview.Query{Name: source})
+	brokertest.Must(t, err)
+	for _, text := range texts {
+		if !strings.Contains(fmt.Sprint(e), text) {
+			t.Errorf("the explanation lacks %q: %v", text, e)
+		}
+	}
+}
+
+// storedProgress returns the values of the internal topic by key.
+func storedProgress(t *testing.T, b *brokertest.Broker) map[string]string {
+	latest := make(map[string]string)
+	visit(t, b.Partition(replica.DeliveryTopic, 0), func(r *batch.Record) {
+		if latest[string(r.Key)] = string(r.Value); r.Value == nil {
+			delete(latest, string(r.Key))
+		}
+	})
+	return latest
+}
+
+// awaitSettled waits until no round is stored as being in progress.
+func awaitSettled(t *testing.T, b *brokertest.Broker) {
+	t.Helper()
+	kafkatest.WaitFor(t, func() bool { return !strings.Contains(fmt.Sprint(storedProgress(t, b)), `"round"`) })
+}

@@ -1,0 +1,169 @@
+package integration_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+const replicatedTopic = brokertest.ReplicatedTopic
+
+func wantOffset(b *brokertest.Replicated, version int16, replicaID int32, timestamp, offset int64, want *kerr.Error) {
+	b.T.Helper()
+	r := kafkatest.ListOffsetsRequest(replicatedTopic, timestamp, 0)
+	r.ReplicaID, r.Topics[0].Partitions[0].MaxNumOffsets = replicaID, 1
+	got := b.Call(version, r).Response().(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+	if len(got.OldStyleOffsets) > 0 {
+		got.Offset = got.OldStyleOffsets[0]
+	}
+	what := fmt.Sprintf("v%d of replica %d at %d", version, replicaID, timestamp)
+	kafkatest.WantCode(b.T, what, got.ErrorCode, want)
+	if got.Offset != offset {
+		b.T.Errorf("%s: offset %d, want %d", what, got.Offset, offset)
+	}
+}
+
+func TestListOffsetsOfReplicas(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a", "b")
+	b.Commit(1)
+	for _, version := range []int16{0, 1, 7} {
+		wantOffset(b, version, -1, kafkatest.TimeLatest, 1, nil)
+		wantOffset(b, version, 1, kafkatest.TimeLatest, 2, nil)
+	}
+	b.Elect(1, 2, 0, 1, 2)
+	for _, version := range []int16{0, 1, 7} {
+		wantOffset(b, version, -1, kafkatest.TimeLatest, -1, kerr.NotLeaderForPartition)
+		wantOffset(b, version, 2, kafkatest.TimeLatest, -1, kerr.NotLeaderForPartition)
+		wantOffset(b, version, -2, kafkatest.TimeLatest, 2, nil)
+	}
+}
+
+func TestListOffsetsOfNewLeader(t *testing.T) {
+	const maxTimestamp = -3
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a", "b")
+	b.Commit(1)
+	b.Elect(1, 2, 0, 1, 2)
+	b.Elect(0, 3, 0, 1, 2)
+	future := kafkatest.NowMillis() + 3_600_000
+	wantOffset(b, 5, -1, kafkatest.TimeLatest, -1, kerr.OffsetNotAvailable)
+	wantOffset(b, 4, -1, kafkatest.TimeLatest, -1, kerr.LeaderNotAvailable)
+	wantOffset(b, 7, -1, maxTimestamp, -1, kerr.OffsetNotAvailable)
+	wantOffset(b, 7, -1, future, -1, kerr.OffsetNotAvailable)
+	wantOffset(b, 7, -1, 0, 0, nil)
+	wantOffset(b, 7, -1, kafkatest.TimeEarliest, 0, nil)
+	wantOffset(b, 7, 1, kafkatest.TimeLatest, 2, nil)
+	wantOffset(b, 0, -1, kafkatest.TimeLatest, 1, nil)
+	b.Commit(2)
+	wantOffset(b, 5, -1, kafkatest.TimeLatest, 2, nil)
+	wantOffset(b, 7, -1, future, -1, nil)
+}
+
+func TestEpochEndsForFollowers(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a", "b")
+	b.Elect(0, 3, 0, 1, 2)
+	b.Write("c")
+	want := func(current, epoch int32, want string) {
+		t.Helper()
+		r := kafkatest.LeaderEpochRequest(replicatedTopic, 0, current, epoch)
+		r.ReplicaID = 1
+		p := b.Call(4, r).Response().(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0]
+		if got := fmt.Sprint(p.ErrorCode, p.LeaderEpoch, p.EndOffset); got != want {
+			t.Errorf("epoch %d under %d: got %s, want %s", epoch, current, got, want)
+		}
+	}
+	want(3, 1, "0 1 2")
+	want(3, 2, "0 1 2")
+	want(3, 3, "0 3 3")
+	want(3, 4, "0 -1 -1")
+	b.Elect(2, 4, 0, 1, 2)
+	want(3, 3, fmt.Sprint(kerr.FencedLeaderEpoch.Code, -1, -1))
+	want(4, 3, fmt.Sprint(kerr.NotLeaderForPartition.Code, -1, -1))
+	want(5, 3, fmt.Sprint(kerr.UnknownLeaderEpoch.Code, -1, -1))
+}
+
+func TestDeleteRecordsWaitsForFollowers(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a", "b", "c", "d", "e")
+	b.Commit(4)
+	start := func(offset int64, timeoutMillis int32) *brokertest.Exchange {
+		r := kafkatest.DeleteRecordsRequest(replicatedTopic, 0, offset)
+		r.TimeoutMillis = timeoutMillis
+		return b.Call(2, r)
+	}
+	report := func(follower int32, logStart int64) {
+		r := b.FollowerFetch(12, follower, 4)
+		r.Topics[0].Partitions[0].LogStartOffset = logStart
+		b.Call(12, r).Response()
+	}
+	want := func(c *brokertest.Exchange, want *kerr.Error, low int64) {
+		t.Helper()
+		got := c.Response().(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
+		kafkatest.WantCode(t, "delete", got.ErrorCode, want)
+		if got.LowWatermark != low {
+			t.Errorf("low watermark is %d, want %d", got.LowWatermark, low)
+		}
+	}
+	const hour = 3_600_000
+	want(start(5, hour), kerr.OffsetOutOfRange, -1)
+
+	call := start(1, hour)
+	report(1, 1)
+	call.Expire().WantWaiting("a follower has the record")
+	report(2, 1)
+	want(call.Expire(), nil, 1)
+
+	want(start(2, 1).Expire(), kerr.RequestTimedOut, 1)
+	want(start(2, hour).Interrupt(), kerr.NotLeaderForPartition, -1)
+
+	call = start(3, hour)
+	report(1, 3)
+	b.Cluster().Update(func(s *cluster.Snapshot) { s.Brokers = s.Brokers[:2] })
+	call.Expire().WantWaiting("a member of the ISR has the record")
+	b.Elect(0, 2, 0, 1)
+	report(1, 3)
+	want(call.Expire(), nil, 3)
+
+	call = start(-1, hour).WantWaiting("a follower has the record")
+	b.Elect(1, 3, 0, 1)
+	want(call.Expire(), kerr.NotLeaderForPartition, -1)
+}
+
+func TestDeleteRecordsNeedsMinISR(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
+	b.Write("a", "b")
+	b.Commit(2)
+	b.Cluster().Update(func(s *cluster.Snapshot) { s.Brokers = s.Brokers[:1] })
+	b.Elect(0, 2, 0)
+	r := kafkatest.DeleteRecordsRequest(replicatedTopic, 0, 1)
+	r.TimeoutMillis = 1
+	got := b.Call(2, r).Expire().Response().(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0]
+	kafkatest.WantCode(t, "delete", got.ErrorCode, kerr.RequestTimedOut)
+	if start := b.Partition().Log.StartOffset(); start != 1 {
+		t.Errorf("the leader starts at %d, want 1, because a trim must still free its disk", start)
+	}
+}
+
+func TestFollowerDescribesProducers(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	record := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
+	records := kafkatest.ProducerBatch(t, batch.None, 5, 0, 0, record)
+	b.Call(9, kafkatest.ProduceRequest(replicatedTopic, 0, 1, records)).Response()
+	b.Elect(1, 2, 0, 1, 2)
+	r := kmsg.NewPtrDescribeProducersRequest()
+	r.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: replicatedTopic, Partitions: []int32{0}}}
+	got := b.Call(0, r).Response().(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
+	if got.ErrorCode != 0 || len(got.ActiveProducers) != 1 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -1,0 +1,200 @@
+package integration_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
+	const batches = 10 // five in each segment
+	for name, test := range map[string]struct {
+		policy       string
+		damaged, pos int
+	}{
+		"length":         {"delete", 3, 8},
+		"last offset":    {"compact", 4, 2},
+		"first length":   {"compact", 0, 11},
+		"value":          {"compact", 2, 1000},
+		"active segment": {"compact", 7, 1000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			b := brokertest.Start(t, dir)
+			client := b.Dial()
+			client.CreateTopic("t", 1, "cleanup.policy", test.policy, "segment.bytes", "1048576",
+				"min.compaction.lag.ms", "3600000")
+			for i := range int64(batches) {
+				record := kafkatest.NewRecord(fmt.Sprint(i), strings.Repeat("v", 200_000), kafkatest.NowMillis()+i)
+				client.Produce("t", 0, kafkatest.Batch(t, batch.None, record))
+			}
+			b.Stop()
+			path := filepath.Join(dir, "t-0", fmt.Sprintf("%020d.log", test.damaged/5*5))
+			data, err := os.ReadFile(path)
+			brokertest.Must(t, err)
+			data[test.damaged%5*len(data)/5+test.pos] ^= 0x10
+			brokertest.Must(t, os.WriteFile(path, data, 0o644))
+
+			start := func(want string) {
+				t.Helper()
+				b = brokertest.Start(t, dir)
+				scrubNow(t, b, "a")
+				kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), want) })
+				client := b.Dial()
+				for offset := range int64(batches) {
+					e, err := batch.ReadEntry(client.Fetch("t", 0, offset, 0).RecordBatches)
+					if offset != int64(test.damaged) && (err != nil || e.BaseOffset != offset) {
+						t.Fatalf("offset %d cannot be read (%v); the problems are %s", offset, err, problems(b))
+					}
+				}
+			}
+			named := fmt.Sprintf("offsets %d to %[1]d", test.damaged)
+			start(named)
+			advice := problems(b)
+			b.Stop()
+			cutOutAsAdvised(t, advice)
+			start(named + " are missing")
+			b.Stop()
+			brokertest.Must(t, os.Remove(filepath.Join(dir, "t-0", log.LossFile)))
+			start("")
+			if _, err := b.Partition("t", 0).Log.AbortedIn(0, batches); err != nil || strings.Contains(problems(b), "t-0") {
+				t.Errorf("a read_committed consumer gets %v; the problems are %s", err, problems(b))
+			}
+		})
+	}
+}
+
+// cutOutAsAdvised takes the steps in the order in which they are printed.
+func cutOutAsAdvised(t *testing.T, advice string) {
+	t.Helper()
+	step := regexp.MustCompile(`(?:first (\d+) bytes to (\S+), )?shorten (\S+) to (\d+) bytes`)
+	if !step.MatchString(advice) {
+		t.Fatalf("the advice is %s", advice)
+	}
+	for _, m := range step.FindAllStringSubmatch(advice, -1) {
+		segment, err := os.ReadFile(m[3])
+		brokertest.Must(t, err)
+		if m[1] != "" {
+			skip, err := strconv.Atoi(m[1])
+			brokertest.Must(t, err, os.WriteFile(m[2], segment[skip:], 0o644))
+		}
+		size, err := strconv.ParseInt(m[4], 10, 64)
+		brokertest.Must(t, err, os.Truncate(m[3], size))
+	}
+}
+
+// produceLarge writes batches of which five fill a segment of 1 MiB.
+func produceLarge(t *testing.T, b *brokertest.Broker, batches int) {
+	client := b.Dial()
+	for range batches {
+		record := kafkatest.NewRecord("k", strings.Repeat("v", 200_000), kafkatest.NowMillis())
+		client.Produce("t", 0, kafkatest.Batch(t, batch.None, record))
+	}
+}
+
+// damageAndCutOut damages the headers at some offsets of the first segment, and does what health says about that.
+func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...int64) *brokertest.Broker {
+	t.Helper()
+	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	data, err := os.ReadFile(path)
+	brokertest.Must(t, err)
+	for _, offset := range offsets {
+		s, err := b.Partition("t", 0).Log.Read(offset, 1, log.ToLogEnd, true)
+		brokertest.Must(t, err)
+		data[s.Pos+8] ^= 0x10
+		s.Release()
+	}
+	b.Stop()
+	brokertest.Must(t, os.WriteFile(path, data, 0o644))
+	b = brokertest.Start(t, dir)
+	scrubNow(t, b, "a")
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), "shorten") })
+	advice := problems(b)
+	b.Stop()
+	cutOutAsAdvised(t, advice)
+	return brokertest.Start(t, dir)
+}
+
+func TestAdviceCoversAllDamageOfASegment(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 6)
+	l := damageAndCutOut(t, b, dir, 1, 3).Partition("t", 0).Log
+	if got := l.Losses(); len(got) != 2 || got[0].From != 1 || got[0].To != 2 || got[1].From != 3 || got[1].To != 4 {
+		t.Errorf("the log lacks %v", got)
+	}
+	brokertest.Must(t, l.CheckOffsets(0, 6))
+}
+
+func TestAdviceForALostAbortMarkerServesNoAbortedRecord(t *testing.T) {
+	dir := t.TempDir()
+	b, client := brokertest.StartTxns(t, dir)
+	client.CreateTopic("t", 1, "segment.bytes", "1048576", "segment.ms", "9000000000000")
+	txn := client.InitTxn("txn", true)
+	if txn.Write(12, "t", 0, "aborted") != 0 || txn.End(false) != 0 {
+		t.Fatal("the transaction has failed")
+	}
+	kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0).Log.LastStable() == 2 })
+	produceLarge(t, b, 6)
+
+	b = damageAndCutOut(t, b, dir, 1)
+	if got := problems(b); !strings.Contains(got, "topic trim t -p 0 --before 2") {
+		t.Fatalf("the advice is %s", got)
+	}
+	l := b.Partition("t", 0).Log
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 2))
+	kafkatest.WaitFor(t, func() bool { return l.LastStable() == 8 && !strings.Contains(problems(b), "t-0") })
+}
+
+func TestAdviceForALogThatCannotBeOpened(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 7)
+	b.Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(dir, "gregor-manifest")),
+		os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
+
+	b = brokertest.Start(t, dir)
+	advice := regexp.MustCompile(`offsets 5 to 6 .* delete (\S+) and (\S+) in`).FindStringSubmatch(problems(b))
+	if advice == nil {
+		t.Fatalf("the problems are %s", problems(b))
+	}
+	b.Stop()
+	brokertest.Must(t, os.Remove(filepath.Join(dir, advice[1])), os.RemoveAll(filepath.Join(dir, advice[2])))
+	b = brokertest.Start(t, dir)
+	if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
+		t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))
+	}
+}
+
+func TestAdviceForARestoredSegmentKeepsThoseSplitFromIt(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+	produceLarge(t, b, 6)
+	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	backup, err := os.ReadFile(path)
+	brokertest.Must(t, err)
+	damageAndCutOut(t, b, dir, 1, 3).Stop()
+	brokertest.Must(t, os.WriteFile(path, backup, 0o644))
+
+	// Offset 3 belongs to the segment that begins at 2, so no read finds it in the restored file.
+	l := damageAndCutOut(t, brokertest.Start(t, dir), dir).Partition("t", 0).Log
+	if got := l.Losses(); len(got) != 1 || got[0].From != 3 || got[0].To != 4 {
+		t.Errorf("the log lacks %v", got)
+	}
+	brokertest.Must(t, l.CheckOffsets(0, 6))
+}

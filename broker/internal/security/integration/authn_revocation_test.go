@@ -1,0 +1,47 @@
+package integration_test
+
+import (
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/certtest"
+)
+
+func TestRevocationEndsOpenConnections(t *testing.T) {
+	t.Parallel()
+	ca := certtest.NewAuthority(t, "ca")
+	lost, path := ca.Issue(t, "lost"), certtest.File(t, ca.Revoke(t))
+	settings := append(stores(t, ca), "broker.id", "0", "listeners", "SSL://127.0.0.1:0", "ssl.client.auth", "required",
+		"gregor.http.listener", "https://127.0.0.1:0", "listener.name.http.ssl.client.auth", "required",
+		"gregor.ssl.crl.location", path)
+	b := brokertest.Start(t, t.TempDir(), settings...)
+	revoked, other := b.Dial().WithTLS(ca.Client(lost)), b.Dial().WithTLS(ca.Client(ca.Issue(t, "other")))
+	principalOf(revoked)
+	principalOf(other)
+	browser := webtest.NewClient(t, "https://"+b.HTTPAddr())
+	browser.HTTP.Transport.(*http.Transport).TLSClientConfig = ca.Client(lost)
+	browser.Get("/login").Want(200)
+
+	brokertest.Must(t, os.WriteFile(path, nil, 0o600))
+	if _, err := b.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "no revocation list") {
+		t.Errorf("a reload with an empty file gives %v", err)
+	}
+	brokertest.Must(t, os.WriteFile(path, []byte(ca.Revoke(t, lost)), 0o600))
+	b.MustReload(settings...)
+	revoked.Send(kmsg.NewPtrMetadataRequest())
+	wantClosed(revoked)
+	browser.Get("/login").Want(403, "revoked")
+
+	// The lists cannot be taken away at run time.
+	for _, key := range []string{"gregor.ssl.crl.location", "listener.name.ssl.gregor.ssl.crl.location"} {
+		t.Log(other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "0", false, kafkatest.Set(key, "")))
+		wantClosed(b.Dial().WithTLS(ca.Client(lost)))
+	}
+}

@@ -1,0 +1,58 @@
+package integration_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+)
+
+func TestDescribeClusterAtEveryVersion(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir(), "broker.rack", "r1")
+	c := b.Dial()
+	for v := int16(0); v <= 2; v++ {
+		for _, ops := range []bool{false, true} {
+			r := kmsg.NewPtrDescribeClusterRequest()
+			r.IncludeClusterAuthorizedOperations = ops
+			resp := kafkatest.Do[*kmsg.DescribeClusterResponse](c, v, r)
+			want := int32(api.OperationsNotRequested)
+			if ops {
+				want = 8096 // what Kafka answers without an authorizer
+			}
+			if resp.ErrorCode != 0 || resp.ClusterID != b.ClusterID() || resp.ControllerID != b.NodeID() || resp.ClusterAuthorizedOperations != want {
+				t.Errorf("v%d: %+v", v, resp)
+			}
+			if len(resp.Brokers) != 1 {
+				t.Fatalf("v%d: brokers %+v", v, resp.Brokers)
+			}
+			if got := resp.Brokers[0]; got.NodeID != b.NodeID() || fmt.Sprint(got.Host, ":", got.Port) != b.Addr() || kafkatest.Text(got.Rack) != "r1" || got.IsFenced {
+				t.Errorf("v%d: broker %+v", v, got)
+			}
+		}
+	}
+}
+
+func TestDescribeClusterEndpointTypes(t *testing.T) {
+	c := brokertest.Start(t, t.TempDir()).Dial()
+	for kind, want := range map[int8]struct {
+		code int16
+		text string
+	}{
+		1: {0, "<null>"},
+		2: {114, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER"},
+		3: {115, "Unsupported endpoint type 3"},
+	} {
+		for v := int16(1); v <= 2; v++ {
+			r := kmsg.NewPtrDescribeClusterRequest()
+			r.EndpointType = kind
+			resp := kafkatest.Do[*kmsg.DescribeClusterResponse](c, v, r)
+			if resp.ErrorCode != want.code || kafkatest.Text(resp.ErrorMessage) != want.text || (len(resp.Brokers) == 1) != (want.code == 0) {
+				t.Errorf("v%d type %d: %d %q", v, kind, resp.ErrorCode, kafkatest.Text(resp.ErrorMessage))
+			}
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package integration tests retention, compaction and disks in running brokers. It has only tests.
+package integration

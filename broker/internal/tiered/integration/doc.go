@@ -1,0 +1,2 @@
+// Package integration tests tiered storage in running brokers. It has only tests.
+package integration

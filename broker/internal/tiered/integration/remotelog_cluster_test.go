@@ -1,0 +1,77 @@
+package integration_test
+
+import (
+	"slices"
+	"testing"
+
+	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/internal/tiered/bucket"
+	"gregor/log/vfs"
+)
+
+func startCluster(t *testing.T) (*brokertest.Quorum, *bucket.Bucket) {
+	folder := t.TempDir()
+	store := bucket.OpenFolder(vfs.OS(), folder)
+	t.Cleanup(store.Close)
+	return brokertest.StartQuorum(t, 3, tieredtest.Settings(folder)...), store
+}
+
+func TestNextLeaderContinuesWithinItsOwnSegment(t *testing.T) {
+	t.Parallel()
+	q, store := startCluster(t)
+	q.CreateTopic(topic, []int32{0, 1, 2}, "remote.storage.enable", "true")
+	first := q.WaitForISR(topic, 0, 0, 1, 2)
+	tieredtest.Fill(first, topic, 2)
+	for _, b := range q.Brokers {
+		tieredtest.AwaitCopied(b, topic, 20)
+	}
+	first.Kill()
+	next := q.Leader(topic, 0)
+	tieredtest.Fill(next, topic, 1)
+	for _, b := range q.Running() {
+		tieredtest.AwaitCopied(b, topic, 30)
+		checkCopies(b, store, 30)
+	}
+	awaitObjects(t, store, 0, 10, 20)
+}
+
+func TestFollowerOffloadsASegmentThatWasCopiedInManyPieces(t *testing.T) {
+	t.Parallel()
+	q, _ := startCluster(t)
+	q.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
+	leader, follower := q.WaitForISR(topic, 0, 0, 1), q.Brokers[1]
+	for range 70 {
+		tieredtest.Produce(leader, topic, 1)
+		tieredtest.Roll(leader, topic)
+	}
+	tieredtest.Roll(follower, topic)
+	tieredtest.Produce(leader, topic, 1)
+	tieredtest.AwaitLocalStart(follower, topic, 70)
+}
+
+func TestTopicIsDeletedWhileItsOnlyReplicaIsDown(t *testing.T) {
+	t.Parallel()
+	q, store := startCluster(t)
+	controller := q.Controller()
+	holder := q.Brokers[slices.IndexFunc(q.Brokers, func(b *brokertest.Broker) bool { return b != controller })]
+	q.CreateTopic(topic, []int32{holder.NodeID()}, tieredtest.TopicConfig()...)
+	tieredtest.Fill(q.Leader(topic, 0), topic, 2)
+	tieredtest.AwaitCopied(holder, topic, 20)
+	holder.Kill()
+	controller.DeleteTopic(topic)
+	awaitObjects(t, store)
+	kafkatest.WaitFor(t, func() bool {
+		left, err := tombstone.List(t.Context(), controller.Tree(), tombstone.TieredStorage)
+		return err == nil && len(left) == 0
+	})
+}
+
+func TestMetadataWithTooFewReplicasIsReported(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir(), "offsets.topic.replication.factor", "1")...)
+	c.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
+	awaitProblem(c.Leader(topic, 0), "gregor replicas 2 __remote_log_metadata")
+}
