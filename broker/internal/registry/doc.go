@@ -10,7 +10,7 @@
 //	validation   checks the schema ids of produced records
 //	integration  tests all of these in running brokers
 //
-// The formats are in internal/schema, and the HTTP listener is in observe/console.
+// The formats are in internal/schema, and the HTTP listener is in operate/console.
 //
 // This package has no locks or goroutines of its own.
 package registry

@@ -50,14 +50,14 @@ func socketUsers() []string {
 		below(brokerAreas, "core/network", "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
 			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
 			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
-			"mirror/fetcher", "mirror/link", "mirror/remote", "observe/inspect/brokerview"),
+			"mirror/fetcher", "mirror/link", "mirror/remote", "operate/inspect/brokerview"),
 		"broker/meta/zk", "broker/peers")
 }
 
-// httpUsers are the folders below broker that may import net/http. The views in observe/inspect are not among them.
+// httpUsers are the folders below broker that may import net/http. The views in operate/inspect are not among them.
 func httpUsers() []string {
 	return below(brokerAreas, "security/sasl/oauth", "registry", "tiered/bucket",
-		"observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
+		"operate/monitoring", "operate/console", "operate/headerlimit", "testkit")
 }
 
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
@@ -76,7 +76,7 @@ func stateMachines() []string {
 // of the user.
 func pagesMayImport() []string {
 	return append(
-		below(brokerAreas, "observe/inspect", "core/relay", "observe/console", "observe/headerlimit",
+		below(brokerAreas, "operate/inspect", "core/relay", "operate/console", "operate/headerlimit",
 			"core/api", "core/kafkaerr", "core/loglimit", "core/prose", "storage/committed",
 			"security/audit", "security/sasl/scram", "security/tlsconfig"),
 		"broker/config", "internal", "log/batch")
@@ -148,7 +148,7 @@ func (l layers) objection(dir, pkg string) string {
 		return "its area is not in the row of " + path.Base(areaOf(dir)) + " in " + designPage
 	case slices.Contains(stateMachines(), dir) && (pkg == "log" || withinAny(pkg, "wire", "log/logdir", "log/vfs")):
 		return "a state machine does no I/O"
-	case within(dir, brokerAreas+"/observe/console") && !withinAny(pkg, pagesMayImport()...):
+	case within(dir, brokerAreas+"/operate/console") && !withinAny(pkg, pagesMayImport()...):
 		return "pages get their data through inspect and relay"
 	}
 	return ""

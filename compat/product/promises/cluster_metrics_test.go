@@ -60,7 +60,7 @@ func TestClusterMetrics(t *testing.T) {
 }
 
 func metricsInSource(t *testing.T) names {
-	dir := "broker/internal/observe/monitoring"
+	dir := "broker/internal/operate/monitoring"
 	if recordedRelease() == secondRelease {
 		dir = "broker/internal/monitoring" // where that release has it
 	}

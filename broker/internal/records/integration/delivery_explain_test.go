@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/observe/inspect/topicview"
+	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 )

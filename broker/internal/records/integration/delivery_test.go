@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/observe/inspect/topicview"
+	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/records/delivery/duetime"
 	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"

@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/observe/inspect/groupexplain"
-	"gregor/broker/internal/observe/inspect/topicview"
+	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/unfinished"

@@ -1,0 +1,65 @@
+package groupweb
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"gregor/broker/internal/operate/console/ui"
+	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/groupview"
+)
+
+// isRebalancing reports whether a state is one that a group only passes through.
+func isRebalancing(state string) bool {
+	return state != "Stable" && state != "Empty" && state != "Dead" && state != "NotReady"
+}
+
+// taskLines returns a line for each role in which a member of a streams group has tasks.
+func taskLines(t *groupview.Tasks) (lines []string) {
+	add := func(role string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, role+" tasks "+strings.Join(names, ", "))
+		}
+	}
+	if t != nil {
+		add("Active", t.Active)
+		add("Standby", t.Standby)
+		add("Warm-up", t.Warmup)
+	}
+	return lines
+}
+
+// recordURL returns the page of one record.
+func recordURL(topic string, partition int32, offset int64) string {
+	return fmt.Sprintf("%s?partition=%d&offset=%d&limit=1", ui.TopicURL(topic), partition, offset)
+}
+
+// verdictClass returns the class of the badge for a verdict.
+func verdictClass(v groupexplain.Verdict) string {
+	switch v {
+	case groupexplain.Healthy:
+		return "ok"
+	case groupexplain.HeldBack, groupexplain.Slow:
+		return "warn"
+	case groupexplain.Stuck, groupexplain.Gone:
+		return "bad"
+	}
+	return ""
+}
+
+// ranges writes sorted partitions as in "0-3, 7".
+func ranges(partitions []int32) string {
+	var parts []string
+	for i := 0; i < len(partitions); i++ {
+		first, text := i, strconv.Itoa(int(partitions[i]))
+		for i+1 < len(partitions) && partitions[i+1] == partitions[i]+1 {
+			i++
+		}
+		if i > first {
+			text += "-" + strconv.Itoa(int(partitions[i]))
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,83 @@
+package groupweb
+
+import (
+	"embed"
+	"errors"
+	"html/template"
+	"net/http"
+
+	"gregor/broker/internal/operate/console/ui"
+	"gregor/broker/internal/operate/console/web"
+	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/broker/internal/operate/inspect/listing"
+)
+
+// maxResetBody has room for the plan of groupview.MaxMoves partitions in as many topics.
+const maxResetBody = 4 << 20
+
+//go:embed templates/*.html
+var files embed.FS
+
+// Routes returns the pages and the JSON routes.
+func Routes() []web.Route {
+	p := pages{ui.NewTemplates(files, template.FuncMap{
+		"isRebalancing": isRebalancing, "verdictClass": verdictClass, "ranges": ranges, "recordURL": recordURL,
+		"tasks":   taskLines,
+		"verdict": func(name string) groupexplain.Verdict { return groupexplain.Verdict(name) },
+	})}
+	return []web.Route{
+		web.Get(web.API+"/groups", listGroups),
+		web.Get(web.API+"/groups/{group}", getGroup),
+		web.Delete(web.API+"/groups/{group}", deleteGroup),
+		web.Get(web.API+"/groups/{group}/explain", explainGroup),
+		web.Post(web.API+"/groups/{group}/reset", resetGroup),
+
+		web.Get("/groups", p.list),
+		web.Get("/groups/{group}", p.group),
+		web.Get("/groups/{group}/reset", p.previewReset),
+		web.Post("/groups/{group}/reset", p.applyReset),
+		web.Get("/groups/{group}/delete", p.confirmDelete),
+		web.Post("/groups/{group}/delete", p.delete),
+	}
+}
+
+// list returns the groups that the parameters of r select.
+func list(r *web.Request) (groupview.Listing, error) {
+	q, err := r.List()
+	if err != nil {
+		return groupview.Listing{}, err
+	}
+	verdicts, err := groupexplain.ParseVerdicts(r.Param("verdict"))
+	if err != nil {
+		return groupview.Listing{}, err
+	}
+	return groupview.List(r.Context(), r.Caller, groupview.Query{
+		Query: q, Topic: r.Param("topic"), Type: r.Param("type"), State: r.Param("state"), Verdicts: verdicts,
+	})
+}
+
+// describe returns the group of r. The usual parameters of a list select its partitions.
+func describe(r *web.Request) (groupview.Detail, error) {
+	partitions, err := r.List()
+	if err != nil {
+		return groupview.Detail{}, err
+	}
+	members := listing.Query{Limit: partitions.Limit, After: r.Param("members_after")}
+	return groupview.Describe(r.Context(), r.Caller, r.Name("group"), members, partitions)
+}
+
+// apply applies a plan to the group of r.
+func apply(r *web.Request, token string) (groupview.Plan, error) {
+	plan, err := groupview.Apply(r.Context(), r.Caller, r.Name("group"), token)
+	if errors.Is(err, groupview.ErrOutdated) {
+		err = web.Errorf(http.StatusConflict, "%v", err)
+	}
+	return plan, r.Audit("reset offsets", err, "group", r.Name("group"), "offsets", len(plan.Moves))
+}
+
+// remove deletes the group of r.
+func remove(r *web.Request) error {
+	id := r.Name("group")
+	return r.Audit("delete group", groupview.Delete(r.Context(), r.Caller, id), "group", id)
+}

@@ -1,0 +1,229 @@
+package recordweb
+
+import (
+	"errors"
+	"fmt"
+	"html/template"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/operate/console/ui"
+	"gregor/broker/internal/operate/console/web"
+	"gregor/broker/internal/operate/inspect/recordview"
+)
+
+const (
+	// The bytes that the page shows of each field in a list, and of a record by itself.
+	listCut, singleCut = 8 << 10, 256 << 10
+	// pageBytes limits all records of the page. Coloured JSON can be thirty times as large.
+	pageBytes = 512 << 10
+	// maxPartitionChoices is the number of partitions up to which they are chosen from a list.
+	maxPartitionChoices = 200
+)
+
+type pages struct{ templates *ui.Templates }
+
+func newPages() pages {
+	return pages{ui.NewTemplates(files, template.FuncMap{
+		"oneLine":     oneLine,
+		"preview":     func(f recordview.Field) string { return oneLine(previewBytes, f) },
+		"formatValue": formatValue,
+		"shownField":  shownField,
+		"subjectURL":  ui.SubjectURL,
+		"schemaType":  ui.SchemaType,
+	})}
+}
+
+// screen is the data of records.html.
+type screen struct {
+	Topic      string
+	Format     string
+	Rows       []row
+	Gaps       recordview.Gaps
+	Partitions int               // 0 if unknown
+	Page       *recordview.Page  // set after a read
+	Found      *recordview.Found // set after a search
+	// KeepSearching says that a search has stopped only because its step was over.
+	KeepSearching bool
+	Latest        bool
+	IgnoreCase    bool
+	Conditions    url.Values // of the search, without empty ones
+	Nearest       string     // the offset to offer instead of one outside the log
+	TailURL       string
+	TailFrom      string // the position after Rows, if new records belong on top of them
+	Form          produceForm
+	KeyHasSchema  bool // explains why a search for a typed key has found nothing
+	HasRegistry   bool
+}
+
+// row is a record with what the template needs to show it.
+type row struct {
+	recordview.Record
+	Time          *time.Time
+	Format        string
+	Alone         bool
+	URL, Download string
+	SameKey       string // the search for a decoded key, which cannot be typed
+}
+
+// partitionField is the argument of the template "partition field".
+type partitionField struct {
+	Name, Value, Any string
+	Choices          []string // empty if there are too many
+}
+
+// PartitionField returns a field in which one partition is chosen, or the option anyLabel.
+func (s *screen) PartitionField(name, value, anyLabel string) partitionField {
+	field := partitionField{Name: name, Value: value, Any: anyLabel}
+	for n := 0; n < s.Partitions && s.Partitions <= maxPartitionChoices; n++ {
+		field.Choices = append(field.Choices, strconv.Itoa(n))
+	}
+	return field
+}
+
+// Inputs returns the values of the form's inputs for one kind of condition: those given, or else one blank.
+func (s *screen) Inputs(name string) []string {
+	if s.Conditions.Has(name) {
+		return s.Conditions[name]
+	}
+	return []string{""}
+}
+
+// InputsAndBlank is Inputs with room to add a condition.
+func (s *screen) InputsAndBlank(name string) []string {
+	return slices.Concat(s.Conditions[name], []string{""})
+}
+
+// Searched returns the number of offsets that the search has behind it.
+func (s *screen) Searched() int64 { return s.Found.Total - s.Found.Remaining }
+
+func (p pages) show(w http.ResponseWriter, r *web.Request) error {
+	return p.render(w, r, produceForm{}, nil)
+}
+
+// render shows the records that the URL asks for. If they cannot be read, the page still has its forms, because the
+// fix may be in one of them, and a user may be allowed to write only.
+func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, refused error) error {
+	s := &screen{Topic: r.Name("topic"), Form: form, Conditions: filledIn(conditionsOf(r))}
+	// A search reports it if these are not valid.
+	s.Latest, _ = r.Bool("latest")
+	s.IgnoreCase, _ = r.Bool("ignore_case")
+	err := r.Reserve(readMemory)
+	if err == nil {
+		err = s.load(r)
+	}
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && r.Param("partition") == "" {
+		return err
+	}
+	if outside, ok := errors.AsType[*recordview.OutOfRange](err); ok {
+		s.Nearest = strconv.FormatInt(outside.Nearest, 10)
+	}
+	s.suggestSchemas(r)
+	page := ui.TopicPage(s.Topic, ui.RecordsTab)
+	page.Script, page.Silent, page.Data = assets+"records.js", s.Gaps.Silent, s
+	if refused != nil {
+		err = refused
+	}
+	if err != nil {
+		problem := web.ProblemOf(err)
+		page.Problem, page.Status = problem.Detail, problem.Status
+	}
+	return p.templates.Render(w, r, "records.html", page)
+}
+
+func (s *screen) load(r *web.Request) (err error) {
+	if s.Format, err = choice(r, "format", autoFormat, textFormat, hexFormat); err != nil {
+		return err
+	}
+	d := defaults{limit: 50, cut: listCut, pageBytes: pageBytes, orders: []string{"newest", "oldest"}}
+	d.decode = s.Format == autoFormat
+	if r.Param("limit") == "1" {
+		d.cut = singleCut
+	}
+	if r.Param("max_field_bytes") != "" {
+		return web.BadRequest("max_field_bytes belongs to the API; download a value to see all of it")
+	}
+	q, err := queryOf(r, d)
+	if err != nil {
+		return err
+	}
+	if len(s.Conditions) == 0 {
+		if r.Param("since") != "" || s.Latest {
+			return web.BadRequest("there is nothing to search for; enter a key, a text, a JSON field or a header")
+		}
+		return s.read(r, q)
+	}
+	found, err := search(r, s.Conditions, d)
+	if err != nil {
+		return err
+	}
+	s.Found, s.Gaps, s.Partitions = &found, found.Gaps, found.Partitions
+	s.KeepSearching = found.Remaining > 0 && len(found.Unavailable) == 0 && (s.Latest || len(found.Records) < q.Limit)
+	s.setRows(q, found.Records)
+	return nil
+}
+
+// read loads a page. The links "Older" and "Newer" decide the direction of reading, and "order" that of the table.
+func (s *screen) read(r *web.Request, q recordview.Query) (err error) {
+	newestOnTop := q.NewestFirst
+	if older, newer := r.Param("older"), r.Param("newer"); older != "" {
+		q.From, err = recordview.ParseCursor(older)
+		q.NewestFirst = true
+	} else if newer != "" {
+		q.From, err = recordview.ParseCursor(newer)
+		q.NewestFirst = false
+	}
+	if err != nil {
+		return err
+	}
+	page, err := recordview.Read(r.Context(), r.Caller, q)
+	if err != nil {
+		return err
+	}
+	if q.NewestFirst != newestOnTop {
+		slices.Reverse(page.Records)
+	}
+	s.Page, s.Gaps, s.Partitions = &page, page.Gaps, page.Partitions
+	s.setRows(q, page.Records)
+
+	query := keptParams(r, "partition", "isolation")
+	query.Set("max_field_bytes", strconv.Itoa(previewBytes))
+	query.Set("decode", strconv.FormatBool(q.Decode))
+	s.TailURL = apiURL(s.Topic) + "/tail?" + query.Encode()
+	if newestOnTop && !page.HasNewer {
+		s.TailFrom = page.Newer.String()
+	}
+	return nil
+}
+
+func keptParams(r *web.Request, names ...string) url.Values {
+	kept := url.Values{}
+	for _, name := range names {
+		if value := r.Param(name); value != "" {
+			kept.Set(name, value)
+		}
+	}
+	return kept
+}
+
+func (s *screen) setRows(q recordview.Query, records []recordview.Record) {
+	for _, record := range records {
+		link := fmt.Sprintf("%s?partition=%d&offset=%d&limit=1", ui.TopicURL(s.Topic), record.Partition, record.Offset)
+		if q.Uncommitted {
+			link += "&isolation=read_uncommitted"
+		}
+		var sameKey string
+		if record.DecodedKey != nil && record.Key.Size > 0 && !record.Key.Cut() {
+			sameKey = fmt.Sprintf("%s?key_encoding=hex&key=%x", ui.TopicURL(s.Topic), record.Key.Data)
+		}
+		s.Rows = append(s.Rows, row{
+			Record: record, Time: timeOf(record.Timestamp), Format: s.Format, Alone: q.Limit == 1, URL: link,
+			Download: valueURL(q.Source, record.Partition, strconv.FormatInt(record.Offset, 10)), SameKey: sameKey,
+		})
+	}
+}

@@ -1,0 +1,38 @@
+// Package operate is the area through which people and programs watch and administer the cluster. No other area depends
+// on it. See docs/design/console.md.
+//
+// Start with monitoring, which serves metrics and health checks over HTTP. Then read the views. Each answers questions
+// about one subject for the whole cluster, with the rights of one user, and knows nothing of HTTP:
+//
+//	inspect               connects the views to the broker
+//	inspect/brokerview    brokers and their disks
+//	inspect/topicview     topics and partitions
+//	inspect/recordview    reading, searching and producing records
+//	inspect/recordmatch   the conditions of a search: text, JSON fields and headers
+//	inspect/schemaview    subjects of the schema registry, and the schemas of records
+//	inspect/groupview     groups and their offsets
+//	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
+//	inspect/txnview       transactions
+//	inspect/configview    settings of topics, groups and brokers
+//	inspect/moveview      moves of replicas
+//	inspect/mirrorview    mirror links and their topics
+//	inspect/clientview    connected clients
+//	inspect/accessview    users, ACLs, denials and quotas
+//	inspect/history       the recent past, for charts
+//	inspect/selector      the partitions that a user names, and their offsets
+//	inspect/listing       sorting and paging of lists
+//
+// The console gets its data only from the views and from package relay:
+//
+//	console          the HTTP listener, with its guards and limits
+//	console/login    passwords and sessions
+//	console/web      what handlers share
+//	console/ui       what pages share
+//	console/openapi  the description of the HTTP API
+//	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
+//
+// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
+// schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb.
+//
+// Package integration tests all of these in running brokers.
+package operate

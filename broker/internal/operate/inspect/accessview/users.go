@@ -1,0 +1,193 @@
+package accessview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/quota"
+)
+
+// The longest name and password of a user, in bytes. Even percent-encoded, they fit into the console's login form.
+const maxUserName, maxPassword = 255, 1024
+
+// ErrUserExists is wrapped by the error of adding a user twice.
+var ErrUserExists = errors.New("exists already")
+
+// User is a user who can log in with SCRAM.
+type User struct {
+	Name       string   `json:"name"`
+	Mechanisms []string `json:"mechanisms"`
+
+	credentials []credential
+}
+
+type credential = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo
+
+// Users returns a page of the users.
+func Users(ctx context.Context, c relay.Caller, q listing.Query) (listing.Page[User], error) {
+	all, err := describeUsers(ctx, c)
+	if err != nil {
+		return listing.Page[User]{}, err
+	}
+	return listing.Table[User]{Name: func(u *User) string { return u.Name }}.Page(all, q)
+}
+
+func describeUsers(ctx context.Context, c relay.Caller) ([]User, error) {
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	resp, err := relay.SendLocal[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, req)
+	if err != nil {
+		return nil, err
+	}
+	users := make([]User, len(resp.Results))
+	for i, result := range resp.Results {
+		users[i] = User{Name: result.User, credentials: result.CredentialInfos}
+		for _, info := range result.CredentialInfos {
+			users[i].Mechanisms = append(users[i].Mechanisms, scram.Mechanism(info.Mechanism).String())
+		}
+	}
+	return users, relay.ErrorOf(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// userToChange returns a user if the caller may change users. The error is RESOURCE_NOT_FOUND if there is none.
+func userToChange(ctx context.Context, c relay.Caller, name string) (User, error) {
+	if err := c.Request().Check(api.Alter, api.Cluster()); err != nil {
+		return User{}, err
+	}
+	all, err := describeUsers(ctx, c)
+	if err != nil {
+		return User{}, err
+	}
+	if i := slices.IndexFunc(all, func(u User) bool { return u.Name == name }); i >= 0 {
+		return all[i], nil
+	}
+	return User{}, kafkaerr.New(kerr.ResourceNotFound, "user %s does not exist", prose.Quote(name))
+}
+
+// AddUser prepares a user with a password for all mechanisms.
+func AddUser(ctx context.Context, c relay.Caller, name, password string) (Change, error) {
+	switch _, err := userToChange(ctx, c, name); {
+	case err == nil:
+		return Change{}, fmt.Errorf("user %s %w; change its password instead", prose.Quote(name), ErrUserExists)
+	case !errors.Is(err, kerr.ResourceNotFound):
+		return Change{}, err
+	}
+	if err := cmp.Or(checkUserName(name), CheckPassword(password)); err != nil {
+		return Change{}, err
+	}
+	u := User{Name: name}
+	for _, m := range scram.Mechanisms() {
+		u.credentials = append(u.credentials, credential{Mechanism: int8(m), Iterations: scram.MinIterations})
+	}
+	apply := func(ctx context.Context) error { return setPassword(ctx, c, u, password) }
+	return newChange("Added user "+prose.Quote(name)+".", apply, "Adds user "+prose.Quote(name)+"."), nil
+}
+
+func checkUserName(name string) error {
+	var problem string
+	switch {
+	case name == "" || len(name) > maxUserName:
+		problem = fmt.Sprintf("must have from 1 to %d bytes", maxUserName)
+	case strings.HasPrefix(name, "User:"):
+		problem = "is a principal; give the name that the client logs in with, without User:"
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || strings.TrimSpace(name) != name:
+		problem = "has a control character, invalid UTF-8 or a space around it; remove that"
+	case slices.Contains([]string{api.Anonymous().Name, "*", quota.Default, ".", ".."}, name):
+		problem = "has a meaning of its own in ACLs, quotas or the metadata; choose another"
+	default:
+		return nil
+	}
+	return kafkaerr.New(kerr.InvalidRequest, "the name %.100q %s", name, problem)
+}
+
+// CheckPassword returns an error for a password that cannot be set. The error does not repeat it.
+func CheckPassword(password string) error {
+	if password == "" || len(password) > maxPassword || !utf8.ValidString(password) {
+		return kafkaerr.New(kerr.UnacceptableCredential, "the password must be from 1 to %d bytes of UTF-8", maxPassword)
+	}
+	return nil
+}
+
+// ChangePassword prepares a new password for all mechanisms that a user has. The password is checked when the change is
+// applied, so a preview needs none.
+func ChangePassword(ctx context.Context, c relay.Caller, name, password string) (Change, error) {
+	u, err := userToChange(ctx, c, name)
+	if err != nil {
+		return Change{}, err
+	}
+	apply := func(ctx context.Context) error { return setPassword(ctx, c, u, password) }
+	change := newChange("Changed the password of "+prose.Quote(name)+".", apply,
+		fmt.Sprintf("Replaces the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
+		"Its console sessions end. Its Kafka clients need the new password when they next log in.")
+	if isCaller(c, name) {
+		change.Warnings = append(change.Warnings, "This is your own user. You will have to log in again.")
+	}
+	return change, nil
+}
+
+// RemoveUser prepares the removal of all credentials of a user.
+func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error) {
+	u, err := userToChange(ctx, c, name)
+	if err != nil {
+		return Change{}, err
+	}
+	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	for _, info := range u.credentials {
+		req.Deletions = append(req.Deletions,
+			kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: info.Mechanism})
+	}
+	apply := func(ctx context.Context) error { return alterUser(ctx, c, req) }
+	change := newChange("Removed user "+prose.Quote(name)+".", apply,
+		fmt.Sprintf("Removes the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
+		"Its console sessions end. Its ACLs, quotas, delegation tokens and open Kafka connections stay.")
+	if change.LocksOut = isCaller(c, name); change.LocksOut {
+		change.Warnings = append(change.Warnings, "This locks you out: you are logged in as this user.")
+	}
+	return change, nil
+}
+
+func isCaller(c relay.Caller, name string) bool {
+	req := c.Request()
+	return req.Authenticated && req.Principal.Name == name
+}
+
+// setPassword replaces all credentials in one request, so that the old password cannot survive in one of them.
+func setPassword(ctx context.Context, c relay.Caller, u User, password string) error {
+	if err := CheckPassword(password); err != nil {
+		return err
+	}
+	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	for _, info := range u.credentials {
+		salt, iterations := scram.NewSalt(), min(max(info.Iterations, scram.MinIterations), scram.MaxIterations)
+		salted, err := scram.Mechanism(info.Mechanism).Salted(password, salt, iterations)
+		if err != nil {
+			return err
+		}
+		req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+			Name: u.Name, Mechanism: info.Mechanism, Iterations: iterations, Salt: salt, SaltedPassword: salted,
+		})
+	}
+	return alterUser(ctx, c, req)
+}
+
+func alterUser(ctx context.Context, c relay.Caller, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
+	resp, err := relay.SendLocal[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, c, req)
+	if err != nil {
+		return err
+	}
+	return relay.ErrorOf(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+}

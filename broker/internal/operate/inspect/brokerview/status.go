@@ -1,0 +1,176 @@
+package brokerview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/history"
+	"gregor/broker/internal/quorum/roster"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/storage/diskspace"
+	"gregor/log/logdir"
+)
+
+// Config is what the answers read.
+type Config struct {
+	ClusterID string
+	Version   string
+	Catalog   *replica.Catalog
+	Dirs      *logdir.Set
+	Disks     *diskspace.Guard
+	Listeners *listeners.Set
+	// InterBrokerListener is the name of the listener that clients should use only if there is no other.
+	InterBrokerListener string
+	History             *history.Recorder    // nil without a console
+	Quorum              func() roster.Status // nil without the built-in quorum
+	Now                 func() time.Time
+	Problems            func() []health.Problem
+}
+
+const (
+	askStatus    = relay.Question[struct{}, status]("brokers.status")
+	askProblems  = relay.Question[struct{}, []health.Problem]("brokers.problems")
+	askHealth    = relay.Question[healthScope, []health.Problem]("brokers.health")
+	askPlacement = relay.Question[struct{}, placement]("brokers.placement")
+	askBootstrap = relay.Question[struct{}, Bootstrap]("brokers.bootstrap")
+)
+
+// Register answers the questions of this package. The broker's uptime counts from this call.
+func Register(registry *relay.Registry, c Config) {
+	a := &answers{c, registry, c.Now()}
+	relay.Answer(registry, askStatus, a.status)
+	relay.Answer(registry, askProblems, a.problems)
+	relay.Answer(registry, askHealth, a.health)
+	relay.AnswerLocally(registry, askPlacement, a.placement)
+	relay.AnswerLocally(registry, askBootstrap, a.bootstrap)
+}
+
+type answers struct {
+	Config
+	registry *relay.Registry
+	started  time.Time
+}
+
+// status is what only a broker itself knows.
+type status struct {
+	Process
+	Endpoints []Endpoint
+	Sample    history.Current
+	// Only its leader counts a partition that lacks replicas, so that these add up to the figures of the cluster.
+	UnderReplicated, UnderMinISR partitionSet
+	Failed                       partitionSet // replicas here that cannot be used
+	FailureCause                 string       // of the first that is named
+	Problems                     []health.Problem
+}
+
+// Process is what a broker that answers says about itself.
+type Process struct {
+	Version  string    `json:"version"`
+	Started  time.Time `json:"started"`
+	UptimeMs int64     `json:"uptime_ms"`
+	// Traffic is nil if the broker has no console, and therefore does not measure it.
+	Traffic *history.Rates `json:"traffic,omitempty"`
+	LogDirs []LogDir       `json:"log_dirs"`
+}
+
+// LogDir is one of log.dirs.
+type LogDir struct {
+	Path string `json:"path"`
+	// Error says why the directory is offline. The other fields are then 0.
+	Error    string `json:"error,omitempty"`
+	Replicas int    `json:"replicas"`
+	LogBytes int64  `json:"log_bytes"`
+	// TotalBytes and FreeBytes are those of the file system, which other directories may share.
+	TotalBytes int64 `json:"total_bytes"`
+	FreeBytes  int64 `json:"free_bytes"`
+	// FullInMs is set only while the free space falls steadily.
+	FullInMs *int64 `json:"full_in_ms,omitempty"`
+	// Stopped is set while the disk is above gregor.disk.write.stop.percent.
+	Stopped *WriteStop `json:"write_stop,omitempty"`
+}
+
+// WriteStop describes a disk that takes no records from producers.
+type WriteStop struct {
+	ResumeFreeBytes int64 `json:"resume_free_bytes"`
+	// LargestTopics lists those that the user may describe, with their sizes.
+	LargestTopics string `json:"largest_topics"`
+}
+
+// Used returns the share of the file system that is in use, from 0 to 1.
+func (d LogDir) Used() float64 {
+	if d.TotalBytes <= 0 {
+		return 0
+	}
+	return 1 - float64(d.FreeBytes)/float64(d.TotalBytes)
+}
+
+func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status, error) {
+	if err := req.Check(api.Describe, api.Cluster()); err != nil {
+		return status{}, err
+	}
+	s := status{Sample: a.History.Current(), Endpoints: endpointsOf(a.Listeners.Registered())}
+	s.Problems = a.Problems()
+	s.Process = Process{
+		Version: cmp.Or(a.Version, "unknown"), LogDirs: []LogDir{},
+		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
+	}
+	if !slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == diskwatch.HungKind }) {
+		s.LogDirs = a.logDirs(req)
+	}
+	if a.History != nil {
+		s.Traffic = new(s.Sample.Rates)
+	}
+	for _, t := range a.Catalog.All() {
+		for _, p := range t.Partitions() {
+			s.inspect(req, p)
+		}
+	}
+	return s, nil
+}
+
+func (s *status) inspect(req api.Request, p *replica.Partition) {
+	err := p.Err
+	if p.Log != nil {
+		err = p.Log.Err()
+	}
+	if err != nil && s.Failed.add(req, p) && s.FailureCause == "" {
+		s.FailureCause = err.Error()
+	}
+	if p.UnderReplicated() {
+		s.UnderReplicated.add(req, p)
+	}
+	if p.UnderMinISR() {
+		s.UnderMinISR.add(req, p)
+	}
+}
+
+func (a *answers) logDirs(req api.Request) []LogDir {
+	var dirs []LogDir
+	for _, st := range a.Dirs.Status() {
+		if st.Err != nil {
+			dirs = append(dirs, LogDir{Path: st.Path, Error: st.Err.Error()})
+			continue
+		}
+		d := LogDir{Path: st.Path, Replicas: len(st.Partitions), TotalBytes: st.Usage.Total, FreeBytes: st.Usage.Free}
+		for _, p := range st.Partitions {
+			if l := p.Log(); l != nil {
+				d.LogBytes += l.Size()
+			}
+		}
+		if left, ok := a.History.FullIn(st.Path); ok {
+			d.FullInMs = new(left.Milliseconds())
+		}
+		if stop := a.Disks.Stopped(st.Path); stop != nil {
+			d.Stopped = &WriteStop{stop.ResumeFree, stop.Largest(diskspace.VisibleTo(req))}
+		}
+		dirs = append(dirs, d)
+	}
+	return dirs
+}

@@ -1,0 +1,113 @@
+package brokerview
+
+import (
+	"context"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/history"
+)
+
+// Summary is the state of the cluster as far as a user may see it.
+type Summary struct {
+	ClusterID string `json:"cluster_id"`
+	// Broker is the one that has made the summary.
+	Broker int32 `json:"broker"`
+	// Brokers counts the registered ones.
+	Brokers int `json:"brokers"`
+	// Topics and Partitions count what the user may describe, without internal topics.
+	Topics     int `json:"topics"`
+	Partitions int `json:"partitions"`
+	// Totals is nil unless the user may describe the cluster.
+	Totals   *Totals             `json:"totals,omitempty"`
+	Warnings []Warning           `json:"warnings"`
+	Silent   []relay.Unreachable `json:"silent_brokers"`
+}
+
+// Totals are sums over the brokers that have answered. Rates are those of the last history.Interval.
+type Totals struct {
+	history.Rates
+	// KnownBrokers includes those that are not registered, but have replicas or are members of the quorum.
+	KnownBrokers int `json:"known_brokers"`
+	// SyncLatencyMs is the mean duration of a sync, or nil if there was none.
+	SyncLatencyMs *float64 `json:"sync_latency_ms,omitempty"`
+	// Lag is that of all groups in records, or nil until it has been measured.
+	Lag *int64 `json:"lag,omitempty"`
+	// Unmeasured are the brokers whose traffic, syncs and lag are missing because they have no console.
+	Unmeasured []int32 `json:"unmeasured_brokers"`
+
+	LogBytes int64 `json:"log_bytes"` // of all replicas
+	// FullestDisk is nil if no log directory is online. Disks are not added up, since directories may share one.
+	FullestDisk *Disk `json:"fullest_disk,omitempty"`
+
+	OfflinePartitions         int `json:"offline_partitions"`
+	UnderReplicatedPartitions int `json:"under_replicated_partitions"`
+}
+
+// Disk is a log directory of some broker.
+type Disk struct {
+	Broker int32 `json:"broker"`
+	LogDir
+}
+
+// MayDescribe reports whether the user may see the brokers and the figures of the whole cluster.
+func MayDescribe(c relay.Caller) bool { return c.Request().May(api.Describe, api.Cluster()) }
+
+// Summarize returns the state of the cluster, with the warnings about brokers, disks and partitions.
+func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {
+	p, err := ownPlacement(ctx, c)
+	if err != nil {
+		return Summary{}, err
+	}
+	live := c.Cluster()
+	s := Summary{
+		ClusterID: p.ClusterID, Broker: live.Self, Brokers: len(live.Brokers), Topics: p.Topics, Partitions: p.Partitions,
+		Silent: []relay.Unreachable{},
+	}
+	var brokers []Broker
+	if p.Loads != nil {
+		if brokers, s.Silent, err = list(ctx, c, p); err != nil {
+			return Summary{}, err
+		}
+		s.Totals = totalsOf(brokers)
+		s.Totals.OfflinePartitions = p.Leaderless.Count
+	}
+	s.Warnings = warningsOf(brokers, p.Leaderless)
+	return s, nil
+}
+
+func totalsOf(brokers []Broker) *Totals {
+	t := &Totals{KnownBrokers: len(brokers), Unmeasured: []int32{}}
+	var syncs, syncMillis float64
+	var lag int64
+	var measured, withLag int
+	for _, b := range brokers {
+		if b.Process == nil {
+			continue
+		}
+		t.UnderReplicatedPartitions += b.status.UnderReplicated.Count
+		for _, d := range b.LogDirs {
+			t.LogBytes += d.LogBytes
+			if d.Error == "" && (t.FullestDisk == nil || d.Used() > t.FullestDisk.Used()) {
+				t.FullestDisk = &Disk{b.ID, d}
+			}
+		}
+		if b.Traffic == nil {
+			t.Unmeasured = append(t.Unmeasured, b.ID)
+			continue
+		}
+		sample := b.status.Sample
+		t.Rates = t.Plus(sample.Rates)
+		syncs, syncMillis, lag = syncs+sample.Syncs, syncMillis+sample.SyncMillis, lag+sample.Lag
+		if measured++; sample.HasLag {
+			withLag++
+		}
+	}
+	if syncs > 0 {
+		t.SyncLatencyMs = new(syncMillis / syncs)
+	}
+	if withLag > 0 && withLag == measured {
+		t.Lag = &lag
+	}
+	return t
+}

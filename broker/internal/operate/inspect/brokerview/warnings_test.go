@@ -1,0 +1,82 @@
+package brokerview
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/broker/internal/operate/inspect/history"
+)
+
+func running(id int32, s status) Broker {
+	return Broker{ID: id, State: Running, Process: &s.Process, status: s}
+}
+
+func TestDiskWarnings(t *testing.T) {
+	in := func(d time.Duration) *int64 { return new(d.Milliseconds()) }
+	for _, c := range []struct {
+		free     int64
+		fullIn   *int64
+		severity Severity // empty for no warning
+		text     string
+	}{
+		{free: 500},
+		{free: 500, fullIn: in(9 * 24 * time.Hour)},
+		{free: 500, fullIn: in(5 * time.Hour), severity: Attention, text: "lasts about 5 hours"},
+		{free: 500, fullIn: in(20 * time.Second), severity: Critical, text: "lasts about 1 minute "},
+		{free: 75, severity: Attention, text: "is 92% full. It has 75 B left."},
+		{free: 0, severity: Critical, text: "is 100% full."},
+	} {
+		w, ok := LogDir{Path: "data", TotalBytes: 1000, FreeBytes: c.free, FullInMs: c.fullIn}.warning(1)
+		if ok != (c.severity != "") || ok && (w.Severity != c.severity || !strings.Contains(w.Problem+" "+w.Reason, c.text)) {
+			t.Errorf("%+v: got %t, %+v", c, ok, w)
+		}
+	}
+	if w, ok := (LogDir{Path: "size unknown"}).warning(1); ok {
+		t.Errorf("a file system without a size has the warning %+v", w)
+	}
+}
+
+func TestWarningsAddUpAndPutTheCriticalFirst(t *testing.T) {
+	var got []string
+	for _, w := range warningsOf([]Broker{
+		running(0, status{UnderReplicated: partitionSet{Count: 4}}), // of topics that the user may not describe
+		running(1, status{
+			UnderReplicated: partitionSet{Count: 2, Named: []string{"a-0", "b-1"}, Topic: "a"},
+			Process:         Process{LogDirs: []LogDir{{Path: "/d", Error: "input/output error"}}},
+		}),
+		{ID: 2, State: Unregistered, Replicas: 1},
+	}, partitionSet{Count: 1, Named: []string{"c-0"}, Topic: "c"}) {
+		got = append(got, fmt.Sprintf("%s [%s]", w.Problem, w.Topic))
+	}
+	want := `The log directory /d of broker 1 is offline. []
+1 partition is offline: c-0. [c]
+Broker 2 has 1 replica but is not registered. []
+6 partitions are under-replicated: a-0, b-1 and 4 more. [a]`
+	if strings.Join(got, "\n") != want {
+		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), want)
+	}
+}
+
+func TestTotals(t *testing.T) {
+	measuring := func(id int32, sample history.Current, free int64) Broker {
+		dirs := []LogDir{{LogBytes: 10, TotalBytes: 100, FreeBytes: free}}
+		return running(id, status{Sample: sample, Process: Process{Traffic: &sample.Rates, LogDirs: dirs}})
+	}
+	brokers := []Broker{
+		measuring(0, history.Current{Rates: history.Rates{BytesIn: 1}, Syncs: 9, SyncMillis: 9, Lag: 3, HasLag: true}, 50),
+		measuring(1, history.Current{Rates: history.Rates{BytesIn: 2}, Syncs: 1, SyncMillis: 11, Lag: 4, HasLag: true}, 20),
+		running(2, status{}),
+		{ID: 3, State: Silent},
+	}
+	got := totalsOf(brokers)
+	if got.BytesIn != 3 || *got.SyncLatencyMs != 2 || *got.Lag != 7 || got.LogBytes != 20 || got.FullestDisk.Broker != 1 ||
+		fmt.Sprint(got.Unmeasured) != "[2]" {
+		t.Errorf("got %+v", got)
+	}
+	brokers[1].status.Sample.HasLag = false
+	if lag := totalsOf(brokers).Lag; lag != nil {
+		t.Errorf("the lag is %d before every broker has measured it", *lag)
+	}
+}

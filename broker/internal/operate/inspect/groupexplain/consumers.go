@@ -1,0 +1,196 @@
+package groupexplain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/operate/inspect/groupview"
+)
+
+const (
+	// minRateSpan is the shortest time over which a rate is computed.
+	minRateSpan = time.Second
+	// maxCatchUp is the longest time to catch up that is worth telling.
+	maxCatchUp = 365 * 24 * time.Hour
+)
+
+// consumers returns the verdict on each member, the worst first, or one on the offsets of a group without members.
+func (f *facts) consumers(names namer) []Consumer {
+	var all []*groupview.Partition
+	byMember := make(map[string][]*groupview.Partition)
+	for i := range f.view.Partitions {
+		p := &f.view.Partitions[i]
+		all = append(all, p)
+		for _, id := range p.Members {
+			byMember[id] = append(byMember[id], p)
+		}
+	}
+	if len(f.Members) == 0 {
+		c := f.evidence(all)
+		f.conclude(&c, "the group", f.judgeOffsets(all, c.LastCommit))
+		return []Consumer{c}
+	}
+	consumers := make([]Consumer, len(f.Members))
+	for i := range f.Members {
+		m := &f.Members[i]
+		c := f.evidence(byMember[m.ID])
+		c.Member = memberOf(m.Member)
+		if !m.Parked && m.Silent < f.At.Timer-f.Loaded.Timer { // loading the group renews every session
+			c.LastHeartbeat = new(f.now().Add(-m.Silent).Truncate(time.Millisecond))
+		}
+		f.conclude(&c, names.name(m.Member), f.judgeMember(m, byMember[m.ID]))
+		consumers[i] = c
+	}
+	slices.SortStableFunc(consumers, func(a, b Consumer) int {
+		return cmp.Or(b.Verdict.rank()-a.Verdict.rank(), cmp.Compare(valueOf(b.Lag), valueOf(a.Lag)))
+	})
+	return consumers
+}
+
+// evidence sums up the figures of a consumer's partitions. A sum with a part missing is not known.
+func (f *facts) evidence(partitions []*groupview.Partition) Consumer {
+	c := Consumer{Partitions: len(partitions)}
+	var lag, age, committed, moved int64
+	var consumed, produced float64
+	measured := slices.ContainsFunc(partitions, func(p *groupview.Partition) bool { return p.Records != nil })
+	hasLag, hasAge, hasConsumed, hasProduced := measured, measured, measured, measured
+	for _, p := range partitions {
+		if commit, ok := f.commits[key(p)]; ok {
+			committed, moved = max(committed, commit.At), max(moved, commit.Moved)
+		}
+		if hasLag = hasLag && p.Unmeasured == 0; p.Records == nil {
+			continue
+		}
+		lag, age, hasAge = lag+*p.Records, max(age, valueOf(p.Millis)), hasAge && p.Millis != nil
+		rate, ok := f.consumeRate(p)
+		consumed, hasConsumed = consumed+rate, hasConsumed && ok
+		rate, ok = f.produceRates[key(p)]
+		produced, hasProduced = produced+rate, hasProduced && ok
+	}
+	c.LastCommit = known(f.now().Add(-f.since(committed)), committed > 0)
+	c.LastAdvance = known(f.now().Add(-f.since(moved)), moved > 0)
+	c.Lag, c.LagMillis = known(lag, hasLag), known(age, hasLag && hasAge)
+	c.ConsumeRate, c.ProduceRate = known(consumed, hasLag && hasConsumed), known(produced, hasLag && hasProduced)
+	if c.ConsumeRate != nil && c.ProduceRate != nil && consumed > produced {
+		seconds := float64(lag) / (consumed - produced)
+		c.CatchUpMillis = known(int64(seconds*1000), seconds < maxCatchUp.Seconds())
+	}
+	return c
+}
+
+// consumeRate returns the offsets per second by which the commits of a partition have advanced.
+func (f *facts) consumeRate(p *groupview.Partition) (rate float64, ok bool) {
+	commit, ok := f.commits[key(p)]
+	span := f.since(commit.Base.At) - f.since(commit.At)
+	switch {
+	case !ok:
+		return 0, false
+	case f.since(commit.Moved) >= stuckAfter:
+		return 0, true
+	case span < minRateSpan:
+		return 0, false
+	}
+	return float64(commit.Offset-commit.Base.Offset) / span.Seconds(), true
+}
+
+// conclude gives a consumer its verdict and its text.
+func (f *facts) conclude(c *Consumer, name string, o finding) {
+	c.Verdict, c.StuckAt, c.Reason = o.verdict, o.stuckAt, paragraph(o.reason+".")
+	if o.verdict != Healthy && o.verdict != Slow {
+		c.CatchUpMillis = nil // the rates of the past do not last
+	}
+	sentences := []string{fmt.Sprintf("%s is %s: %s.", name, o.verdict.Label(), o.reason)}
+	if o.verdict == Unknown {
+		sentences[0] = fmt.Sprintf("how %s is doing is not known yet: %s.", name, o.reason)
+	}
+	if pace := paceText(c); pace != "" {
+		c.Reason += " " + pace
+	}
+	if valueOf(c.Lag) > 0 {
+		sentences = append(sentences, f.lagText(c))
+	}
+	var signs []string
+	if c.LastHeartbeat != nil && o.verdict != Gone {
+		signs = append(signs, "last heartbeat "+f.ago(*c.LastHeartbeat))
+	}
+	if c.LastCommit != nil {
+		signs = append(signs, "last commit "+f.ago(*c.LastCommit))
+	}
+	if c.LastAdvance != nil && c.LastCommit != nil && c.LastAdvance.Before(*c.LastCommit) {
+		signs = append(signs, "last advance "+f.ago(*c.LastAdvance))
+	}
+	if len(signs) > 0 {
+		sentences = append(sentences, strings.Join(signs, ", ")+".")
+	}
+	c.Text = paragraph(sentences...)
+}
+
+func (f *facts) lagText(c *Consumer) string {
+	text := "its lag is "
+	if f.view.Type == "share" {
+		text = "the lag of its partitions, which it may share with others, is "
+	}
+	text += prose.Count(*c.Lag, "record")
+	if c.LagMillis != nil && c.Verdict != Slow { // the reason for that verdict has the age
+		text += " and " + prose.Duration(time.Duration(*c.LagMillis)*time.Millisecond)
+	}
+	switch {
+	case c.Verdict == Healthy || c.ProduceRate == nil:
+		return text + "."
+	case c.Verdict != Slow || c.ConsumeRate == nil:
+		return fmt.Sprintf("%s, and %s records a second arrive.", text, rateText(*c.ProduceRate))
+	}
+	return text + ". " + paceText(c)
+}
+
+// paceText says whether a slow consumer catches up. It is empty for others, and if a rate is not known.
+func paceText(c *Consumer) string {
+	if c.Verdict != Slow || c.ConsumeRate == nil || c.ProduceRate == nil {
+		return ""
+	}
+	outlook := "is not catching up"
+	if c.CatchUpMillis != nil {
+		outlook = "will catch up in about " + prose.Duration(time.Duration(*c.CatchUpMillis)*time.Millisecond)
+	}
+	return fmt.Sprintf("It reads %s records a second while %s arrive, so it %s.",
+		rateText(*c.ConsumeRate), rateText(*c.ProduceRate), outlook)
+}
+
+func (f *facts) ago(t time.Time) string { return prose.Duration(f.now().Sub(t)) + " ago" }
+
+func rateText(perSecond float64) string {
+	if perSecond < 10 {
+		return strconv.FormatFloat(perSecond, 'g', 2, 64)
+	}
+	return humanize.Comma(int64(perSecond + 0.5))
+}
+
+// paragraph joins sentences, each of which begins with an ASCII letter, and makes that a capital.
+func paragraph(sentences ...string) string {
+	capitalized := make([]string, len(sentences))
+	for i, s := range sentences {
+		capitalized[i] = strings.ToUpper(s[:1]) + s[1:]
+	}
+	return strings.Join(capitalized, " ")
+}
+
+func known[T any](value T, ok bool) *T {
+	if !ok {
+		return nil
+	}
+	return &value
+}
+
+func valueOf(n *int64) int64 {
+	if n == nil {
+		return 0
+	}
+	return *n
+}

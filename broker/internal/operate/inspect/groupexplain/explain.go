@@ -1,0 +1,83 @@
+package groupexplain
+
+import (
+	"context"
+	"slices"
+
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/broker/internal/records/unfinished"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
+)
+
+// MaxConsumers limits the consumers in an Explanation.
+const MaxConsumers = 200
+
+// coordinatorPatience allows for the coordinator's own waits: for the lag, for aborted records and for transactions.
+const coordinatorPatience = 4 * relay.GatherTimeout
+
+// Query is the parameter of Question.
+type Query struct {
+	Name string `json:"name"`
+}
+
+// Question is Explain for the command line, which may ask any broker.
+const Question = relay.Question[Query, Explanation]("explain.group")
+
+// The questions that a coordinator answers about its own groups. A group id need not be UTF-8.
+const (
+	explainLocal  = relay.Question[[]byte, Explanation]("groups.explain")
+	troubledLocal = relay.Question[struct{}, []Trouble]("groups.troubled")
+)
+
+// Config is what the answers read. All fields are required.
+type Config struct {
+	Groups      *groupcoord.Coordinator
+	Catalog     *replica.Catalog
+	Source      *groupview.Source
+	Maintenance *maintenance.Manager
+	Losses      *unfinished.Losses
+}
+
+// Register makes this broker answer the questions of this package.
+func Register(r *relay.Registry, c Config) {
+	relay.AnswerWaiting(r, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+		return Explain(ctx, r.Caller(req), q.Name)
+	})
+	relay.Answer(r, explainLocal, func(ctx context.Context, req api.Request, id []byte) (Explanation, error) {
+		caller := r.Caller(req)
+		f, err := c.read(ctx, caller, string(id))
+		if err != nil {
+			return Explanation{}, err
+		}
+		c.askLeaders(ctx, caller, f)
+		e := f.explanation()
+		e.Coordinator = caller.Cluster().Self
+		return e, nil
+	})
+	relay.Answer(r, troubledLocal, func(ctx context.Context, req api.Request, _ struct{}) ([]Trouble, error) {
+		return c.troubled(ctx, r.Caller(req)), nil
+	})
+	relay.Answer(r, nextRecords, c.answerNextRecords)
+	relay.Answer(r, retentionQuestion, c.answerRetention)
+}
+
+// Explain asks the coordinator of a group. The error is GROUP_ID_NOT_FOUND if there is no such group.
+func Explain(ctx context.Context, caller relay.Caller, id string) (Explanation, error) {
+	return groupview.AskCoordinator(ctx, caller, id, explainLocal, []byte(id), coordinatorPatience)
+}
+
+// Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each. Slow ones come last.
+func Troubled(ctx context.Context, caller relay.Caller) ([]Trouble, []relay.Unreachable, error) {
+	replies, silent, err := relay.AskAll(ctx, caller, troubledLocal, struct{}{})
+	all := []Trouble{}
+	for _, r := range replies {
+		all = append(all, r.Value...)
+	}
+	isSlow := func(t Trouble) bool { return t.Problem == string(Slow) }
+	slow := slices.DeleteFunc(slices.Clone(all), func(t Trouble) bool { return !isSlow(t) })
+	return append(slices.DeleteFunc(all, isSlow), slow...), silent, err
+}

@@ -1,0 +1,191 @@
+package groupexplain
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/broker/internal/operate/inspect/txnview"
+)
+
+var (
+	orders = group.Partition{Topic: "orders"}
+	app    = grouphistory.Member{ID: "m", ClientID: "app", Host: "/192.0.2.1"}
+)
+
+// ago returns an instant in the hour for which the coordinator of a test has been running.
+func ago(d time.Duration) group.Instant {
+	return group.Instant{Timer: time.Hour - d, Wall: 1e12 - d.Milliseconds()}
+}
+
+// consumer returns a group of one member, whose offset moved at 100 records a second until the time still ago.
+func consumer(lag int64, age, still time.Duration, changes ...func(*facts)) *facts {
+	f := &facts{mayDescribe: func(string) bool { return true }}
+	f.At, f.Loaded = ago(0), ago(time.Hour)
+	f.Members = []grouphistory.MemberStatus{{Member: app, Silent: time.Second, Session: 45 * time.Second}}
+	f.view.Type, f.view.Protocol = "classic", "consumer"
+	f.view.Partitions = []groupview.Partition{{
+		Topic: "orders", Offset: new(int64(6000)), Start: new(int64), End: new(6000 + lag), Members: []string{"m"},
+		Lag: groupview.Lag{Records: &lag, Millis: new(age.Milliseconds())},
+	}}
+	f.commits = map[group.Partition]groupcoord.Commit{orders: {
+		Point:   grouphistory.Point{Offset: 6000, At: ago(still).Wall},
+		Tracker: grouphistory.Tracker{Moved: ago(still).Wall, Base: grouphistory.Point{At: ago(still + time.Minute).Wall}},
+	}}
+	for _, change := range changes {
+		change(f)
+	}
+	return f
+}
+
+func producing(rate float64) func(*facts) {
+	return func(f *facts) { f.produceRates = map[group.Partition]float64{orders: rate} }
+}
+
+func heldAt(offset int64, age time.Duration) func(*facts) {
+	return func(f *facts) {
+		f.holds = map[txnview.TopicPartition]txnview.Hold{{Topic: "orders"}: {
+			Partition: txnview.Partition{LastStable: offset, HighWatermark: 6007, Waiting: 7},
+			By:        &txnview.Transaction{ID: "pay", AgeMillis: age.Milliseconds()},
+		}}
+	}
+}
+
+// restarting lets the member join at each of the times ago, after it has left a second earlier.
+func restarting(times ...time.Duration) func(*facts) {
+	return func(f *facts) {
+		for i, d := range times {
+			if i > 0 {
+				f.History.Cause(ago(d+time.Second), grouphistory.Event{Kind: grouphistory.Left, Member: app})
+				f.History.End(ago(d+time.Second), 0, 0)
+			}
+			f.History.Cause(ago(d), grouphistory.Event{Kind: grouphistory.Joined, Member: app})
+			f.History.End(ago(d), 0, 1)
+		}
+	}
+}
+
+func TestVerdicts(t *testing.T) {
+	const s, m = time.Second, time.Minute
+	uncommitted := func(f *facts) {
+		f.view.Partitions[0].Offset, f.view.Partitions[0].Lag, f.commits = nil, groupview.Lag{}, nil
+	}
+	share := func(f *facts) { f.view.Type, f.commits = "share", nil }
+	connect := func(f *facts) { f.view.Protocol = "connect" }
+	selfAssigned := func(f *facts) { f.Members, f.view.Protocol = nil, "" }
+	empty := func(f *facts) { f.Members = nil }
+	unmeasured := func(f *facts) { f.view.Partitions[0].Lag = groupview.Lag{Unmeasured: 1} }
+	for name, tt := range map[string]struct {
+		facts *facts
+		want  Verdict
+		text  string
+	}{
+		"keeps up":      {consumer(500, 5*s, 4*s), Healthy, "Its lag is 500 records and 5 s. Last heartbeat 1 s ago"},
+		"idle":          {consumer(0, 0, 50*m), Healthy, "it has read everything"},
+		"idle till now": {consumer(1, s, 50*m), Healthy, "it keeps up"},
+		"rare commits":  {consumer(9000, 90*s, 89*s), Healthy, "it keeps up"},
+		"stuck":         {consumer(9, 3*m, 4*m), Stuck, "orders-0 has stayed at 6000 for 4 min"},
+		"catching up":   {consumer(9000, 5*m, s, producing(25)), Slow, "will catch up in about 2 min"},
+		"falls behind":  {consumer(9000, 5*m, s, producing(150)), Slow, "100 records a second while 150 arrive"},
+		"just started":  {consumer(9, 30*m, 30*m, restarting(10*s)), Unknown, "it has had only 10 s"},
+		"just loaded":   {consumer(9, 30*m, 30*m, func(f *facts) { f.Loaded = ago(5 * s) }), Unknown, "only 5 s"},
+		"crash loop":    {consumer(9, 30*m, 30*m, restarting(3*m, 2*m, m, 10*s)), Stuck, "stayed at 6000"},
+		"transaction":   {consumer(0, 0, 5*m, heldAt(6000, 5*m)), HeldBack, `transaction "pay", which has been open`},
+		"brief txn":     {consumer(0, 0, s, heldAt(6000, s)), Healthy, "it has read everything"},
+		"reads past it": {consumer(0, 0, s, heldAt(5000, 5*m)), Healthy, "it has read everything"},
+		"stops past it": {consumer(0, 0, 5*m, heldAt(5000, 5*m)), Unknown, "lag is measured only up to"},
+		"no commit":     {consumer(9, 0, 0, uncommitted), Unknown, "not committed an offset in orders-0"},
+		"no timestamp":  {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Millis = nil }), Unknown, "age"},
+		"silent":        {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},
+		"empty":         {consumer(9, m, m, empty), Gone, "it has no members"},
+		"no membership": {consumer(9, 5*m, 5*m, selfAssigned), Stuck, "It may also be gone"},
+		"no sign":       {consumer(0, 0, 5*m, selfAssigned), Idle, "sends no heartbeats"},
+		"no sign yet":   {consumer(1, s, 5*m, selfAssigned), Unknown, "nothing overdue"},
+		"finished":      {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
+		"unmeasured":    {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
+		"share":         {consumer(9, 5*m, 0, share), Slow, "unfinished"},
+		"connect":       {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
+	} {
+		if e := tt.facts.explanation(); e.Verdict != tt.want || !strings.Contains(e.Summary[0], tt.text) {
+			t.Errorf("%s: got %s, want %s with %q: %s", name, e.Verdict, tt.want, tt.text, e.Summary[0])
+		}
+	}
+}
+
+func TestHostileValuesStayText(t *testing.T) {
+	hostile := "\x1b[2J\n\u202e\xff" + strings.Repeat("x", 32<<10)
+	f := consumer(9, time.Hour, time.Hour)
+	f.Members[0].ClientID, f.Members[0].InstanceID = hostile, hostile
+	f.History.Cause(ago(time.Second), grouphistory.ByClient(grouphistory.Left, f.Members[0].Member, &hostile))
+	f.commits[orders] = groupcoord.Commit{
+		Point: grouphistory.Point{At: math.MaxInt64}, Tracker: grouphistory.Tracker{Moved: math.MinInt64},
+	}
+	e := f.explanation()
+	if text := strings.Join(e.Summary, " "); strings.ContainsAny(text, "\x1b\n\u202e") || !utf8.ValidString(text) {
+		t.Errorf("the summary is not escaped: %q", text)
+	}
+	if encoded, err := json.Marshal(e); err != nil || len(encoded) > 8<<10 {
+		t.Errorf("%d bytes, %v", len(encoded), err)
+	}
+}
+
+func TestReasonsNameNoHiddenTopic(t *testing.T) {
+	for reason, shown := range map[string]bool{
+		"the consumer is being closed":               true,
+		"metadata has changed from {secret=3}":       false,
+		"it lost secret-12.":                         false,
+		"it was subscribed to secret.":               false,
+		strings.Repeat(" ", 251) + "secret and more": true, // without the word that is cut in two
+	} {
+		f := consumer(0, 0, 0)
+		f.mayDescribe = func(topic string) bool { return topic != "secret" }
+		f.History.Cause(ago(0), grouphistory.ByClient(grouphistory.Left, app, &reason))
+		f.History.Cause(ago(0), grouphistory.Event{Kind: grouphistory.TopicGrew, Topic: "secret", Partitions: 9})
+		e := f.explanation()
+		if strings.Contains(fmt.Sprint(e), "secr") || (e.Rebalances[0].Causes[0].Reason != "") != shown {
+			t.Errorf("%q: got %+v", reason, e.Rebalances)
+		}
+	}
+}
+
+func TestStuckConsumerNamesItsRecord(t *testing.T) {
+	f := consumer(900, time.Hour, time.Hour)
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || *got != (Position{"orders", 0, 6000}) {
+		t.Errorf("it is stuck at %v", got)
+	}
+	later := consumer(5, 30*time.Minute, 2*time.Hour)
+	later.view.Partitions[0].Partition = 1
+	f.view.Partitions = append(f.view.Partitions, later.view.Partitions[0])
+	f.commits[group.Partition{Topic: "orders", Number: 1}] = later.commits[orders]
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || got.Partition != 0 {
+		t.Errorf("of two partitions, it is stuck at %v and not at the oldest record", got)
+	}
+	*f.view.Partitions[0].Start = 6500
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || got.Offset != 6500 {
+		t.Errorf("after retention has deleted the record, it is stuck at %v", got)
+	}
+	if got := consumer(900, time.Hour, time.Second).explanation().Consumers[0].StuckAt; got != nil {
+		t.Errorf("a slow consumer is stuck at %v", got)
+	}
+}
+
+func TestFrequentRebalancesAreTrouble(t *testing.T) {
+	for restarts, want := range map[int]string{3: "", 5: "rebalancing"} {
+		var times []time.Duration
+		for i := restarts; i > 0; i-- {
+			times = append(times, time.Duration(i)*time.Minute)
+		}
+		got, ok := consumer(0, 0, 0, restarting(times...)).trouble()
+		if ok != (want != "") || ok && got.Problem != want {
+			t.Errorf("%d restarts: got %+v", restarts, got)
+		}
+	}
+}

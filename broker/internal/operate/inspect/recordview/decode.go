@@ -1,0 +1,96 @@
+package recordview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/schemaclient"
+	"gregor/log/batch"
+)
+
+const (
+	// lookupTime is how long a step waits for one schema. A registry without a leader must not make this broker look
+	// silent, so with stepTime it stays below relay.GatherTimeout.
+	lookupTime = 750 * time.Millisecond
+	// maxUnknownIDs limits the lookups that a step wastes on binary data that only happens to begin with a zero.
+	maxUnknownIDs = 64
+	// decodeTime ends the decoding within a batch, whose small records may each expand to megabytes.
+	decodeTime = 5 * stepTime
+)
+
+var errOutOfTime = errors.New("decoding the records before it took too long; open this one by itself")
+
+// Decoded is a key or a value that names a schema. It has either the JSON and the schema, or a problem.
+type Decoded struct {
+	JSON    Field                  `json:"json"`
+	Schema  *schemaclient.Identity `json:"schema,omitempty"`
+	Problem string                 `json:"problem,omitempty"`
+}
+
+func (d *Decoded) size() int {
+	switch {
+	case d == nil:
+		return 0
+	case d.Schema == nil:
+		return len(d.Problem)
+	}
+	return overhead + len(d.JSON.Data) + len(d.Schema.Subject)
+}
+
+// decoder decodes the records of one step with the rights of its user. The leader does this, because the other brokers
+// get only the beginning of a long value. It is safe for concurrent use.
+type decoder struct {
+	ctx      context.Context
+	topic    string
+	resolver *schemaclient.Resolver
+	deadline time.Time
+}
+
+// newDecoder returns nil if the step needs none, or if the registry is off.
+func (s *server) newDecoder(ctx context.Context, req api.Request, in stepRequest) *decoder {
+	if !in.Decode && in.Filter.Empty() {
+		return nil
+	}
+	resolver := schemaview.NewResolver(ctx, s.registry.Caller(req))
+	if resolver == nil {
+		return nil
+	}
+	resolver.Timeout, resolver.MaxMisses = lookupTime, maxUnknownIDs
+	return &decoder{ctx, in.Topic, resolver, time.Now().Add(decodeTime)}
+}
+
+func (d *decoder) decode(r *batch.Record, part schemaclient.Part) ([]byte, *schemaclient.Identity, error) {
+	field := schemaclient.Field{Topic: d.topic, Part: part, Data: r.Value}
+	if part == schemaclient.Key {
+		field.Data = r.Key
+	}
+	switch field.Header, _ = r.Headers.Lookup(part.Header()); {
+	case !field.NamesSchema():
+		return nil, nil, nil
+	case time.Now().After(d.deadline):
+		return nil, nil, errOutOfTime
+	}
+	return d.resolver.Decode(d.ctx, field)
+}
+
+// valueAsJSON is for recordmatch.Matcher.Decode.
+func (d *decoder) valueAsJSON(r batch.Record) []byte {
+	text, _, _ := d.decode(&r, schemaclient.Value) // the search reports values that are not JSON
+	return text
+}
+
+// copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that names no schema.
+func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) *Decoded {
+	text, schema, err := d.decode(r, part)
+	switch {
+	case err != nil:
+		return &Decoded{Problem: fmt.Sprintf("%.500v", err)}
+	case text == nil:
+		return nil
+	}
+	return &Decoded{JSON: copyField(text, cut), Schema: schema}
+}

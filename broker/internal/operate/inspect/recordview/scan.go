@@ -1,0 +1,312 @@
+package recordview
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/operate/inspect/recordmatch"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
+	"gregor/broker/internal/storage/committed"
+	"gregor/internal/schemaclient"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// loadTime is how long a step waits for tiered storage.
+const loadTime = 1500 * time.Millisecond
+
+// scan is a step in progress. It reads one partition after the other, so that it needs one buffer for any number of
+// them, and leaves a partition as soon as its records cannot be among those that are selected.
+type scan struct {
+	stepRequest
+	ctx       context.Context
+	loading   context.Context // ends the wait for tiered storage
+	deadline  time.Time
+	reader    *committed.Reader
+	server    *server
+	matcher   recordmatch.Matcher
+	decoder   *decoder // may be nil
+	notJSON   bool     // as a helper has found
+	selected  selection
+	scanned   int64 // bytes
+	exhausted bool  // a batch was left unread for lack of time or bytes
+
+	// The current partition.
+	at        *progress
+	found     []ranked
+	foundSize int
+	matches   []match // in the current batch
+}
+
+// match is a record that has not been copied yet.
+type match struct{ offset, timestamp int64 }
+
+func (server *server) runStep(
+	ctx context.Context, t *replica.Topic, in stepRequest, m recordmatch.Matcher, d *decoder,
+) stepResult {
+	if d != nil {
+		m.Decode = d.valueAsJSON
+	}
+	reader := server.readers.Get().(*committed.Reader)
+	defer server.readers.Put(reader)
+	defer reader.Release()
+	began := time.Now()
+	loading, cancel := context.WithTimeout(ctx, loadTime)
+	defer cancel()
+	s := scan{
+		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
+		loading: loading, matcher: m, decoder: d, selected: newSelection(in),
+	}
+	partitions := make([]progress, len(in.Partitions))
+	for i, from := range in.Partitions {
+		s.at, s.found, s.foundSize = &partitions[i], s.found[:0], 0
+		s.at.Partition = from.Partition
+		if err := s.readPartition(t, from); err != nil {
+			s.at.fail(err)
+		}
+		s.selected.add(s.found)
+	}
+	s.selected.putBack(partitions)
+	return stepResult{
+		Records: s.selected.records, Partitions: partitions,
+		Bytes: s.scanned, Busy: time.Since(began), Exhausted: s.exhausted, NotJSON: s.notJSON || s.matcher.NotJSON(),
+	}
+}
+
+func (s *scan) readPartition(t *replica.Topic, from position) error {
+	p, err := readable(t, from.Partition)
+	if err != nil {
+		return err
+	}
+	l := wholelog.Waiting(s.loading, p)
+	if err := s.open(l, from.Offset); err != nil {
+		return err
+	}
+	if !s.Backward {
+		return s.readForward(l)
+	}
+	if s.tooOld(l) {
+		return nil
+	}
+	read := s.readSegments
+	if s.isSearch() {
+		read = s.search
+	}
+	segments := committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
+	if all, err := read(l, segments); !all || err != nil {
+		return err
+	}
+	s.at.Next = min(s.at.Next, s.at.Readable.From)
+	return nil
+}
+
+// tooOld reports whether a page is full of records that are newer than the partition's next batch. That spares a page
+// of a thousand partitions from reading a batch of each.
+func (s *scan) tooOld(l wholelog.Log) bool {
+	if s.isSearch() || !s.selected.full() || s.at.Next <= s.at.Readable.From {
+		return false
+	}
+	newest, ok := committed.BatchTime(l, s.at.Next-1)
+	return ok && !s.selected.admits(s.selected.rank(newest, nil))
+}
+
+// open finds the bounds of the current partition and the position within them.
+func (s *scan) open(l wholelog.Log, offset int64) (err error) {
+	if s.At != nil {
+		if offset, err = committed.Since(l, *s.At, s.Isolation); err != nil {
+			return err
+		}
+	}
+	high := l.HighWatermark() // first, so that records which arrive now do not count as held
+	bounds := committed.Readable(l, s.Isolation)
+	if since := max(s.Since, s.Newer); since > 0 {
+		from, err := committed.Since(l, since, s.Isolation)
+		if err != nil {
+			return err
+		}
+		bounds.From = min(max(bounds.From, from), bounds.To)
+	}
+	if offset > max(high, bounds.To) || s.Backward && offset > bounds.To {
+		offset = bounds.To
+	}
+	offset = max(offset, bounds.From)
+	s.at.Readable, s.at.Held = bounds, max(0, high-bounds.To)
+	s.at.First, s.at.Next, s.at.Opened = offset, offset, true
+	return nil
+}
+
+// mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
+func (s *scan) mayGoOn() bool {
+	if s.isSearch() && !s.Latest && s.selected.full() {
+		return false // other partitions might have newer matches, but looking for them could take minutes
+	}
+	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.ctx.Err() != nil || time.Now().After(s.deadline))
+	return !s.exhausted
+}
+
+// nextBatch moves the reader on and counts what it has read.
+func (s *scan) nextBatch() bool {
+	before := s.reader.Bytes()
+	more := s.reader.NextBatch()
+	s.scanned += s.reader.Bytes() - before
+	return more
+}
+
+// rank returns the rank of the partition's next record, and whether that can be selected.
+func (s *scan) rank(timestamp int64) (int64, bool) {
+	rank := s.selected.rank(timestamp, s.found)
+	return rank, !s.partitionFull() && s.selected.admits(rank)
+}
+
+func (s *scan) partitionFull() bool {
+	return len(s.found) >= s.Records || len(s.found) > 0 && s.foundSize >= s.Bytes
+}
+
+func (s *scan) copy(from *batch.Record) Record {
+	r := copyRecord(s.at.Partition, from, s.reader.Outcome(), s.Cut)
+	if s.Decode && s.decoder != nil {
+		r.DecodedValue = s.decoder.copyDecoded(from, schemaclient.Value, s.Cut)
+		r.DecodedKey = s.decoder.copyDecoded(from, schemaclient.Key, s.Cut)
+	}
+	return r
+}
+
+func (s *scan) keep(record Record, rank int64) {
+	s.found = append(s.found, ranked{record, rank})
+	s.foundSize += record.size()
+}
+
+func (s *scan) readForward(l wholelog.Log) error {
+	span := committed.Span{From: s.at.Next, To: s.at.Readable.To}
+	if s.Until != nil {
+		span.To = min(span.To, *s.Until)
+	}
+	s.reader.Forward(l, span, s.Isolation)
+	var record batch.Record
+	for !s.partitionFull() && s.reader.Rest().Len() > 0 && s.mayGoOn() {
+		s.nextBatch()
+		for s.reader.NextRecord(&record) {
+			rank, ok := s.rank(record.Timestamp)
+			if !ok {
+				s.at.Next = record.Offset
+				return nil
+			}
+			s.keep(s.copy(&record), rank)
+			s.at.Next = record.Offset + 1
+		}
+		if err := s.reader.Err(); errors.Is(err, log.ErrOffsetOutOfRange) {
+			return nil // retention was faster; the next step begins at the new start
+		} else if err != nil {
+			return err
+		}
+		s.at.Next = s.reader.Rest().From
+	}
+	return nil
+}
+
+// readSegments is readBackward for all segments.
+func (s *scan) readSegments(l wholelog.Log, segments []committed.Segment) (more bool, err error) {
+	for _, segment := range segments {
+		if more, err := s.readBackward(l, segment); !more || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// readBackward reads one segment, and reports whether the next older one is to be read too.
+func (s *scan) readBackward(l wholelog.Log, segment committed.Segment) (more bool, err error) {
+	s.reader.Backward(l, segment, s.Isolation)
+	s.reader.SkipOtherKeys(s.Key)
+	for s.reader.Rest().Len() > 0 {
+		if s.partitionFull() || !s.mayGoOn() {
+			return false, nil
+		}
+		s.nextBatch()
+		all := s.findMatches()
+		if err := s.reader.Err(); err != nil {
+			return false, err
+		}
+		if len(s.matches) > 0 && !(s.keepMatches() && all) {
+			return false, nil
+		}
+		s.at.Next = s.reader.Rest().To
+	}
+	return true, nil
+}
+
+// findMatches notes the last matching records of the current batch, and reports whether these are all.
+func (s *scan) findMatches() (all bool) {
+	s.matches, all = s.matches[:0], true
+	var record batch.Record
+	for s.reader.NextRecord(&record) {
+		if !s.wants(&s.matcher, &record) {
+			continue
+		}
+		if len(s.matches) == 2*s.Records {
+			s.matches, all = slices.Delete(s.matches, 0, s.Records), false
+		}
+		s.matches = append(s.matches, match{record.Offset, record.Timestamp})
+	}
+	return all
+}
+
+// wants reports whether a record is searched for. Each goroutine passes a matcher of its own.
+func (s *scan) wants(m *recordmatch.Matcher, r *batch.Record) bool {
+	return (s.Key == nil || r.Key != nil && bytes.Equal(r.Key, s.Key)) && (s.Since == 0 || r.Timestamp >= s.Since) &&
+		m.Match(r)
+}
+
+// keepMatches keeps the matches that can be selected, the newest first, and reports whether the partition is to be
+// read further. A batch can only be decoded from its start, so this takes a second pass, which copies only those.
+func (s *scan) keepMatches() (more bool) {
+	first := len(s.matches)
+	for ; first > 0 && len(s.found)+len(s.matches)-first < s.Records; first-- {
+		if _, ok := s.rank(s.matches[first-1].timestamp); !ok {
+			break
+		}
+	}
+	copies := s.copyMatches(s.matches[first:])
+	first = len(s.matches) - len(copies)
+	for _, record := range slices.Backward(copies) {
+		s.keep(record, s.selected.rank(record.Timestamp, s.found))
+		s.at.Next = record.Offset
+	}
+	if s.Latest { // this partition has had its say, and the others need only be searched for something newer
+		s.at.Next = s.at.Readable.From
+		s.Newer = max(s.Newer, after(s.matches[len(s.matches)-1].timestamp))
+		return false
+	}
+	if first > 0 {
+		s.at.Next = s.matches[first-1].offset + 1
+	}
+	return first == 0
+}
+
+// copyMatches copies matches of the current batch. It drops the oldest while the others overfill a page, because
+// decoded records can be far larger than their batch.
+func (s *scan) copyMatches(matches []match) (copies []Record) {
+	if len(matches) == 0 {
+		return nil
+	}
+	var record batch.Record
+	size := 0
+	for s.reader.Rewind(); s.reader.NextRecord(&record); {
+		if len(matches) == 0 || record.Offset != matches[0].offset {
+			continue
+		}
+		copies, matches = append(copies, s.copy(&record)), matches[1:]
+		for size += copies[len(copies)-1].size(); len(copies) > 1 && size-copies[0].size() > s.Bytes; {
+			size -= copies[0].size()
+			copies = slices.Delete(copies, 0, 1)
+		}
+	}
+	return copies
+}
+
+// after returns the next timestamp, unless there is none.
+func after(timestamp int64) int64 { return max(timestamp, timestamp+1) }

@@ -1,0 +1,126 @@
+package recordview
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/recordmatch"
+	"gregor/broker/internal/storage/committed"
+)
+
+// The limits of one step on one broker. A batch that has been begun is finished.
+const (
+	// MaxRecords is the most records that a page or a step of a search can have.
+	MaxRecords = 1000
+	// MaxPageBytes limits their keys, values and headers together. The first record may exceed it.
+	MaxPageBytes = 4 << 20
+	// MaxValueBytes is the longest value that can be read.
+	MaxValueBytes = 32 << 20
+
+	maxScanBytes = 1 << 30
+	stepTime     = time.Second
+)
+
+// askStep reads from the partitions that one broker leads.
+const askStep = relay.Question[stepRequest, stepResult]("records.step")
+
+// askFilteredStep is askStep with a Filter. It has its own name, because a broker that does not know filters would
+// ignore it and return records that do not match.
+const askFilteredStep = relay.Question[stepRequest, stepResult]("records.step.filtered")
+
+type position struct {
+	Partition int32
+	Offset    int64
+}
+
+type stepRequest struct {
+	Topic      string
+	Partitions []position // in the order in which they get their turn
+	At         *int64     // a timestamp that replaces the offsets
+	Until      *int64     // an offset before which a forward read ends
+	Backward   bool
+	Isolation  committed.Isolation
+	Live       bool // do not wait for syncs
+	Decode     bool // see Source
+
+	Filter recordmatch.Filter `json:",omitzero"` // only records that meet it; needs Backward
+
+	Key    []byte // only records with this key, unless it is nil; needs Backward
+	Since  int64  // only records with this timestamp or a later one, unless it is 0
+	Latest bool   // only the last record of each partition, and of these the newest
+	Newer  int64  // with Latest, only a record with this timestamp or a later one is of interest
+
+	Records, Bytes, Cut int
+	ScanBytes           int64
+}
+
+// isSearch reports whether the step looks for certain records, and so may read much and return little.
+func (in *stepRequest) isSearch() bool { return in.Key != nil || !in.Filter.Empty() }
+
+// compile returns the matcher of a filter that a client has sent.
+func compile(f recordmatch.Filter) (recordmatch.Matcher, error) {
+	matcher, err := recordmatch.Compile(f)
+	if err != nil {
+		return matcher, kafkaerr.New(kerr.InvalidRequest, "%v", err)
+	}
+	return matcher, nil
+}
+
+// check refuses what no broker asks for, and lowers the sizes to their limits.
+func (in *stepRequest) check() error {
+	switch {
+	case in.Records < 1 || in.Records > MaxRecords:
+		return kafkaerr.New(kerr.InvalidRequest, "the limit is %d; it must be from 1 to %d", in.Records, MaxRecords)
+	case in.Cut < 1 || in.Cut > MaxValueBytes:
+		return kafkaerr.New(kerr.InvalidRequest, "the cut is %d; it must be from 1 to %d", in.Cut, MaxValueBytes)
+	case in.isSearch() && !in.Backward:
+		return kafkaerr.New(kerr.InvalidRequest, "a search must read backward")
+	case len(api.Duplicates(in.Partitions, func(at *position) int32 { return at.Partition })) > 0:
+		return kafkaerr.New(kerr.InvalidRequest, "a partition is named twice")
+	}
+	in.Bytes, in.ScanBytes = min(in.Bytes, MaxPageBytes), min(in.ScanBytes, maxScanBytes)
+	return nil
+}
+
+type stepResult struct {
+	Records    []ranked
+	Partitions []progress
+	Bytes      int64 // as stored
+	Busy       time.Duration
+	Exhausted  bool // the step has reached its limit of time or bytes
+	NotJSON    bool // see recordmatch.Matcher.NotJSON
+}
+
+// progress is what a step did in one partition.
+type progress struct {
+	Partition   int32
+	Readable    committed.Span // narrowed by Since and Newer
+	Held        int64          // the offsets from Readable.To to the high watermark
+	First, Next int64          // the positions before and after the step
+	Opened      bool           // the fields above are set
+	Code        int16
+	Message     string
+}
+
+func (p *progress) fail(err error) {
+	p.Code, p.Message = kafkaerr.Code(err), kafkaerr.Of(err).Description
+	if message := kafkaerr.Message(err); message != nil {
+		p.Message = *message
+	}
+}
+
+// failed returns the progress of partitions that could not be opened.
+func failed(partitions []position, err error) []progress {
+	out := make([]progress, len(partitions))
+	for i, at := range partitions {
+		out[i].Partition = at.Partition
+		out[i].fail(err)
+	}
+	return out
+}
+
+func (p *progress) err() error { return relay.ErrorOf(p.Code, &p.Message) }

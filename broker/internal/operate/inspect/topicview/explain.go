@@ -1,0 +1,164 @@
+package topicview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/mirrorview"
+	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/broker/internal/replication/replica"
+)
+
+// Explain says why the segments of a topic are still there. It needs DESCRIBE and DESCRIBE_CONFIGS on the topic.
+func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) {
+	set := partitionSet{Topic: q.Name}
+	if q.Partition != nil {
+		set.Numbers = []int32{*q.Partition}
+	}
+	partitions, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, set)
+	if err == nil {
+		err = c.Request().Check(api.DescribeConfigs, api.Topic(q.Name))
+	}
+	if err != nil {
+		return Explanation{}, err
+	}
+
+	var held txnview.Report
+	var mirror []string
+	e, scope := Explanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
+	if err := relay.Together(
+		func() error { return e.addPlans(ctx, c, partitions) },
+		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
+		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
+	); err != nil {
+		return Explanation{}, err
+	}
+	e.Transactions = held.Transactions
+	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
+	e.summarize(held)
+	e.Summary = slices.Insert(e.Summary, 0, mirror...)
+	return e, nil
+}
+
+// chooseLargest returns the partitions to explain, and counts the others as omitted.
+func (e *Explanation) chooseLargest(ctx context.Context, c relay.Caller, all []Partition) ([]Partition, error) {
+	silent, err := askLeaders(ctx, c, e.Topic, all)
+	e.Silent = relay.JoinUnreachable(e.Silent, silent)
+	slices.SortStableFunc(all, func(a, b Partition) int { return cmp.Compare(b.figures().Bytes, a.figures().Bytes) })
+	for _, p := range all[MaxExplained:] {
+		e.Omitted.Partitions++
+		e.Omitted.Bytes += p.figures().Bytes
+	}
+	chosen := all[:MaxExplained]
+	slices.SortFunc(chosen, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	return chosen, err
+}
+
+func (e *Explanation) addPlans(ctx context.Context, c relay.Caller, partitions []Partition) (err error) {
+	if len(partitions) > MaxExplained {
+		if partitions, err = e.chooseLargest(ctx, c, partitions); err != nil {
+			return err
+		}
+	}
+	reachable := slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool {
+		return slices.ContainsFunc(e.Silent, func(s relay.Unreachable) bool { return s.Broker == p.Leader })
+	})
+	plans, silent, err := askByLeader(ctx, c, segmentsQuestion, e.Topic, reachable)
+	e.Silent = relay.JoinUnreachable(e.Silent, silent)
+	for _, p := range partitions {
+		plan := newPlan(p.Partition, p.Leader)
+		switch i := slices.IndexFunc(plans, func(plan PartitionPlan) bool { return plan.Partition == p.Partition }); {
+		case i >= 0:
+			plan = plans[i]
+		case p.Leader == replica.NoLeader:
+			plan.warn("It has no leader, so its segments are not known.")
+		default:
+			plan.warn("Its leader, broker %d, did not answer.", p.Leader)
+		}
+		e.Partitions = append(e.Partitions, plan)
+	}
+	return err
+}
+
+// maxWarnings is the number of different warnings that the summary repeats from the partitions.
+const maxWarnings = 3
+
+// summarize puts what is wrong first, then what happens next, then the rules.
+func (e *Explanation) summarize(held txnview.Report) {
+	e.Summary = e.warnings()
+	if len(held.Transactions) > 0 {
+		e.Summary = append(e.Summary, held.Summary...)
+	}
+	if next := e.nextToChange(); next != nil {
+		for _, sentence := range next.Summary {
+			e.Summary = append(e.Summary, fmt.Sprintf("Partition %d: %s", next.Partition, sentence))
+		}
+		e.Summary = append(e.Summary, next.Policy...)
+		differs := func(p PartitionPlan) bool { return len(p.Policy) > 0 && !slices.Equal(p.Policy, next.Policy) }
+		if i := slices.IndexFunc(e.Partitions, differs); i >= 0 {
+			e.Summary = append(e.Summary, fmt.Sprintf("These are the settings on broker %d; those on broker %d differ.",
+				next.Leader, e.Partitions[i].Leader))
+		}
+	}
+	if len(held.Transactions) == 0 {
+		e.Summary = append(e.Summary, held.Summary...)
+	}
+	if e.Omitted.Partitions > 0 {
+		e.Summary = append(e.Summary, fmt.Sprintf(
+			"This covers the %d largest partitions, and leaves out %s with %s. Name a partition to see it.",
+			MaxExplained, prose.Count(e.Omitted.Partitions, "partition"), prose.Bytes(e.Omitted.Bytes)))
+	}
+}
+
+// warnings returns the first warnings of the partitions, each of them once.
+func (e *Explanation) warnings() (sentences []string) {
+	var order []string
+	partitions := make(map[string][]int32)
+	for _, p := range e.Partitions {
+		for _, w := range p.Warnings {
+			if partitions[w] = append(partitions[w], p.Partition); len(partitions[w]) == 1 {
+				order = append(order, w)
+			}
+		}
+	}
+	for _, w := range order[:min(len(order), maxWarnings)] {
+		subject := fmt.Sprintf("Partition %d", partitions[w][0])
+		if others := len(partitions[w]) - 1; others > 0 {
+			subject += " and " + prose.Count(others, "other")
+		}
+		sentences = append(sentences, subject+": "+w)
+	}
+	if rest := len(order) - maxWarnings; rest > 0 {
+		sentences = append(sentences, fmt.Sprintf("The partitions have %s.", prose.Count(rest, "more warning")))
+	}
+	return sentences
+}
+
+// nextToChange returns the partition that loses a segment first, or else the largest. It is nil if none is known.
+func (e *Explanation) nextToChange() (next *PartitionPlan) {
+	goesAt := func(p *PartitionPlan) int64 {
+		switch oldest := p.Segments[0]; {
+		case oldest.Due:
+			return 0
+		case oldest.ExpiresAt.IsZero():
+			return lastTime + 1
+		default:
+			return oldest.ExpiresAt.UnixMilli()
+		}
+	}
+	for i := range e.Partitions {
+		p := &e.Partitions[i]
+		if len(p.Segments) == 0 {
+			continue
+		}
+		if next == nil || goesAt(p) < goesAt(next) || goesAt(p) == goesAt(next) && p.Bytes > next.Bytes {
+			next = p
+		}
+	}
+	return next
+}

@@ -1,0 +1,110 @@
+package topicview
+
+import (
+	"time"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/log"
+)
+
+// Question is Explain for clients, who may put it to any broker.
+const Question = relay.Question[Query, Explanation]("explain.topic")
+
+// Query names what to explain.
+type Query struct {
+	Name      string `json:"name"`
+	Partition *int32 `json:"partition,omitempty"` // nil for the MaxExplained largest
+}
+
+// The limits of an explanation.
+const (
+	MaxExplained = 16 // partitions
+	// MaxSegments is the number of segments that are listed one by one. It is shared among the partitions of a leader.
+	MaxSegments = 200
+)
+
+// Explanation says why the segments of a topic are still there and when they will go, if nothing more is written.
+type Explanation struct {
+	Topic      string          `json:"topic"`
+	Summary    []string        `json:"summary"`
+	Partitions []PartitionPlan `json:"partitions"`
+	// Omitted is the partitions beyond MaxExplained.
+	Omitted Omitted `json:"omitted"`
+	// Transactions hold back the read_committed consumers of the topic.
+	Transactions []txnview.Transaction `json:"transactions"`
+	Silent       []relay.Unreachable   `json:"silent_brokers"`
+}
+
+// Omitted sums up partitions that are not explained.
+type Omitted struct {
+	Partitions int   `json:"partitions"`
+	Bytes      int64 `json:"size_bytes"`
+}
+
+// PartitionPlan is what will happen to the leader's log of one partition. Followers apply the same rules to their own.
+type PartitionPlan struct {
+	Partition int32 `json:"partition"`
+	Leader    int32 `json:"leader"`
+	// Warnings name what keeps data for longer than the settings suggest, or why nothing is known.
+	Warnings []string `json:"warnings"`
+	// Policy puts the settings in effect on the leader into words, and says where they come from.
+	Policy []string `json:"policy"`
+	// Summary says what happens next.
+	Summary    []string         `json:"summary"`
+	Bytes      int64            `json:"size_bytes"`
+	NextCheck  time.Time        `json:"next_retention_check,omitzero"`
+	Compaction *Compaction      `json:"compaction,omitempty"`
+	Segments   []Segment        `json:"segments"` // the oldest first
+	Deleted    []DeletedSegment `json:"deleted_segments"`
+}
+
+// Compaction is the state of a compacted partition.
+type Compaction struct {
+	State      maintenance.CompactionState `json:"state"`
+	FirstDirty int64                       `json:"first_dirty_offset,string"`
+	DirtyBytes int64                       `json:"dirty_bytes"`
+	DirtyRatio float64                     `json:"dirty_ratio"`
+}
+
+// Segment is one segment, or the sum of those that are not listed.
+type Segment struct {
+	Count  int       `json:"count"`
+	Base   int64     `json:"base_offset,string"`
+	Next   int64     `json:"next_offset,string"` // the first offset after it
+	Bytes  int64     `json:"size_bytes"`
+	Newest time.Time `json:"newest_timestamp,omitzero"`
+	Active bool      `json:"active"`
+	// Reason is the verdict of retention. It is empty if Count is above 1.
+	Reason log.Verdict `json:"reason,omitempty"`
+	// Due reports that the next retention check deletes it. If not, ExpiresAt is when retention.ms lets it go, if ever.
+	Due       bool      `json:"due"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	// Compaction is empty unless the topic is compacted and the cleaner works.
+	Compaction Stage `json:"compaction,omitempty"`
+	// Text says all of that in a few sentences.
+	Text string `json:"text"`
+}
+
+// Stage is how far a segment is on its way to being compacted.
+type Stage string
+
+// The stages, in the order in which a segment passes them.
+const (
+	StageActive   Stage = "active"
+	StageUnstable Stage = "last_stable_offset"
+	StageLag      Stage = "min_compaction_lag"
+	StageDirty    Stage = "dirty"
+	StageClean    Stage = "clean"
+)
+
+// DeletedSegment is a segment that is deleted but still uses disk space, or the sum of those that are not listed.
+type DeletedSegment struct {
+	Count     int       `json:"count"`
+	Base      int64     `json:"base_offset,string"`
+	Bytes     int64     `json:"size_bytes"`
+	RemovedAt time.Time `json:"removed_at"`
+	Read      bool      `json:"being_read"`
+	Text      string    `json:"text"`
+}

@@ -1,0 +1,98 @@
+package integration_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/quota"
+	"gregor/log/batch"
+)
+
+func TestSearchByTextFieldHeaderAndBinaryKey(t *testing.T) {
+	f := startRecordPages(t, 1)
+	f.Post(topicPath+"/records", `{"records": [
+		{"key": "+/8=", "key_encoding": "base64", "value": "v0"},
+		{"value": "v1", "headers": [{"key": "source", "value": "web"}]},
+		{"value": {"user":{"id":18446744073709551615}}},
+		{"value": {"user":{"id":18446744073709551614}}},
+		{"key": "k", "value": null}]}`).Want(200)
+	for query, want := range map[string]string{
+		"key=fb+ff&key_encoding=hex": "v0", "key=+/8=&key_encoding=base64": "v0", "text=v": "v1 v0",
+		"text=V&ignore_case&latest": "v1", "header=source": "v1", "header=source=web&text=v": "v1", "text=v&key=k": "",
+		"field=user.id=18446744073709551615": `{"user":{"id":18446744073709551615}}`, "field=user&field=absent": "",
+	} {
+		f.want(query+" "+f.walk(query).values(), query+" "+want)
+	}
+	f.want(f.read("text=absent").Summary, "No record matches.")
+	f.Get(topicPath+"/records?field=absent").Want(200, "No JSON value matches.", "not searched for fields")
+	for query, want := range map[string]string{
+		"text=": "is empty", "field=a%3E1": "no other comparisons", "key=f&key_encoding=hex": "hexadecimal",
+		"key=a&key_encoding=utf16": "must be one of", "text=" + strings.Repeat("a", 1025): "shorten it",
+	} {
+		f.Get(topicPath+"/records?"+query).Want(400, want)
+	}
+
+	// The form sends its blank fields too.
+	p := f.Get("/topics/t?key=&text=v&field=&header=&key_encoding=&since=&limit=1").Want(200, `name="text" value="v"`)
+	f.want(append(shown(p), shown(f.follow(p, "Continue the search"))...), "[v1 v0]")
+	f.follow(p, "Clear the search").Without("Matching records")
+	f.Get("/topics/t?field=%22%3E%3Cimg+x").Want(400, "no other comparisons", `value="&#34;&gt;&lt;img x"`).
+		Without("<img x")
+	f.Get("/topics/t?field=absent").Want(200, "not searched for fields", " data-gaps>")
+	f.Get("/topics/t?key=&text=&since=1h").Want(400, "nothing to search for")
+}
+
+func TestSearchInEveryFormatAndCodec(t *testing.T) {
+	f := startRecordPages(t, 1)
+	var want []string
+	for i, format := range []string{"0.9.0", "0.10.0", "3.0"} {
+		magic := byte(i)
+		f.want(f.kafka.SetTopicConfig("t", "message.format.version", format), 0)
+		for _, codec := range []batch.Codec{batch.None, batch.Gzip, batch.Snappy, batch.LZ4, batch.Zstd} {
+			match := fmt.Sprintf(`{"magic":%d,"codec":%d,"wanted":true}`, magic, codec)
+			records := []kafkatest.Record{at(1, "k", "{}"), at(1, "k", match), at(1, "k", `{"wanted":false}`)}
+			switch {
+			case magic == 2:
+				f.want(f.kafka.Produce("t", 0, kafkatest.Batch(t, codec, records...)).ErrorCode, 0)
+			case codec == batch.Zstd:
+				continue
+			default:
+				req := kafkatest.ProduceRequest("t", 0, -1, kafkatest.MessageSet(t, magic, codec, records...))
+				f.want(kafkatest.Do[*kmsg.ProduceResponse](f.kafka, 2, req).Topics[0].Partitions[0].ErrorCode, 0)
+			}
+			want = append([]string{match}, want...)
+		}
+	}
+	for _, query := range []string{"field=wanted=true", "text=true&limit=1"} {
+		f.want(f.walk(query).values(), strings.Join(want, " "))
+	}
+	f.want(f.read("header=h").Summary, "No record matches.")
+}
+
+func TestASearchThatStopsAtItsLimitRemembersWhatItCouldNotRead(t *testing.T) {
+	f := startRecordPages(t, 1)
+	for _, value := range []string{"{}", "{}", "binary"} {
+		f.write(0, at(1, "k", value))
+	}
+	f.kafka.SetQuota(relay.ConsoleClientID, quota.Consume, 1) // which leaves each step one batch
+	caller := brokertest.Part[*relay.Registry](f.Broker).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+	q := recordview.SearchQuery{Source: recordview.Source{Topic: "t", Cut: 10}, Limit: 9}
+	q.Filter.Fields = [][]byte{[]byte("a")}
+	for _, want := range []string{"covered 33%", "covered 66%", "have been searched"} {
+		found, err := recordview.Search(t.Context(), caller, q)
+		brokertest.Must(t, err)
+		if !strings.Contains(found.Summary, want) || !found.NotJSON || found.Complete != (found.Next == "") {
+			t.Fatalf("got %+v, want %q", found, want)
+		}
+		q.After = found.Next
+	}
+}

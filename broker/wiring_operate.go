@@ -1,0 +1,167 @@
+package broker
+
+import (
+	"context"
+	"sync/atomic"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/operate/console"
+	"gregor/broker/internal/operate/inspect"
+	"gregor/broker/internal/operate/monitoring"
+	"gregor/broker/internal/tiered/status"
+)
+
+// inspectionParts holds what the console and the commands get their answers from.
+type inspectionParts struct {
+	questions     *relay.Registry
+	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
+	tiered        *status.Reporter
+	searchedBytes atomic.Int64 // read by searches for records
+}
+
+// newMonitor returns nil if there is no metrics listener.
+func (b *Broker) newMonitor() *monitoring.Server {
+	if b.conf.MetricsListener == "" {
+		return nil
+	}
+	return monitoring.New(monitoring.Config{
+		Address:   b.conf.MetricsListener,
+		MaxSeries: int(b.conf.MetricsMaxSeries),
+		Version:   b.version,
+		Logger:    b.logger,
+		Now:       b.clock.Now,
+	})
+}
+
+// openMonitor binds the listener for metrics and health checks, if there is one.
+func (b *Broker) openMonitor(context.Context, *services) error {
+	if b.monitor == nil {
+		return nil
+	}
+	return b.monitor.Listen()
+}
+
+// countsTraffic reports whether anything reads the traffic counters of topics.
+func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.Address != "" }
+
+// startInspection answers what the console, the commands and other brokers ask.
+func (b *Broker) startInspection(ctx context.Context, s *services) error {
+	questions := b.newRelay()
+	b.router.Add(questions.Routes()...)
+	s.inspection.tiered = &status.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
+		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
+	b.checks.Add(s.inspection.tiered.Problems)
+	recorder := inspect.Register(questions, inspect.Parts{
+		NodeID:        b.store.NodeID,
+		ClusterID:     b.ClusterID(),
+		Version:       b.version,
+		Settings:      b.settings.Current,
+		Now:           b.clock.Now,
+		MachineNow:    b.now,
+		Problems:      b.checks.Problems,
+		Cluster:       b.cluster,
+		Quorum:        b.quorumStatus(),
+		Leaders:       b.newPeerPool(),
+		Listeners:     b.listeners,
+		Connections:   b.server.Connections,
+		Quotas:        b.quotas,
+		Audit:         b.audit,
+		ACLs:          s.acls,
+		Catalog:       b.replicas.Catalog(),
+		FS:            b.fs,
+		Dirs:          b.store.Dirs,
+		Disks:         s.storage.disks,
+		Maintenance:   b.maintenance,
+		Tiered:        s.inspection.tiered,
+		Archiver:      s.storage.archiver,
+		Delivery:      s.records.delivery,
+		Unfinished:    s.records.unfinished,
+		Losses:        s.records.losses,
+		KeyIndexes:    s.storage.keyIndexes,
+		SearchedBytes: &s.inspection.searchedBytes,
+		Groups:        s.coordinators.groups,
+		Transactions:  s.coordinators.txns,
+	})
+	if recorder != nil {
+		b.onStop(recorder.Stop)
+	}
+	s.controlPlane.moves.Register(questions)
+	s.registry.Register(questions)
+	s.records.unfinished.Register(questions)
+	s.tiered.service.Register(questions)
+	if b.conf.InCluster() { // delayed delivery asks other brokers too
+		s.records.deliveryState.Register(questions)
+		s.records.delivery.Register(questions)
+	}
+	if b.monitor != nil {
+		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
+	}
+	s.inspection.questions = questions
+	testhook.Visit(ctx, &questions, &recorder)
+	return nil
+}
+
+// openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be
+// open, since they read these certificates with their own.
+func (b *Broker) openHTTP(s *services) error {
+	return b.http.Open(b.settings.Subscribe, console.Config{
+		Settings:     b.settings.Current,
+		Certificates: b.listeners.TLS(),
+		Users:        b.listeners.SASL().Users(),
+		Relay:        s.inspection.questions,
+		Routes:       console.Routes,
+		Audit:        b.audit,
+		Logger:       b.logger,
+		Now:          b.now,
+	})
+}
+
+// attachMonitor gives the metrics their sources, and reports the broker as started.
+func (b *Broker) attachMonitor(s *services) {
+	if b.monitor == nil {
+		return
+	}
+	groups, txns := s.coordinators.groups, s.coordinators.txns
+	b.monitor.Attach(monitoring.Sources{
+		Catalog:       b.replicas.Catalog(),
+		Cluster:       b.cluster,
+		Dirs:          b.store.Dirs,
+		Telemetry:     s.server.telemetry.Clients,
+		Peers:         b.newPeerClient(),
+		Network:       b.server.Stats,
+		Listeners:     b.listeners.Stats,
+		Certificates:  b.listeners.TLS().Stats,
+		Cleaner:       b.maintenance.CleanerStats,
+		Storage:       b.fs.Report,
+		ScheduledRuns: b.maintenance.ScheduledRuns,
+		Disks:         s.storage.disks.Stats,
+		Scrub:         s.storage.scrubber.Stats,
+		Tiered:        s.inspection.tiered,
+		Archive:       s.storage.archiver.Stats,
+		KeyIndexes:    s.storage.keyIndexes.Stats,
+		Registry:      s.registry,
+		SearchedBytes: s.inspection.searchedBytes.Load,
+		Conversions:   b.conversions.Stats,
+		DeadLetters:   s.records.deadLetters.Stats,
+		Losses:        s.records.losses.All,
+		Delivery:      s.records.delivery.Stats,
+		Mirror:        s.mirror.Stats,
+		ShareFetches:  s.records.shareFetches.Stats,
+		IsController:  b.store.Controller.Seated,
+		Controller:    s.controlPlane.member.ControllerStats,
+		Moves:         s.controlPlane.moves,
+		Quorum:        b.quorumStatus(),
+		Following:     s.replication.fetchers.Stats,
+		ISRChanges:    b.replicas.ISRChanges,
+		ACLs:          s.acls.Len,
+		Denials:       b.audit.DenialCounts,
+		Clocks:        b.clock.Offsets,
+		Problems:      b.checks.Problems,
+		Replicas:      s.inspection.replicas,
+		Liveness:      s.replication.heartbeats,
+		Groups:        groups.ForEach,
+		ShareOffsets:  groups.ShareOffsets,
+		Loading:       func() int { return groups.Loading() + txns.Loading() },
+	})
+}
