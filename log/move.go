@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
+	"gregor/internal/pacing"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )
@@ -28,7 +28,7 @@ type Move struct {
 	lost error
 
 	rate  func() int64 // see SetRate
-	paced time.Time    // when pace last returned
+	pacer pacing.Pacer
 }
 
 // segmentCopy is how far a segment was copied.

@@ -23,11 +23,11 @@ func TestMoveRate(t *testing.T) {
 			return time.Since(start)
 		}
 		rate.Store(10)
-		if got, want := copyTo("/limited"), time.Duration(l.Size())*time.Second/10; got != want {
+		if got, want := copyTo("/limited"), time.Duration(l.Size())*time.Second/10; got.Round(time.Millisecond) != want {
 			t.Errorf("the copy took %v, want %v", got, want)
 		}
 		time.AfterFunc(time.Millisecond, func() { rate.Store(math.MaxInt64) })
-		if got := copyTo("/lifted"); got > rateCheckInterval {
+		if got := copyTo("/lifted"); got > time.Second {
 			t.Errorf("the copy took %v although the limit was lifted", got)
 		}
 	})

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"gregor/internal/backoff"
 )
 
 const (
@@ -17,24 +19,24 @@ const (
 // acceptLoop accepts until the server stops. It never gives up on an error of Accept, since most pass (too many open files).
 func (s *Server) acceptLoop(l listener) {
 	defer s.running.Done()
-	backoff := acceptBackoffMin
+	var retry backoff.Backoff
 	for {
 		nc, err := l.Accept()
 		switch {
 		case err == nil:
-			backoff = acceptBackoffMin
+			retry.Reset()
 			if !s.admit(nc, l) {
 				return
 			}
 		case s.stopping.Load() || errors.Is(err, net.ErrClosed):
 			return
 		default:
-			s.log.Error("accept failed, trying again", "listener", l.name, "addr", l.Addr().String(), "error", err, "backoff", backoff,
+			delay := retry.Next(acceptBackoffMin, acceptBackoffMax)
+			s.log.Error("accept failed, trying again", "listener", l.name, "addr", l.Addr().String(), "error", err, "backoff", delay,
 				"fix", "if files ran out, raise the limit of open files (ulimit -n)")
-			if !s.pause(backoff) {
+			if !s.pause(delay) {
 				return
 			}
-			backoff = min(2*backoff, acceptBackoffMax)
 		}
 	}
 }

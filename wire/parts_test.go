@@ -178,7 +178,7 @@ func TestAcceptBacksOff(t *testing.T) {
 		if n := len(f.times); n < 15 || n > 20 { // 5 ms, 10 ms … 640 ms, then every second
 			t.Errorf("%d attempts in 10 s", n)
 		}
-		if d := f.times[1].Sub(f.times[0]); d != acceptBackoffMin {
+		if d := f.times[1].Sub(f.times[0]); d > acceptBackoffMin || d < acceptBackoffMin/2 {
 			t.Errorf("first pause %v", d)
 		}
 	})

@@ -106,7 +106,11 @@ func (d *Dir) checkpoint() error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	d.moved.armed.Store(false) // what moves from here on is seen below or arms again
-	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk, recoveryPoints, highWatermarks, logStarts, cleanOffsets))
+	err := d.writeCheckpoints(d.collect(d.checkpoints.onDisk, recoveryPoints, highWatermarks, logStarts, cleanOffsets))
+	if d.opts.Checkpointed != nil {
+		d.opts.Checkpointed(d.opts.Dir, err)
+	}
+	return err
 }
 
 // writeCheckpoints makes set the content of the files. The caller holds checkpoints.

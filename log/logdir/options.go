@@ -61,6 +61,9 @@ type Options struct {
 
 	// Offline is log.Options.Offline of each log. A Set also calls it when it has opened such a log again.
 	Offline func()
+	// Checkpointed, if set, is told the result of each attempt to bring all checkpoints of a directory up to date. It
+	// must not block.
+	Checkpointed func(dir string, err error)
 
 	Logger   *slog.Logger     // nil: discard
 	Now      func() time.Time // nil: time.Now

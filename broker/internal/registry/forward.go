@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
+	"gregor/internal/backoff"
 )
 
 const (
@@ -53,7 +54,8 @@ func withView[T any](
 func atLeader[T any](
 	ctx context.Context, s *store.Store, repeatable bool, ask func(leader int32) (reply[T], error),
 ) (none T, failure error) {
-	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+	var retry backoff.Backoff
+	for {
 		again := true
 		if leader, err := s.Leader(); err != nil {
 			failure = model.NoLeader.Errorf("%v", err)
@@ -68,7 +70,7 @@ func atLeader[T any](
 		} else {
 			return r.Value, nil
 		}
-		if !again || ctxtime.Sleep(ctx, backoff) != nil {
+		if !again || ctxtime.Sleep(ctx, retry.Next(firstBackoff, maxBackoff)) != nil {
 			return none, failure
 		}
 	}

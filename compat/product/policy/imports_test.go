@@ -11,9 +11,9 @@ import (
 func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
-		"wire":     {"wire", "internal/budget", "internal/deferred"},
+		"wire":     {"wire", "internal/backoff", "internal/budget", "internal/deferred"},
 		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/openfile", "internal/recordhook", "internal/syserr",
-			"internal/tierlog"},
+			"internal/pacing", "internal/tierlog"},
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 

@@ -131,7 +131,7 @@ func (r *run) whyTakeBack(v *view, m *move, p *Partition) string {
 	}
 	for _, id := range without(p.Adding, p.ISR...) {
 		switch usage, described := v.usage[id]; {
-		case v.lasted(r.unfit, id, r.settings.patience()):
+		case v.lasted(r.unfit, id, r.settings.gracePeriod()):
 			return fmt.Sprintf("broker %d has failed", id)
 		case v.live[id].Fit && slices.Contains(p.Offline, id):
 			r.failed[id] = v.now

@@ -33,7 +33,7 @@ type plan struct {
 // updatePlan drops a plan that is out of date, and makes one if there is work.
 func (r *run) updatePlan(ctx context.Context, v *view) {
 	gone := where(r.state.Gone, func(id int32) bool {
-		return v.replicas[id] > 0 && v.lasted(r.absent, id, r.settings.patience())
+		return v.replicas[id] > 0 && v.lasted(r.absent, id, r.settings.gracePeriod())
 	})
 	kind := Balance
 	if len(gone) > 0 {
@@ -69,7 +69,7 @@ func (r *run) targets(v *view) (ids []int32) {
 
 // hold reports whether no move may start now, and why if that is worth showing.
 func (r *run) hold(v *view) (held bool, why string) {
-	quiet := r.settings.patience()
+	quiet := r.settings.gracePeriod()
 	if r.plan.kind == Balance {
 		quiet = r.settings.interval
 	}
@@ -120,7 +120,7 @@ func (r *run) setObstacle(text string) {
 func (r *run) readForPlan(ctx context.Context, v *view, partitions []placement.ID) (brokers []placement.Broker, ok bool) {
 	r.readDisks(ctx, v, partitions)
 	for _, b := range r.brokers {
-		if _, mute := r.mute[b.ID]; mute && !v.lasted(r.mute, b.ID, r.settings.patience()) {
+		if _, mute := r.mute[b.ID]; mute && !v.lasted(r.mute, b.ID, r.settings.gracePeriod()) {
 			return nil, false
 		}
 		closed := !r.takesReplicas(v, b.ID) || v.usage[b.ID].Closed
@@ -188,7 +188,7 @@ func (r *run) planReplacement(ctx context.Context, v *view) {
 		reason := fmt.Sprintf("broker %s is gone", join(without(m.From, m.To...), " and broker "))
 		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: Replace, Reason: reason})
 	}
-	r.plan.next = v.now.Add(r.settings.patience())
+	r.plan.next = v.now.Add(r.settings.gracePeriod())
 	var causes []string
 	if unplaced > 0 {
 		causes = append(causes, fmt.Sprintf("no other broker is free to take %s or has the disk space, so add a broker",

@@ -54,8 +54,8 @@ func settingsOf(conf *config.Server, foundedOnQuorum bool) (s settings) {
 	return s
 }
 
-// patience is how long a trouble may be a passing one, such as a restart or the pause between two requests of a tool.
-func (s settings) patience() time.Duration {
+// gracePeriod is how long a fault must last before the planner acts on it.
+func (s settings) gracePeriod() time.Duration {
 	if s.replaceAfter > 0 {
 		return min(time.Minute, s.replaceAfter/2)
 	}
@@ -64,7 +64,7 @@ func (s settings) patience() time.Duration {
 
 // idleInterval is how often the partitions are looked at while nothing moves and no broker changes.
 func (s settings) idleInterval() time.Duration {
-	interval := s.patience() / 6
+	interval := s.gracePeriod() / 6
 	if s.balance {
 		return min(interval, s.interval/2)
 	}

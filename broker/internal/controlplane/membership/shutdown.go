@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
+	"gregor/internal/backoff"
 )
 
 // Shutdown configures the controlled shutdown.
@@ -124,7 +125,7 @@ func (m *Member) prepareTransfer(ctx context.Context) (led []*replica.Partition)
 func (m *Member) askWithRetries(ctx context.Context) (remaining map[*replica.Partition]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	backoff := firstBackoff
+	var retry backoff.Backoff
 	for attempt := int32(1); ; attempt++ {
 		// In a rolling restart the controller may just have stopped. The election must not use up the attempts.
 		controller := m.awaitController(ctx)
@@ -135,10 +136,9 @@ func (m *Member) askWithRetries(ctx context.Context) (remaining map[*replica.Par
 		if err == nil && !m.hasSuccessor(remaining) || attempt == m.shutdown.Attempts || ctx.Err() != nil {
 			return remaining, err
 		}
-		waiting, cancel := context.WithTimeout(ctx, min(backoff, m.shutdown.MaxBackoff))
+		waiting, cancel := context.WithTimeout(ctx, retry.Next(firstBackoff, m.shutdown.MaxBackoff))
 		poll(waiting, func() bool { return m.cluster.Snapshot().Controller != controller })
 		cancel()
-		backoff = min(2*backoff, askLimit)
 	}
 }
 

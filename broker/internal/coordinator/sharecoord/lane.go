@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/internal/backoff"
 )
 
 // The delay before a retry doubles from minBackoff to maxBackoff.
@@ -55,7 +56,7 @@ type lane struct {
 
 	id       string
 	inFlight []*attempt // oldest first
-	backoff  time.Duration
+	backoff  backoff.Backoff
 }
 
 func (l *lane) run() {
@@ -127,7 +128,8 @@ func (l *lane) settle(r sharestate.Reply) {
 	for _, c := range l.inFlight[0].calls {
 		c.done(r)
 	}
-	l.inFlight, l.backoff = slices.Delete(l.inFlight, 0, 1), 0
+	l.inFlight = slices.Delete(l.inFlight, 0, 1)
+	l.backoff.Reset()
 }
 
 func (l *lane) isTransient(err *kerr.Error) bool {
@@ -144,8 +146,7 @@ func (l *lane) isTransient(err *kerr.Error) bool {
 // calls that have run out of time.
 func (l *lane) retry(cause sharestate.Reply) {
 	c := l.client
-	l.backoff = min(max(2*l.backoff, minBackoff), maxBackoff)
-	_ = ctxtime.Sleep(c.ctx, l.backoff)
+	_ = ctxtime.Sleep(c.ctx, l.backoff.Next(minBackoff, maxBackoff))
 	var calls, expired []call
 	for _, a := range l.inFlight {
 		calls = append(calls, a.calls...)

@@ -80,10 +80,12 @@ func (p *promotion) attempt(ctx context.Context) error {
 		if err := r.copyFinally(ctx, p.mirroring, len(p.named) == 0); err != nil {
 			return err
 		}
-		if p.decided = r.clash != nil; p.decided {
+		if r.clash != nil {
+			p.decided = true
 			return r.clash
 		}
-		if p.decided = len(r.differences) > 0 && !p.acceptsOffsets; p.decided {
+		if len(r.differences) > 0 && !p.acceptsOffsets {
+			p.decided = true
 			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
 				"right, add --keep-offsets", strings.Join(firstFew(r.differences), "; "))
 		}

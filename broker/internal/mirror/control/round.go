@@ -107,11 +107,18 @@ func (r *round) copyAll(ctx context.Context) {
 
 // copyFinally is the last copy for topics that are about to be promoted. For the whole link, no topic may be missing.
 func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) error {
-	err := r.copyACLs(ctx)
-	if err == nil && whole {
-		err = r.addTopics(ctx, r.incapable)
+	if err := r.copyACLs(ctx); err != nil {
+		return err
 	}
-	return cmp.Or(err, r.copySettings(ctx, topics, topics), r.copyOffsets(ctx, topics, true))
+	if whole {
+		if err := r.addTopics(ctx, r.incapable); err != nil {
+			return err
+		}
+	}
+	if err := r.copySettings(ctx, topics, topics); err != nil {
+		return err
+	}
+	return r.copyOffsets(ctx, topics, true)
 }
 
 // watchForks warns of producers that still write to the source of a promoted topic.

@@ -11,5 +11,5 @@
 //   - A fetcher, one for each link and source broker, compares the last batch and then appends. After any error it
 //     returns the partition to the router, so every new attempt begins with the checks.
 //
-// Locks: Manager.mu, Manager.converting, partition.mu, queue.mu and pacer.mu are leaves.
+// Locks: Manager.mu, Manager.converting, partition.mu and queue.mu are leaves.
 package fetcher

@@ -223,7 +223,7 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.Fetc
 			size += len(resp.Topics[i].Partitions[j].RecordBatches)
 		}
 	}
-	f.notBefore = f.router.pacer.charge(size, f.source.Rate, asked)
+	f.notBefore = f.router.pacer.Charge(asked, size, f.source.Rate)
 	pause := min(time.Duration(resp.ThrottleMillis)*time.Millisecond, maxThrottle)
 	if size == 0 && req.MaxWaitMillis > 0 {
 		pause = max(pause, time.Millisecond-time.Since(asked)) // a source that does not park must not make this spin

@@ -3,7 +3,6 @@ package fetcher
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"gregor/log"
@@ -20,26 +19,6 @@ const (
 )
 
 var errUncommitted = errors.New("waiting for the disk or the followers to store what has been copied")
-
-// pacer spreads the responses of a link's fetchers over time. Unlike a sampled rate, it allows no burst at the start.
-type pacer struct {
-	mu   sync.Mutex
-	next time.Time
-}
-
-// charge counts a response that was asked for at the given time, and returns when its fetcher may ask again.
-func (p *pacer) charge(size int, rate int64, asked time.Time) time.Time {
-	if rate <= 0 || size == 0 {
-		return asked
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.next.Before(asked) {
-		p.next = asked
-	}
-	p.next = p.next.Add(time.Duration(size) * time.Second / time.Duration(rate))
-	return p.next
-}
 
 // window holds a fetcher's appends that are not known to be committed, oldest first.
 type window struct {

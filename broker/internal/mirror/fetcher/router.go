@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/peers"
+	"gregor/internal/pacing"
 )
 
 const (
@@ -30,7 +31,7 @@ type router struct {
 	cancel     context.CancelFunc
 	partitions int // belongs to the manager
 	inbox      *queue[*partition]
-	pacer      pacer
+	pacer      pacing.Pacer
 	// withdrawals changes when a partition has ended or moved, so that fetchers need not look at each in every round.
 	withdrawals atomic.Int64
 

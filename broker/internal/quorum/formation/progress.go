@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/internal/backoff"
 )
 
 const (
@@ -52,7 +53,7 @@ func (p *progress) report(d decision) {
 
 // pause waits until the next attempt is due.
 func (p *progress) pause(ctx context.Context) error {
-	err := ctxtime.Sleep(ctx, p.interval)
+	err := ctxtime.Sleep(ctx, backoff.Jitter(p.interval))
 	p.interval = min(p.interval*5/4, maxInterval)
 	return err
 }

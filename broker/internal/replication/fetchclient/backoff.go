@@ -1,6 +1,10 @@
 package fetchclient
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/backoff"
+)
 
 const (
 	// firstBackoff is short because errors are normal for a few milliseconds after every change of leader.
@@ -22,7 +26,7 @@ func (b *Backoff) Next(now time.Time, longest time.Duration) time.Duration {
 		b.since = now
 	}
 	b.delay = min(max(b.delay*3/2, firstBackoff), max(longest, time.Millisecond))
-	return b.delay
+	return backoff.Jitter(b.delay)
 }
 
 // Persistent reports whether the failures have lasted longer than a change of leader explains.

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/backoff"
 )
 
 const (
@@ -152,7 +153,7 @@ func (s *Sender) topicRemoved(t *replica.Topic, _ bool) {
 }
 
 func (s *Sender) sendProposals(ctx context.Context) {
-	backoff := minBackoff
+	var delay backoff.Backoff
 	var retry <-chan time.Time
 	for {
 		select {
@@ -162,14 +163,16 @@ func (s *Sender) sendProposals(ctx context.Context) {
 		case <-retry:
 		}
 		changes := s.takeDue()
-		if err := s.store(ctx, changes); err != nil && ctx.Err() == nil && backoff == maxBackoff && s.failures.Allow() {
+		err := s.store(ctx, changes)
+		if err != nil && ctx.Err() == nil && delay.Reached(maxBackoff) && s.failures.Allow() {
 			s.config.Logger.Warn("cannot change the ISR, and producers with acks=all may have to wait; "+
 				"check the controller, and the quorum or ZooKeeper", "partitions", len(changes), "error", err)
 		}
 		if s.keepPending(changes) {
-			retry, backoff = time.After(backoff), min(2*backoff, maxBackoff)
+			retry = time.After(delay.Next(minBackoff, maxBackoff))
 		} else {
-			retry, backoff = nil, minBackoff
+			retry = nil
+			delay.Reset()
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
+	"gregor/internal/backoff"
 	"gregor/internal/kerberos/initiator"
 )
 
@@ -71,17 +72,18 @@ func (w *watch) allow(d time.Duration) {
 
 // probe keeps a connection to a broker until ctx ends.
 func (m *Monitor) probe(ctx context.Context, w *watch) {
-	backoff := firstBackoff
+	var retry backoff.Backoff
 	for {
 		responded, err := m.connect(ctx, w)
+		first, limit := firstBackoff, m.conf.Timeout/heartbeatsPerTimeout
 		switch {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, peers.ErrAuthentication): // only a running broker can refuse a login
-			backoff = loginBackoff
-			m.heardFrom(w, backoff)
+			first, limit = loginBackoff, loginBackoff
+			m.heardFrom(w, loginBackoff)
 		case responded:
-			backoff = firstBackoff
+			retry.Reset()
 		case errors.Is(err, syscall.ECONNREFUSED):
 			if w.responded || w.state() == Silent {
 				m.setState(w, Down)
@@ -92,9 +94,8 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(backoff):
+		case <-time.After(retry.Next(first, limit)):
 		}
-		backoff = min(2*backoff, m.conf.Timeout/heartbeatsPerTimeout)
 	}
 }
 

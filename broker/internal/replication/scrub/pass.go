@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/log"
+	"gregor/internal/pacing"
 )
 
 const (
@@ -86,7 +86,7 @@ func (s *Scrubber) advance(p *replica.Partition, next int64) {
 
 // pacer returns a log.ScrubOptions.Pace that follows the settings, and calls stop when scrubbing is turned off.
 func (s *Scrubber) pacer(ctx context.Context, stop context.CancelCauseFunc) func(int) error {
-	return newPacer(ctx, s.settingsChanged, func() int64 {
+	return newPacer(ctx, func() int64 {
 		rate := s.config.Settings().Scrub.BytesPerSecond
 		if rate == 0 {
 			stop(errTurnedOff)
@@ -95,22 +95,8 @@ func (s *Scrubber) pacer(ctx context.Context, stop context.CancelCauseFunc) func
 	})
 }
 
-// newPacer returns a function that waits until the bytes of a read have taken their time. It saves up no time for a
-// burst. A rate of 0 is no limit, and changed makes it ask for the rate again.
-func newPacer(ctx context.Context, changed log.Signal, rate func() int64) func(bytes int) error {
-	last := time.Now()
-	return func(bytes int) error {
-		defer func() { last = time.Now() }()
-		for perSecond := rate(); perSecond > 0; perSecond = rate() {
-			share := time.Duration(max(bytes, leastRead)) * time.Second / time.Duration(perSecond)
-			select {
-			case <-changed:
-				continue
-			case <-time.After(share - time.Since(last)):
-			case <-ctx.Done():
-			}
-			break
-		}
-		return ctx.Err()
-	}
+// newPacer returns a function that waits until the bytes of a read have taken their time. A rate of 0 is no limit.
+func newPacer(ctx context.Context, rate func() int64) func(bytes int) error {
+	var pacer pacing.Pacer
+	return func(bytes int) error { return pacer.Wait(ctx, max(bytes, leastRead), rate) }
 }

@@ -130,7 +130,7 @@ func (s *Scrubber) checkSelection(ctx context.Context, what selection, into *res
 	}
 	selected, total := s.selected(what)
 	update(func() { into.Replicas, into.TotalBytes = len(selected), total })
-	pace := newPacer(ctx, nil, func() int64 { return what.BytesPerSecond })
+	pace := newPacer(ctx, func() int64 { return what.BytesPerSecond })
 	for _, p := range selected {
 		err := p.Err
 		if p.Log != nil {

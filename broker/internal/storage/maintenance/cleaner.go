@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/pacing"
 	"gregor/log"
 	"gregor/log/compact"
 	"gregor/log/logdir"
@@ -31,9 +32,9 @@ type cleaner struct {
 	logger   *slog.Logger
 	now      func() time.Time
 
-	throttler throttler
-	alarm     loglimit.Limiter
-	changed   signal // the settings changed
+	pacer   pacing.Pacer
+	alarm   loglimit.Limiter
+	changed signal // the settings changed
 
 	mu         sync.Mutex                           // guards what follows; a leaf
 	partitions map[*replica.Partition]cleaningState // those that are being compacted or have failed
@@ -75,7 +76,6 @@ func (c *cleaner) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		conf := c.settings().Cleaner
 		workCtx, cancel := context.WithCancel(ctx)
-		c.throttler.set(conf.BytesPerSecond)
 		var workers sync.WaitGroup
 		for range conf.Threads {
 			workers.Go(func() { c.work(workCtx, conf) })
@@ -263,6 +263,7 @@ func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.C
 	if !topic.CleanupPolicy.Compact {
 		return false // paused or reconfigured since it was chosen
 	}
+	rate := func() int64 { return int64(min(max(conf.BytesPerSecond, 1), float64(pacing.Unlimited))) }
 	began := time.Now()
 	done, err := p.Log.Clean(ctx, log.CleanOptions{
 		Bound:             min(p.Log.RecoveryPoint(), c.dirs.CheckpointedRecoveryPoint(p.ID())),
@@ -270,7 +271,7 @@ func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.C
 		DeleteRetentionMs: topic.DeleteRetentionMs,
 		Index:             compact.Limits{Bytes: conf.DedupeBytes / int64(conf.Threads), Load: conf.LoadFactor},
 		BufferBytes:       int(conf.BufferBytes) / 2 / int(conf.Threads),
-		Pace:              func(bytes int) error { return c.throttler.wait(ctx, bytes) },
+		Pace:              func(bytes int) error { return c.pacer.Wait(ctx, bytes, rate) },
 	})
 	took := time.Since(began)
 	c.count(done, took)

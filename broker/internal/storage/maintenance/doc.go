@@ -6,7 +6,6 @@
 //   - checks.mu: the time of the next retention check, and the failures of the last
 //   - schedules.mu: the latest runs of gregor.retention.schedule
 //   - cleaner.mu: which partitions are being compacted or have failed, and the counters
-//   - throttler.mu: the cleaner's I/O rate
 //
 // Goroutines, all ended by [Manager.Stop]:
 //   - one for ticks

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/pacing"
 )
 
 const (
@@ -70,9 +71,12 @@ type Service struct {
 func New(ctx context.Context, c Config) *Service {
 	s := &Service{config: c, metadata: metastore.Start(c.Config)}
 	testhook.Visit(ctx, &s.metadata)
+	var pacer pacing.Pacer
 	s.shared = leader.Shared{
 		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
-		Pace: newPacer(func() int64 { return tierconfig.Of(c.Current()).CopyBytesPerSecond }),
+		Pace: func(ctx context.Context, wanted int) (int, error) {
+			return pacer.Take(ctx, wanted, tierconfig.Of(c.Current()).CopyBytesPerSecond)
+		},
 	}
 	s.partitions.Store(new(map[*replica.Partition]*partition))
 	s.topicsChanged.Store(true)

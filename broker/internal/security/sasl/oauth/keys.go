@@ -12,6 +12,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"gregor/internal/backoff"
 	"gregor/internal/oauthclient"
 )
 
@@ -36,8 +37,8 @@ type Keys struct {
 	current  atomic.Pointer[keySet]
 
 	fetching  sync.Mutex
-	notBefore time.Time     // of the next fetch
-	backoff   time.Duration // 0 unless the last fetch has failed
+	notBefore time.Time // of the next fetch
+	backoff   backoff.Backoff
 }
 
 // FetchKeys reads the keys for the first time.
@@ -72,10 +73,9 @@ func (k *Keys) refresh(ctx context.Context) {
 	}
 	pause := k.schedule.MaxBackoff
 	if err := k.fetch(ctx); err == nil {
-		k.backoff = 0
+		k.backoff.Reset()
 	} else {
-		k.backoff = min(max(2*k.backoff, k.schedule.Backoff, minBackoff), k.schedule.MaxBackoff)
-		pause = k.backoff
+		pause = k.backoff.Next(max(k.schedule.Backoff, minBackoff), k.schedule.MaxBackoff)
 		k.logger.Warn("cannot fetch the keys of the identity provider; the earlier ones stay in use",
 			"url", k.endpoint.String(), "error", err)
 	}

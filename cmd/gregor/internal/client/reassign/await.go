@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/backoff"
 	"gregor/internal/placement"
 )
 
@@ -24,14 +25,15 @@ const (
 
 // poll calls done until it returns true or an error, or ctx ends.
 func poll(ctx context.Context, done func() (bool, error)) error {
-	for pause := firstPoll; ; pause = min(2*pause, slowestPoll) {
+	var pause backoff.Backoff
+	for {
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(pause):
+		case <-time.After(pause.Next(firstPoll, slowestPoll)):
 		}
 	}
 }
