@@ -3,11 +3,12 @@ package broker
 import (
 	"crypto/tls"
 
-	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/tlssettings"
 )
 
 // ClientTLS returns the TLS configuration that the ssl.* settings of a Kafka client describe, and reads their PEM,
 // PKCS12 or JKS stores as a broker does. A setting that cannot be applied gives a *config.ValueError.
 func ClientTLS(settings map[string]string) (*tls.Config, error) {
-	return tlsconfig.ClientOf(settings)
+	client, err := tlssettings.ClientOf(settings)
+	return client.Config, err
 }

@@ -22,9 +22,10 @@ func (b *Broker) newQuorum() *quorum.Node {
 			Logger:    b.logger,
 			Now:       b.now,
 		},
-		FS:       b.fs,
-		Logger:   b.logLevels.Logger(logOfController),
-		Progress: b.reportProgress,
+		FS:           b.fs,
+		Logger:       b.logLevels.Logger(logOfController),
+		Progress:     b.reportProgress,
+		CheckSecrets: checkSecretsEncrypted,
 	})
 }
 

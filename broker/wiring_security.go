@@ -2,11 +2,15 @@ package broker
 
 import (
 	"context"
+	"errors"
 
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/credentialapi"
+	"gregor/broker/internal/server/dynconfig"
+	"gregor/broker/meta"
 )
 
 // startSecurity serves logins, and puts the stored users, tokens and ACLs into force.
@@ -48,4 +52,9 @@ func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) 
 	}
 	b.router.Add(acls.Routes()...)
 	return acls, err
+}
+
+// checkSecretsEncrypted asks each area that stores secrets in the metadata.
+func checkSecretsEncrypted(ctx context.Context, tree meta.Tree) error {
+	return errors.Join(dynconfig.CheckEncrypted(ctx, tree), link.CheckEncrypted(ctx, tree))
 }

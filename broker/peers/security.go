@@ -25,6 +25,23 @@ import (
 // Trying again does not help until a setting or a credential changes, or a KDC or token server is back.
 var ErrAuthentication = errors.New("authentication between brokers failed")
 
+// AuthenticationError is an ErrAuthentication with its details.
+type AuthenticationError struct {
+	Cause error
+	// Fix is advice for the brokers of one cluster. It is empty if Cause has its own.
+	Fix string
+}
+
+func (e *AuthenticationError) Error() string {
+	if e.Fix == "" {
+		return fmt.Sprintf("%v: %v", ErrAuthentication, e.Cause)
+	}
+	return fmt.Sprintf("%v: %v; %s", ErrAuthentication, e.Cause, e.Fix)
+}
+
+// Unwrap returns ErrAuthentication and the cause.
+func (e *AuthenticationError) Unwrap() []error { return []error{ErrAuthentication, e.Cause} }
+
 // renewalPercent is the part of a SASL session after which it is renewed. Kafka's client begins at the same point.
 const renewalPercent = 85
 
@@ -92,7 +109,7 @@ func (s *Security) handshake(ctx context.Context, plain net.Conn, address string
 	}
 	conf, err := s.TLS(host)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrAuthentication, err)
+		return nil, &AuthenticationError{Cause: err}
 	}
 	conn := tls.Client(plain, conf)
 	err = conn.HandshakeContext(ctx)
@@ -137,7 +154,7 @@ func explainTLS(err error) error {
 		fix = "that broker's ssl.truststore.location must have the authority of this broker's certificate, which must " +
 			"allow clientAuth and not be revoked, and both need a TLS version and cipher suite in common"
 	}
-	return fmt.Errorf("%w: %w; %s", ErrAuthentication, err, fix)
+	return &AuthenticationError{err, fix}
 }
 
 // explainFirstResponse explains why a secured connection did not answer its first request. Under TLS 1.3, that is
@@ -165,14 +182,14 @@ func (c *Conn) login(ctx context.Context) error {
 	}
 	mechanism, err := c.security.SASL()
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrAuthentication, err)
+		return &AuthenticationError{Cause: err}
 	}
 	if err := c.chooseMechanism(ctx, mechanism.Name()); err != nil {
 		return err
 	}
 	session, token, err := mechanism.Authenticate(ctx, c.address)
 	if err != nil && mechanism.Name() == "GSSAPI" { // its errors have their own fix, and the broker's log has nothing
-		return fmt.Errorf("%w: %v", ErrAuthentication, err)
+		return &AuthenticationError{Cause: errors.New(err.Error())}
 	}
 	for done := false; err == nil && (!done || len(token) > 0); {
 		var resp *kmsg.SASLAuthenticateResponse
@@ -181,7 +198,7 @@ func (c *Conn) login(ctx context.Context) error {
 		}
 		if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
 			reason := cmp.Or(resp.ErrorMessage, &code.Message)
-			return fmt.Errorf("%w: the broker says %q; %s", ErrAuthentication, *reason, loginFix(mechanism.Name()))
+			return &AuthenticationError{fmt.Errorf("the broker says %q", *reason), loginFix(mechanism.Name())}
 		}
 		if token = nil; !done {
 			done, token, err = session.Challenge(resp.SASLAuthBytes)
@@ -189,7 +206,7 @@ func (c *Conn) login(ctx context.Context) error {
 	}
 	if err != nil {
 		// Not wrapped: a refused connection to a token server must not look like one to the broker.
-		return fmt.Errorf("%w: %v; %s", ErrAuthentication, err, loginFix(mechanism.Name()))
+		return &AuthenticationError{errors.New(err.Error()), loginFix(mechanism.Name())}
 	}
 	return nil
 }
@@ -208,11 +225,11 @@ func (c *Conn) chooseMechanism(ctx context.Context, name string) error {
 	case 0:
 		return nil
 	case kerr.UnsupportedSaslMechanism.Code:
-		return fmt.Errorf("%w: the broker offers only %q; add %s to its sasl.enabled.mechanisms, or change "+
-			"sasl.mechanism.inter.broker.protocol here", ErrAuthentication, resp.SupportedMechanisms, name)
+		return &AuthenticationError{fmt.Errorf("the broker offers only %q", resp.SupportedMechanisms),
+			"add " + name + " to its sasl.enabled.mechanisms, or change sasl.mechanism.inter.broker.protocol here"}
 	default:
-		return fmt.Errorf("%w: SaslHandshake: %v; check that the broker's advertised.listeners names a port with SASL",
-			ErrAuthentication, kerr.ErrorForCode(resp.ErrorCode))
+		return &AuthenticationError{fmt.Errorf("SaslHandshake: %v", kerr.ErrorForCode(resp.ErrorCode)),
+			"check that the broker's advertised.listeners names a port with SASL"}
 	}
 }
 

@@ -66,6 +66,9 @@ func readAtMost(path string, limit int64) ([]byte, error) {
 // Certificates returns all certificates, trusted or not. They must not be modified.
 func (s *Store) Certificates() []*x509.Certificate { return s.certificates }
 
+// Trusted returns those of the Certificates that are marked as trusted.
+func (s *Store) Trusted() []*x509.Certificate { return s.trusted }
+
 // Parse is like ReadFile for a store in memory.
 func Parse(data []byte, password string) (store *Store, err error) {
 	switch {

@@ -1,15 +1,5 @@
 package mirrorapi
 
-// The values of Source.Mechanism.
-const (
-	Plain       = "PLAIN"
-	SCRAM256    = "SCRAM-SHA-256"
-	SCRAM512    = "SCRAM-SHA-512"
-	OAuthBearer = "OAUTHBEARER"
-	GSSAPI      = "GSSAPI"
-	MSKIAM      = "AWS_MSK_IAM"
-)
-
 // Source says how to connect to the cluster that is copied. It is complete in itself: a broker opens no file for it.
 type Source struct {
 	Servers  []string `json:"servers"`  // HOST:PORT

@@ -50,9 +50,12 @@ func (e Endpoint) String() string { return e.url.Redacted() }
 // Read returns the document. Errors never quote it.
 func (e Endpoint) Read(ctx context.Context) ([]byte, error) { return e.read(ctx, nil) }
 
+// IsFile reports whether the document is in a file.
+func (e Endpoint) IsFile() bool { return e.url.Scheme == "file" }
+
 // read lets prepare, if it is not nil, change the HTTP request.
 func (e Endpoint) read(ctx context.Context, prepare func(*http.Request)) ([]byte, error) {
-	if e.url.Scheme == "file" {
+	if e.IsFile() {
 		text, err := textfile.ReadFile(e.url.Path, MaxDocumentSize)
 		return []byte(text), err
 	}

@@ -13,9 +13,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -86,7 +84,9 @@ func (d *lockedDirs) unlock() {
 }
 
 // viewLocal calls view with the node's own copy of the metadata, or nil, and with its node id, or -1.
-func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, nodeID int32) error) error {
+func (d *lockedDirs) viewLocal(
+	ctx context.Context, checkSecrets func(context.Context, meta.Tree) error, view func(local meta.Tree, nodeID int32) error,
+) error {
 	nodeID := d.conf.NodeID
 	if id, err := logdir.IdentityOf(d.fs, d.metadata.Dir); err == nil && nodeID < 0 {
 		nodeID = id.BrokerID
@@ -115,8 +115,9 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	}
 	// The metadata of a single broker may become that of the cluster, so it must pass the checks of both.
 	if !d.hasQuorum && metadatadir.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
-		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), dynconfig.CheckEncrypted(ctx, embedded),
-			link.CheckEncrypted(ctx, embedded))
+		if err = d.metadata.CheckCurrent(ctx, d.fs, embedded); err == nil {
+			err = checkSecrets(ctx, embedded)
+		}
 	}
 	if err == nil {
 		err = view(embedded, nodeID)

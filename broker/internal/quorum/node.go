@@ -25,6 +25,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Progress is told what the start waits for.
 	Progress func(step string)
+	// CheckSecrets refuses a single broker's metadata if it has secrets in the clear, which a cluster must not store.
+	CheckSecrets func(context.Context, meta.Tree) error
 }
 
 // Node is a broker's part of the quorum. The broker calls, in this order: New, Wrap, Start, SetAuthorizer,
@@ -68,7 +70,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	}
 	defer dirs.unlock()
 	n.Dir = dirs.metadata.Dir
-	err = dirs.viewLocal(ctx, func(local meta.Tree, nodeID int32) error {
+	err = dirs.viewLocal(ctx, n.config.CheckSecrets, func(local meta.Tree, nodeID int32) error {
 		bound, err := n.gate.Listen(ctx, server, local, nodeID)
 		if err == nil {
 			warnOfLoopback(n.config.Logger, bound, conf.Cluster)

@@ -17,12 +17,15 @@ func mayImport() map[string][]string {
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
+		"internal/clientauth":  {"internal/oauthclient"},
+		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
+
 		"internal/schema": {"internal/schema"},
 		// KAFKA_OPTS may name the JAAS file and krb5.conf.
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
 		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/textfile"},
 
-		"broker":                 {"broker", "wire", "log", "internal/jaas"},
+		"broker":                 {"broker", "wire", "log", "internal/jaas", "internal/tlssettings"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/tlssettings"
 )
 
 // loadTLS reads the stores of zookeeper.ssl.*. It returns nil for a connection without TLS.
@@ -13,8 +13,8 @@ func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
 	if conf.ZooKeeper.TLS == nil {
 		return nil, "", nil
 	}
-	return tlsconfig.Client(func(key string) config.Setting {
-		if strings.HasPrefix(key, tlsconfig.DefaultTrustStore) {
+	client, err := tlssettings.Lookup(func(key string) config.Setting {
+		if strings.HasPrefix(key, tlssettings.DefaultTrustStore) {
 			return conf.Lookup("", "", key)
 		}
 		s := conf.Lookup("", "", "zookeeper."+key)
@@ -25,5 +25,6 @@ func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
 			s.Value = strings.Join(conf.ZooKeeper.TLS.Protocols, ",")
 		}
 		return s
-	})
+	}).Client()
+	return client.Config, client.Warning, err
 }

@@ -34,15 +34,17 @@ func (s Unreachable) Error() string {
 // Unwrap returns Kafka's error.
 func (Unreachable) Unwrap() error { return kerr.BrokerNotAvailable }
 
-// notGregor is the reason why Apache Kafka is silent.
-const notGregor = "it runs Apache Kafka or an older gregor"
+// unsupportedError is the Unreachable of a broker that is running, but takes no questions.
+type unsupportedError struct{ Unreachable }
 
-func unreachable(broker int32, err error) Unreachable {
+func (e unsupportedError) Unwrap() error { return e.Unreachable }
+
+func unreachable(broker int32, err error) error {
 	switch {
 	case errors.Is(err, peers.ErrLeft):
 		return Unreachable{broker, "it is not registered in the cluster"}
 	case errors.Is(err, peers.ErrUnsupported):
-		return Unreachable{broker, notGregor}
+		return unsupportedError{Unreachable{broker, "it runs Apache Kafka or an older gregor"}}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Unreachable{broker, "the request timed out"}
 	case errors.Is(err, syscall.ECONNREFUSED):

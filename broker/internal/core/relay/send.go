@@ -52,7 +52,7 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 		return resp, err
 	}
 	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded})
-	if s, ok := errors.AsType[Unreachable](err); ok && s.Reason == notGregor && c.Request().Unrestricted() {
+	if errors.As(err, new(unsupportedError)) && c.Request().Unrestricted() {
 		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
 		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
 		if err != nil {

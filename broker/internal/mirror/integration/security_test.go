@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/certtest"
+	"gregor/internal/clientauth"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/oauthclient"
 )
@@ -25,7 +26,7 @@ import (
 func loginAt(source *side, user string) mirrorapi.LinkRequest {
 	r := linkTo(source.broker.Addr())
 	s := r.Source
-	s.Protocol, s.Mechanism, s.User, s.Password = "SASL_PLAINTEXT", mirrorapi.Plain, user, brokertest.Password(user)
+	s.Protocol, s.Mechanism, s.User, s.Password = "SASL_PLAINTEXT", clientauth.Plain, user, brokertest.Password(user)
 	return r
 }
 
@@ -218,19 +219,19 @@ func TestLogins(t *testing.T) {
 		"open no files":        func(s *mirrorapi.Source) { s.OAuth.URL = "file://localhost" + certtest.File(t, "") },
 		"ssl settings have no": func(s *mirrorapi.Source) { s.Protocol = "SASL_PLAINTEXT" },
 		"login has no effect":  func(s *mirrorapi.Source) { s.Protocol = "SSL" },
-		"needs an access key":  func(s *mirrorapi.Source) { s.Mechanism = mirrorapi.MSKIAM },
-		"offers only":          func(s *mirrorapi.Source) { s.Mechanism = mirrorapi.Plain },
+		"a key is missing":     func(s *mirrorapi.Source) { s.Mechanism = clientauth.MSKIAM },
+		"offers only":          func(s *mirrorapi.Source) { s.Mechanism = clientauth.Plain },
 	} {
-		r := request(mirrorapi.OAuthBearer, "correct horse")
+		r := request(clientauth.OAuthBearer, "correct horse")
 		edit(r.Source)
 		mirror.refuses(mirrorapi.Create, r, text)
 	}
-	for _, mechanism := range []string{mirrorapi.SCRAM256, mirrorapi.SCRAM512, mirrorapi.OAuthBearer} {
+	for _, mechanism := range []string{clientauth.SCRAM256, clientauth.SCRAM512, clientauth.OAuthBearer} {
 		source.fill(mechanism)
 		mirror.refuses(mirrorapi.Create, request(mechanism, "battery staple"), "check the login")
 		mirror.must(mirrorapi.Create, request(mechanism, "correct horse"))
 		mirror.awaitValues(mechanism, "a", "b", "c")
 	}
 	mirror.refuses(mirrorapi.Pause, named(), "several links")
-	wantText(t, mirror.must(mirrorapi.Pause, named(mirrorapi.SCRAM512)), `"link":"SCRAM-SHA-512"`)
+	wantText(t, mirror.must(mirrorapi.Pause, named(clientauth.SCRAM512)), `"link":"SCRAM-SHA-512"`)
 }

@@ -2,11 +2,13 @@ package link
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"syscall"
 
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/mirrorapi"
 )
@@ -20,19 +22,18 @@ type dialError struct {
 func (e dialError) Error() string { return e.text }
 func (e dialError) Unwrap() error { return e.cause }
 
-func (s *Source) explain(err error) error {
-	text := s.hideSecrets.Replace(err.Error())
-	switch {
-	case errors.Is(err, peers.ErrAuthentication):
-		text = strings.Replace(text, peers.ErrAuthentication.Error(), "authentication failed", 1)
-		if strings.Contains(text, "failed: no Kerberos ticket") { // its advice holds for a link too
-			break
+func (s *Source) explain(endpoint meta.Endpoint, err error) error {
+	text := err.Error()
+	switch refusal, refused := errors.AsType[*peers.AuthenticationError](err); {
+	case refused:
+		text = fmt.Sprintf("connecting to %s: authentication failed: %v", endpoint, refusal.Cause)
+		if refusal.Fix != "" {
+			text += "; check the login, the certificates and security.protocol in the source's client.properties"
 		}
-		text, _, _ = strings.Cut(text, "; ")
-		text += "; check the login, the certificates and security.protocol in the source's client.properties"
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()
 	}
+	text = s.hideSecrets.Replace(text)
 	const maxLength = 1000
 	return dialError{strings.ToValidUTF8(text[:min(len(text), maxLength)], ""), err}
 }

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/clientauth"
 	"gregor/internal/mirrorapi"
 )
 
@@ -25,12 +27,13 @@ func FuzzParseTopic(f *testing.F) {
 func TestASourceThatQuotesTheLoginDoesNotRevealIt(t *testing.T) {
 	const password = `hunter"2`
 	source, err := NewSource(Link{}, mirrorapi.Source{
-		Servers: []string{"localhost:1"}, Protocol: "SASL_PLAINTEXT", Mechanism: mirrorapi.Plain, User: "copy", Password: password,
+		Servers: []string{"localhost:1"}, Protocol: "SASL_PLAINTEXT", Mechanism: clientauth.Plain, User: "copy", Password: password,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := source.explain(fmt.Errorf("%w: the broker says %q; advice for brokers", peers.ErrAuthentication, "bad "+password)).Error()
+	cause := fmt.Errorf("the broker says %q", "no; bad "+password)
+	got := source.explain(meta.Endpoint{}, &peers.AuthenticationError{Cause: cause, Fix: "advice for brokers"}).Error()
 	if strings.Contains(got, "hunter") || strings.Contains(got, "brokers") || !strings.Contains(got, "bad [hidden]") {
 		t.Error(got)
 	}

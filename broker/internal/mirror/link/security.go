@@ -2,7 +2,6 @@ package link
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -12,18 +11,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/aws"
-	"github.com/twmb/franz-go/pkg/sasl/oauth"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/peers"
+	"gregor/internal/clientauth"
 	"gregor/internal/kerberos/initiator"
 	"gregor/internal/kerberos/krb5conf"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/oauthclient"
+	"gregor/internal/tlssettings"
 	"gregor/internal/tlsverify"
 )
 
@@ -61,40 +57,26 @@ func newTLS(settings map[string]string) (*tls.Config, error) {
 			return nil, fmt.Errorf("a link cannot have %.100q; brokers open no files for it, so give stores as inline PEM", key)
 		}
 	}
-	c, err := tlsconfig.ClientOf(settings)
+	c, err := tlssettings.ClientOf(settings)
 	if wrong, ok := errors.AsType[*config.ValueError](err); ok {
 		return nil, fmt.Errorf("%s: %s", wrong.Key, wrong.Problem) // without the value, which may be a key
 	}
-	return c, err
+	return c.Config, err
 }
 
-func newMechanism(s mirrorapi.Source) (sasl.Mechanism, error) {
+func newMechanism(s mirrorapi.Source) (_ sasl.Mechanism, err error) {
+	login := clientauth.Login{Mechanism: s.Mechanism, User: s.User, Password: s.Password, TokenAuth: s.TokenAuth}
 	switch s.Mechanism {
-	case mirrorapi.OAuthBearer:
-		return newBearer(cmp.Or(s.OAuth, new(mirrorapi.OAuth)))
-	case mirrorapi.GSSAPI:
+	case clientauth.GSSAPI:
 		return newKerberos(cmp.Or(s.Kerberos, new(mirrorapi.Kerberos)))
-	case mirrorapi.MSKIAM:
-		if s.AWS == nil || s.AWS.AccessKey == "" || s.AWS.SecretKey == "" {
-			return nil, errors.New("AWS_MSK_IAM needs an access key and its secret key; a broker does not use its own role")
+	case clientauth.MSKIAM:
+		login.AWS = clientauth.AWS(*cmp.Or(s.AWS, new(mirrorapi.AWS)))
+	case clientauth.OAuthBearer:
+		if login.OAuth, err = newOAuth(cmp.Or(s.OAuth, new(mirrorapi.OAuth))); err != nil {
+			return nil, err
 		}
-		return aws.Auth{
-			AccessKey: s.AWS.AccessKey, SecretKey: s.AWS.SecretKey, SessionToken: s.AWS.SessionToken, UserAgent: "gregor",
-		}.AsManagedStreamingIAMMechanism(), nil
-	case mirrorapi.Plain, mirrorapi.SCRAM256, mirrorapi.SCRAM512:
-	default:
-		return nil, fmt.Errorf("sasl.mechanism=%.50q must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, "+
-			"GSSAPI or AWS_MSK_IAM", s.Mechanism)
 	}
-	switch auth := (scram.Auth{User: s.User, Pass: s.Password, IsToken: s.TokenAuth}); {
-	case s.User == "" || s.Password == "":
-		return nil, fmt.Errorf("%s needs a username and a password in sasl.jaas.config", s.Mechanism)
-	case s.Mechanism == mirrorapi.SCRAM256:
-		return auth.AsSha256Mechanism(), nil
-	case s.Mechanism == mirrorapi.SCRAM512:
-		return auth.AsSha512Mechanism(), nil
-	}
-	return plain.Auth{User: s.User, Pass: s.Password}.AsMechanism(), nil
+	return login.SASL()
 }
 
 func newKerberos(k *mirrorapi.Kerberos) (sasl.Mechanism, error) {
@@ -103,33 +85,25 @@ func newKerberos(k *mirrorapi.Kerberos) (sasl.Mechanism, error) {
 	})
 }
 
-func newBearer(o *mirrorapi.OAuth) (sasl.Mechanism, error) {
-	token := func(context.Context) (string, error) {
-		return oauthclient.UnsecuredToken(o.UnsecuredClaims, time.Now(), time.Hour)
+func newOAuth(o *mirrorapi.OAuth) (clientauth.OAuth, error) {
+	if o.URL == "" {
+		return clientauth.OAuth{
+			UnsecuredClaims: o.UnsecuredClaims, UnsecuredLifetime: time.Hour, Now: time.Now, Extensions: o.Extensions,
+		}, nil
 	}
-	if o.URL != "" || len(o.UnsecuredClaims) == 0 {
-		endpoint, err := tokenEndpoint(o)
-		if err != nil {
-			return nil, err
-		}
-		token = (&oauthclient.Source{
-			Endpoint: endpoint, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, Now: time.Now,
-		}).Token
+	endpoint, err := tokenEndpoint(o)
+	provider := &oauthclient.Source{
+		Endpoint: endpoint, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, Now: time.Now,
 	}
-	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
-		text, err := token(ctx)
-		return oauth.Auth{Token: text, Extensions: o.Extensions}, err
-	}), nil
+	return clientauth.OAuth{Provider: provider, Extensions: o.Extensions}, err
 }
 
 func tokenEndpoint(o *mirrorapi.OAuth) (none oauthclient.Endpoint, err error) {
-	const key = "sasl.oauthbearer.token.endpoint.url"
+	const key = clientauth.EndpointKey
 	u, err := url.Parse(o.URL)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
 		return none, errors.New(key + " must be an https or http URL; brokers open no files for a link")
-	case o.ClientID == "" || o.ClientSecret == "":
-		return none, errors.New("OAUTHBEARER needs a clientId and a clientSecret")
 	case u.Scheme == "http" && len(o.TLS) > 0:
 		return none, errors.New("the ssl options of the login have no effect unless " + key + " begins with https://")
 	}

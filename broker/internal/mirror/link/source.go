@@ -76,7 +76,7 @@ func (s *Source) Dial(ctx context.Context, address string) (*peers.Conn, error) 
 	defer cancel()
 	conn, err := s.dialer.Dial(ctx, []meta.Endpoint{endpoint})
 	if err != nil {
-		return nil, s.explain(err)
+		return nil, s.explain(endpoint, err)
 	}
 	return conn, nil
 }

@@ -72,7 +72,7 @@ func (s *Sources) read(ctx context.Context, name string) (*Source, error) {
 	return NewSource(l, settings)
 }
 
-// watch forgets a source when what it was made of has changed.
+// watch drops the cached Source when its link's settings change.
 func (s *Sources) watch(source *Source, events <-chan meta.Event) {
 	for range events {
 		l, err := Read(s.life, s.tree, source.Link)

@@ -57,9 +57,17 @@ func (p *Partition) CheckOpen(open *config.PartitionSet, key string) error {
 	if open == nil || open.Has(p.Index) {
 		return nil
 	}
-	return fmt.Errorf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on: %w",
-		p.Topic.Name, p.Index, key, open, kerr.NotLeaderForPartition)
+	return ClosedError(fmt.Sprintf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on",
+		p.Topic.Name, p.Index, key, open))
 }
+
+// ClosedError says why a partition is closed. Clients get NOT_LEADER_OR_FOLLOWER for it, so that they try again.
+type ClosedError string
+
+func (e ClosedError) Error() string { return string(e) + ": " + e.Unwrap().Error() }
+
+// Unwrap returns Kafka's error.
+func (ClosedError) Unwrap() error { return kerr.NotLeaderForPartition }
 
 // CheckEpoch compares the epoch that a client believes in with ours; -1 asks for no check (KIP-320).
 func (p *Partition) CheckEpoch(epoch int32) error {

@@ -6,17 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	scramclient "github.com/twmb/franz-go/pkg/sasl/scram"
-
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
 )
 
 const (
-	plainName  = "PLAIN"
-	bearerName = "OAUTHBEARER"
+	plainName  = clientauth.Plain
+	bearerName = clientauth.OAuthBearer
 	enabledKey = "sasl.enabled.mechanisms"
 
 	otherMechanisms = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
@@ -121,7 +119,7 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	}
 	var own map[string]string
 	if own, m.noClient = s.ownLogin(jaas.PlainModule); m.noClient == nil {
-		m.client = plain.Auth{User: own["username"], Pass: own["password"]}.AsMechanism()
+		m.client, m.noClient = clientauth.ParsePassword(plainName, own).SASL()
 		m.user = own["username"]
 	}
 	return m, nil
@@ -151,15 +149,11 @@ func (b *builder) scram(s *site) (mechanism, error) {
 	}
 	var own map[string]string
 	if own, m.noClient = s.ownLogin(jaas.SCRAMModule); m.noClient == nil {
-		auth := scramclient.Auth{
-			User: own["username"], Pass: own["password"], IsToken: strings.EqualFold(own["tokenauth"], "true"),
-		}
-		if m.client = auth.AsSha256Mechanism(); variant == scram.SHA512 {
-			m.client = auth.AsSha512Mechanism()
-		}
-		if !auth.IsToken {
+		auth := clientauth.ParsePassword(s.mechanism, own)
+		m.client, m.noClient = auth.SASL()
+		if !auth.TokenAuth {
 			m.user = auth.User
-			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Pass, InitialUsers: initial}
+			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Password, InitialUsers: initial}
 		}
 	}
 	return m, nil

@@ -2,17 +2,16 @@ package sasl
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	bearerclient "github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
 	"gregor/internal/oauthclient"
 )
@@ -134,7 +133,7 @@ func (b *builder) unsecured(s *site) (v oauth.Unsecured, err error) {
 	}
 	b.warn(keysURLKey, fmt.Sprintf("is not set, so anyone can log in at listener %s as any user", s.address.Name))
 	options := s.options(jaas.OAuthBearerModule)
-	skew, err := numberOption(s, "unsecuredValidatorAllowableClockSkewMs", 0)
+	skew, err := numberOption(s, "unsecuredValidatorAllowableClockSkewMs")
 	return oauth.Unsecured{
 		Rules: oauth.Rules{
 			NameClaim: cmp.Or(options["unsecuredValidatorPrincipalClaimName"], "sub"),
@@ -147,10 +146,10 @@ func (b *builder) unsecured(s *site) (v oauth.Unsecured, err error) {
 }
 
 // numberOption returns an option of the login module, which the caller multiplies by its unit.
-func numberOption(s *site, name string, fallback time.Duration) (time.Duration, error) {
+func numberOption(s *site, name string) (time.Duration, error) {
 	text, ok := s.options(jaas.OAuthBearerModule)[name]
 	if !ok {
-		return fallback, nil
+		return 0, nil
 	}
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
 	if err != nil {
@@ -159,61 +158,29 @@ func numberOption(s *site, name string, fallback time.Duration) (time.Duration, 
 	return time.Duration(n), nil
 }
 
-func (b *builder) bearerClient(s *site) (sasl.Mechanism, error) {
-	tokenSource := b.unsecuredTokens
-	address := s.setting(bearerPrefix + "token.endpoint.url")
-	if address.Value != "" || kafkaClass(s.setting(loginHandlerKey)) == endpointLogin {
-		tokenSource = b.endpointTokens
-	}
-	token, err := tokenSource(s)
-	if err != nil {
-		return nil, err
-	}
-	extensions := map[string]string{}
-	for option, value := range s.options(jaas.OAuthBearerModule) {
-		for _, prefix := range []string{"extension_", "unsecuredLoginExtension_"} {
-			if name, ok := strings.CutPrefix(option, prefix); ok {
-				extensions[name] = value
-			}
+func (b *builder) bearerClient(s *site) (_ sasl.Mechanism, err error) {
+	options, address := s.options(jaas.OAuthBearerModule), s.setting(clientauth.EndpointKey)
+	var login clientauth.Login
+	if address.Value == "" && kafkaClass(s.setting(loginHandlerKey)) != endpointLogin {
+		login, err = clientauth.ParseUnsecured(options, b.set.now)
+	} else {
+		var endpoint oauthclient.Endpoint
+		if endpoint, err = b.endpointOf(s, address); err != nil {
+			return nil, err
 		}
+		setting := func(key string) string { return s.setting(key).Value }
+		login, err = clientauth.ParseOAuth(endpoint, options, setting, b.set.now)
 	}
-	return bearerclient.Oauth(func(ctx context.Context) (bearerclient.Auth, error) {
-		text, err := token(ctx)
-		return bearerclient.Auth{Token: text, Extensions: extensions}, err
-	}), nil
-}
-
-type tokenFunc func(context.Context) (string, error)
-
-func (b *builder) endpointTokens(s *site) (tokenFunc, error) {
-	address := s.setting(bearerPrefix + "token.endpoint.url")
-	endpoint, err := b.endpointOf(s, address)
 	if err != nil {
-		return nil, err
+		return nil, s.source.Errorf("%v", err)
 	}
-	options := s.options(jaas.OAuthBearerModule)
-	source := &oauthclient.Source{
-		Endpoint:     endpoint,
-		ClientID:     cmp.Or(s.setting(bearerPrefix+"client.credentials.client.id").Value, options["clientId"]),
-		ClientSecret: cmp.Or(s.setting(bearerPrefix+"client.credentials.client.secret").Value, options["clientSecret"]),
-		Scope:        cmp.Or(s.setting(bearerPrefix+"scope").Value, options["scope"]),
-		Now:          b.set.now,
-	}
-	if !strings.HasPrefix(address.Value, "file:") && (source.ClientID == "" || source.ClientSecret == "") {
+	client, err := login.SASL()
+	switch {
+	case err == nil:
+		return client, nil
+	case login.OAuth.Provider != nil:
 		return nil, s.missingModule(jaas.OAuthBearerModule + ` required clientId="ID" clientSecret="SECRET";`)
 	}
-	return source.Token, nil
-}
-
-func (b *builder) unsecuredTokens(s *site) (tokenFunc, error) {
-	claims := oauthclient.UnsecuredClaims(s.options(jaas.OAuthBearerModule))
-	if len(claims) == 0 {
-		return nil, s.setting(bearerPrefix+"token.endpoint.url").Errorf("this broker needs a token to log in at the "+
-			"others; set this key, and clientId and clientSecret in %s", s.fullKey(lineKey))
-	}
-	seconds, err := numberOption(s, "unsecuredLoginLifetimeSeconds", 3600)
-	now := b.set.now
-	return func(context.Context) (string, error) {
-		return oauthclient.UnsecuredToken(claims, now(), seconds*time.Second)
-	}, err
+	return nil, address.Errorf("this broker needs a token to log in at the others; set this key, and clientId and "+
+		"clientSecret in %s", s.fullKey(lineKey))
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/tlsconfig"
 	"gregor/internal/jaas"
 	"gregor/internal/keystore"
+	"gregor/internal/tlssettings"
 )
 
 // trustOptions say who may sign the identity provider's certificate. Kafka takes them from the login module.
@@ -19,7 +19,7 @@ type trustOptions struct {
 	isDefault                        bool // the module has none, so this is the broker's default trust store
 }
 
-const defaultTrustKey = tlsconfig.DefaultTrustStore + ".location"
+const defaultTrustKey = tlssettings.DefaultTrustStore + ".location"
 
 func trustOptionsOf(s *site, address config.Setting) (t trustOptions, err error) {
 	for name, value := range s.options(jaas.OAuthBearerModule) {
@@ -39,7 +39,7 @@ func trustOptionsOf(s *site, address config.Setting) (t trustOptions, err error)
 		}
 	}
 	if t.location+t.certificates == "" && strings.HasPrefix(strings.ToLower(address.Value), "https:") {
-		t.location, t.password = s.setting(defaultTrustKey).Value, s.setting(tlsconfig.DefaultTrustStore+".password").Value
+		t.location, t.password = s.setting(defaultTrustKey).Value, s.setting(tlssettings.DefaultTrustStore+".password").Value
 		t.isDefault = true
 	}
 	return t, nil

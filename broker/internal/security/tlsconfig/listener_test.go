@@ -10,6 +10,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"gregor/internal/certtest"
+	"gregor/internal/tlssettings"
 )
 
 func TestClientCertificates(t *testing.T) {
@@ -59,10 +60,10 @@ func TestVersionsAndSuites(t *testing.T) {
 		{nil, tls.VersionTLS13, tls.VersionTLS13},
 		{nil, tls.VersionTLS12, tls.VersionTLS12},
 		{nil, tls.VersionTLS11, 0},
-		{values{protocolsKey: "TLSv1.3"}, tls.VersionTLS12, 0},
-		{values{protocolsKey: "TLSv1.2,TLSv1.1,TLSv1"}, tls.VersionTLS10, tls.VersionTLS10},
-		{values{protocolsKey: "TLSv1.3,TLSv1.1"}, tls.VersionTLS12, 0},
-		{values{suitesKey: suite12 + ", TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"}, tls.VersionTLS13, tls.VersionTLS12},
+		{values{tlssettings.ProtocolsKey: "TLSv1.3"}, tls.VersionTLS12, 0},
+		{values{tlssettings.ProtocolsKey: "TLSv1.2,TLSv1.1,TLSv1"}, tls.VersionTLS10, tls.VersionTLS10},
+		{values{tlssettings.ProtocolsKey: "TLSv1.3,TLSv1.1"}, tls.VersionTLS12, 0},
+		{values{tlssettings.SuitesKey: suite12 + ", TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"}, tls.VersionTLS13, tls.VersionTLS12},
 	} {
 		f.start(tc.settings)
 		client := f.ca.Client(nil)
@@ -71,7 +72,7 @@ func TestVersionsAndSuites(t *testing.T) {
 		if (err != nil) != (tc.want == 0) || err == nil && state.Version != tc.want {
 			t.Errorf("%v: got version %x, %v", tc, state.Version, err)
 		}
-		if got := tls.CipherSuiteName(state.CipherSuite); tc.settings[suitesKey] != "" && got != suite12 {
+		if got := tls.CipherSuiteName(state.CipherSuite); tc.settings[tlssettings.SuitesKey] != "" && got != suite12 {
 			t.Errorf("%v: got %s", tc, got)
 		}
 	}
@@ -100,9 +101,9 @@ func TestRefusedSettings(t *testing.T) {
 		{values{clientAuthKey: "true"}, "must be none, requested or required"},
 		{values{clientAuthKey: "requested", "ssl.truststore.location": ""}, "needs a trust store"},
 		{values{rulesKey: "RULE:a"}, rulesKey + "=RULE:a (file): rule 1"},
-		{values{protocolsKey: "SSLv3"}, "must include"},
-		{values{suitesKey: "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"}, "none is supported"},
-		{values{suitesKey: "TLS_AES_256_GCM_SHA384"}, "cannot turn off TLS_AES_128_GCM_SHA256"},
+		{values{tlssettings.ProtocolsKey: "SSLv3"}, "must include"},
+		{values{tlssettings.SuitesKey: "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"}, "none is supported"},
+		{values{tlssettings.SuitesKey: "TLS_AES_256_GCM_SHA384"}, "cannot turn off TLS_AES_128_GCM_SHA256"},
 		{values{"ssl.provider": "BCFIPS"}, "cannot load Java security providers"},
 		{values{"ssl.trustmanager.algorithm": "Spiffe"}, "cannot load Java security providers"},
 	} {
@@ -127,7 +128,7 @@ func TestWarnings(t *testing.T) {
 			"listeners": "SSL://:0", location: store(func(c *x509.Certificate) { c.IPAddresses = nil }),
 		},
 		"expired at":     {location: store(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-day) })},
-		"no longer safe": {protocolsKey: "TLSv1.2,TLSv1.1"},
+		"no longer safe": {tlssettings.ProtocolsKey: "TLSv1.2,TLSv1.1"},
 		"clientAuth": {
 			"zookeeper.connect": "unused.invalid:2181", clientAuthKey: "required",
 			location: store(func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }),
@@ -167,7 +168,7 @@ func TestBrokerChecksTheOtherBroker(t *testing.T) {
 		f.write(f.keyStore, tc.id.KeyStore())
 		f.write(f.trustStore, ca.CertificatePEM)
 		l := f.start(values{
-			"zookeeper.connect": "unused.invalid:2181", clientAuthKey: "required", hostCheckKey: tc.algorithm,
+			"zookeeper.connect": "unused.invalid:2181", clientAuthKey: "required", tlssettings.HostCheckKey: tc.algorithm,
 		})
 		_, user, err := f.handshake(l.ClientConfig(tc.host))
 		if wantError(t, err, tc.want); err == nil && user != "CN=b.example" {

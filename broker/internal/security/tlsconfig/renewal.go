@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"gregor/internal/tlssettings"
 )
 
 const (
@@ -23,9 +25,9 @@ const (
 type stamps []os.FileInfo
 
 func stampFiles(s settings) (all stamps) {
-	for _, store := range []string{keyStore, trustStore, DefaultTrustStore, revocationLists} {
+	for _, store := range []string{keyStore, trustStore, tlssettings.DefaultTrustStore, revocationLists} {
 		if path := s.get(store + ".location").Value; path != "" {
-			for _, file := range storeFiles(store, path) {
+			for _, file := range tlssettings.StoreFiles(store, path) {
 				info, _ := os.Stat(file) // reading the file reports the error
 				all = append(all, info)
 			}
@@ -137,7 +139,7 @@ func (st *state) expiryWarnings(now time.Time) []string {
 // validityWarnings describes the certificates that are not valid now, or expire within the time given.
 func (st *state) validityWarnings(now time.Time, within time.Duration) (warnings []string) {
 	for _, c := range st.chain {
-		verb, at, fix := "expires", c.NotAfter, "renew it in "+describe(Lookup(st.get).keySource())
+		verb, at, fix := "expires", c.NotAfter, "renew it in "+tlssettings.Describe(st.keySource())
 		switch {
 		case now.Before(c.NotBefore):
 			verb, at, fix = "only becomes valid", c.NotBefore, "check this machine's clock"
@@ -155,7 +157,7 @@ func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // checkReplacement refuses new stores that would lock out those who can connect now.
 func checkReplacement(old, next *state) error {
-	leaf, source, now := next.chain[0], Lookup(next.get).keySource(), time.Now()
+	leaf, source, now := next.chain[0], next.keySource(), time.Now()
 	if !leaf.Equal(old.chain[0]) && (now.Before(leaf.NotBefore) || now.After(leaf.NotAfter)) {
 		return source.Errorf("the new certificate is valid only from %s to %s; use one that is valid now",
 			utc(leaf.NotBefore), utc(leaf.NotAfter))
@@ -176,8 +178,8 @@ func checkReplacement(old, next *state) error {
 // checkChange is checkReplacement for new settings. A key store that is set through the Kafka protocol must also keep
 // the names of the old one, as in Kafka. Whoever can write the broker's own files needs no such guard.
 func checkChange(old, next *state) error {
-	source := Lookup(next.get).keySource()
-	if source.Dynamic && source.Value != Lookup(old.get).keySource().Value {
+	source := next.keySource()
+	if source.Dynamic && source.Value != old.keySource().Value {
 		if change := subjectChange(old, next); change != "" && !next.get(allowDNKey).Bool() {
 			return source.Errorf("%s; keep the subject, or start the broker with %s=true", change, allowDNKey)
 		}

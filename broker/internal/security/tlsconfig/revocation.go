@@ -8,6 +8,7 @@ import (
 	"weak"
 
 	"gregor/internal/keystore"
+	"gregor/internal/tlssettings"
 )
 
 // revocationLists is the prefix of the key that names the file of revoked certificates.
@@ -19,7 +20,7 @@ func (st *state) configureRevocation() error {
 	if path.Value == "" {
 		return nil
 	}
-	store, err := Lookup(st.get).store(trustStore, trustStore+".certificates")
+	store, err := tlssettings.Lookup(st.get).Store(trustStore, trustStore+".certificates")
 	if err != nil {
 		return err
 	}
@@ -51,7 +52,7 @@ func (st *state) readRevocations() error {
 	path := st.get(revocationLists + ".location")
 	lists, err := keystore.ReadRevocations(path.Value, st.authorities)
 	if err != nil {
-		return fileError(path, err)
+		return tlssettings.FileError(path, err)
 	}
 	st.revoked.Store(lists)
 	return nil
@@ -126,7 +127,7 @@ func (l *Listener) RevocationCheck(conn tls.ConnectionState) func() error {
 func (st *state) ownRevocation() []string {
 	if lists := st.revoked.Load(); lists != nil {
 		if err := lists.Check(st.chain); err != nil {
-			return []string{fmt.Sprintf("%v for %s", err, describe(Lookup(st.get).keySource()))}
+			return []string{fmt.Sprintf("%v for %s", err, tlssettings.Describe(st.keySource()))}
 		}
 	}
 	return nil

@@ -6,6 +6,12 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/internal/tlssettings"
+)
+
+const (
+	keyStore   = tlssettings.KeyStore
+	trustStore = tlssettings.TrustStore
 )
 
 // settings is everything in a broker's configuration that concerns the TLS of one listener.
@@ -26,8 +32,9 @@ func keys() []string {
 		keyStore + ".type", keyStore + ".location", keyStore + ".password", "ssl.key.password",
 		keyStore + ".key", keyStore + ".certificate.chain",
 		trustStore + ".type", trustStore + ".location", trustStore + ".password", trustStore + ".certificates",
-		DefaultTrustStore + ".location", DefaultTrustStore + ".password", revocationLists + ".location",
-		clientAuthKey, rulesKey, hostCheckKey, "ssl.protocol", protocolsKey, suitesKey, allowDNKey, allowSANKey,
+		tlssettings.DefaultTrustStore + ".location", tlssettings.DefaultTrustStore + ".password",
+		revocationLists + ".location", clientAuthKey, rulesKey, allowDNKey, allowSANKey,
+		tlssettings.HostCheckKey, "ssl.protocol", tlssettings.ProtocolsKey, tlssettings.SuitesKey,
 		"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm",
 	}
 }
@@ -72,6 +79,8 @@ func settingsOf(conf *config.Server, l config.Listener) settings {
 }
 
 func (s settings) get(key string) config.Setting { return s.values[key] }
+
+func (s settings) keySource() config.Setting { return tlssettings.Lookup(s.get).KeySource() }
 
 // equal ignores where a value was set, which changes with every line that is added to a file.
 func (s settings) equal(other settings) bool {

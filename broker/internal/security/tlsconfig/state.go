@@ -11,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/keystore"
+	"gregor/internal/tlssettings"
 	"gregor/internal/tlsverify"
 )
 
@@ -46,36 +47,36 @@ func load(s settings) (*state, error) {
 	if st.rules, err = certname.ParseRules(s.get(rulesKey).Value); err != nil {
 		return nil, s.get(rulesKey).Errorf("%v", err)
 	}
-	get := Lookup(s.get)
-	roots, warning, err := get.roots(keystore.Clients)
+	get := tlssettings.Lookup(s.get)
+	trust, warning, err := get.Trust(keystore.Clients)
 	if err != nil {
 		return nil, err
 	}
-	identity, unused, err := get.identity()
+	identity, unused, err := get.Identity()
 	if err != nil {
 		return nil, err
 	}
 	st.addWarnings(warning, unused)
 	if identity == nil {
-		return nil, get.keySource().Errorf("listener %s uses %s and needs a key store; name a PEM, PKCS12 or JKS file "+
+		return nil, get.KeySource().Errorf("listener %s uses %s and needs a key store; name a PEM, PKCS12 or JKS file "+
 			"with its key and certificate, or make one with gregor security init", s.listener, s.protocol)
 	}
 	for _, der := range identity.Certificate {
 		c, err := keystore.ParseCertificate(der)
 		if err != nil {
-			return nil, get.keySource().Errorf("%v", err)
+			return nil, get.KeySource().Errorf("%v", err)
 		}
 		st.chain = append(st.chain, c)
 	}
-	if err := st.configureServer(roots, identity); err != nil {
+	if err := st.configureServer(trust.Pool, identity); err != nil {
 		return nil, err
 	}
 	if s.interBroker {
-		if roots, warning, err = get.roots(keystore.Servers); err != nil {
+		if trust, warning, err = get.Trust(keystore.Servers); err != nil {
 			return nil, err
 		}
 		st.addWarnings(warning)
-		if st.client, st.checkHost, err = get.client(roots, identity); err != nil {
+		if st.client, st.checkHost, err = get.ClientConfig(trust.Pool, identity); err != nil {
 			return nil, err
 		}
 		st.checkAsPeer()
@@ -88,18 +89,18 @@ func load(s settings) (*state, error) {
 }
 
 func (st *state) configureServer(roots *x509.CertPool, identity *tls.Certificate) error {
-	allowed, err := Lookup(st.get).serverProtocols()
+	allowed, err := tlssettings.Lookup(st.get).ServerProtocols()
 	if err != nil {
 		return err
 	}
-	if len(allowed.unknown) > 0 {
+	if len(allowed.Unknown) > 0 {
 		st.warn("gregor does not have %s; clients must support another of %s and %s",
-			strings.Join(allowed.unknown, ", "), protocolsKey, suitesKey)
+			strings.Join(allowed.Unknown, ", "), tlssettings.ProtocolsKey, tlssettings.SuitesKey)
 	}
-	if slices.Min(allowed.versions) < tls.VersionTLS12 {
-		st.warn("TLS 1.0 and 1.1 are no longer safe; remove them from %s unless a client needs them", protocolsKey)
+	if slices.Min(allowed.Versions) < tls.VersionTLS12 {
+		st.warn("TLS 1.0 and 1.1 are no longer safe; remove them from %s unless a client needs them", tlssettings.ProtocolsKey)
 	}
-	st.server = allowed.config("client")
+	st.server = allowed.Config("client")
 	st.server.Certificates, st.server.ClientCAs = []tls.Certificate{*identity}, roots
 	// A resumed session would keep a certificate that the trust store may no longer accept.
 	st.server.SessionTicketsDisabled = true

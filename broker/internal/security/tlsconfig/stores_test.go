@@ -4,16 +4,16 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/internal/certtest"
+	"gregor/internal/tlssettings"
 )
 
 func TestDefaultTrustStoreVerifiesOnlyServers(t *testing.T) {
 	f := newFixture(t)
-	const key = DefaultTrustStore + ".location"
+	const key = tlssettings.DefaultTrustStore + ".location"
 	given := values{key: f.trustStore}
-	c, _, err := Client(func(key string) config.Setting { return config.Setting{Key: key, Value: given[key]} })
-	if err != nil || !c.RootCAs.Equal(f.ca.Client(nil).RootCAs) {
+	c, err := tlssettings.ClientOf(given)
+	if err != nil || !c.Config.RootCAs.Equal(f.ca.Client(nil).RootCAs) {
 		t.Errorf("a client does not use the default trust store: %v", err)
 	}
 	wantError(t, f.apply(values{key: f.trustStore, trustStore + ".location": "", clientAuthKey: "required"}), "needs a trust store")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -105,7 +104,10 @@ func readable(t *replica.Topic, number int32) (*replica.Partition, error) {
 
 // whyClosed leaves out the text of the error code, which only makes Kafka clients retry and would mislead a person.
 func whyClosed(err error) string {
-	return strings.TrimSuffix(err.Error(), ": "+kerr.NotLeaderForPartition.Error())
+	if closed, ok := errors.AsType[replica.ClosedError](err); ok {
+		return string(closed)
+	}
+	return err.Error()
 }
 
 // step reads the partitions of a request that this broker leads.

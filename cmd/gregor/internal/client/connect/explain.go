@@ -76,7 +76,7 @@ func (o *Options) explainConnect(err error) error {
 
 // securityFix returns "" for an error that does not come from TLS or SASL.
 func securityFix(err error) string {
-	switch {
+	switch op, _ := errors.AsType[*net.OpError](err); {
 	case errors.As(err, new(x509.HostnameError)):
 		return "connect by a name that the broker's certificate has"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
@@ -85,7 +85,7 @@ func securityFix(err error) string {
 		return "check the username and password in sasl.jaas.config"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return "check that security.protocol and sasl.mechanism match the listener"
-	case strings.Contains(err.Error(), "remote error: tls:"): // crypto/tls does not export the type of these alerts
+	case op != nil && op.Op == "remote error": // a TLS alert
 		return "check that the broker accepts the certificate in ssl.keystore.location and the TLS version"
 	}
 	return ""

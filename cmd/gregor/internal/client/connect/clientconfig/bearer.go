@@ -1,37 +1,30 @@
 package clientconfig
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"maps"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/oauth"
-
+	"gregor/internal/clientauth"
 	"gregor/internal/oauthclient"
 	"gregor/internal/tlsverify"
 )
 
 const (
-	bearerMechanism = "OAUTHBEARER"
+	bearerMechanism = clientauth.OAuthBearer
 	bearerPackage   = securityPackage + "oauthbearer."
 	bearerPrefix    = "sasl.oauthbearer."
-	endpointKey     = bearerPrefix + "token.endpoint.url"
+	endpointKey     = clientauth.EndpointKey
 	retrieverKey    = bearerPrefix + "jwt.retriever.class"
 
 	// tokenTimeout limits the renewal of a token. --timeout limits the wait for the first.
 	tokenTimeout = time.Minute
 )
-
-type tokenFunc func(context.Context) (string, error)
 
 // FetchToken gets the first token of an OAUTHBEARER login, so that a failure of the identity provider is not taken for
 // one of the broker. It does nothing for other mechanisms.
@@ -43,29 +36,18 @@ func (c Config) FetchToken(ctx context.Context) error {
 	return err
 }
 
-func (f file) bearer(m loginModule) (sasl.Mechanism, error) {
+func (f file) bearer(m loginModule) (none clientauth.Login, err error) {
 	if !strings.HasSuffix(m.class, ".OAuthBearerLoginModule") {
-		return nil, m.errorf("OAUTHBEARER needs the login module %sOAuthBearerLoginModule", bearerPackage)
+		return none, m.errorf("OAUTHBEARER needs the login module %sOAuthBearerLoginModule", bearerPackage)
 	}
-	tokens := f.providerTokens
-	if f.hasUnsecuredTokens() {
-		tokens = unsecuredTokens
-	} else if !f.namesClass(handlerKey, "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler") {
-		return nil, f.errorf(handlerKey, "gregor cannot load Java classes; use %sOAuthBearerLoginCallbackHandler with %s, "+
-			"which may be a file: URL of a token that another program renews", bearerPackage, endpointKey)
+	if !f.hasUnsecuredTokens() {
+		return f.providerLogin(m)
 	}
-	extensions, err := f.extensions(m)
+	login, err := clientauth.ParseUnsecured(m.options, time.Now)
 	if err != nil {
-		return nil, err
+		return none, m.errorf("%w", err)
 	}
-	token, err := tokens(m)
-	if err != nil {
-		return nil, err
-	}
-	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
-		text, err := token(ctx)
-		return oauth.Auth{Token: text, Extensions: extensions}, err
-	}), nil
+	return login, nil
 }
 
 // hasUnsecuredTokens reports whether the client makes its own tokens, which only test clusters accept.
@@ -75,80 +57,38 @@ func (f file) hasUnsecuredTokens() bool {
 		handler == bearerPackage+"internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"
 }
 
-// extensions returns the SASL extensions (KIP-342) in the options of the login module.
-func (f file) extensions(m loginModule) (map[string]string, error) {
-	prefix := "extension_"
-	if f.hasUnsecuredTokens() {
-		prefix = "unsecuredLoginExtension_"
+func (f file) providerLogin(m loginModule) (none clientauth.Login, err error) {
+	if !f.namesClass(handlerKey, "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler") {
+		return none, f.errorf(handlerKey, "gregor cannot load Java classes; use %sOAuthBearerLoginCallbackHandler with %s, "+
+			"which may be a file: URL of a token that another program renews", bearerPackage, endpointKey)
 	}
-	validName, validValue := regexp.MustCompile(`^[A-Za-z]+$`), regexp.MustCompile(`^[ -~\t\r\n]+$`)
-	extensions := map[string]string{}
-	for option, value := range m.options {
-		name, ok := strings.CutPrefix(option, prefix)
-		if !ok {
-			continue
-		}
-		if name == "auth" || !validName.MatchString(name) || !validValue.MatchString(value) {
-			return nil, m.errorf("%s: an extension needs a name of letters other than auth, and a value in ASCII", option)
-		}
-		extensions[name] = value
-	}
-	return extensions, nil
-}
-
-func unsecuredTokens(m loginModule) (tokenFunc, error) {
-	claims := oauthclient.UnsecuredClaims(m.options)
-	if len(claims) == 0 {
-		return nil, m.errorf(`there is no source of tokens; set %s, or for a test unsecuredLoginStringClaim_sub="USER"`,
-			endpointKey)
-	}
-	seconds, err := strconv.ParseUint(cmp.Or(m.options["unsecuredLoginLifetimeSeconds"], "3600"), 10, 32)
-	if err != nil {
-		return nil, m.errorf("unsecuredLoginLifetimeSeconds must be a number of seconds")
-	}
-	return func(context.Context) (string, error) {
-		return oauthclient.UnsecuredToken(claims, time.Now(), time.Duration(seconds)*time.Second)
-	}, nil
-}
-
-func (f file) providerTokens(m loginModule) (tokenFunc, error) {
 	const validatorKey = bearerPrefix + "jwt.validator.class"
 	if !f.namesClass(validatorKey, "DefaultJwtValidator", "ClientJwtValidator") {
-		return nil, f.errorf(validatorKey, "gregor leaves the validation of tokens to the broker; remove the key")
+		return none, f.errorf(validatorKey, "gregor leaves the validation of tokens to the broker; remove the key")
 	}
 	if !f.namesClass(retrieverKey, "DefaultJwtRetriever", "FileJwtRetriever", "ClientCredentialsJwtRetriever",
 		"JwtBearerJwtRetriever") {
-		return nil, f.errorf(retrieverKey, "gregor cannot load Java classes; use one of Kafka's own retrievers")
+		return none, f.errorf(retrieverKey, "gregor cannot load Java classes; use one of Kafka's own retrievers")
 	}
 	address := absoluteURL(f.get(endpointKey))
 	trust, err := f.providerTLS(m, address)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	endpoint, err := oauthclient.NewEndpoint(address, trust)
 	if err != nil {
-		return nil, f.errorf(endpointKey, "%w", err)
+		return none, f.errorf(endpointKey, "%w", err)
 	}
 	endpoint.Timeout = tokenTimeout
-	source := &oauthclient.Source{Endpoint: endpoint, Now: time.Now}
-	source.ClientID, source.ClientSecret, source.Scope = f.clientCredentials(m)
-	if strings.HasPrefix(address, "file:") {
-		return source.Token, nil
+	login, err := clientauth.ParseOAuth(endpoint, m.options, f.get, time.Now)
+	if err != nil {
+		return none, m.errorf("%w", err)
 	}
-	if source.Grant, err = f.assertionGrant(source.ClientID); err != nil {
-		return nil, err
+	if p := login.OAuth.Provider; !endpoint.IsFile() {
+		p.Grant, err = f.assertionGrant(p.ClientID)
+		p.ClientID, p.ClientSecret = f.inHeader(p.ClientID), f.inHeader(p.ClientSecret)
 	}
-	if source.Grant == nil && (source.ClientID == "" || source.ClientSecret == "") {
-		return nil, m.errorf(`the options clientId="..." and clientSecret="..." are required for %s`, endpoint)
-	}
-	source.ClientID, source.ClientSecret = f.inHeader(source.ClientID), f.inHeader(source.ClientSecret)
-	return source.Token, nil
-}
-
-func (f file) clientCredentials(m loginModule) (id, secret, scope string) {
-	return cmp.Or(f.get(bearerPrefix+"client.credentials.client.id"), m.options["clientId"]),
-		cmp.Or(f.get(bearerPrefix+"client.credentials.client.secret"), m.options["clientSecret"]),
-		cmp.Or(f.get(bearerPrefix+"scope"), m.options["scope"])
+	return login, err
 }
 
 // inHeader returns the client's id or secret as it goes into the Authorization header.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"gregor/internal/clientauth"
 )
 
 // Config says how to connect. The zero value is a plaintext connection without authentication.
@@ -18,7 +20,8 @@ type Config struct {
 	SASL     sasl.Mechanism
 
 	source file
-	login  loginModule
+	module loginModule
+	login  clientauth.Login
 }
 
 // Protocol returns the value of security.protocol.
@@ -56,7 +59,7 @@ func Read(path string, getenv func(string) string) (Config, error) {
 		}
 	}
 	if strings.HasPrefix(protocol, "SASL") {
-		c.SASL, c.login, err = f.mechanism()
+		err = c.readLogin()
 	}
 	return c, err
 }

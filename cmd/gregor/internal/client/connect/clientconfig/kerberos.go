@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
 	"gregor/internal/javaopts"
 	"gregor/internal/kerberos"
@@ -16,7 +17,7 @@ import (
 )
 
 const (
-	kerberosMechanism = "GSSAPI"
+	kerberosMechanism = clientauth.GSSAPI
 	serviceNameKey    = "sasl.kerberos.service.name"
 	kinitKey          = "sasl.kerberos.kinit.cmd"
 
@@ -82,7 +83,7 @@ func (f file) kerberosLogin() (login kerberos.Login, err error) {
 	case hasLine, javaopts.JAASFile(f.javaOptions) != "" && f.get(keytabKey)+f.get(principalKey) == "":
 		login, err = f.javaKerberosLogin()
 	case f.get("sasl.mechanism")+f.get(serviceNameKey)+f.get(keytabKey)+f.get(principalKey) == "":
-		err = f.errorf("sasl.mechanism", "is not set; choose %s", mechanismNames)
+		err = f.errorf("sasl.mechanism", "is not set; choose %s", clientauth.Mechanisms)
 	default:
 		login = f.librdkafkaKerberosLogin()
 	}

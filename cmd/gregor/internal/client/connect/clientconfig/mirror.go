@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/internal/clientauth"
 	"gregor/internal/keystore"
 	"gregor/internal/mirrorapi"
-	"gregor/internal/oauthclient"
 )
 
 // MirrorSource returns the connection in the form that brokers store for a link. They open none of the user's files, so
@@ -23,11 +23,11 @@ func (c Config) MirrorSource(servers []string) (_ *mirrorapi.Source, err error) 
 	case kerberosMechanism:
 		s.Kerberos, err = f.inlineKerberos(c.SASL.(*ticketMechanism))
 	case iamMechanism:
-		s.AWS = new(f.iamKeys(c.login))
+		s.AWS = new(mirrorapi.AWS(c.login.AWS))
 	case bearerMechanism:
-		s.OAuth, err = f.inlineOAuth(c.login)
+		s.OAuth, err = f.inlineOAuth(c.module, c.login.OAuth)
 	default:
-		s.User, s.Password, s.TokenAuth = c.login.options["username"], c.login.options["password"], c.login.isToken()
+		s.User, s.Password, s.TokenAuth = c.login.User, c.login.Password, c.login.TokenAuth
 	}
 	return s, err
 }
@@ -87,14 +87,14 @@ func (f file) inlineKerberos(m *ticketMechanism) (*mirrorapi.Kerberos, error) {
 	}, nil
 }
 
-func (f file) inlineOAuth(m loginModule) (*mirrorapi.OAuth, error) {
-	extensions, err := f.extensions(m)
-	if err != nil || f.hasUnsecuredTokens() {
-		return &mirrorapi.OAuth{UnsecuredClaims: oauthclient.UnsecuredClaims(m.options), Extensions: extensions}, err
+func (f file) inlineOAuth(m loginModule, login clientauth.OAuth) (*mirrorapi.OAuth, error) {
+	p := login.Provider
+	if p == nil {
+		return &mirrorapi.OAuth{UnsecuredClaims: login.UnsecuredClaims, Extensions: login.Extensions}, nil
 	}
 	const problem = "the brokers of a mirror cannot read this file; use an https:// endpoint with clientId and clientSecret"
 	address := f.get(endpointKey)
-	if strings.HasPrefix(strings.ToLower(address), "file:") {
+	if p.Endpoint.IsFile() {
 		return nil, f.errorf(endpointKey, problem)
 	}
 	for _, key := range []string{assertionFileKey, signingKeyFileKey} {
@@ -102,9 +102,8 @@ func (f file) inlineOAuth(m loginModule) (*mirrorapi.OAuth, error) {
 			return nil, f.errorf(key, problem)
 		}
 	}
-	id, secret, scope := f.clientCredentials(m)
 	o := &mirrorapi.OAuth{
-		URL: address, ClientID: f.inHeader(id), ClientSecret: f.inHeader(secret), Scope: scope, Extensions: extensions,
+		URL: address, ClientID: p.ClientID, ClientSecret: p.ClientSecret, Scope: p.Scope, Extensions: login.Extensions,
 	}
 	config, err := f.providerTLS(m, address)
 	if err == nil {

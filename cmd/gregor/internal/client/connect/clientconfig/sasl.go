@@ -2,13 +2,9 @@ package clientconfig
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
-
+	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
 	"gregor/internal/javaopts"
 	"gregor/internal/textfile"
@@ -17,8 +13,6 @@ import (
 const (
 	jaasKey    = "sasl.jaas.config"
 	handlerKey = "sasl.login.callback.handler.class"
-
-	mechanismNames = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI or AWS_MSK_IAM"
 
 	// maxJAASSize is the broker's limit, because a broker and its tools often share one file.
 	maxJAASSize = 8 << 20
@@ -34,9 +28,6 @@ type loginModule struct {
 func (m loginModule) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %w", m.place, fmt.Errorf(format, args...))
 }
-
-// isToken reports whether the user and the password are those of a delegation token.
-func (m loginModule) isToken() bool { return strings.EqualFold(m.options["tokenauth"], "true") }
 
 // loginModule reads sasl.jaas.config or, as Java does without it, the JAAS file of KAFKA_OPTS.
 func (f file) loginModule(mechanism string) (m loginModule, err error) {
@@ -68,43 +59,43 @@ func (f file) loginModule(mechanism string) (m loginModule, err error) {
 	return m, nil
 }
 
-func (f file) mechanism() (sasl.Mechanism, loginModule, error) {
+// readLogin sets c.SASL, and keeps what it was built from for MirrorSource.
+func (c *Config) readLogin() (err error) {
+	f := c.source
+	var parse func(loginModule) (clientauth.Login, error)
 	name := strings.ToUpper(f.get("sasl.mechanism"))
-	if name == "" || name == kerberosMechanism {
-		mechanism, err := f.kerberos()
-		return mechanism, loginModule{}, err
+	switch name {
+	case "", kerberosMechanism:
+		c.SASL, err = f.kerberos()
+		return err
+	case clientauth.Plain, clientauth.SCRAM256, clientauth.SCRAM512:
+		parse = func(m loginModule) (clientauth.Login, error) { return f.password(name, m) }
+	case bearerMechanism:
+		parse = f.bearer
+	case iamMechanism:
+		parse = f.iam
+	default:
+		return f.errorf("sasl.mechanism", "must be %s", clientauth.Mechanisms)
 	}
-	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism, iamMechanism}, name) {
-		return nil, loginModule{}, f.errorf("sasl.mechanism", "must be %s", mechanismNames)
+	if c.module, err = f.loginModule(name); err != nil {
+		return err
 	}
-	module, err := f.loginModule(name)
-	if err != nil {
-		return nil, module, err
+	if c.login, err = parse(c.module); err != nil {
+		return err
 	}
-	mechanism, err := f.mechanismWith(name, module)
-	return mechanism, module, err
+	if c.SASL, err = c.login.SASL(); err != nil {
+		return c.module.errorf("%w", err)
+	}
+	return nil
 }
 
-func (f file) mechanismWith(name string, module loginModule) (sasl.Mechanism, error) {
-	user, password := module.options["username"], module.options["password"]
-	switch {
-	case name == iamMechanism:
-		return f.iam(module)
-	case name == bearerMechanism:
-		return f.bearer(module)
-	case f.get(handlerKey) != "":
-		return nil, f.errorf(handlerKey, "not supported with %s; remove it, and give the password in %s", name, jaasKey)
-	case !strings.HasSuffix(module.class, ".PlainLoginModule") && !strings.HasSuffix(module.class, ".ScramLoginModule"):
-		return nil, module.errorf(
-			"the login module is not supported with %s; use Kafka's PlainLoginModule or ScramLoginModule", name)
-	case user == "" || password == "":
-		return nil, module.errorf(`the options username="..." and password="..." are required`)
-	case name == "PLAIN":
-		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
+func (f file) password(mechanism string, m loginModule) (none clientauth.Login, err error) {
+	if f.get(handlerKey) != "" {
+		return none, f.errorf(handlerKey, "not supported with %s; remove it, and give the password in %s", mechanism, jaasKey)
 	}
-	auth := scram.Auth{User: user, Pass: password, IsToken: module.isToken()}
-	if name == "SCRAM-SHA-256" {
-		return auth.AsSha256Mechanism(), nil
+	if !strings.HasSuffix(m.class, ".PlainLoginModule") && !strings.HasSuffix(m.class, ".ScramLoginModule") {
+		return none, m.errorf(
+			"the login module is not supported with %s; use Kafka's PlainLoginModule or ScramLoginModule", mechanism)
 	}
-	return auth.AsSha512Mechanism(), nil
+	return clientauth.ParsePassword(mechanism, m.options), nil
 }

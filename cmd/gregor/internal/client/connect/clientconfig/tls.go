@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/internal/javaopts"
+	"gregor/internal/tlssettings"
 	"gregor/internal/tlsverify"
 )
 
@@ -40,10 +40,10 @@ func (f file) withJavaTrust(settings map[string]string) (all map[string]string, 
 // tlsConfig reads the ssl.* settings of the file or of a login module. place says where a key is.
 func (f file) tlsConfig(settings map[string]string, place func(key string) string) (*tls.Config, error) {
 	settings, fromJava := f.withJavaTrust(settings)
-	c, err := broker.ClientTLS(settings)
+	c, err := tlssettings.ClientOf(settings)
 	wrong, ok := errors.AsType[*config.ValueError](err)
 	if !ok {
-		return c, err
+		return c.Config, err
 	}
 	where := place(wrong.Key)
 	if fromJava && (wrong.Key == trustStoreKey || wrong.Key == trustPasswordKey) {

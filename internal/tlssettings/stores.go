@@ -1,4 +1,4 @@
-package tlsconfig
+package tlssettings
 
 import (
 	"cmp"
@@ -20,20 +20,27 @@ type Lookup func(key string) config.Setting
 
 // The prefixes of the keys of the two stores.
 const (
-	keyStore   = "ssl.keystore"
-	trustStore = "ssl.truststore"
+	KeyStore   = "ssl.keystore"
+	TrustStore = "ssl.truststore"
 )
 
 // DefaultTrustStore is the prefix of the store that verifies servers if no other is set. It is Java's
 // javax.net.ssl.trustStore. Unlike in Java it never verifies clients, since it usually has public authorities too.
 const DefaultTrustStore = "gregor.ssl.default.truststore"
 
-// roots returns the certificates to trust, or nil if there is no trust store. The warning names those that it ignores.
-func (get Lookup) roots(peer keystore.Peer) (roots *x509.CertPool, warning string, err error) {
-	store, err := get.store(trustStore, trustStore+".certificates")
-	source := get(trustStore + ".location")
+// Trust is the content of a trust store. It is zero if there is none.
+type Trust struct {
+	Pool        *x509.CertPool
+	Authorities []*x509.Certificate // those in Pool, which cannot list them
+	Source      config.Setting      // holds or names the store
+}
+
+// Trust reads the trust store. The warning names the certificates that it ignores.
+func (get Lookup) Trust(peer keystore.Peer) (trust Trust, warning string, err error) {
+	store, err := get.Store(TrustStore, TrustStore+".certificates")
+	source := get(TrustStore + ".location")
 	if source.Value == "" {
-		source = get(trustStore + ".certificates")
+		source = get(TrustStore + ".certificates")
 	}
 	if fallback := get(DefaultTrustStore + ".location"); store == nil && err == nil && peer == keystore.Servers &&
 		fallback.Value != "" {
@@ -41,55 +48,56 @@ func (get Lookup) roots(peer keystore.Peer) (roots *x509.CertPool, warning strin
 		store, err = readStore(DefaultTrustStore, fallback, get(DefaultTrustStore+".password"))
 	}
 	if store == nil {
-		return nil, "", err
+		return Trust{}, "", err
 	}
-	if roots, warning, err = store.Trust(peer); err != nil {
-		return nil, "", source.Errorf("%v", err)
+	trust = Trust{Authorities: store.Trusted(), Source: source}
+	if trust.Pool, warning, err = store.Trust(peer); err != nil {
+		return Trust{}, "", source.Errorf("%v", err)
 	}
 	if warning != "" {
-		warning = "the trust store " + describe(source) + " " + warning
+		warning = "the trust store " + Describe(source) + " " + warning
 	}
-	return roots, warning, nil
+	return trust, warning, nil
 }
 
-// identity returns the private key with its chain, or nil if there is no key store. The warning names unused entries.
-func (get Lookup) identity() (_ *tls.Certificate, warning string, err error) {
-	store, err := get.store(keyStore, keyStore+".key", keyStore+".certificate.chain")
+// Identity returns the private key with its chain, or nil if there is no key store. The warning names unused entries.
+func (get Lookup) Identity() (_ *tls.Certificate, warning string, err error) {
+	store, err := get.Store(KeyStore, KeyStore+".key", KeyStore+".certificate.chain")
 	if store == nil {
 		return nil, "", err
 	}
-	password, source := get("ssl.key.password"), get.keySource()
-	identity, warning, err := store.Identity(cmp.Or(password.Value, get(keyStore+".password").Value))
+	password, source := get("ssl.key.password"), get.KeySource()
+	identity, warning, err := store.Identity(cmp.Or(password.Value, get(KeyStore+".password").Value))
 	switch {
 	case errors.Is(err, keystore.ErrKeyPassword):
-		return nil, "", password.Errorf("missing or wrong: %v; set the password of the key in %s", err, describe(source))
+		return nil, "", password.Errorf("missing or wrong: %v; set the password of the key in %s", err, Describe(source))
 	case err != nil:
 		return nil, "", source.Errorf("%v", err)
 	case warning != "":
-		warning = "the key store " + describe(source) + " " + warning
+		warning = "the key store " + Describe(source) + " " + warning
 	}
 	return &identity, warning, nil
 }
 
-// keySource returns the setting that holds or names the private key.
-func (get Lookup) keySource() config.Setting {
-	if inline := get(keyStore + ".key"); inline.Value != "" {
+// KeySource returns the setting that holds or names the private key.
+func (get Lookup) KeySource() config.Setting {
+	if inline := get(KeyStore + ".key"); inline.Value != "" {
 		return inline
 	}
-	return get(keyStore + ".location")
+	return get(KeyStore + ".location")
 }
 
-// describe names a store in a message: by its path, or by the key that has it inline.
-func describe(source config.Setting) string {
+// Describe names a store in a message: by its path, or by the key that has it inline.
+func Describe(source config.Setting) string {
 	if strings.HasSuffix(source.Key, ".location") {
 		return source.Value
 	}
 	return source.Key
 }
 
-// store reads the store whose keys begin with prefix, from its file or from the PEM text in inlineKeys. It returns nil
+// Store reads the store whose keys begin with prefix, from its file or from the PEM text in inlineKeys. It returns nil
 // if there is neither.
-func (get Lookup) store(prefix string, inlineKeys ...string) (*keystore.Store, error) {
+func (get Lookup) Store(prefix string, inlineKeys ...string) (*keystore.Store, error) {
 	kind, path, password := get(prefix+".type"), get(prefix+".location"), get(prefix+".password")
 	var inline config.Setting
 	var text string
@@ -120,17 +128,17 @@ func (get Lookup) store(prefix string, inlineKeys ...string) (*keystore.Store, e
 	return readStore(prefix, path, password)
 }
 
-// storeFiles returns the files of the store at path. A key store may be a directory with the two files of a Kubernetes
+// StoreFiles returns the files of the store at path. A key store may be a directory with the two files of a Kubernetes
 // TLS Secret, which has none with both the key and the certificates.
-func storeFiles(prefix, path string) []string {
-	if info, err := os.Stat(path); prefix == keyStore && err == nil && info.IsDir() {
+func StoreFiles(prefix, path string) []string {
+	if info, err := os.Stat(path); prefix == KeyStore && err == nil && info.IsDir() {
 		return []string{filepath.Join(path, "tls.key"), filepath.Join(path, "tls.crt")}
 	}
 	return []string{path}
 }
 
 func readStore(prefix string, path, password config.Setting) (*keystore.Store, error) {
-	files := storeFiles(prefix, path.Value)
+	files := StoreFiles(prefix, path.Value)
 	store, err := keystore.ReadFiles(files, password.Value)
 	switch {
 	case len(files) > 1 && errors.Is(err, fs.ErrNotExist):
@@ -138,12 +146,13 @@ func readStore(prefix string, path, password config.Setting) (*keystore.Store, e
 	case errors.Is(err, keystore.ErrStorePassword):
 		return nil, password.Errorf("cannot open %s: %v", path.Value, err)
 	case err != nil:
-		return nil, fileError(path, err)
+		return nil, FileError(path, err)
 	}
 	return store, nil
 }
 
-func fileError(path config.Setting, err error) error {
+// FileError explains why the file that a setting names cannot be used.
+func FileError(path config.Setting, err error) error {
 	if errors.As(err, new(*fs.PathError)) {
 		return path.Errorf("%v; name a file that this process may read", err)
 	}
