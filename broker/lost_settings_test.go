@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 const lostSettingsFile = "gregor-settings-lost.txt"
@@ -26,8 +27,8 @@ func startsAtEarliest(b *brokertest.Broker, group string) bool {
 
 func wantSettingsLost(t *testing.T, b *brokertest.Broker, want bool) {
 	t.Helper()
-	reported := slices.ContainsFunc(brokertest.Part[*health.Checks](b).Problems(), func(p health.Problem) bool {
-		return p.Kind == "settings_lost" && strings.Contains(p.Text, lostSettingsFile+" and restart")
+	reported := slices.ContainsFunc(brokertest.Part[*health.Checks](b).Problems(), func(p problem.Problem) bool {
+		return p.Kind == problem.SettingsLost && strings.Contains(p.String(), lostSettingsFile+" and restart")
 	})
 	if earliest := startsAtEarliest(b, "workers"); reported != want || earliest != want {
 		t.Fatalf("reported: %t, share groups start at the earliest offset: %t; want %t", reported, earliest, want)

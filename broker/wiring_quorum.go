@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/admin"
 	"gregor/broker/internal/quorum/link"
 	"gregor/broker/internal/quorum/roster"
+	"gregor/internal/problem"
 )
 
 func (b *Broker) newQuorum() *quorum.Node {
@@ -54,9 +54,9 @@ func (b *Broker) startQuorumAdmin(context.Context, *services) error {
 		Now:      b.now,
 	}
 	b.router.Add(handlers.Routes()...)
-	b.checks.Add(func() (problems []health.Problem) {
+	b.checks.Add(func() (problems []problem.Problem) {
 		for _, text := range b.quorum.Diverged() {
-			problems = append(problems, health.Problem{Kind: "metadata_diverged", Fails: true, Text: text})
+			problems = append(problems, problem.Problem{Kind: problem.MetadataDiverged, Fails: true, Cause: text})
 		}
 		return problems
 	})

@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/controlplane/membership"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/follower"
@@ -17,6 +16,7 @@ import (
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -144,9 +144,9 @@ func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repaire
 	})
 	b.replicas.Observe(fetchers.Observer())
 	b.onStop(fetchers.Stop)
-	b.checks.Add(func() []health.Problem {
+	b.checks.Add(func() []problem.Problem {
 		if err := fetchers.Problem(); err != nil {
-			return []health.Problem{{Kind: "disputed_records", Fails: true, Text: err.Error()}}
+			return []problem.Problem{{Kind: problem.DisputedRecords, Fails: true, Cause: err.Error()}}
 		}
 		return nil
 	})

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/internal/problem"
 )
 
 // Apache Kafka and older releases let an internal topic grow. Nothing records its first size, but the state that was
@@ -28,8 +28,8 @@ func (s *Shard[M, I, E]) Misplaced(count int) int {
 func GrowthCheck[S interface {
 	Loadable
 	Misplaced(count int) int
-}](r *Runtime[S], fix string) func() []health.Problem {
-	return func() []health.Problem {
+}](r *Runtime[S], fix string) func() []problem.Problem {
+	return func() []problem.Problem {
 		count := r.PartitionCount()
 		if count == 0 {
 			return nil
@@ -41,8 +41,11 @@ func GrowthCheck[S interface {
 		if keys == 0 {
 			return nil
 		}
-		return []health.Problem{{Kind: "internal_topic_grown", Text: fmt.Sprintf(
-			"topic %s was grown to %d partitions, so the earlier state of %s is not used; %s",
-			r.Topic(), count, prose.Count(keys, "id"), fix)}}
+		return []problem.Problem{{
+			Kind: problem.InternalTopicGrown,
+			Cause: fmt.Sprintf("topic %s was grown to %d partitions, so the earlier state of %s is not used",
+				r.Topic(), count, prose.Count(keys, "id")),
+			Fix: fix,
+		}}
 	}
 }

@@ -25,9 +25,9 @@ func mayImport() map[string][]string {
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
 		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/textfile"},
 
-		"broker":                 {"broker", "wire", "log", "internal/jaas", "internal/tlssettings"},
+		"broker":                 {"broker", "wire", "log", "internal/problem", "internal/jaas", "internal/tlssettings"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest", "internal/kerberos", "internal/tierlog"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},

@@ -7,15 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/placement"
-)
-
-// The kinds of problems that keep replicas from getting where they should be.
-const (
-	Blocked = "replacement_blocked"
-	Stalled = "move_stalled"
+	"gregor/internal/problem"
 )
 
 // Status is what the commands, the console and the metrics show. Its slices are never nil, and must not be modified.
@@ -57,7 +51,7 @@ type report struct {
 	controller Controller
 	at         time.Time
 	status     Status
-	problems   []health.Problem
+	problems   []problem.Problem
 }
 
 // current returns nil unless this broker is still the controller that made the report.
@@ -86,7 +80,7 @@ func (m *Mover) Status() (s Status, ok bool) {
 }
 
 // Problems is the health check. Only the active controller has any, and all are warnings.
-func (m *Mover) Problems() []health.Problem {
+func (m *Mover) Problems() []problem.Problem {
 	if r := m.current(); r != nil {
 		return r.problems
 	}
@@ -132,30 +126,49 @@ func (r *run) publish(v *view) {
 	r.report.Store(&report{r.controller, v.now, s, r.problems(v)})
 }
 
-func (r *run) problems(v *view) (all []health.Problem) {
-	add := func(kind, format string, args ...any) {
-		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
-	}
+func (r *run) problems(v *view) (all []problem.Problem) {
 	if r.state.Paused {
-		add("moves_paused", "automatic moves are paused, so no broker is replaced; gregor cluster resume starts them again")
+		all = append(all, problem.Problem{
+			Kind:    problem.MovesPaused,
+			Cause:   "automatic moves are paused, so no broker is replaced",
+			Fix:     "gregor cluster resume starts them again",
+			Command: "gregor cluster resume",
+		})
 	}
 	for _, id := range r.state.Maintenance {
-		add("maintenance", "broker %d is in maintenance, so it is not replaced if it stays away; "+
-			"end that with gregor cluster maintenance %[1]d --end", id)
+		command := fmt.Sprintf("gregor cluster maintenance %d --end", id)
+		all = append(all, problem.Problem{
+			Kind: problem.Maintenance, Subject: problem.Broker(id),
+			Cause:   fmt.Sprintf("broker %d is in maintenance, so it is not replaced if it stays away", id),
+			Fix:     "end that with " + command,
+			Command: command,
+		})
 	}
 	if r.plan.obstacle != "" {
-		add(Blocked, "replicas of broker %s cannot be rebuilt: %s", join(r.plan.gone, " and broker "), r.plan.obstacle)
+		all = append(all, problem.Problem{
+			Kind:  problem.ReplacementBlocked,
+			Cause: fmt.Sprintf("replicas of broker %s cannot be rebuilt: %s", join(r.plan.gone, " and broker "), r.plan.obstacle),
+		})
 	}
 	for _, id := range r.state.Gone {
 		if !v.holders[id] {
-			add("node_replaced", "node %d is gone and has no replicas any more, but still belongs to the quorum; "+
-				"start it again or run gregor cluster remove %[1]d", id)
+			command := fmt.Sprint("gregor cluster remove ", id)
+			all = append(all, problem.Problem{
+				Kind: problem.NodeReplaced, Subject: problem.Broker(id),
+				Cause:   fmt.Sprintf("node %d is gone and has no replicas any more, but still belongs to the quorum", id),
+				Fix:     "start it again or run " + command,
+				Command: command,
+			})
 		}
 	}
 	stalled := where(r.state.Moves, func(m move) bool { return v.now.Sub(r.progressOf(v, m.ID).advanced) > stalledAfter })
 	if len(stalled) > 0 {
-		add(Stalled, "the automatic move of %v has come no closer to its end for %s; if producers write faster "+
-			"than it copies, raise %s", stalled[0].ID, prose.Duration(stalledAfter), rateKey)
+		all = append(all, problem.Problem{
+			Kind: problem.MoveStalled,
+			Cause: fmt.Sprintf("the automatic move of %v has come no closer to its end for %s",
+				stalled[0].ID, prose.Duration(stalledAfter)),
+			Fix: "if producers write faster than it copies, raise " + rateKey,
+		})
 	}
 	return all
 }

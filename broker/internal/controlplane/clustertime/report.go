@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/internal/problem"
 )
 
 // Offset is how far the clock of one broker is from the time of the cluster.
@@ -26,24 +26,31 @@ type Offset struct {
 func (o Offset) Large() bool { return !skew(o.Millis).near(0) }
 
 // String names the broker, the difference and the fix.
-func (o Offset) String() string {
+func (o Offset) String() string { return o.problem().String() }
+
+func (o Offset) problem() problem.Problem {
 	difference := prose.Millis(o.Millis) + " ahead of"
 	if o.Millis < 0 {
 		difference = prose.Millis(-o.Millis) + " behind"
 	}
+	p := problem.Problem{Kind: problem.ClockDifference, Subject: problem.Broker(o.Broker)}
+	p.Cause = fmt.Sprintf("the clock of broker %d is %s ", o.Broker, difference)
+	const expiry = ", and data expires by the earlier of the two"
 	switch {
 	case !o.disputed:
-		return fmt.Sprintf("the clock of broker %d is %s the cluster's time, and is ignored; set it, and keep it "+
-			"synchronized with NTP", o.Broker, difference)
+		p.Cause += "the cluster's time, and is ignored"
+		p.Fix = "set it, and keep it synchronized with NTP"
 	case o.witnessed:
-		return fmt.Sprintf("the clock of broker %d is %s that of ZooKeeper, and data expires by the earlier of the "+
-			"two; set the wrong one, and restart the broker if that was ZooKeeper's", o.Broker, difference)
+		p.Cause += "that of ZooKeeper" + expiry
+		p.Fix = "set the wrong one, and restart the broker if that was ZooKeeper's"
 	case o.Broker == o.observer:
-		return fmt.Sprintf("the clock of broker %d is %s the time that it has kept so far, and data expires by the "+
-			"earlier of the two; set the clock, or restart the broker if the clock is right", o.Broker, difference)
+		p.Cause += "the time that it has kept so far" + expiry
+		p.Fix = "set the clock, or restart the broker if the clock is right"
+	default:
+		p.Cause += fmt.Sprint("that of broker ", o.observer, expiry)
+		p.Fix = "set the wrong one, and keep both synchronized with NTP"
 	}
-	return fmt.Sprintf("the clock of broker %d is %s that of broker %d, and data expires by the earlier of the two; "+
-		"set the wrong one, and keep both synchronized with NTP", o.Broker, difference, o.observer)
+	return p
 }
 
 // offsets returns the offsets of the broker's own clock and of its peers, by broker id.
@@ -71,9 +78,9 @@ func (c *Clock) Differences() []Offset {
 }
 
 // Problems is a health check that warns of each difference.
-func (c *Clock) Problems() (problems []health.Problem) {
+func (c *Clock) Problems() (problems []problem.Problem) {
 	for _, o := range c.Differences() {
-		problems = append(problems, health.Problem{Kind: "clock_difference", Text: o.String()})
+		problems = append(problems, o.problem())
 	}
 	return problems
 }

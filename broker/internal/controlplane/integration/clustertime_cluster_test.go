@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -251,7 +252,7 @@ func TestWrongClockIsReported(t *testing.T) {
 	for _, b := range c.Brokers {
 		kafkatest.WaitFor(t, func() bool {
 			problems := brokertest.Part[*health.Checks](b).Problems()
-			return len(problems) == 1 && strings.Contains(problems[0].Text, want)
+			return len(problems) == 1 && strings.Contains(problems[0].String(), want)
 		})
 	}
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(log.String(), "clocks differ") })
@@ -269,6 +270,6 @@ func TestWrongClockIsReported(t *testing.T) {
 		}
 	}
 	wantReady(http.StatusOK, "ready\nwarning: "+want)
-	brokertest.Part[*health.Checks](b).Add(func() []health.Problem { return []health.Problem{{Fails: true, Text: "broken"}} })
+	brokertest.Part[*health.Checks](b).Add(func() []problem.Problem { return []problem.Problem{{Fails: true, Cause: "broken"}} })
 	wantReady(http.StatusServiceUnavailable, "broken")
 }

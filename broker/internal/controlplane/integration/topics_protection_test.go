@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -35,9 +36,9 @@ func ensureInternalTopics(t *testing.T, b *brokertest.Broker) {
 	}
 }
 
-func problemsOfKind(b *brokertest.Broker, kind string) []health.Problem {
+func problemsOfKind(b *brokertest.Broker, kind string) []problem.Problem {
 	all := brokertest.Part[*health.Checks](b).Problems()
-	return slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind != kind })
+	return slices.DeleteFunc(all, func(p problem.Problem) bool { return p.Kind.Name != kind })
 }
 
 // harmfulSettings does not read the table, so that a rule which is missing there fails.

@@ -10,10 +10,10 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -96,14 +96,17 @@ func (d *Detector) Stop() {
 }
 
 // Problems is the health check.
-func (d *Detector) Problems() []health.Problem {
+func (d *Detector) Problems() []problem.Problem {
 	f := d.current.Load()
 	if f.cause == Connected {
 		return nil
 	}
-	return []health.Problem{{Kind: "cut_off", Fails: true, Text: fmt.Sprintf(
-		"broker %d is cut off from its cluster and sends clients to the other brokers: %s; "+
-			"repair the network between the nodes, or start those that have stopped", d.config.Replicas.NodeID(), f)}}
+	self := d.config.Replicas.NodeID()
+	return []problem.Problem{{
+		Kind: problem.CutOff, Subject: problem.Broker(self), Fails: true,
+		Cause: fmt.Sprintf("broker %d is cut off from its cluster and sends clients to the other brokers: %s", self, f),
+		Fix:   "repair the network between the nodes, or start those that have stopped",
+	}}
 }
 
 // round reports whether another is needed before the heartbeats change again.

@@ -6,10 +6,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 )
 
 // This file applies the rules of package systemtopic.
@@ -59,7 +59,7 @@ func (d *deleteRequest) keepInternal() {
 }
 
 // InternalTopicProblems is the health check for the settings of internal topics.
-func (a *Admin) InternalTopicProblems() (problems []health.Problem) {
+func (a *Admin) InternalTopicProblems() (problems []problem.Problem) {
 	for _, row := range systemtopic.All() {
 		if t := a.catalog.ByName(row.Name); t != nil && t.Config().Mirror == "" { // a mirror has its source's settings
 			problems = append(problems, a.protected(t.Name).Problems(a.settings(), t.Overrides())...)

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/internal/problem"
 	"gregor/log"
 )
 
@@ -47,7 +48,7 @@ func TestPartitionWithLossesIsNotLoaded(t *testing.T) {
 		kafkatest.WantCode(t, "commit", b.Dial().CommitOffset("g", "t", 9), kerr.NotCoordinator)
 		kafkatest.WantCode(t, "fetch", b.Dial().Fetch("t", 0, 0, 0).ErrorCode, nil)
 		problems := brokertest.Part[*health.Checks](b).Problems()
-		if !slices.ContainsFunc(problems, func(p health.Problem) bool { return strings.Contains(p.Text, "holds the groups") }) {
+		if !slices.ContainsFunc(problems, func(p problem.Problem) bool { return strings.Contains(p.String(), "holds the groups") }) {
 			t.Errorf("the problems are %v", problems)
 		}
 		b.Stop()

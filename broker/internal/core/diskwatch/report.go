@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 // Level says how well a broker stores records. A greater one is worse. The values are sent to other brokers.
@@ -65,25 +65,24 @@ type Report struct {
 // Faulty reports whether the broker should give up its leaderships.
 func (r Report) Faulty() bool { return r.Level >= Full }
 
-// HungKind is the kind of the problem of a disk that does not respond. Locks of logs and directories may then be held
-// until it does.
-const HungKind = "disk_stalled"
-
 // Problem describes a faulty report of a broker. A full disk is only a warning, because the broker is still needed to
 // read and delete what is on it.
-func (r Report) Problem(broker int32) health.Problem {
-	text := fmt.Sprintf("broker %d cannot store records, because %v", broker, r.Cause)
-	if r.Detail != "" {
-		text += " (" + r.Detail + ")"
+func (r Report) Problem(broker int32) problem.Problem {
+	p := problem.Problem{
+		Kind: problem.DiskFailing, Subject: problem.Broker(broker), Fails: true,
+		Cause: fmt.Sprintf("broker %d cannot store records, because %v", broker, r.Cause),
+		Fix:   r.Cause.fix(),
 	}
-	text += "; " + r.Cause.fix()
+	if r.Detail != "" {
+		p.Cause += " (" + r.Detail + ")"
+	}
 	switch r.Cause {
 	case Watermark, NoSpace:
-		return health.Problem{Kind: "disk_full", Text: text}
+		p.Kind, p.Fails = problem.DiskFull, false
 	case Hung:
-		return health.Problem{Kind: HungKind, Fails: true, Text: text}
+		p.Kind = problem.DiskStalled
 	}
-	return health.Problem{Kind: "disk_failing", Fails: true, Text: text}
+	return p
 }
 
 // reportTag is the tagged field of an ApiVersions response that has a level and a cause, one byte each.

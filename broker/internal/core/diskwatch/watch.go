@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 // Report returns the state as of the last tick. A nil FS works.
@@ -81,9 +82,9 @@ func (f *FS) Start(c Config) (stop func()) {
 	if f.timeout <= 0 {
 		return func() {}
 	}
-	c.Checks.Add(func() []health.Problem {
+	c.Checks.Add(func() []problem.Problem {
 		if r := f.Report(); r.Faulty() {
-			return []health.Problem{r.Problem(c.NodeID)}
+			return []problem.Problem{r.Problem(c.NodeID)}
 		}
 		return nil
 	})
@@ -184,7 +185,7 @@ func (w *watcher) publish(next Report) {
 	}
 	switch {
 	case next.Faulty() && next.Cause != before.Cause:
-		w.conf.Logger.Error(next.Problem(w.conf.NodeID).Text)
+		w.conf.Logger.Error(next.Problem(w.conf.NodeID).String())
 	case before.Level == Recovering && next.Level < Recovering:
 		w.conf.Logger.Info("this broker can store records again")
 	}

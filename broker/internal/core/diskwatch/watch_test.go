@@ -75,7 +75,7 @@ func (f *fixture) write() { f.file.WriteAt([]byte("x"), 0) }
 
 func (f *fixture) wantProblem(kind string, fails bool, text string) {
 	f.t.Helper()
-	if p := f.checks.Problems(); len(p) != 1 || p[0].Kind != kind || p[0].Fails != fails || !strings.Contains(p[0].Text, text) {
+	if p := f.checks.Problems(); len(p) != 1 || p[0].Kind.Name != kind || p[0].Fails != fails || !strings.Contains(p[0].String(), text) {
 		f.t.Errorf("the problems are %+v", p)
 	}
 }

@@ -1,32 +1,28 @@
 package health
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
 
-// Problem is something that an operator has to put right.
-type Problem struct {
-	// Kind is a fixed name for programs, such as clock_difference.
-	Kind string `json:"kind"`
-	// Fails makes gregor health and the readiness route fail. Any other problem is reported as a warning.
-	Fails bool `json:"fails"`
-	// Text names the broker, the cause and the fix, like an error: in one line, without a capital or a full stop.
-	Text string `json:"text"`
-}
+	"gregor/internal/problem"
+)
 
 // Checks is the list of a broker's checks. The zero value is empty, and it is safe for concurrent use.
 type Checks struct {
 	mu     sync.Mutex
-	checks []func() []Problem
+	checks []func() []problem.Problem
 }
 
 // Add adds a check, which returns the problems that exist now. It is called for every probe, and must not wait.
-func (c *Checks) Add(check func() []Problem) {
+// A check that needs I/O or much time runs in the background, and publishes its result through a [Latest].
+func (c *Checks) Add(check func() []problem.Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.checks = append(c.checks, check)
 }
 
 // Problems runs the checks.
-func (c *Checks) Problems() (all []Problem) {
+func (c *Checks) Problems() (all []problem.Problem) {
 	c.mu.Lock()
 	checks := c.checks
 	c.mu.Unlock()
@@ -34,4 +30,20 @@ func (c *Checks) Problems() (all []Problem) {
 		all = append(all, check()...)
 	}
 	return all
+}
+
+// Latest holds the last result of a check that runs in the background. The zero value has no problems.
+type Latest struct {
+	problems atomic.Pointer[[]problem.Problem]
+}
+
+// Set replaces the result. The caller must not change it afterwards.
+func (l *Latest) Set(problems []problem.Problem) { l.problems.Store(&problems) }
+
+// Problems is the check to pass to [Checks.Add].
+func (l *Latest) Problems() []problem.Problem {
+	if p := l.problems.Load(); p != nil {
+		return *p
+	}
+	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 const (
@@ -100,11 +100,14 @@ func (h *Hosts) Outage() Outage {
 }
 
 // Problems returns the outage as a warning of a broker.
-func (o Outage) Problems(broker int32) []health.Problem {
+func (o Outage) Problems(broker int32) []problem.Problem {
 	if o.Cause == nil {
 		return nil
 	}
-	return []health.Problem{{Kind: "dns_outage", Text: fmt.Sprintf(
-		"broker %d cannot resolve %s and uses the last known addresses (%v); repair DNS before a node restarts or moves",
-		broker, strings.Join(o.Names, ", "), o.Cause)}}
+	return []problem.Problem{{
+		Kind: problem.DNSOutage, Subject: problem.Broker(broker),
+		Cause: fmt.Sprintf("broker %d cannot resolve %s and uses the last known addresses (%v)",
+			broker, strings.Join(o.Names, ", "), o.Cause),
+		Fix: "repair DNS before a node restarts or moves",
+	}}
 }

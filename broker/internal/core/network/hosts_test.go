@@ -116,7 +116,7 @@ func TestPeerThatWasNeverDialedIsReachedWithoutDNS(t *testing.T) {
 				time.Sleep(time.Hour)
 				f.reach("n1", first, lookupPatience)
 				problems := f.Outage().Problems(2)
-				if len(problems) != 1 || problems[0].Fails || !strings.Contains(problems[0].Text, "cannot resolve n1 and") {
+				if len(problems) != 1 || problems[0].Fails || !strings.Contains(problems[0].String(), "cannot resolve n1 and") {
 					t.Errorf("problems are %v, want a warning about n1", problems)
 				}
 				f.names.Store("n1", first)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/internal/problem"
 	"gregor/log/vfs"
 )
 
@@ -100,7 +100,7 @@ func (r *Report) Watch(ctx context.Context) {
 }
 
 // Problems is the health check.
-func (r *Report) Problems() (all []health.Problem) {
+func (r *Report) Problems() (all []problem.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var dirs, moved []string
@@ -112,17 +112,22 @@ func (r *Report) Problems() (all []health.Problem) {
 		}
 	}
 	if len(moved) > 0 {
-		all = append(all, health.Problem{Kind: "moved_replicas_kept", Text: fmt.Sprintf(
-			"broker %d keeps %s of replicas that were moved away during an upgrade or after a kill, such as %s; "+
-				"delete it, unless the metadata was restored from a backup",
-			r.broker, prose.Count(len(moved), "log"), slices.Min(moved))})
+		all = append(all, problem.Problem{
+			Kind: problem.MovedReplicasKept, Subject: problem.Broker(r.broker),
+			Cause: fmt.Sprintf("broker %d keeps %s of replicas that were moved away during an upgrade or after a "+
+				"kill, such as %s", r.broker, prose.Count(len(moved), "log"), slices.Min(moved)),
+			Fix: "delete it, unless the metadata was restored from a backup",
+		})
 	}
 	if len(dirs) == 0 {
 		return all
 	}
-	return append(all, health.Problem{Kind: "records_set_aside", Text: fmt.Sprintf(
-		"broker %d has set aside %s with records that the metadata is too old for, such as %s; %s; "+
-			"delete it if you do not need it", r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs), Advice)})
+	return append(all, problem.Problem{
+		Kind: problem.RecordsSetAside, Subject: problem.Broker(r.broker),
+		Cause: fmt.Sprintf("broker %d has set aside %s with records that the metadata is too old for, such as %s",
+			r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs)),
+		Fix: Advice + "; delete it if you do not need it",
+	})
 }
 
 func (r *Report) list() []string {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 // The exported methods in this file accept the nil row of an ordinary topic, for which they allow everything.
@@ -101,7 +101,7 @@ func (t *Topic) Restrict(c *config.Topic) *config.Topic {
 }
 
 // Problems reports the wrong settings of a topic with the given keys of its own.
-func (t *Topic) Problems(s *config.Server, keys map[string]string) []health.Problem {
+func (t *Topic) Problems(s *config.Server, keys map[string]string) []problem.Problem {
 	if t == nil {
 		return nil
 	}
@@ -113,9 +113,12 @@ func (t *Topic) Problems(s *config.Server, keys map[string]string) []health.Prob
 	if wrong == nil {
 		return nil
 	}
-	return []health.Problem{{Kind: "internal_topic_settings", Text: fmt.Sprintf(
-		"topic %s holds %s, and must not have %s; run: gregor config set %s --topic %[1]s",
-		t.Name, t.Holds, strings.Join(wrong, " or "), strings.Join(right, " "))}}
+	return []problem.Problem{{
+		Kind:    problem.InternalTopicSettings,
+		Cause:   fmt.Sprintf("topic %s holds %s, and must not have %s", t.Name, t.Holds, strings.Join(wrong, " or ")),
+		Fix:     "run",
+		Command: fmt.Sprintf("gregor config set %s --topic %s", strings.Join(right, " "), t.Name),
+	}}
 }
 
 // violation is a key whose effective value is not the required one.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/problem"
 )
 
 // status does not contact the source.
@@ -167,25 +167,27 @@ func (w *worker) describePromoted(t topic) mirrorapi.Topic {
 }
 
 // Problems returns the controller's warnings for health checks. Anyone may read those, so they name no topic.
-func (m *Manager) Problems() (problems []health.Problem) {
+func (m *Manager) Problems() (problems []problem.Problem) {
 	for _, w := range m.current() {
-		add := func(kind, text string) {
-			text = fmt.Sprintf("the mirror link %s %s; see gregor mirror status", w.name, text)
-			problems = append(problems, health.Problem{Kind: kind, Text: text})
+		add := func(kind problem.Kind, text string) {
+			problems = append(problems, problem.Problem{
+				Kind: kind, Cause: fmt.Sprintf("the mirror link %s %s", w.name, text),
+				Fix: "see gregor mirror status", Command: "gregor mirror status",
+			})
 		}
 		topics := w.topics()
 		if n := len(inState(topics, mirrorapi.Failed)); n > 0 {
-			add("mirror_failed", "has "+prose.Count(n, "failed topic"))
+			add(problem.MirrorFailed, "has "+prose.Count(n, "failed topic"))
 		}
 		w.mu.Lock()
 		if len(w.notes[aboutSource]) > 0 && len(inState(topics, mirrorapi.Mirroring)) > 0 {
-			add("mirror_source", "cannot read its source")
+			add(problem.MirrorSource, "cannot read its source")
 		}
 		if len(w.notes[aboutBrokers]) > 0 {
-			add("mirror_broker", "does not work on every broker")
+			add(problem.MirrorBroker, "does not work on every broker")
 		}
 		if len(w.notes[aboutForks]) > 0 {
-			add("mirror_left_behind", "has promoted topics with later records at the source")
+			add(problem.MirrorLeftBehind, "has promoted topics with later records at the source")
 		}
 		w.mu.Unlock()
 	}

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"gregor/broker/adopt"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/vfs"
 )
 
@@ -61,12 +61,15 @@ func (s *Store) checkLostSettings() error {
 func (s *Store) SettingsLost() bool { return s.lostSettingsPath != "" }
 
 // Problems is the health check for SettingsLost.
-func (s *Store) Problems() []health.Problem {
+func (s *Store) Problems() []problem.Problem {
 	if !s.SettingsLost() {
 		return nil
 	}
-	return []health.Problem{{Kind: "settings_lost", Text: fmt.Sprintf(
-		"on broker %d, %s; its topics keep all records, and share groups start at the earliest offset; "+
-			"restore that file, or set these again, for a queue with gregor queue create; then delete %s and restart the broker",
-		s.NodeID, lostSettingsText, s.lostSettingsPath)}}
+	return []problem.Problem{{
+		Kind: problem.SettingsLost, Subject: problem.Broker(s.NodeID),
+		Cause: fmt.Sprintf("on broker %d, %s; its topics keep all records, and share groups start at the earliest offset",
+			s.NodeID, lostSettingsText),
+		Fix: "restore that file, or set these again, for a queue with gregor queue create; then delete " +
+			s.lostSettingsPath + " and restart the broker",
+	}}
 }

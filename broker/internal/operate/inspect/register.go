@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/accessview"
 	"gregor/broker/internal/operate/inspect/brokerview"
@@ -33,6 +32,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/status"
 	"gregor/broker/quota"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -45,7 +45,7 @@ type Parts struct {
 	Settings           func() *config.Server
 	Now                func() time.Time
 	MachineNow         func() time.Time // for rates and the uptime, which a correction of Now would distort
-	Problems           func() []health.Problem
+	Problems           func() []problem.Problem
 
 	Cluster *cluster.Cache
 	Quorum  func() roster.Status

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
+	"gregor/internal/problem"
 )
 
 // awaitProblem waits until b reports a problem of the cluster, as gregor health asks for them.
@@ -17,17 +18,17 @@ func awaitProblem(t *testing.T, b *brokertest.Broker, kind string, fails bool) {
 	c := b.Dial()
 	kafkatest.WaitFor(t, func() bool {
 		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")})
-		var problems []health.Problem
+		var problems []problem.Problem
 		brokertest.Must(t, json.Unmarshal(resp.Body, &problems))
-		return slices.ContainsFunc(problems, func(p health.Problem) bool { return p.Kind == kind && p.Fails == fails })
+		return slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Kind.Name == kind && p.Fails == fails })
 	})
 }
 
 func TestHealthCoversTheOtherBrokers(t *testing.T) {
 	t.Parallel()
 	c := brokertest.StartCluster(t, 3)
-	brokertest.Part[*health.Checks](c.Brokers[1]).Add(func() []health.Problem {
-		return []health.Problem{{Kind: "own_trouble", Fails: true, Text: "broker 1 is in trouble"}}
+	brokertest.Part[*health.Checks](c.Brokers[1]).Add(func() []problem.Problem {
+		return []problem.Problem{{Kind: problem.Kind{Name: "own_trouble"}, Fails: true, Cause: "broker 1 is in trouble"}}
 	})
 	awaitProblem(t, c.Brokers[1], "own_trouble", true)
 	awaitProblem(t, c.Brokers[0], "own_trouble", false)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/controlplane/automove"
+	"gregor/internal/problem"
 )
 
 // writeAutomaticMoves writes nothing for a single broker. The gauges are zero or empty unless this is the controller.
@@ -21,8 +22,8 @@ func writeAutomaticMoves(p *page, m *automove.Mover) {
 	for _, move := range s.Moves {
 		remaining += move.Total - move.Copied
 	}
-	for _, problem := range m.Problems() {
-		blocked |= oneIf(problem.Kind == automove.Blocked || problem.Kind == automove.Stalled)
+	for _, found := range m.Problems() {
+		blocked |= oneIf(found.Kind == problem.ReplacementBlocked || found.Kind == problem.MoveStalled)
 	}
 	p.gauge("gregor_automatic_moves_in_progress", "Automatic moves in progress.").set(int64(len(s.Moves)))
 	p.gauge("gregor_automatic_moves_queued", "Automatic moves that are planned and have not started.").set(int64(s.Queued))

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/controlplane/activecontroller"
@@ -22,7 +21,6 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/operate/headerlimit"
 	"gregor/broker/internal/quorum/roster"
@@ -44,6 +42,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/status"
 	"gregor/broker/telemetry"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -87,7 +86,7 @@ type Sources struct {
 	Disks        func() []diskspace.Stats
 	Storage      func() diskwatch.Report
 	Clocks       func() []clustertime.Offset
-	Problems     func() []health.Problem
+	Problems     func() []problem.Problem
 	// Replicas is nil for a single broker.
 	Replicas *Replicas
 	// Quorum is nil unless the broker is a node of the built-in quorum.
@@ -230,7 +229,7 @@ func (st *state) notReady() string {
 	}
 	for _, p := range st.sources.Problems() {
 		if p.Fails {
-			return p.Text
+			return p.Public().String()
 		}
 	}
 	return ""
@@ -265,7 +264,7 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 	}
 	fmt.Fprintln(w, "ready")
 	for _, p := range sources.Problems() {
-		fmt.Fprintln(w, "warning:", p.Text)
+		fmt.Fprintln(w, "warning:", p.Public().String())
 	}
 }
 

@@ -40,7 +40,7 @@ func wantValues(t *testing.T, b *brokertest.Broker, topic string, want ...string
 // healthReport returns the health report, with a line for each problem.
 func healthReport(b *brokertest.Broker) (report string) {
 	for _, p := range brokertest.Part[*health.Checks](b).Problems() {
-		report += p.Kind + ": " + p.Text + "\n"
+		report += p.Kind.Name + ": " + p.String() + "\n"
 	}
 	return report
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -50,8 +51,8 @@ func awaitHandOver(t *testing.T, c *brokertest.Cluster, cause string) {
 	awaitAcknowledgement(t, c, "led")
 	kafkatest.WaitFor(t, func() bool {
 		return (c.Brokers[1].Controller().Seated() || c.Brokers[2].Controller().Seated()) &&
-			slices.ContainsFunc(brokertest.Part[*health.Checks](c.Brokers[0]).Problems(), func(p health.Problem) bool {
-				return strings.Contains(p.Text, cause)
+			slices.ContainsFunc(brokertest.Part[*health.Checks](c.Brokers[0]).Problems(), func(p problem.Problem) bool {
+				return strings.Contains(p.String(), cause)
 			})
 	})
 }

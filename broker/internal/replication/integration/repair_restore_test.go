@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -228,8 +229,8 @@ func TestBothHistoriesAreKeptUntilTheOperatorChooses(t *testing.T) {
 	c.produce("other")
 	checks := brokertest.Part[*health.Checks](c.Start(1, broker.Config{}))
 	kafkatest.WaitFor(t, func() bool {
-		return slices.ContainsFunc(checks.Problems(), func(p health.Problem) bool {
-			return p.Fails && strings.Contains(p.Text, "stop broker 1, move "+c.dir(1))
+		return slices.ContainsFunc(checks.Problems(), func(p problem.Problem) bool {
+			return p.Fails && strings.Contains(p.String(), "stop broker 1, move "+c.dir(1))
 		})
 	})
 	if got := kafkatest.Values(t, c.read(1), 0); !slices.Equal(got, []string{"first", "second", "third"}) {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -320,13 +320,16 @@ func (r *Replicas) CheckCurrent(ctx context.Context) error {
 // broker, somebody has moved the replica since.
 func (r *Replicas) Known(id logdir.TopicPartition) bool { return r.changesOf(id).latest() != lost }
 
-func (r *Replicas) problems() []health.Problem {
+func (r *Replicas) problems() []problem.Problem {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.wentBack {
 		return nil
 	}
-	return []health.Problem{{Kind: "old_metadata", Text: fmt.Sprintf(
-		"the metadata has lost changes while broker %d was running, as after a restore from a backup; "+
-			"restart the broker, which then compares it with the logs", r.config.NodeID)}}
+	return []problem.Problem{{
+		Kind: problem.OldMetadata, Subject: problem.Broker(r.config.NodeID),
+		Cause: fmt.Sprintf("the metadata has lost changes while broker %d was running, as after a restore from a backup",
+			r.config.NodeID),
+		Fix: "restart the broker, which then compares it with the logs",
+	}}
 }

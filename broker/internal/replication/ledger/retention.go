@@ -12,11 +12,11 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 const retentionFile = "gregor-retention.ledger"
@@ -278,11 +278,14 @@ func (r *Retention) snapshot() (nodes map[string]settings, changed map[string]bo
 	return maps.Clone(r.nodes), changed
 }
 
-func (r *Retention) problems() (all []health.Problem) {
+func (r *Retention) problems() (all []problem.Problem) {
 	if err := r.file.failure(); err != nil {
-		all = append(all, health.Problem{Kind: "retention_unprotected", Text: fmt.Sprintf(
-			"broker %d cannot note a change of retention (%v), so it would not notice if a restore of the metadata "+
-				"undid it; free or repair the disk, and the broker tries again", r.config.NodeID, err)})
+		all = append(all, problem.Problem{
+			Kind: problem.RetentionUnprotected, Subject: problem.Broker(r.config.NodeID),
+			Cause: fmt.Sprintf("broker %d cannot note a change of retention (%v), so it would not notice if a restore "+
+				"of the metadata undid it", r.config.NodeID, err),
+			Fix: "free or repair the disk, and the broker tries again",
+		})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -294,9 +297,13 @@ func (r *Retention) problems() (all []health.Problem) {
 	}
 	slices.Sort(held)
 	for _, path := range held[:min(len(held), maxHoldProblems)] {
-		all = append(all, health.Problem{Kind: "retention_held", Text: fmt.Sprintf(
-			"retention and compaction wait on broker %d, because the metadata has lost a change of %s, as after a restore "+
-				"from a backup; repeat it with: %s", r.config.NodeID, path, r.nodes[path].command(path))})
+		all = append(all, problem.Problem{
+			Kind: problem.RetentionHeld, Subject: problem.Broker(r.config.NodeID),
+			Cause: fmt.Sprintf("retention and compaction wait on broker %d, because the metadata has lost a change "+
+				"of %s, as after a restore from a backup", r.config.NodeID, path),
+			Fix:     "repeat it with",
+			Command: r.nodes[path].command(path),
+		})
 	}
 	return all
 }

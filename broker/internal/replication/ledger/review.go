@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setaside"
@@ -15,6 +14,7 @@ import (
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -232,7 +232,7 @@ func (l *Ledger) raiseEpoch(ctx context.Context, t *controller.Topic, n int32, v
 }
 
 // unservedProblems reports the logs that Review has left in place, until they are served or gone.
-func (l *Ledger) unservedProblems() []health.Problem {
+func (l *Ledger) unservedProblems() []problem.Problem {
 	var paths []string
 	for _, id := range l.unserved {
 		t := l.config.Manager.Catalog().ByName(id.Topic)
@@ -244,8 +244,10 @@ func (l *Ledger) unservedProblems() []health.Problem {
 	if len(paths) == 0 {
 		return nil
 	}
-	return []health.Problem{{Kind: "unserved_logs", Text: fmt.Sprintf(
-		"broker %d has %s that the metadata does not know, such as %s, as after a restore from a backup; %s; "+
-			"if you do not need it, stop the broker and delete it",
-		l.config.NodeID, prose.Count(len(paths), "log"), slices.Min(paths), setaside.Advice)}}
+	return []problem.Problem{{
+		Kind: problem.UnservedLogs, Subject: problem.Broker(l.config.NodeID),
+		Cause: fmt.Sprintf("broker %d has %s that the metadata does not know, such as %s, as after a restore from a backup",
+			l.config.NodeID, prose.Count(len(paths), "log"), slices.Min(paths)),
+		Fix: setaside.Advice + "; if you do not need it, stop the broker and delete it",
+	}}
 }

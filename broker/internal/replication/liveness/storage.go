@@ -2,7 +2,7 @@ package liveness
 
 import (
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 // Storage returns what a broker, which may be this one, has last reported of its disks.
@@ -41,7 +41,7 @@ func (m *Monitor) Replaceable(id int32) bool {
 
 // Problems is a health check. The controller names the brokers that have lost their registration to their disks, because
 // clients no longer find those to ask them.
-func (m *Monitor) Problems() (problems []health.Problem) {
+func (m *Monitor) Problems() (problems []problem.Problem) {
 	if m == nil {
 		return nil
 	}

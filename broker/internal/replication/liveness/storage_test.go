@@ -93,7 +93,7 @@ func TestControllerNamesTheFaultOfAnUnregisteredBroker(t *testing.T) {
 		f.reportFor(timeout, hung.Tell)
 		f.cache.Update(func(s *cluster.Snapshot) { s.Controller, s.Brokers = 1, s.Brokers[:1] })
 		f.reportFor(time.Minute, hung.Tell)
-		if p := f.Problems(); len(p) != 1 || p[0].Fails || !strings.HasPrefix(p[0].Text, "broker 2 cannot store") {
+		if p := f.Problems(); len(p) != 1 || p[0].Fails || !strings.HasPrefix(p[0].String(), "broker 2 cannot store") {
 			f.t.Errorf("the problems are %+v", p)
 		}
 		f.become(killed)

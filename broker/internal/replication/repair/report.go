@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -17,10 +17,12 @@ import (
 const maxProblems = 100
 
 // MissingOffsets returns the health check that names what the logs of a broker have lost, in a cluster or not.
-func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) func() []health.Problem {
-	return func() (problems []health.Problem) {
-		add := func(format string, args ...any) {
-			problems = append(problems, health.Problem{Kind: "missing_offsets", Text: fmt.Sprintf(format, args...)})
+func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) func() []problem.Problem {
+	return func() (problems []problem.Problem) {
+		add := func(cause, fix string) {
+			problems = append(problems, problem.Problem{
+				Kind: problem.MissingOffsets, Subject: problem.Broker(nodeID), Cause: cause, Fix: fix,
+			})
 		}
 		all := dirs.Incomplete()
 		for _, p := range all[:min(len(all), maxProblems)] {
@@ -32,15 +34,16 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 			if p.Log().HasCertainLoss() {
 				what += "; no new replica can copy this one"
 			}
-			add("partition %s on broker %d: %s; put the files back while the broker is stopped, from a backup or "+
-				"from a replica that has these offsets, or %s", p.ID(), nodeID, what, howToAccept(p, t != nil))
+			add(fmt.Sprintf("partition %s on broker %d: %s", p.ID(), nodeID, what),
+				"put the files back while the broker is stopped, from a backup or from a replica that has these "+
+					"offsets, or "+howToAccept(p, t != nil))
 		}
 		if more := len(all) - maxProblems; more > 0 {
-			add("%d more partitions on broker %d lack offsets; its log names them", more, nodeID)
+			add(fmt.Sprintf("%d more partitions on broker %d lack offsets", more, nodeID), "its log names them")
 		}
 		for _, p := range dirs.Unsorted() {
 			if damage, ok := errors.AsType[*log.CorruptError](p.Err()); ok && len(problems) < maxProblems {
-				add("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage)
+				add(fmt.Sprintf("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage), "")
 			}
 		}
 		return problems

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 )
 
 // An empty replica that copied a log with an unproven start would then confirm that start, and a replica that still has
@@ -43,7 +43,7 @@ func (p *Partition) StartWitnesses() []int32 {
 }
 
 // UnprovenStarts is the health check for the partitions whose empty replicas wait.
-func (m *Manager) UnprovenStarts() (problems []health.Problem) {
+func (m *Manager) UnprovenStarts() (problems []problem.Problem) {
 	const maxProblems = 100
 	for key := range m.uncopied.Range {
 		p := key.(*Partition)
@@ -52,10 +52,12 @@ func (m *Manager) UnprovenStarts() (problems []health.Problem) {
 			m.uncopied.Delete(p)
 		} else if len(problems) < maxProblems {
 			start := p.Log.StartOffset()
-			problems = append(problems, health.Problem{Kind: "unproven_log_start", Text: fmt.Sprintf(
-				"partition %s on broker %d starts at offset %d, but nothing proves that the older records were "+
-					"deleted on purpose, so no new replica can copy it; start brokers %v, on empty directories "+
-					"if their data is lost", p.ID(), m.nodeID, start, witnesses)})
+			problems = append(problems, problem.Problem{
+				Kind: problem.UnprovenLogStart, Subject: problem.Broker(m.nodeID),
+				Cause: fmt.Sprintf("partition %s on broker %d starts at offset %d, but nothing proves that the older "+
+					"records were deleted on purpose, so no new replica can copy it", p.ID(), m.nodeID, start),
+				Fix: fmt.Sprintf("start brokers %v, on empty directories if their data is lost", witnesses),
+			})
 		}
 	}
 	return problems

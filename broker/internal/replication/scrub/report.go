@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 	"gregor/log"
 )
 
@@ -132,7 +132,7 @@ func (s *Scrubber) noteRepair(p *replica.Partition, d log.Damage, source int32) 
 }
 
 // problems only warns. A broker that failed its readiness probe would lose its clients for one damaged batch.
-func (s *Scrubber) problems() (all []health.Problem) {
+func (s *Scrubber) problems() (all []problem.Problem) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	self := s.config.Replicas.NodeID()
@@ -144,14 +144,20 @@ func (s *Scrubber) problems() (all []health.Problem) {
 		if i == 0 {
 			what = prose.Count(len(s.damaged), "damaged segment") + ", first found"
 		}
-		all = append(all, health.Problem{Kind: "damaged_segment", Text: fmt.Sprintf(
-			"broker %d has %s in %s at offsets %d to %d, and %s; %s", self,
-			what, f.File, f.FirstOffset, f.LastOffset, f.Reason, f.Fix)})
+		all = append(all, problem.Problem{
+			Kind: problem.DamagedSegment, Subject: problem.Broker(self),
+			Cause: fmt.Sprintf("broker %d has %s in %s at offsets %d to %d, and %s",
+				self, what, f.File, f.FirstOffset, f.LastOffset, f.Reason),
+			Fix: f.Fix,
+		})
 	}
 	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {
-		all = append(all, health.Problem{Kind: "repaired_segment", Text: fmt.Sprintf(
-			"broker %d has repaired damage in %s from other replicas, last in %s at offsets %d to %d; check its disk",
-			self, prose.Count(r.count, "place"), r.File, r.FirstOffset, r.LastOffset)})
+		all = append(all, problem.Problem{
+			Kind: problem.RepairedSegment, Subject: problem.Broker(self),
+			Cause: fmt.Sprintf("broker %d has repaired damage in %s from other replicas, last in %s at offsets %d to %d",
+				self, prose.Count(r.count, "place"), r.File, r.FirstOffset, r.LastOffset),
+			Fix: "check its disk",
+		})
 	}
 	return all
 }

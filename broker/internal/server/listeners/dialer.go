@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/peers"
+	"gregor/internal/problem"
 )
 
 const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
@@ -44,7 +45,7 @@ func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context
 	checks.Add(s.revocationProblems)
 	if s.initial.InCluster() {
 		s.hosts.Follow(s.peerHosts)
-		checks.Add(func() []health.Problem {
+		checks.Add(func() []problem.Problem {
 			if live := s.cluster.Snapshot(); live != nil {
 				return s.hosts.Outage().Problems(live.Self)
 			}

@@ -8,23 +8,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/problem"
 )
 
 // TLS returns the certificates of the listeners. It is empty before Open.
 func (s *Set) TLS() *tlsconfig.Set { return s.tls }
 
-func (s *Set) revocationProblems() []health.Problem {
+func (s *Set) revocationProblems() []problem.Problem {
 	live, err := s.cluster.Snapshot(), s.tls.RevocationError()
 	if live == nil || err == nil {
 		return nil
 	}
-	text := fmt.Sprintf("broker %d keeps its previous revocation lists: %v", live.Self, err)
-	return []health.Problem{{Kind: "revocation_list", Text: text}}
+	return []problem.Problem{{
+		Kind: problem.RevocationList, Subject: problem.Broker(live.Self),
+		Cause: fmt.Sprintf("broker %d keeps its previous revocation lists: %v", live.Self, err),
+	}}
 }
 
 // SASL returns the mechanisms of the listeners. It has no listeners before Open.

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/broker/internal/core/health"
 	"gregor/internal/openfile"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -82,12 +82,15 @@ func (c *partitionChecker) requestRebuild(stored *logdir.Partition) {
 }
 
 // logsProblem leaves the broker ready, as any offline partition does.
-func (w *Watcher) logsProblem(vanished []*logdir.Partition) health.Problem {
+func (w *Watcher) logsProblem(vanished []*logdir.Partition) problem.Problem {
 	fix := "stop the broker, put the files back and start it, or delete the topic"
 	if w.Rebuild != nil {
 		fix = "they are copied from other in-sync replicas; if there are none, " + fix
 	}
-	text := fmt.Sprintf("broker %d has lost files of partitions (partitions: %d, first: %s): %v; %s",
-		w.config.NodeID, len(vanished), vanished[0].ID(), vanished[0].Log().Err(), fix)
-	return health.Problem{Kind: problemKind, Text: text}
+	return problem.Problem{
+		Kind: problem.FilesVanished, Subject: problem.Broker(w.config.NodeID),
+		Cause: fmt.Sprintf("broker %d has lost files of partitions (partitions: %d, first: %s): %v",
+			w.config.NodeID, len(vanished), vanished[0].ID(), vanished[0].Log().Err()),
+		Fix: fix,
+	}
 }

@@ -14,15 +14,14 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/openfile"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
 const (
-	interval    = 500 * time.Millisecond
-	problemKind = "files_vanished"
+	interval = 500 * time.Millisecond
 )
 
 // Config is what a Watcher uses.
@@ -128,7 +127,7 @@ func (w *Watcher) fence(dir string, cause error) {
 	if !first {
 		return
 	}
-	w.config.Logger.Error(w.dirProblem(dir, cause).Text)
+	w.config.Logger.Error(w.dirProblem(dir, cause).String())
 	for _, p := range w.config.Dirs.Partitions() {
 		if p.Log() != nil && filepath.Dir(p.Dir()) == dir {
 			p.Log().CheckFiles() // meets the fence
@@ -137,7 +136,7 @@ func (w *Watcher) fence(dir string, cause error) {
 }
 
 // Problems is a health check.
-func (w *Watcher) Problems() (problems []health.Problem) {
+func (w *Watcher) Problems() (problems []problem.Problem) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, dir := range slices.Sorted(maps.Keys(w.fenced)) {
@@ -149,11 +148,14 @@ func (w *Watcher) Problems() (problems []health.Problem) {
 	return problems
 }
 
-func (w *Watcher) dirProblem(dir string, cause error) health.Problem {
-	text := fmt.Sprintf("broker %d stores no records in %s, because %v; stop the broker, put the files back or mount "+
-		"the disk, and start it", w.config.NodeID, dir, cause)
+func (w *Watcher) dirProblem(dir string, cause error) problem.Problem {
+	fix := "stop the broker, put the files back or mount the disk, and start it"
 	if w.Rebuild != nil {
-		text += ", or start it on an empty directory to copy the replicas from the other brokers"
+		fix += ", or start it on an empty directory to copy the replicas from the other brokers"
 	}
-	return health.Problem{Kind: problemKind, Fails: true, Text: text}
+	return problem.Problem{
+		Kind: problem.FilesVanished, Subject: problem.Broker(w.config.NodeID), Fails: true,
+		Cause: fmt.Sprintf("broker %d stores no records in %s, because %v", w.config.NodeID, dir, cause),
+		Fix:   fix,
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -23,8 +24,8 @@ func produceValue(b *brokertest.Broker, partition int32, value string) error {
 }
 
 func reportsVanished(b *brokertest.Broker, path string) bool {
-	return slices.ContainsFunc(brokertest.Part[*health.Checks](b).Problems(), func(p health.Problem) bool {
-		return p.Kind == "files_vanished" && strings.Contains(p.Text, path)
+	return slices.ContainsFunc(brokertest.Part[*health.Checks](b).Problems(), func(p problem.Problem) bool {
+		return p.Kind == problem.FilesVanished && strings.Contains(p.String(), path)
 	})
 }
 

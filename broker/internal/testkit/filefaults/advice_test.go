@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -25,8 +25,8 @@ func (s *scene) startAsAdvised(kind string, rule rule) error {
 		return err
 	}
 	says := func(text string) bool { return err != nil && strings.Contains(err.Error(), text) }
-	outdated := err == nil && slices.ContainsFunc(problems(s.Brokers[victim]), func(p health.Problem) bool {
-		return p.Kind == "unserved_logs"
+	outdated := err == nil && slices.ContainsFunc(problems(s.Brokers[victim]), func(p problem.Problem) bool {
+		return p.Kind == problem.UnservedLogs
 	})
 	if outdated {
 		s.Brokers[victim].Stop()
@@ -93,10 +93,10 @@ func (s *scene) cutDamagedState() {
 }
 
 // acceptLostState follows the advice for internal topics that lack offsets, and returns those problems.
-func (s *scene) acceptLostState() (accepted []health.Problem) {
+func (s *scene) acceptLostState() (accepted []problem.Problem) {
 	advice := regexp.MustCompile(`the topic holds .* delete (\S+) and restart the broker`)
 	for _, p := range problems(s.Brokers[victim]) {
-		if m := advice.FindStringSubmatch(p.Text); m != nil {
+		if m := advice.FindStringSubmatch(p.String()); m != nil {
 			brokertest.Must(s.T, os.Remove(m[1]))
 			accepted = append(accepted, p)
 		}

@@ -24,6 +24,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
+	"gregor/internal/problem"
 )
 
 var patience = flag.Duration("patience", kafkatest.Timeout, "how long a case waits for the right result")
@@ -55,7 +56,7 @@ func (s *scene) wantHealed() {
 
 func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	brokertest.Must(s.T, s.startAsAdvised(kind, rule))
-	var accepted []health.Problem
+	var accepted []problem.Problem
 	if rule >= namesOffsets {
 		s.deleteUnreadable()
 		s.cutDamagedState()
@@ -66,7 +67,7 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	defer client.Close()
 	c := b.Dial()
 	s.eventually(func() error {
-		var named []health.Problem
+		var named []problem.Problem
 		if rule >= namesOffsets {
 			named = slices.Concat(accepted, problems(b))
 		} else if err := needsNobody(b); err != nil && rule == staysWhole {
@@ -92,15 +93,15 @@ func (s *scene) wantWritable() {
 	s.produce(ctx, client)
 }
 
-func problems(b *brokertest.Broker) []health.Problem {
+func problems(b *brokertest.Broker) []problem.Problem {
 	return brokertest.Part[*health.Checks](b).Problems()
 }
 
 // needsNobody allows only the notice of a finished repair.
 func needsNobody(b *brokertest.Broker) error {
 	for _, p := range problems(b) {
-		if p.Kind != "repaired_segment" {
-			return fmt.Errorf("%s: %s", p.Kind, p.Text)
+		if p.Kind != problem.RepairedSegment {
+			return fmt.Errorf("%s: %s", p.Kind.Name, p.String())
 		}
 	}
 	return nil
@@ -112,18 +113,18 @@ type offsetRange struct {
 }
 
 // namedRanges returns the offsets of a topic that the problems call missing or damaged.
-func namedRanges(problems []health.Problem, topic string) (ranges []offsetRange) {
+func namedRanges(problems []problem.Problem, topic string) (ranges []offsetRange) {
 	for _, p := range problems {
-		if !strings.Contains(p.Text, topic+"-0") {
+		if !strings.Contains(p.String(), topic+"-0") {
 			continue
 		}
-		for _, m := range regexp.MustCompile(`offsets (?:from )?(\d+) (?:to (\d+)|on)`).FindAllStringSubmatch(p.Text, -1) {
+		for _, m := range regexp.MustCompile(`offsets (?:from )?(\d+) (?:to (\d+)|on)`).FindAllStringSubmatch(p.String(), -1) {
 			first, _ := strconv.ParseInt(m[1], 10, 64)
 			last, err := strconv.ParseInt(m[2], 10, 64)
 			if err != nil {
 				last = math.MaxInt64
 			}
-			ranges = append(ranges, offsetRange{first, last, err == nil && p.Kind == "missing_offsets"})
+			ranges = append(ranges, offsetRange{first, last, err == nil && p.Kind == problem.MissingOffsets})
 		}
 	}
 	return ranges
@@ -131,7 +132,7 @@ func namedRanges(problems []health.Problem, topic string) (ranges []offsetRange)
 
 // checkRecords requires that a broker serves each record or names it, and not both, unless it is only in doubt. A
 // tiered topic names what its disk lacks, which the store may still serve.
-func (s *scene) checkRecords(c *kafkatest.Client, problems []health.Problem) error {
+func (s *scene) checkRecords(c *kafkatest.Client, problems []problem.Problem) error {
 	for topic, want := range s.records {
 		ranges, got := namedRanges(problems, topic), map[int64]string{}
 		for _, offset := range slices.Sorted(maps.Keys(want)) {

@@ -40,9 +40,9 @@ func (r *run) checkNode(n *node) error {
 	if !n.process.serving.Load() {
 		return fmt.Errorf("%s is still starting", n.name())
 	}
-	for _, problem := range n.process.checks.Problems() {
-		if problem.Fails {
-			return fmt.Errorf("%s reports that %s", n.name(), problem.Text)
+	for _, p := range n.process.checks.Problems() {
+		if p.Fails {
+			return fmt.Errorf("%s reports that %s", n.name(), p)
 		}
 	}
 	m, err := r.admin.metadata(r.ctx, n.id)

@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode"
 
-	"gregor/broker/internal/core/health"
+	"gregor/internal/problem"
 	"gregor/log/vfs"
 )
 
@@ -164,7 +164,7 @@ func (r *run) removeDirectory(n *node) {
 }
 
 func (n *node) asksForRestart() bool {
-	return slices.ContainsFunc(n.process.checks.Problems(), func(p health.Problem) bool {
-		return p.Fails && p.Kind == "files_vanished"
+	return slices.ContainsFunc(n.process.checks.Problems(), func(p problem.Problem) bool {
+		return p.Fails && p.Kind == problem.FilesVanished
 	})
 }

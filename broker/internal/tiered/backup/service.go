@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 const (
@@ -46,7 +46,7 @@ type Service struct {
 	objects objects
 	storing sync.Mutex
 	rounds  int
-	problem atomic.Pointer[health.Problem]
+	problem atomic.Pointer[problem.Problem]
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -70,9 +70,9 @@ func (s *Service) Stop() {
 }
 
 // Problems reports backups that keep failing.
-func (s *Service) Problems() []health.Problem {
+func (s *Service) Problems() []problem.Problem {
 	if p := s.problem.Load(); p != nil {
-		return []health.Problem{*p}
+		return []problem.Problem{*p}
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s *Service) run(ctx context.Context) {
 		default:
 			text := fmt.Sprintf("broker %d has stored no backup in the bucket since %s: %v",
 				live.Self, failingSince.UTC().Format(time.RFC3339), err)
-			if old := s.problem.Swap(&health.Problem{Kind: "remote_backup", Text: text}); old == nil || old.Text != text {
+			if old := s.problem.Swap(&problem.Problem{Kind: problem.RemoteBackup, Cause: text}); old == nil || old.Cause != text {
 				s.config.Logger.Warn("cannot store a backup in the bucket", "error", err)
 			}
 		}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/internal/problem"
 )
 
 const (
@@ -118,43 +118,44 @@ func (r *Reporter) Topics() (topics []Topic, total Usage) {
 
 // Problems are only warnings, or an outage of the store would make all brokers unready at once. Health checks need
 // no login, so only missing offsets come with the name of a topic.
-func (r *Reporter) Problems() (problems []health.Problem) {
-	warn := func(kind, format string, args ...any) {
-		text := fmt.Sprintf("broker %d %s", r.NodeID, fmt.Sprintf(format, args...))
-		problems = append(problems, health.Problem{Kind: kind, Text: text})
+func (r *Reporter) Problems() (problems []problem.Problem) {
+	warn := func(kind problem.Kind, cause, fix string) {
+		problems = append(problems, problem.Problem{
+			Kind: kind, Subject: problem.Broker(r.NodeID), Cause: fmt.Sprintf("broker %d %s", r.NodeID, cause), Fix: fix,
+		})
 	}
 	topics, total := r.Topics()
 	if r.Service == nil {
 		if len(topics) > 0 {
-			warn("remote_store_missing", "has no remote store for %s; set gregor.remote.url and restart it",
-				prose.Count(len(topics), "tiered topic"))
+			warn(problem.RemoteStoreMissing, "has no remote store for "+prose.Count(len(topics), "tiered topic"),
+				"set gregor.remote.url and restart it")
 		}
 		return problems
 	}
 	switch since, err := r.Store.Outage(); {
 	case err != nil:
-		warn("remote_store_unavailable", "has been without its remote store for %s, and %s: %v",
-			prose.Duration(time.Since(since)), total.Backlog(), err)
+		warn(problem.RemoteStoreUnavailable, fmt.Sprintf("has been without its remote store for %s, and %s: %v",
+			prose.Duration(time.Since(since)), total.Backlog(), err), "")
 	case total.Failing > 0:
-		warn("remote_copy_failing", "fails to tier %s, and %s; its log and gregor explain topic give the cause",
-			prose.Count(total.Failing, "partition"), total.Backlog())
+		warn(problem.RemoteCopyFailing, "fails to tier "+prose.Count(total.Failing, "partition")+", and "+total.Backlog(),
+			"its log and gregor explain topic give the cause")
 	case total.Waiting() > lateAfter:
-		warn("remote_copy_late", "is behind with tiering: %s; check the speed of the store, "+
-			"remote.log.manager.copy.max.bytes.per.second and gregor explain txn", total.Backlog())
+		warn(problem.RemoteCopyLate, "is behind with tiering: "+total.Backlog(),
+			"check the speed of the store, remote.log.manager.copy.max.bytes.per.second and gregor explain txn")
 	}
 	if s := r.Reader.Stats(); s.Damage != nil && time.Since(s.DamagedAt) < damageShown {
-		warn("remote_object_damaged", "could not serve a consumer, because an object in the remote store is missing "+
-			"or damaged; its log names the object")
+		warn(problem.RemoteObjectDamaged, "could not serve a consumer, because an object in the remote store is missing "+
+			"or damaged", "its log names the object")
 	}
 	return append(problems, r.missingOffsets()...)
 }
 
-func (r *Reporter) missingOffsets() (problems []health.Problem) {
+func (r *Reporter) missingOffsets() (problems []problem.Problem) {
 	for _, t := range r.Catalog.All() {
 		for _, p := range t.Partitions() {
 			if missing := r.Service.Status(p).Missing; missing != nil && len(problems) < maxNamed {
 				text := fmt.Sprintf("partition %s on broker %d: %v", p.ID(), r.NodeID, missing)
-				problems = append(problems, health.Problem{Kind: "missing_offsets", Text: text})
+				problems = append(problems, problem.Problem{Kind: problem.MissingOffsets, Cause: text})
 			}
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -31,13 +30,13 @@ type Config struct {
 	History             *history.Recorder    // nil without a console
 	Quorum              func() roster.Status // nil without the built-in quorum
 	Now                 func() time.Time
-	Problems            func() []health.Problem
+	Problems            func() []problem.Problem
 }
 
 const (
 	askStatus    = relay.Question[struct{}, status]("brokers.status")
-	askProblems  = relay.Question[struct{}, []health.Problem]("brokers.problems")
-	askHealth    = relay.Question[healthScope, []health.Problem]("brokers.health")
+	askProblems  = relay.Question[struct{}, []problem.Problem]("brokers.problems")
+	askHealth    = relay.Question[healthScope, []problem.Problem]("brokers.health")
 	askPlacement = relay.Question[struct{}, placement]("brokers.placement")
 	askBootstrap = relay.Question[struct{}, Bootstrap]("brokers.bootstrap")
 )
@@ -67,7 +66,7 @@ type status struct {
 	UnderReplicated, UnderMinISR partitionSet
 	Failed                       partitionSet // replicas here that cannot be used
 	FailureCause                 string       // of the first that is named
-	Problems                     []health.Problem
+	Problems                     []problem.Problem
 }
 
 // Process is what a broker that answers says about itself.
@@ -121,7 +120,7 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 		Version: cmp.Or(a.Version, "unknown"), LogDirs: []LogDir{},
 		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
 	}
-	if !slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == diskwatch.HungKind }) {
+	if !slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Kind == problem.DiskStalled }) {
 		s.LogDirs = a.logDirs(req)
 	}
 	if a.History != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/internal/problem"
 )
 
 // When a disk gets a warning.
@@ -82,7 +82,7 @@ func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 			"replica the leader, without the records that it lacks.",
 	})
 	about(underMinISR, "below min.insync.replicas", Warning{
-		Kind: underMinISRKind, Severity: Critical,
+		Kind: problem.UnderMinISR.Name, Severity: Critical,
 		Reason: "Too few replicas are in sync, so writes with acks=all are rejected.",
 		Fix:    "Bring back the brokers that hold the other replicas, or lower the topic's min.insync.replicas.",
 	})
@@ -153,10 +153,10 @@ func (b Broker) warnings() (all []Warning) {
 }
 
 // problemWarning splits the text of a problem at its first semicolon, after which comes the fix.
-func problemWarning(broker int32, p health.Problem) Warning {
-	cause, fix, _ := strings.Cut(p.Text, "; ")
+func problemWarning(broker int32, p problem.Problem) Warning {
+	cause, fix, _ := strings.Cut(p.String(), "; ")
 	w := Warning{
-		Kind: p.Kind, Severity: Attention,
+		Kind: p.Kind.Name, Severity: Attention,
 		Problem: fmt.Sprintf("Broker %d reports a problem.", broker),
 		Reason:  sentence(cause),
 		Fix:     sentence(cmp.Or(fix, "see the broker's log")),

@@ -16,10 +16,10 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 )
 
 const (
@@ -105,13 +105,16 @@ func (w *Writer) Stats() []Stats {
 }
 
 // Problems warns if dead letters keep failing. It names no group, because health is shown to users who may see none.
-func (w *Writer) Problems() []health.Problem {
+func (w *Writer) Problems() []problem.Problem {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.groups {
 		if c.stuck.Load() > 0 {
-			return []health.Problem{{Kind: "dead_letters_waiting", Text: fmt.Sprintf("broker %d cannot write dead "+
-				"letters, which holds up their queue; its log names the group, the cause and the fix", w.config.NodeID)}}
+			return []problem.Problem{{
+				Kind: problem.DeadLettersWaiting, Subject: problem.Broker(w.config.NodeID),
+				Cause: fmt.Sprintf("broker %d cannot write dead letters, which holds up their queue", w.config.NodeID),
+				Fix:   "its log names the group, the cause and the fix",
+			}}
 		}
 	}
 	return nil
