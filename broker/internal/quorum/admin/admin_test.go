@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"reflect"
@@ -16,6 +17,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/meta"
 	"gregor/wire"
 )
 
@@ -166,5 +168,14 @@ func TestOneOfTwoNodesIsRemovedWhileItRuns(t *testing.T) {
 	f.status.Members = f.status.Members[:2]
 	if err := h.remove(t.Context(), 1); err != nil || len(f.removed) != 1 {
 		t.Errorf("got %v after %d calls of Remove", err, len(f.removed))
+	}
+}
+
+func TestNodeThatStopsDuringARemovalAsksForARetry(t *testing.T) {
+	h, f := newHandlers()
+	for _, f.removeErr = range []error{context.Canceled, meta.ErrClosed} {
+		if err := h.remove(t.Context(), 2); !errors.Is(err, kerr.RequestTimedOut) {
+			t.Errorf("got %v, want REQUEST_TIMED_OUT", err)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/meta"
 )
 
 // handleUnregisterBroker removes a node from the quorum for good (KIP-631).
@@ -47,6 +48,9 @@ func (h *Handlers) remove(ctx context.Context, id int32) error {
 		return kafkaerr.New(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)
 	case errors.Is(err, rpc.ErrRejected):
 		return kafkaerr.New(kerr.InvalidRequest, "%v", err)
+	case errors.Is(err, context.Canceled), errors.Is(err, meta.ErrClosed): // as when this node is the one removed
+		return kafkaerr.New(kerr.RequestTimedOut,
+			"This node stopped before it could confirm the removal of node %d; repeat the request on another node.", id)
 	default:
 		return err
 	}

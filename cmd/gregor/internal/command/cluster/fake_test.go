@@ -181,6 +181,9 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 	case *kmsg.DescribeQuorumRequest:
 		return f.quorum.describe(broker)
 	case *kmsg.UnregisterBrokerRequest:
+		if req.BrokerID == broker { // it stops before it can respond
+			return &kmsg.UnregisterBrokerResponse{ErrorCode: kerr.RequestTimedOut.Code}
+		}
 		return f.quorum.remove(req.BrokerID)
 	}
 	resp := kmsg.NewPtrApiVersionsResponse()

@@ -124,8 +124,11 @@ func TestRemove(t *testing.T) {
 	contains(t, f.cluster.Output("remove", "3"), "3 voter Removed node 3.")
 	f.cluster.Fails("the cluster has no node 3", "remove", "3")
 
-	f.with(func() { f.quorum.voters, f.quorum.observers = []int32{1, 4}, nil })
-	f.cluster.Prints("Removed node 4.", "remove", "4")
+	for _, id := range []string{"1", "4"} { // 1 is the controller
+		f := startFakeQuorum(t)
+		f.with(func() { f.quorum.voters, f.quorum.observers = []int32{1, 4}, nil })
+		f.cluster.Prints("Removed node "+id, "remove", id)
+	}
 }
 
 // Any other broker may be one that hangs, and that stays registered while the quorum has no leader.

@@ -73,7 +73,7 @@ func remove(ctx context.Context, s *admin.Session, id int32) error {
 			p.Row(id, removed.Role)
 		},
 		Question: fmt.Sprintf("Remove node %d from the cluster for good?", id),
-		Apply:    func(ctx context.Context) error { return unregister(ctx, s, id) },
+		Apply:    func(ctx context.Context) error { return unregister(ctx, otherBroker(s, c, id), id) },
 		Done:     fmt.Sprintf("Removed node %d.", id),
 	})
 }
@@ -98,10 +98,19 @@ func checkRemovable(c *topology.Cluster, q *topology.Quorum, id int32) error {
 	return nil
 }
 
-func unregister(ctx context.Context, s *admin.Session, id int32) error {
+// otherBroker avoids a running node that is to be removed, because it may stop before it responds.
+func otherBroker(s *admin.Session, c *topology.Cluster, id int32) kmsg.Requestor {
+	i := slices.IndexFunc(c.Brokers, func(b topology.Broker) bool { return b.ID != id && b.State == topology.Up })
+	if i < 0 {
+		return s.Client
+	}
+	return s.Client.Broker(int(c.Brokers[i].ID))
+}
+
+func unregister(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = id
-	resp, err := req.RequestWith(ctx, s.Client)
+	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return err
 	}
