@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/admission"
 	"gregor/broker/internal/server/clientmetrics"
 	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/server/discovery"
@@ -22,6 +23,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/server/turnaway"
+	"gregor/internal/problem"
 	"gregor/wire"
 )
 
@@ -29,6 +31,7 @@ import (
 type serverParts struct {
 	featureLevels  *features.Levels
 	brokerFeatures *features.Brokers // what the other brokers support; nil for a single broker
+	admission      *admission.Queue  // nil for a single broker
 	turnAway       *turnaway.Gate
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
@@ -38,7 +41,7 @@ type serverParts struct {
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
 // are set by followSettings.
-func (b *Broker) createServer(context.Context, *services) (err error) {
+func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 	c := wire.Config{
 		Listen:          b.bind,
 		Handler:         b.router,
@@ -60,6 +63,10 @@ func (b *Broker) createServer(context.Context, *services) (err error) {
 	if b.conf.InQuorum() {
 		b.quorum = b.newQuorum()
 		c = b.quorum.Wrap(c)
+	}
+	if b.conf.InCluster() {
+		s.server.admission = admission.New(c.Handler, b.logger)
+		c.Handler = s.server.admission
 	}
 	b.server, err = wire.New(c)
 	return err
@@ -103,6 +110,8 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
 		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.store.Tree, b.replicas.Catalog(), b.logger)
 		s.server.featureLevels.SetBrokers(s.server.brokerFeatures)
+		queue := s.server.admission
+		b.checks.Add(func() []problem.Problem { return queue.Problems(b.store.NodeID) })
 	}
 	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.replicas.Catalog(), b.logger)
 	if err := b.serveConfigs(ctx, s); err != nil {

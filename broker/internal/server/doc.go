@@ -6,6 +6,7 @@
 //	listeners  binds the listeners, and chooses the addresses to advertise
 //	discovery  ApiVersions, Metadata and the other requests by which clients find their way
 //	turnaway   sends clients to other brokers while this one cannot serve them
+//	admission  slows clients down while the broker lacks CPU
 //
 // Then read what can change while the broker runs:
 //

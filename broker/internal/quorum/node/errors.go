@@ -43,13 +43,14 @@ func (n *Node) diagnose(lastErr error) error {
 		return fmt.Errorf("the quorum's leader, node %d at %s, does not take requests from node %d: %v",
 			leader.Node, leader.Address, n.Self().Node, lastErr)
 	}
-	return fmt.Errorf("the quorum's leader, node %d at %s, has not committed in time; check the disks of the voters "+
-		"and the network between them", leader.Node, leader.Address)
+	return fmt.Errorf("the quorum's leader, node %d at %s, has not committed in time; check the CPU and disks of "+
+		"the voters and the network between them", leader.Node, leader.Address)
 }
 
 func (n *Node) noMajority() error {
 	var voters int
 	var unreachable []string
+	fix := "start them or repair the network"
 	for _, s := range n.Status().Servers {
 		if !s.Voter {
 			continue
@@ -58,11 +59,14 @@ func (n *Node) noMajority() error {
 		if s.Err != nil {
 			unreachable = append(unreachable, fmt.Sprintf("node %d at %s (%v)", s.Node, s.Address, s.Err))
 		}
+		if s.Err != nil && !s.Gone() {
+			fix = "check that they run and have CPU to spare, and then the network"
+		}
 	}
 	if len(unreachable) == 0 {
-		return fmt.Errorf("%w that node %d can see: no leader is in contact with it; check that %d of the %d voters run "+
-			"and can reach each other and this node", ErrNoMajority, n.Self().Node, voters/2+1, voters)
+		return fmt.Errorf("%w that node %d can see: no leader is in contact with it; check that %d of the %d voters run, "+
+			"have CPU to spare, and can reach each other and this node", ErrNoMajority, n.Self().Node, voters/2+1, voters)
 	}
-	return fmt.Errorf("%w: it needs %d of its %d voters, and node %d cannot reach %s; start them or repair the network",
-		ErrNoMajority, voters/2+1, voters, n.Self().Node, strings.Join(unreachable, " and "))
+	return fmt.Errorf("%w: it needs %d of its %d voters, and node %d cannot reach %s; %s",
+		ErrNoMajority, voters/2+1, voters, n.Self().Node, strings.Join(unreachable, " and "), fix)
 }
