@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/monitoring"
@@ -69,6 +70,7 @@ type Broker struct {
 	logger      *slog.Logger
 	audit       *audit.Log
 	checks      health.Checks
+	jobs        *jobs.Supervisor
 	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
 	cluster     *cluster.Cache
 	listeners   *listeners.Set
@@ -112,6 +114,7 @@ func New(c Config) (*Broker, error) {
 	b.logLevels = newLogLevels(c.Logger)
 	b.logger = b.logLevels.Logger(logOfBroker)
 	b.audit = audit.New(b.logLevels.Logger(logOfAudit), b.now)
+	b.jobs = jobs.NewSupervisor(b.logger)
 	b.clock = clustertime.New(b.now, conf.InCluster())
 	b.cluster = new(cluster.Cache)
 	b.listeners = listeners.New(listeners.Config{
@@ -128,7 +131,7 @@ func New(c Config) (*Broker, error) {
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.store = b.newStore()
-	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.clock.Now)
+	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.jobs, b.logger, b.clock.Now)
 	b.conversions = conversion.NewCounter(b.logger)
 	b.monitor = b.newMonitor()
 

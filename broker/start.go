@@ -105,7 +105,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 // serve lets requests in, and starts the background work that must wait until the broker has joined its cluster.
 func (b *Broker) serve(_ context.Context, s *services) error {
 	s.records.delivery.Start()
-	b.onStop(b.replicas.RetryFailures(membership.LogFailureReporter(b.store.Events)))
+	b.onStop(b.replicas.RetryFailures(b.jobs, membership.LogFailureReporter(b.store.Events)))
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
 	b.onStop(s.storage.files.Start())
 	b.attachMonitor(s)

@@ -161,6 +161,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 		keep("closing the metadata tree", b.store.Tree.Close())
 	}
 	b.listeners.Hosts().Close()
+	b.jobs.Stop()
 	return first
 }
 

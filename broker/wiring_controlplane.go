@@ -112,6 +112,7 @@ func (b *Broker) newActiveController(
 		Settings:        b.settings.Current,
 		PrepareTransfer: b.newTransferPreparer(),
 		UncleanStart:    !b.store.Dirs.WasClean(),
+		Jobs:            b.jobs,
 		Logger:          b.logger,
 	})
 	b.router.Add(controlapi.Routes(b.replicas, fence, b.logger)...)
@@ -130,7 +131,7 @@ func (b *Broker) connectController(active *activecontroller.Controller, s *servi
 	local := logdirapi.Describer(b.store.Dirs, b.settings.Cordoned)
 	s.controlPlane.moves = automove.Start(automove.Config{
 		Active: active.ForMoves, Tree: b.store.Tree, Metadata: b.store.Controller, Settings: b.settings.Current,
-		Describe: automove.DescribeWith(b.store.NodeID, b.newPeerPool(), local), Logger: b.logger,
+		Describe: automove.DescribeWith(b.store.NodeID, b.newPeerPool(), local), Jobs: b.jobs, Logger: b.logger,
 		Members: roster.NodeIDs(b.quorumStatus()),
 	})
 	b.onStop(s.controlPlane.moves.Stop)
@@ -156,6 +157,7 @@ func (b *Broker) newMember(
 		Ledger:   b.store.Ledger.Replicas,
 		Replicas: b.replicas,
 		Cluster:  b.cluster,
+		Jobs:     b.jobs,
 		Logger:   b.logger,
 		Registration: membership.Registration{
 			Endpoints:         b.listeners.Registered,

@@ -22,6 +22,7 @@ type coordinatorParts struct {
 func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 	s.coordinators.runtime = coordinator.Config{
 		Catalog:        b.replicas.Catalog(),
+		Jobs:           b.jobs,
 		Logger:         b.logger,
 		Now:            b.clock.Now,
 		Earliest:       b.clock.Earliest,

@@ -27,6 +27,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Interval:   control.DefaultInterval,
 		Now:        b.clock.Now,
 		Audit:      b.audit,
+		Jobs:       b.jobs,
 		Logger:     b.logger,
 	}
 	testhook.Visit(ctx, &c)

@@ -17,6 +17,7 @@ func (b *Broker) newStore() *bootstrap.Store {
 		Endpoints:  b.listeners.Endpoints,
 		Now:        b.now,
 		Clock:      b.clock,
+		Jobs:       b.jobs,
 		Logger:     b.logger,
 		DirLogger:  b.logLevels.Logger(logOfStore),
 		TreeLogger: b.logLevels.Logger(logOfController),
@@ -30,6 +31,7 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 	}
 	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
 	testhook.Visit(ctx, &b.logLevels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
-		&b.maintenance, &b.server, &b.clock, new(&b.checks), new(testhook.Kill(b.kill)), new(testhook.Halt(b.halt)))
+		&b.maintenance, &b.server, &b.clock, &b.jobs, new(&b.checks),
+		new(testhook.Kill(b.kill)), new(testhook.Halt(b.halt)))
 	return nil
 }

@@ -87,7 +87,7 @@ func (b *Broker) serveLogOffsets(s *services) {
 // slow topic does not hold up the coordinators' requests.
 func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
 	writer := deadletter.New(deadletter.Config{
-		NodeID:      b.store.NodeID,
+		Cluster:     b.cluster,
 		Catalog:     b.replicas.Catalog(),
 		Settings:    s.server.groupConfig,
 		As:          b.router.As,
@@ -95,6 +95,7 @@ func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
 		Peers:       b.newPeerPool(),
 		CreateTopic: s.controlPlane.topics.Ensure,
 		Losses:      s.records.losses,
+		Jobs:        b.jobs,
 		Logger:      b.logger,
 		Now:         b.clock.Stamp,
 	})
@@ -160,6 +161,7 @@ func (b *Broker) newDelivery(ctx context.Context, s *services) (*delivery.Engine
 		Peers:               peers,
 		Self:                self,
 		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
+		Jobs:                b.jobs,
 		Logger:              b.logger,
 		Now:                 b.clock.Now,
 		Due:                 b.clock.Due,

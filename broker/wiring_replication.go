@@ -123,6 +123,7 @@ func (b *Broker) newRepairer(session metatree.Tree) *repair.Repairer {
 		Cluster:          b.cluster,
 		Peers:            b.newPeerClient(),
 		NotifyController: membership.LogFailureReporter(b.store.Events),
+		Jobs:             b.jobs,
 		Logger:           b.logger,
 	})
 }

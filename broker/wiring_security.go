@@ -21,7 +21,7 @@ func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
 	}
 	err = credentials.Start(ctx, credentialapi.Broker{
 		Logins: b.listeners.SASL(), Settings: b.conf, Subscribe: b.settings.Subscribe,
-		Now: b.clock.Now, Earliest: b.clock.Earliest,
+		Now: b.clock.Now, Earliest: b.clock.Earliest, Jobs: b.jobs,
 	})
 	if err != nil {
 		return err
@@ -40,6 +40,7 @@ func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) 
 		Tree:        b.store.Tree,
 		SameCluster: b.store.Controller.SameCluster,
 		Audit:       b.audit,
+		Jobs:        b.jobs,
 		Logger:      b.logger,
 		Now:         b.now,
 	})

@@ -32,12 +32,13 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard()
 	b.checks.Add(b.store.Problems)
+	b.checks.Add(b.jobs.Check(b.store.NodeID))
 	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
 	s.storage.archiver = b.startArchiver()
 	s.storage.scrubber = scrub.New(scrub.Config{
 		Replicas: b.replicas, Cluster: b.cluster, Peers: b.newPeerPool(), FS: b.fs, Settings: b.settings.Current,
-		Checks: &b.checks, Logger: b.logger,
+		Checks: &b.checks, Jobs: b.jobs, Logger: b.logger,
 	})
 	b.settings.OnChange(s.storage.scrubber.SettingsChanged)
 	b.replicas.Observe(replica.Observer{Repaired: b.maintenance.Repaired})
@@ -56,6 +57,7 @@ func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
 		LogFailures:      b.store.LogFailures.Load,
 		MetadataFile:     b.store.DatabaseFile(),
 		MetadataVanished: b.stopMetadataWrites,
+		Jobs:             b.jobs,
 		Logger:           b.logger,
 	})
 	if err != nil {
@@ -88,6 +90,7 @@ func (b *Broker) startDiskGuard() *diskspace.Guard {
 		Maintenance:  b.maintenance,
 		LevelChanged: b.fs.SetWatermark,
 		Settings:     b.settings.Current,
+		Jobs:         b.jobs,
 		Logger:       b.logger,
 	})
 	b.settings.OnChange(guard.Wake)
@@ -104,6 +107,7 @@ func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
 		FS:       b.fs,
 		Catalog:  b.replicas.Catalog(),
 		DiskFull: func(dir string) bool { return disks.Stopped(dir) != nil },
+		Jobs:     b.jobs,
 		Logger:   b.logger,
 		Now:      b.now,
 	})
@@ -124,6 +128,7 @@ func (b *Broker) startArchiver() *archiver.Archiver {
 		FS:             b.fs,
 		Broker:         b.store.NodeID,
 		CheckRetention: b.maintenance.CheckRetention,
+		Jobs:           b.jobs,
 		Logger:         b.logger,
 		Now:            b.clock.Now,
 		Earliest:       b.clock.Earliest,

@@ -10,11 +10,10 @@ import (
 func (b *Broker) startBackup(_ context.Context, s *services) error {
 	if s.tiered.store != nil {
 		backups := backup.Start(backup.Config{
-			Store: s.tiered.store, Tree: b.store.Tree, Catalog: b.replicas.Catalog(), Settings: b.conf, Logger: b.logger,
+			Store: s.tiered.store, Tree: b.store.Tree, Catalog: b.replicas.Catalog(), Settings: b.conf, Jobs: b.jobs, Logger: b.logger,
 			ClusterID: b.ClusterID(), Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now,
 		})
 		b.onStop(backups.Stop)
-		b.checks.Add(backups.Problems)
 	}
 	return nil
 }

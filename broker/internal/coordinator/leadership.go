@@ -1,10 +1,12 @@
 package coordinator
 
 import (
+	"context"
 	"math"
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -120,7 +122,8 @@ func (r *Runtime[S]) shardAfterChange(old S, p *replica.Partition) S {
 	if !isLeader {
 		return none
 	}
-	l := &Log{Partition: p, loop: r.loop, timeout: r.config.CommitTimeout}
+	l := &Log{Partition: p, loop: r.loop, timeout: r.config.CommitTimeout, supervisor: r.config.Jobs}
+	l.pruneJob = l.Job(pruneSpec())
 	next := r.newShard(l)
 	switch {
 	case p.Log == nil:
@@ -155,6 +158,7 @@ func (r *Runtime[S]) resignAll(a *assignment[S]) {
 const countRetry = time.Second
 
 func (r *Runtime[S]) runLoader() {
+	count := r.config.Jobs.Job(countSpec(), "topic", r.topic.Name)
 	retry := time.NewTimer(math.MaxInt64)
 	defer retry.Stop()
 	for {
@@ -165,9 +169,7 @@ func (r *Runtime[S]) runLoader() {
 		case <-retry.C:
 		}
 		r.unloadAll()
-		if err := r.learnCount(); err != nil {
-			r.config.Logger.Warn("partitions of a coordinator's topic cannot be counted, its clients will wait",
-				"topic", r.topic.Name, "error", err)
+		if count.Do(r.loop.ctx, r.learnCount) != nil {
 			retry.Reset(countRetry)
 		}
 		r.loadAll()
@@ -175,12 +177,12 @@ func (r *Runtime[S]) runLoader() {
 }
 
 // learnCount reads the partition count if it is not known: this broker may have been told of some partitions only.
-func (r *Runtime[S]) learnCount() error {
+func (r *Runtime[S]) learnCount(ctx context.Context) error {
 	a := r.current.Load()
 	if a == nil || a.count > 0 {
 		return nil
 	}
-	count, err := r.config.PartitionCount(r.loop.ctx, r.topic.Name)
+	count, err := r.config.PartitionCount(ctx, r.topic.Name)
 	if err != nil {
 		return err
 	}
@@ -211,14 +213,14 @@ func (r *Runtime[S]) loadAll() {
 	for p, ok := r.nextToLoad(); ok; p, ok = r.nextToLoad() {
 		r.config.AwaitClock()
 		l := p.StateLog()
-		n, err := r.load(p)
+		job := l.Job(loadSpec())
+		n, err := r.load(p, job)
 		switch _, lost := l.Epoch(); {
 		case r.loop.stopped():
 			return // the load may be incomplete
 		case lost != nil: // also incomplete, or failed because the log was truncated meanwhile
 		case err != nil && l.state.CompareAndSwap(stateLoading, stateFailed):
-			r.config.Logger.Error("state of a coordinator could not be loaded, its clients will wait",
-				"topic", r.topic.Name, "partition", l.Partition.Index, "error", err)
+			job.Report(jobs.Lasting(err))
 		case err == nil && l.state.CompareAndSwap(stateLoading, stateReady):
 			partitions++
 			records += n
@@ -230,12 +232,14 @@ func (r *Runtime[S]) loadAll() {
 	}
 }
 
-func (r *Runtime[S]) load(p S) (entries int, err error) {
+func (r *Runtime[S]) load(p S, job *jobs.Job) (entries int, err error) {
+	defer job.Begin()()
 	l := p.StateLog()
 	if err := l.checkComplete(); err != nil {
 		return 0, err
 	}
 	return p.Load(r.loop.ctx, func() bool {
+		job.Progress()
 		r.unloadAll()
 		_, lost := l.Epoch()
 		return r.loop.stopped() || lost != nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
@@ -28,6 +29,9 @@ type Log struct {
 	loop    *loop
 	timeout time.Duration // Config.CommitTimeout
 	state   atomic.Int32
+
+	supervisor *jobs.Supervisor
+	pruneJob   *jobs.Job
 
 	mu       sync.Mutex
 	inFlight []write // oldest first

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/turnaway"
@@ -20,6 +21,7 @@ import (
 // Config is what a Runtime needs.
 type Config struct {
 	Catalog *replica.Catalog
+	Jobs    *jobs.Supervisor
 	Logger  *slog.Logger
 	// Now is the wall clock, for records. Timers do not use it.
 	Now func() time.Time

@@ -21,6 +21,7 @@
 // The rest are small, and independent of each other:
 //
 //	health    the problems that only a broker itself can see
+//	jobs      the supervisor of background work
 //	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
 //	setaside  reports logs that were set aside and may be the only copy

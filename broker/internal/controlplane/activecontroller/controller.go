@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
@@ -39,6 +40,7 @@ type Config struct {
 	PrepareTransfer PrepareTransfer
 	// UncleanStart makes the first activation start new leader epochs, because this broker may have lost records.
 	UncleanStart bool
+	Jobs         *jobs.Supervisor
 	Logger       *slog.Logger
 }
 
@@ -57,6 +59,7 @@ type Controller struct {
 	dialer   peers.Dialer
 	health   *liveness.Monitor
 	settings func() *config.Server
+	jobs     *jobs.Supervisor
 	logger   *slog.Logger
 
 	prepareTransfer PrepareTransfer
@@ -75,7 +78,7 @@ func New(c Config) *Controller {
 	return &Controller{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
-		dialer: c.Dialer, health: c.Health, settings: c.Settings, logger: c.Logger,
+		dialer: c.Dialer, health: c.Health, settings: c.Settings, jobs: c.Jobs, logger: c.Logger,
 		prepareTransfer: c.PrepareTransfer, bumpEpochs: c.UncleanStart,
 	}
 }

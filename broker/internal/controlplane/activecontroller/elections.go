@@ -1,13 +1,17 @@
 package activecontroller
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/log/logdir"
 )
@@ -74,14 +78,20 @@ func (t *term) balanceLeaders() {
 	if !settings.AutoLeaderRebalance {
 		return
 	}
-	for wait := min(firstBalanceCheck, settings.ImbalanceCheckInterval); ; wait = settings.ImbalanceCheckInterval {
-		select {
-		case <-t.ctx.Done():
-			return
-		case <-time.After(wait):
-		}
-		// A partition that fails is found again by the next check.
-		t.electLeaders(t.ctx, t.imbalanced(int(settings.ImbalancePercentage)), preferred, "automatic leader balance")
+	interval := settings.ImbalanceCheckInterval
+	job := t.jobs.Job(jobs.Spec{
+		Symptom: "partitions do not return to their preferred leaders", Fix: jobs.FixMetadata, Quiet: jobs.ClusterGrace,
+	})
+	defer job.Forget()
+	// A transfer pauses producers, so a partition that fails waits for the next check.
+	for wait := min(firstBalanceCheck, interval); ctxtime.Sleep(t.ctx, wait) == nil; wait = interval {
+		_ = job.Do(t.ctx, func(ctx context.Context) error {
+			errs := t.electLeaders(ctx, t.imbalanced(int(settings.ImbalancePercentage)), preferred, "automatic leader balance")
+			if slices.Contains(errs, nil) {
+				return nil // the balance has improved
+			}
+			return cmp.Or(errs...)
+		})
 	}
 }
 

@@ -116,7 +116,7 @@ func (w *world) stop(id int32) {
 // pass makes a step now, and then one every ten seconds for the given time.
 func (w *world) pass(d time.Duration) {
 	for end := w.now.Add(d); ; w.now = w.now.Add(10 * time.Second) {
-		if w.run.tryStep(w.t.Context(), w.now); w.run.failure != "" {
+		if w.run.tryStep(w.t.Context(), w.now) != nil {
 			w.elect()
 		}
 		if !w.now.Before(end) {

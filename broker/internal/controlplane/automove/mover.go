@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/meta"
 	"gregor/internal/placement"
 )
@@ -28,6 +29,7 @@ type Config struct {
 	// Members returns the nodes of the built-in quorum. There are none on ZooKeeper.
 	Members  func() []int32
 	Settings func() *config.Server
+	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 }
 
@@ -68,7 +70,6 @@ type run struct {
 	plan     plan
 	progress map[placement.ID]*progress
 	rate     string // that this controller has set for the throttle
-	failure  string // of the last step
 }
 
 // Start returns a Mover whose goroutine runs.
@@ -87,6 +88,7 @@ func (m *Mover) Stop() {
 
 func (m *Mover) loop(ctx context.Context) {
 	defer close(m.stopped)
+	job := m.Jobs.Job(jobs.Spec{Symptom: "automatic moves are held up", Fix: jobs.FixMetadata, Quiet: time.Second})
 	var r *run
 	timer := time.NewTimer(idleStep)
 	defer timer.Stop()
@@ -98,10 +100,14 @@ func (m *Mover) loop(ctx context.Context) {
 			r = m.follow(r)
 			order(ctx, r)
 		case <-timer.C:
-			if r = m.follow(r); r != nil {
-				r.tryStep(ctx, time.Now())
-			}
-			if r != nil && r.failure == "" && len(r.state.Moves) > 0 {
+			r = m.follow(r)
+			err := job.Do(ctx, func(ctx context.Context) error {
+				if r == nil {
+					return nil
+				}
+				return r.tryStep(ctx, time.Now())
+			})
+			if r != nil && err == nil && len(r.state.Moves) > 0 {
 				timer.Reset(movingStep)
 			} else {
 				timer.Reset(idleStep)
@@ -126,17 +132,12 @@ func (m *Mover) follow(r *run) *run {
 	}
 }
 
-func (r *run) tryStep(ctx context.Context, now time.Time) {
+func (r *run) tryStep(ctx context.Context, now time.Time) error {
 	err := r.step(ctx, now)
-	if err == nil {
-		r.failure = ""
-		return
+	if err != nil {
+		r.stored, r.nextLook = nil, time.Time{}
 	}
-	r.stored, r.nextLook = nil, time.Time{}
-	if r.failure == "" && ctx.Err() == nil && r.Active() == r.controller {
-		r.Logger.Warn("automatic moves are held up, and will be tried again", "error", err)
-	}
-	r.failure = err.Error()
+	return err
 }
 
 func (r *run) step(ctx context.Context, now time.Time) error {

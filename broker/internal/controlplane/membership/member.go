@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/tombstone"
@@ -32,6 +33,7 @@ type Config struct {
 	Registration Registration
 	Settings     Settings
 	Shutdown     Shutdown
+	Jobs         *jobs.Supervisor
 	Logger       *slog.Logger
 }
 
@@ -89,7 +91,8 @@ func New(c Config) *Member {
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
-		ledger: c.Ledger, shutdown: c.Shutdown, configEvents: metatree.NewQueue(c.Tree, c.Logger), stop: func() {},
+		ledger: c.Ledger, shutdown: c.Shutdown, stop: func() {},
+		configEvents: metatree.NewQueue(c.Tree, c.Jobs, "settings"),
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/replication/replica"
 )
 
 // The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every
@@ -33,10 +31,7 @@ func (p *shard) requestCompaction() {
 	// Each shard has its own goroutine, because the wait for a partition's followers can be long.
 	p.c.Go(func(ctx context.Context) {
 		defer p.compacting.Store(false)
-		if err := p.compact(ctx); err != nil && !coordinator.HasMoved(err) {
-			p.c.config.Logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted",
-				"partition", p.Partition.Index, "error", err)
-		}
+		p.SupervisePrune(ctx, p.compact)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
@@ -130,16 +131,11 @@ func (c *Coordinator) removeTopic(t *replica.Topic) {
 
 // runExpiry expires offsets until ctx ends.
 func (c *Coordinator) runExpiry(ctx context.Context) {
-	ticker := time.NewTicker(c.config.Settings.OffsetsRetentionCheck)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			c.expire()
-		}
-	}
+	job := c.config.Jobs.Job(jobs.Spec{Symptom: "the offsets of groups do not expire", Fix: jobs.FixDisk})
+	job.Run(ctx, jobs.Every(c.config.Settings.OffsetsRetentionCheck), func(context.Context) error {
+		c.expire()
+		return nil
+	})
 }
 
 func (c *Coordinator) expire() {

@@ -54,12 +54,13 @@ func (p *shard) removeDeletedTopics() {
 		return
 	}
 	p.c.Go(func(ctx context.Context) {
-		if err := p.c.dropExisting(ctx, unknown); err == nil {
-			p.removeTopics(unknown)
-		} else if ctx.Err() == nil {
-			p.c.config.Logger.Warn("share state of topics that may have been deleted is kept until the next load",
-				"partition", p.Partition.Index, "topics", len(unknown), "error", err)
-		}
+		p.RetryCleanup(ctx, func(ctx context.Context) error {
+			err := p.c.dropExisting(ctx, unknown)
+			if err == nil {
+				p.removeTopics(unknown)
+			}
+			return err
+		})
 	})
 }
 

@@ -5,9 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-	"gregor/broker/internal/replication/replica"
 )
 
 // When a partition has grown well beyond its live state, every share-partition in it is written as a snapshot, and
@@ -30,13 +28,9 @@ func (p *shard) grow(bytes int64) {
 	}
 	p.c.Go(func(ctx context.Context) {
 		defer p.pruning.Store(false)
-		err := p.prune(ctx)
+		p.SupervisePrune(ctx, p.prune)
 		// Also after a failure, so that the snapshots of one attempt do not set off the next.
 		p.pruneAt.Store(max(pruneMin, pruneRatio*p.size.Load()))
-		if err != nil && !coordinator.HasMoved(err) && ctx.Err() == nil {
-			p.c.config.Logger.Warn("partition of "+replica.ShareStateTopic+" was not pruned",
-				"partition", p.Partition.Index, "error", err)
-		}
 	})
 }
 

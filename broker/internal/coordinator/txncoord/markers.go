@@ -6,9 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
+	"gregor/internal/backoff"
 	"gregor/internal/txnabort"
 	"gregor/log"
 	"gregor/log/producer"
@@ -24,12 +26,21 @@ const (
 // shard is unloaded. Each marker is retried by itself, so that consumers of a healthy partition do not wait for the
 // other partitions of the transaction. One attempt is in progress at a time.
 type delivery struct {
-	shard  *shard
-	slot   *slot
-	round  uint64
-	at     txn.Partition
-	marker producer.Marker // without the coordinator epoch, which may grow between attempts
-	delay  time.Duration   // before the latest attempt
+	shard   *shard
+	slot    *slot
+	round   uint64
+	at      txn.Partition
+	marker  producer.Marker // without the coordinator epoch, which may grow between attempts
+	backoff backoff.Backoff
+	job     *jobs.Job // nil until an attempt fails, which keeps the supervisor out of ordinary commits
+}
+
+func markerSpec() jobs.Spec {
+	return jobs.Spec{
+		Symptom: "transaction markers cannot be written, so read_committed consumers wait",
+		Fix:     jobs.FixPartitions,
+		Quiet:   time.Second,
+	}
 }
 
 // writeMarkers starts to write the markers of a transaction. The slot is locked.
@@ -89,6 +100,11 @@ func (d *delivery) end(err error) {
 
 // conclude reports whether the marker is committed or not needed. Otherwise it schedules the next attempt.
 func (d *delivery) conclude(err error) (done bool) {
+	defer func() {
+		if done && d.job != nil {
+			d.job.Report(nil)
+		}
+	}()
 	c := d.shard.c
 	switch code := kafkaerr.Of(err); {
 	case code == nil, code == kerr.UnsupportedForMessageFormat: // old message formats have no transactions
@@ -98,22 +114,23 @@ func (d *delivery) conclude(err error) (done bool) {
 		// epoch that the next attempt has, or another one, and then this shard is about to be unloaded.
 	case code == kerr.InvalidProducerEpoch, code == kerr.TransactionCoordinatorFenced:
 		// The partition has seen a later epoch, so the transaction already has its marker there.
-		c.config.Logger.Info("marker of an older epoch is not needed any more", d.logAttrs(err)...)
+		c.config.Logger.With(d.subject()...).Info("marker of an older epoch is not needed any more", "error", err)
 		return true
 	}
-	d.delay = min(max(2*d.delay, firstRetry), lastRetry)
-	if d.delay == lastRetry && c.warnings.Allow() { // a few failures are normal while a leader changes
-		c.config.Logger.Warn("transaction marker could not be written and is tried again", d.logAttrs(err)...)
+	if d.job == nil {
+		d.job = c.config.Jobs.Job(markerSpec(), d.subject()...)
+		d.job.Moot = d.shard.Resigned
 	}
-	c.After(d.delay, d.retry)
+	d.job.Report(err)
+	c.After(d.backoff.Next(firstRetry, lastRetry), d.retry)
 	return false
 }
 
 // retry makes the next attempt. The slot is not locked.
 func (d *delivery) retry() { d.slot.Event(d.attempt) }
 
-func (d *delivery) logAttrs(err error) []any {
-	return []any{"transactional.id", d.slot.Key, "topic", d.at.Topic, "partition", d.at.Number, "error", err}
+func (d *delivery) subject() []any {
+	return []any{"transactional.id", d.slot.Key, "topic", d.at.Topic, "partition", d.at.Number}
 }
 
 // appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is

@@ -3,13 +3,13 @@ package metatree
 import (
 	"cmp"
 	"context"
-	"log/slog"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/meta"
 )
 
@@ -18,21 +18,21 @@ const retryDelay = time.Second
 
 // Queue is a set of pending events.
 type Queue struct {
-	tree     meta.Tree
-	logger   *slog.Logger
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
-	failures loglimit.Limiter
-	wake     chan struct{}
+	tree    meta.Tree
+	job     *jobs.Job
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	wake    chan struct{}
 
 	mu      sync.Mutex
 	pending map[string]bool
 }
 
-// NewQueue returns a queue that collects events until Start is called.
-func NewQueue(tree meta.Tree, logger *slog.Logger) *Queue {
-	q := &Queue{tree: tree, logger: logger, wake: make(chan struct{}, 1), pending: map[string]bool{}}
+// NewQueue returns a queue that collects events until Start is called. follows says what they are about.
+func NewQueue(tree meta.Tree, supervisor *jobs.Supervisor, follows string) *Queue {
+	job := supervisor.Job(jobs.Spec{Symptom: "changes of " + follows + " cannot be followed", Fix: jobs.FixMetadata})
+	q := &Queue{tree: tree, job: job, wake: make(chan struct{}, 1), pending: map[string]bool{}}
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	return q
 }
@@ -93,31 +93,34 @@ func (q *Queue) Take() (paths []string) {
 }
 
 func (q *Queue) run(handle func(context.Context, string) error) {
+	defer q.job.Forget()
 	var retry <-chan time.Time
-	var failed []string
+	failed := map[string]bool{}
 	for {
 		select {
 		case <-q.ctx.Done():
 			return
 		case <-q.wake:
 		case <-retry:
-			for _, path := range failed {
+			retry = nil
+			for path := range failed {
 				q.Notify(path)
 			}
-			failed = nil
 		}
 		for _, path := range q.Take() {
+			end := q.job.Begin()
 			err := handle(q.ctx, path)
-			if err == nil || q.ctx.Err() != nil {
-				continue
+			end()
+			delete(failed, path)
+			if err != nil && q.ctx.Err() == nil {
+				failed[path] = true
+				q.job.Report(fmt.Errorf("%s: %w", path, err))
 			}
-			if q.failures.Allow() {
-				q.logger.Warn("change of the metadata could not be followed and is tried again", "node", path, "error", err)
-			}
-			if failed == nil {
-				retry = time.After(retryDelay)
-			}
-			failed = append(failed, path)
+		}
+		if len(failed) == 0 {
+			q.job.Report(nil)
+		} else if retry == nil {
+			retry = time.After(retryDelay)
 		}
 	}
 }

@@ -8,13 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/meta"
 )
 
 func TestFailedEventDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		handled := make(chan string, 10)
-		q := NewQueue(nil, slog.New(slog.DiscardHandler))
+		q := NewQueue(nil, jobs.NewSupervisor(slog.New(slog.DiscardHandler)), "nodes")
 		q.Start(func(_ context.Context, path string) error {
 			handled <- path
 			return errors.New("unreachable")
@@ -55,7 +56,7 @@ func (endlessTree) Watch(context.Context, string) (<-chan meta.Event, error) { r
 // A request that ends while the broker stops may try to watch the topic that it has created.
 func TestNoWatchAfterClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := NewQueue(endlessTree{}, slog.New(slog.DiscardHandler))
+		q := NewQueue(endlessTree{}, jobs.NewSupervisor(slog.New(slog.DiscardHandler)), "nodes")
 		q.Close()
 		if _, err := q.Watch("/a"); !errors.Is(err, context.Canceled) {
 			t.Errorf("Watch returned %v", err)

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -9,6 +10,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
@@ -89,14 +91,12 @@ func (r *round) addTopics(ctx context.Context, obstacle error) error {
 		return r.note(aboutTopics, nil)
 	}
 	free, taken := r.candidates(s, r.listing)
-	var warnings []string
 	if len(taken) > 0 {
 		r.clash = refuse("these topics of the source are not copied, because they exist here: %s; delete them here, or "+
 			"name them in gregor mirror update --exclude", listed(taken))
-		warnings = append(warnings, r.clash.Error())
 	}
 	if len(free) == 0 {
-		return r.note(aboutTopics, r.forgetDeleted(ctx), warnings...)
+		return r.noteTopics(r.forgetDeleted(ctx))
 	}
 	if obstacle == nil {
 		obstacle = checkSize(s, r.listing)
@@ -107,7 +107,23 @@ func (r *round) addTopics(ctx context.Context, obstacle error) error {
 	if obstacle != nil {
 		obstacle = fmt.Errorf("not all new topics are copied: %w", obstacle)
 	}
-	return r.note(aboutTopics, obstacle, warnings...)
+	return r.noteTopics(obstacle)
+}
+
+// noteTopics records the result of addTopics, and returns err. No later round resolves a clash of names.
+func (r *round) noteTopics(err error) error {
+	r.mu.Lock()
+	r.lastListing = r.listing
+	r.mu.Unlock()
+	if r.clash == nil {
+		return r.note(aboutTopics, err)
+	}
+	var warnings []string
+	if err != nil && !errors.Is(err, context.Canceled) {
+		warnings = []string{err.Error()}
+	}
+	_ = r.note(aboutTopics, jobs.Lasting(r.clash), warnings...)
+	return err
 }
 
 // createAll goes on after the error of a single topic.
@@ -125,6 +141,7 @@ func (r *round) createAll(ctx context.Context, s *stored, names []string) (last 
 		}
 	}
 	for step := range creationSteps(mirrors) {
+		r.jobs[aboutSource].Progress()
 		if err := r.change(ctx, func(ctx context.Context) error { return r.create(ctx, s, step) }); err != nil {
 			last = err
 		}

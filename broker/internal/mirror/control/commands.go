@@ -56,6 +56,10 @@ func (m *Manager) setState(
 		}
 		if to == mirrorapi.Stopping {
 			result.Warnings = w.skipWarnings(topics)
+			if lacking := w.pending(req, topics); len(s.Topics) == 0 && len(lacking) > 0 {
+				result.Warnings = append(result.Warnings, "these topics of the source were not copied, so their records "+
+					"are missing here: "+listed(lacking))
+			}
 			w.mu.Lock()
 			result.Warnings = append(result.Warnings, w.lastDifferences...)
 			w.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
@@ -24,6 +25,7 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 // DefaultInterval is the usual Config.Interval.
@@ -54,6 +56,7 @@ type Config struct {
 	Interval time.Duration
 	Now      func() time.Time
 	Audit    *audit.Log
+	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 }
 
@@ -105,12 +108,16 @@ func (m *Manager) Stop() {
 
 // run sets no timer while there are no links.
 func (m *Manager) run(events <-chan meta.Event) {
+	job := m.Jobs.Job(jobs.Spec{
+		Kind: problem.MirrorStalled, Symptom: "the mirror links cannot be read", Fix: jobs.FixMetadata, Quiet: jobs.LocalGrace,
+	})
 	for open := true; open; {
 		names, err := link.Names(m.life, m.Tree)
 		if err == nil {
 			m.hasLinks.Store(len(names) > 0)
 		}
 		if len(names) == 0 && err == nil && len(m.current()) == 0 {
+			job.Forget()
 			_, open = <-events
 			continue
 		}
@@ -118,6 +125,7 @@ func (m *Manager) run(events <-chan meta.Event) {
 		if _, failed := m.links(m.life); epoch >= 0 && failed != nil {
 			err = failed
 		}
+		job.Report(err)
 		for again := false; !again; {
 			select {
 			case _, open = <-events:

@@ -20,15 +20,18 @@ import (
 func (w *worker) followSource() {
 	for w.life.Err() == nil {
 		began := time.Now()
+		end := w.jobs[aboutSource].Begin()
 		_ = w.note(aboutSource, w.read(w.life, func(source *remote.Client) error {
 			r, err := w.beginRound(w.life, source)
 			if r != nil {
 				r.copyAll(w.life)
+				r.watchRecords(w.life)
 				r.watchForks(w.life)
 			}
 			return err
 		}))
 		w.keepOffsets(w.life, began)
+		end()
 		w.sourceDue.wait(w.life, max(w.Interval-time.Since(began), w.Interval/5))
 	}
 }

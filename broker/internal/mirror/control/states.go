@@ -127,7 +127,9 @@ func (w *worker) followLeaders() {
 		if w.leadersDue.wait(w.life, pause) {
 			pause = firstPause
 		}
+		end := w.jobs[aboutStates].Begin()
 		_ = w.note(aboutStates, w.applyReports(w.life))
+		end()
 	}
 }
 

@@ -64,17 +64,18 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 	return report, nil
 }
 
-// pending returns the link's topics that are not among the sorted existing ones, as after their deletion here.
+// pending returns the topics that the link should have, and that are not among the sorted existing ones.
 func (w *worker) pending(req api.Request, existing []topic) (names []string) {
 	s, existingNames := w.stored(), namesOf(existing)
+	names = w.lackingTopics()
 	for name, record := range s.records {
 		_, exists := slices.BinarySearch(existingNames, name)
-		if !exists && !s.Stopped && record.Stop == nil && s.matchTopic(name) && req.May(api.Describe, api.Topic(name)) {
+		if !exists && !s.Stopped && record.Stop == nil && s.matchTopic(name) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !req.May(api.Describe, api.Topic(name)) })
 }
 
 func (w *worker) describe(req api.Request) mirrorapi.Link {
@@ -180,9 +181,6 @@ func (m *Manager) Problems() (problems []problem.Problem) {
 			add(problem.MirrorFailed, "has "+prose.Count(n, "failed topic"))
 		}
 		w.mu.Lock()
-		if len(w.notes[aboutSource]) > 0 && len(inState(topics, mirrorapi.Mirroring)) > 0 {
-			add(problem.MirrorSource, "cannot read its source")
-		}
 		if len(w.notes[aboutBrokers]) > 0 {
 			add(problem.MirrorBroker, "does not work on every broker")
 		}

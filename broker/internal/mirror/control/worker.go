@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
@@ -25,6 +26,7 @@ type worker struct {
 	running sync.WaitGroup
 
 	sourceDue, leadersDue signal
+	jobs                  [subjects]*jobs.Job // nil for a subject that only has warnings
 
 	reading       chan struct{}   // a lock that can be given up on; it guards this block
 	missing       map[string]bool // the topics that the source called unknown in the last round
@@ -32,6 +34,7 @@ type worker struct {
 	settingsNotes map[string]string
 	sealChecked   string        // the Link.Source that needs no new encryption
 	groups        remote.Groups // those that had offsets to copy
+	standstill    rules.Standstill
 
 	changing sync.Mutex
 
@@ -39,7 +42,8 @@ type worker struct {
 	state           *stored // replaced as a whole, under changing too
 	outdated        bool    // state must be read again, because a write has failed or none was read yet
 	client          *remote.Client
-	ends            map[string]rules.Ends // of the topics that promote was asked for
+	lastListing     map[string]remote.Topic // of the last round that tried to add topics
+	ends            map[string]rules.Ends   // of the topics that promote was asked for
 	notes           map[subject][]string
 	afterStop       map[string][]int64 // the source's ends of promoted topics
 	groupCount      int
@@ -76,6 +80,7 @@ func startWorker(m *Manager, name string) *worker {
 		settingsNotes: map[string]string{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
 	}
 	w.life, w.end = context.WithCancel(m.life)
+	w.superviseSubjects()
 	w.running.Go(w.followSource)
 	w.running.Go(w.followLeaders)
 	return w
@@ -154,6 +159,7 @@ const (
 	aboutBrokers
 	aboutForks
 	aboutTopics
+	aboutRecords
 	aboutSettings
 	aboutGroups
 	aboutACLs
@@ -165,6 +171,9 @@ const (
 func (w *worker) note(about subject, err error, warnings ...string) error {
 	if w.life.Err() != nil || errors.Is(err, context.Canceled) {
 		return err
+	}
+	if job := w.jobs[about]; job != nil {
+		job.Report(err)
 	}
 	if err != nil {
 		warnings = append([]string{err.Error()}, warnings...)

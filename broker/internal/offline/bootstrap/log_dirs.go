@@ -3,9 +3,11 @@ package bootstrap
 import (
 	"cmp"
 	"math"
+	"sync"
 	"time"
 
 	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/log/logdir"
 )
@@ -71,6 +73,7 @@ func (s *Store) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptio
 			Config:                plan.logConfig,
 			Replicated:            plan.replicated,
 			Offline:               s.logsFailed,
+			Checkpointed:          s.superviseCheckpoints(),
 		},
 	}
 }
@@ -81,4 +84,19 @@ func deleteDelay(ms int64) time.Duration {
 		return -1 // none
 	}
 	return time.Duration(min(ms, int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+}
+
+// superviseCheckpoints returns a logdir.Options.Checkpointed. A write that hangs is noticed by diskwatch.
+func (s *Store) superviseCheckpoints() func(dir string, err error) {
+	spec := jobs.Spec{
+		Symptom: "checkpoints cannot be written, which slows the next start",
+		Fix:     jobs.FixDisk,
+		Quiet:   jobs.LocalGrace, // the directory logs each failure
+		Grace:   jobs.LocalGrace,
+	}
+	var byDir sync.Map
+	return func(dir string, err error) {
+		job, _ := byDir.LoadOrStore(dir, s.config.Jobs.Job(spec, "dir", dir))
+		job.(*jobs.Job).Report(err)
+	}
 }

@@ -93,7 +93,7 @@ func (s *Store) readShared(ctx context.Context, d *logdir.Set) ([]controller.Top
 func (s *Store) readLedger() {
 	s.Ledger = ledger.Read(ledger.Config{
 		NodeID: s.NodeID, InCluster: s.config.Initial.InCluster(), Tree: s.Tree, FS: s.config.FS,
-		LogDirs: s.config.Initial.LogDirs, Manager: s.config.Replicas, Logger: s.config.Logger,
+		LogDirs: s.config.Initial.LogDirs, Manager: s.config.Replicas, Jobs: s.config.Jobs, Logger: s.config.Logger,
 	})
 	s.config.Replicas.HoldCleanup(s.Ledger.Retention.Holds)
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/store"
@@ -44,6 +45,7 @@ type Config struct {
 	Clock *clustertime.Clock
 	// DirLogger is for the log directories, TreeLogger for the metadata, and Logger for the rest.
 	Logger, DirLogger, TreeLogger *slog.Logger
+	Jobs                          *jobs.Supervisor
 }
 
 // Store is the metadata and the logs of a broker. Open sets its fields.
@@ -110,7 +112,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 		if err != nil {
 			return err
 		}
-		s.Events = metatree.NewQueue(s.Tree, s.config.Logger)
+		s.Events = metatree.NewQueue(s.Tree, s.config.Jobs, "the cluster")
 	}
 	if err := s.openLogDirs(options); err != nil {
 		return err

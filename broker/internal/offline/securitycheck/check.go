@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/zookeeper"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
@@ -195,6 +196,7 @@ func (c *checker) checkDynamicSettings(ctx context.Context, tree meta.Tree) erro
 // checkAuthorizer returns an error only if the ACLs cannot be read.
 func (c *checker) checkAuthorizer(ctx context.Context, tree meta.Tree) error {
 	acls, err := authorizer.Start(ctx, authorizer.Config{
+		Jobs:        jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 		Settings:    c.conf,
 		Tree:        struct{ meta.Tree }{tree}, // not as a session, whose changes it would follow
 		SameCluster: func(context.Context) error { return nil },

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
@@ -45,6 +46,7 @@ type Config struct {
 	AllocateProducerIDs func(context.Context) (first, count int64, err error)
 	// ObserveLateness, which may be nil, is told how long after its due time each record was committed.
 	ObserveLateness func(time.Duration)
+	Jobs            *jobs.Supervisor
 	Logger          *slog.Logger
 	// Now is for timestamps, and Due decides which records are delivered. They differ while clocks disagree.
 	Now, Due func() time.Time
@@ -147,6 +149,7 @@ func (e *Engine) startWorker(p *replica.Partition, settings config.Delivery) {
 	w := &worker{
 		engine: e, partition: p, settings: settings, counters: e.counters[p.Topic], cancel: cancel,
 		logger: e.config.Logger.With("topic", p.Topic.Name, "partition", p.Index, "to", settings.To),
+		job:    e.config.Jobs.Job(deliverySpec(), "topic", p.Topic.Name, "partition", p.Index, "to", settings.To),
 	}
 	e.workers[p] = w
 	e.running.Go(func() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/records/delivery/timetable"
+	"gregor/internal/backoff"
 	"gregor/log"
 )
 
@@ -35,17 +36,18 @@ type session struct {
 	round     *round     // what the task delivers, if anything
 	completed bool       // a task has succeeded
 
-	blocked   backoff
+	blocked   backoff.Backoff
 	nextRound time.Time // no round is planned earlier
 	settleAt  time.Time // zero if the stored progress has no round
 }
 
 func (s *session) run(ctx context.Context) error {
+	end := s.job.Begin()
 	stored, err := s.claim(ctx)
+	end()
 	if err != nil {
 		return err
 	}
-	s.succeeded()
 	var step *timetable.Step
 	if s.unfinished = stored.Round; stored.Round != nil {
 		step = &stored.Round.Step
@@ -111,8 +113,8 @@ func (s *session) startTask(ctx context.Context) {
 	case !s.settleAt.IsZero() && !began.Before(s.settleAt):
 		cursor := s.table.Cursor()
 		s.start(nil, func() error { return s.save(ctx, cursor, nil) })
-	case s.blocked != backoff{} && s.table.NextDue() > now: // the records in the way have been deleted
-		s.blocked = backoff{}
+	case s.table.NextDue() > now: // nothing is overdue, also if the records in the way have been deleted
+		s.blocked.Reset()
 		s.succeeded()
 	}
 }
@@ -120,7 +122,10 @@ func (s *session) startTask(ctx context.Context) {
 func (s *session) start(r *round, task func() error) {
 	done := make(chan error, 1)
 	s.task, s.round, s.settleAt = done, r, time.Time{}
-	go func() { done <- task() }()
+	go func() {
+		defer s.job.Begin()()
+		done <- task()
+	}()
 }
 
 func (s *session) finish(ctx context.Context, err error) error {
@@ -135,9 +140,10 @@ func (s *session) finish(ctx context.Context, err error) error {
 	}
 	s.completed = true
 	if r != nil {
-		s.settleAt, s.blocked = time.Now().Add(settleDelay), backoff{}
+		s.settleAt = time.Now().Add(settleDelay)
+		s.blocked.Reset()
 	}
-	if s.blocked == (backoff{}) {
+	if !s.blocked.Reached(minBackoff) {
 		s.succeeded()
 	}
 	return nil
@@ -173,6 +179,7 @@ func (s *session) await(ctx context.Context, grown log.Signal, timer *time.Timer
 		return s.finish(ctx, err)
 	case turn <- struct{}{}:
 		defer func() { <-turn }()
+		defer s.job.Begin()()
 		return s.read(scan, refill)
 	case <-grown:
 	case <-timer.C:

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -23,7 +22,6 @@ type Stats struct {
 // counters outlast the workers of a topic.
 type counters struct {
 	delivered, failures atomic.Int64
-	failureLog          loglimit.Limiter
 }
 
 // Status describes one partition.

@@ -11,9 +11,12 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/backoff"
+	"gregor/internal/problem"
 )
 
 // The wait after a failure doubles from minBackoff to maxBackoff.
@@ -29,18 +32,28 @@ type worker struct {
 	settings  config.Delivery
 	counters  *counters
 	logger    *slog.Logger
+	job       *jobs.Job
 	cancel    context.CancelFunc
 
 	mu     sync.Mutex
 	status Status
-	warned bool // about status.Problem
+}
+
+func deliverySpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.DeliveryStalled,
+		Symptom: "delayed records cannot be delivered, and wait",
+		Fix:     "check the target topic with gregor explain topic",
+		Quiet:   time.Second,
+	}
 }
 
 // run starts one session after another. Each begins with what is stored, so nothing has to be undone after an error.
 func (w *worker) run(ctx context.Context) {
 	defer w.partition.SetFirstUndelivered(0)
 	defer w.report(0, 0)
-	var b backoff
+	defer w.job.Forget()
+	var b backoff.Backoff
 	for {
 		began, s := time.Now(), &session{worker: w}
 		err := s.run(ctx)
@@ -48,52 +61,42 @@ func (w *worker) run(ctx context.Context) {
 			return
 		}
 		if s.completed {
-			b = backoff{}
+			b.Reset()
 		}
 		_ = ctxtime.Sleep(ctx, w.failed(&b, began, err))
 	}
 }
 
-// backoff is the state of a series of failures. The zero value is for the first.
-type backoff struct{ wait time.Duration }
-
 // failed reports the failure of an attempt, and returns how long to wait before the next.
-func (w *worker) failed(b *backoff, began time.Time, err error) time.Duration {
-	b.wait = min(max(2*b.wait, minBackoff), maxBackoff)
-	// A new topic or a new leader takes a moment, which is not worth a warning.
-	lasting := b.wait == maxBackoff || !kerr.IsRetriable(kafkaerr.Of(err))
-	if lasting {
+func (w *worker) failed(b *backoff.Backoff, began time.Time, err error) time.Duration {
+	wait := b.Next(minBackoff, maxBackoff)
+	w.job.Report(err)
+	// A new topic or a new leader takes a moment, which does not count as a failure.
+	if b.Reached(maxBackoff) || !kerr.IsRetriable(kafkaerr.Of(err)) {
 		w.counters.failures.Add(1)
+		w.setProblem(err)
 	}
-	warn := lasting && w.counters.failureLog.Allow()
-	if warn {
-		w.logger.Warn("records cannot be delivered; they wait, and are not deleted", "error", err)
+	if b.Reached(maxBackoff) { // an attempt may have read a whole log
+		return min(max(wait, time.Since(began)), 10*maxBackoff)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if lasting {
-		w.status.Problem, w.warned = err, w.warned || warn
-	}
-	if b.wait == maxBackoff { // an attempt may have read a whole log
-		return min(max(b.wait, time.Since(began)), 10*maxBackoff)
-	}
-	return b.wait
+	return wait
 }
 
 // succeeded ends a problem.
 func (w *worker) succeeded() {
+	w.setProblem(nil)
+	w.job.Report(nil)
+}
+
+func (w *worker) setProblem(err error) {
 	w.mu.Lock()
-	warned := w.warned
-	w.status.Problem, w.warned = nil, false
-	w.mu.Unlock()
-	if warned {
-		w.logger.Info("records are delivered again")
-	}
+	defer w.mu.Unlock()
+	w.status.Problem = err
 }
 
 // retry repeats an attempt until it succeeds, ctx ends, or the error is one that ends the session.
 func (w *worker) retry(ctx context.Context, attempt func() error) error {
-	var b backoff
+	var b backoff.Backoff
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := attempt()

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -181,11 +182,13 @@ func TestUnusableTopic(t *testing.T) {
 			if !strings.Contains(line, c.want) || s.Waiting != 1 || s.Failures == 0 || f.done.Load() != 0 {
 				t.Fatalf("counters %+v after %s", s, line)
 			}
+			f.broker.AwaitStuck(problem.DeadLettersWaiting, c.want)
 
 			f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true")
 			configure(f.client, "dlq.jobs", false)
 			f.awaitDone(1)
 			wantLetters(t, read(t, f.client, "dlq.jobs", 0), "0:")
+			f.broker.AwaitUnstuck(problem.DeadLettersWaiting)
 		})
 	}
 }
@@ -265,4 +268,15 @@ func TestCopyKeepsTheHeadersOfTheRecord(t *testing.T) {
 				c.topic, letters[0].headers, letters[1].headers, c.want)
 		}
 	}
+}
+
+func TestDeletedDeadLetterTopicIsReportedBeforeAJobFails(t *testing.T) {
+	t.Parallel()
+	f := startDeadLetters(t)
+	f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true")
+	configure(f.client, "dlq.jobs", false)
+	f.broker.DeleteTopic("dlq.jobs")
+	f.broker.AwaitStuck(problem.DeadLetterTopicMissing, ": gregor topic create dlq.jobs")
+	f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true")
+	f.broker.AwaitUnstuck(problem.DeadLetterTopicMissing)
 }

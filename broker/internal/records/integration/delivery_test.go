@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -160,12 +161,14 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	n.force(target, "max.message.bytes", "3000", "cleanup.policy", "compact") // enough for it with compression
 	n.awaitProblem("offset 2 has no key")
 	n.want(1, "first", large)
+	n.Broker.AwaitStuck(problem.DeliveryStalled, "offset 2 has no key")
 	n.force(target)
 	n.want(0, "first", large, "keyless")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(n.log.String(), "records are delivered again") })
-	problem := status(n.Broker, 0).Problem
-	if problem != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
-		t.Errorf("the problem is still %v, or was not logged", problem)
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(n.log.String(), "works again") })
+	n.Broker.AwaitUnstuck(problem.DeliveryStalled)
+	err := status(n.Broker, 0).Problem
+	if err != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
+		t.Errorf("the problem is still %v, or was not logged", err)
 	}
 }
 

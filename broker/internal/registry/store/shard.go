@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/storage/committed"
@@ -50,7 +51,7 @@ func (s *Shard) State() *model.State { return s.state }
 // Load implements coordinator.Loadable.
 func (s *Shard) Load(_ context.Context, stop func() bool) (int, error) {
 	err := s.read(stop)
-	s.store.runtime.Go(s.saveIDs)
+	s.store.runtime.Go(func(ctx context.Context) { _ = s.saveIDs(ctx) }) // follow tries again
 	return s.state.Stats().Schemas, cmp.Or(err, s.Partition.Log.Err())
 }
 
@@ -99,6 +100,9 @@ func (s *Shard) catchUp(ctx context.Context) error {
 
 // follow applies what a mirror appends while no request comes, and saves its ids.
 func (s *Shard) follow(ctx context.Context) {
+	job := s.Job(jobs.Spec{
+		Symptom: "the schema registry cannot read its topic or save its ids", Fix: jobs.FixMetadata, Quiet: jobs.LocalGrace,
+	})
 	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
 	for {
@@ -109,21 +113,27 @@ func (s *Shard) follow(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		if s.Err() == nil && s.catchUp(ctx) == nil {
-			s.saveIDs(ctx)
+		if s.Err() != nil {
+			continue
 		}
+		_ = job.Do(ctx, func(ctx context.Context) error {
+			if err := s.catchUp(ctx); err != nil {
+				return err
+			}
+			return s.saveIDs(ctx)
+		})
 	}
 }
 
 // saveIDs retires the ids that another registry or an older gregor has given out.
-func (s *Shard) saveIDs(ctx context.Context) {
+func (s *Shard) saveIDs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, followInterval)
 	defer cancel()
-	if s.writing.acquire(ctx) != nil {
-		return
+	if err := s.writing.acquire(ctx); err != nil {
+		return err
 	}
 	defer s.writing.release()
-	_ = s.ids.retireAll(ctx, s.state) // follow tries again
+	return s.ids.retireAll(ctx, s.state)
 }
 
 // Confirm implements View.

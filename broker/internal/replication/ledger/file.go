@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/stamp"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -30,10 +29,9 @@ const (
 type file[E any] struct {
 	name     string
 	fs       vfs.FS
-	logger   *slog.Logger
+	job      *jobs.Job
 	due      chan struct{}
 	sequence int64
-	failures loglimit.Limiter
 	urgent   chan struct{} // ends the pause between two writes
 
 	mu sync.Mutex
@@ -63,7 +61,11 @@ func (c *contents[E]) decode(data []byte) error {
 }
 
 func readFile[E any](c Config, name string) (*file[E], map[string]E) {
-	f := &file[E]{name: name, fs: c.FS, logger: c.Logger, due: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+	f := &file[E]{name: name, fs: c.FS, due: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+	f.job = c.Jobs.Job(jobs.Spec{
+		Symptom: "changes of the metadata cannot be noted in the log directories",
+		Fix:     jobs.FixDisk + ", and the quorum or ZooKeeper",
+	}, "file", name)
 	entries := map[string]E{}
 	for _, dir := range c.LogDirs {
 		path := filepath.Join(dir, name)
@@ -155,16 +157,16 @@ func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot fu
 		}
 		last = ctx.Err() != nil
 		f.beginWrite()
-		entries, err := snapshot()
-		if err == nil {
-			err = f.write(dirs, entries)
-		}
+		var entries map[string]E
+		err := f.job.Do(ctx, func(context.Context) (err error) {
+			if entries, err = snapshot(); err != nil {
+				return err
+			}
+			return f.write(dirs, entries)
+		})
 		f.endWrite(err)
 		pause := time.Duration(len(entries)) * pausePerEntry
 		if err != nil {
-			if ctx.Err() == nil && f.failures.Allow() {
-				f.logger.Warn("cannot note a change of the metadata, trying again", "file", f.name, "error", err)
-			}
 			f.changed()
 			pause = retryInterval
 		}

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/setaside"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -25,6 +26,7 @@ type Config struct {
 	FS        vfs.FS
 	LogDirs   []string
 	Manager   *replica.Manager
+	Jobs      *jobs.Supervisor
 	Logger    *slog.Logger
 }
 

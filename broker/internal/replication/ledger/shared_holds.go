@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
@@ -25,20 +26,24 @@ func (r *Retention) holdChanged(path string) {
 
 // shareHolds exchanges holds with the other brokers until ctx ends.
 func (r *Retention) shareHolds(ctx context.Context) {
+	job := r.config.Jobs.Job(jobs.Spec{
+		Symptom: "holds of retention cannot be shared with the other brokers", Fix: jobs.FixMetadata, Quiet: jobs.ClusterGrace,
+	})
 	var events <-chan meta.Event
 	for ctx.Err() == nil {
-		var err error
-		if events == nil {
-			events, err = r.config.Tree.Watch(ctx, holdsPath)
-		}
-		if err == nil {
-			err = r.publishHolds(ctx)
-		}
-		if err == nil {
-			err = r.adoptHolds(ctx)
-		}
+		err := job.Do(ctx, func(ctx context.Context) (err error) {
+			if events == nil {
+				events, err = r.config.Tree.Watch(ctx, holdsPath)
+			}
+			if err == nil {
+				err = r.publishHolds(ctx)
+			}
+			if err == nil {
+				err = r.adoptHolds(ctx)
+			}
+			return err
+		})
 		if err != nil {
-			r.config.Logger.Debug("cannot exchange holds of retention yet, trying again", "error", err)
 			_ = ctxtime.Sleep(ctx, retryInterval) // the loop handles the end of ctx
 			continue
 		}

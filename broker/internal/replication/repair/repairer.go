@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/election"
@@ -31,6 +32,7 @@ type Config struct {
 	Peers cluster.Client
 	// NotifyController makes the controller send this broker all its partitions again. It must not block.
 	NotifyController func()
+	Jobs             *jobs.Supervisor
 	Logger           *slog.Logger
 }
 
@@ -50,9 +52,9 @@ type Repairer struct {
 	reported map[*replica.Partition]error // see Rebuild
 
 	// These belong to the goroutine, and to Prepare while that does not run.
-	suspended           map[logdir.TopicPartition]*loss
-	unproven            []logdir.TopicPartition // see checkStarts
-	noSuccessor, failed loglimit.Limiter
+	suspended   map[logdir.TopicPartition]*loss
+	unproven    []logdir.TopicPartition // see checkStarts
+	noSuccessor loglimit.Limiter
 }
 
 // New returns a Repairer. It must be called before the broker joins its cluster.

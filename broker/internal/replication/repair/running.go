@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
@@ -17,9 +18,12 @@ const checkInterval = time.Second
 
 // run has no timer while no replica is suspended or has an unproven log start.
 func (r *Repairer) run(ctx context.Context) {
+	job := r.config.Jobs.Job(jobs.Spec{Symptom: "a replica cannot be repaired yet", Fix: jobs.FixPartitions})
 	var next <-chan time.Time
 	for {
-		if next == nil && len(r.suspended)+len(r.unproven) > 0 {
+		if len(r.suspended)+len(r.unproven) == 0 {
+			job.Forget()
+		} else if next == nil {
 			next = time.After(checkInterval)
 		}
 		select {
@@ -31,10 +35,7 @@ func (r *Repairer) run(ctx context.Context) {
 			}
 		case <-next:
 			next = nil
-			err := errors.Join(r.checkSuspended(ctx), r.checkStarts())
-			if err != nil && ctx.Err() == nil && r.failed.Allow() {
-				r.logger.Warn("a replica cannot be repaired yet, trying again", "error", err)
-			}
+			_ = job.Do(ctx, func(ctx context.Context) error { return errors.Join(r.checkSuspended(ctx), r.checkStarts()) })
 		}
 	}
 }

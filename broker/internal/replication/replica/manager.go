@@ -10,7 +10,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/topiclock"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -69,10 +68,9 @@ type Manager struct {
 
 	logsChanged chan struct{} // wakes RetryFailures
 
-	tombstones        meta.Tree   // nil without a cluster
-	tombstonesDue     atomic.Bool // RemoveDeletedTopics has something to do
-	tombstoneFailures loglimit.Limiter
-	buried            sync.Map // its keys are the ids of the topics that were deleted for tombstones
+	tombstones    meta.Tree   // nil without a cluster
+	tombstonesDue atomic.Bool // RemoveDeletedTopics has something to do
+	buried        sync.Map    // its keys are the ids of the topics that were deleted for tombstones
 
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.

@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
@@ -35,19 +37,26 @@ func (m *Manager) LogsChanged() {
 
 // RetryFailures starts a goroutine that does so until stop is called. notifyController must make the controller send
 // this broker all its partitions again, and must not block.
-func (m *Manager) RetryFailures(notifyController func()) (stop func()) {
+func (m *Manager) RetryFailures(supervisor *jobs.Supervisor, notifyController func()) (stop func()) {
+	job := supervisor.Job(jobs.Spec{Symptom: "deleted topics are not cleaned up yet", Fix: jobs.FixDisk})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ctx.Err() == nil {
-			unburied := m.retryTombstones(ctx)
-			resumed, waiting := m.resumeReplicas(ctx)
+			end := job.Begin()
+			err := m.retryTombstones(ctx)
+			resumed, waiting := m.resumeReplicas(ctx) // replicas that stay offline are a problem of their own
 			deleted, undeleted := m.repeatDeletions()
+			end()
+			err = cmp.Or(err, undeleted)
+			if ctx.Err() == nil {
+				job.Report(err)
+			}
 			if resumed || deleted {
 				notifyController()
 			}
 			var retry <-chan time.Time
-			if waiting || undeleted || unburied {
+			if waiting || err != nil {
 				retry = time.After(retryInterval)
 			}
 			select {
@@ -63,16 +72,12 @@ func (m *Manager) RetryFailures(notifyController func()) (stop func()) {
 	}
 }
 
-// retryTombstones reports whether another attempt is needed. A directory that is offline causes one when it is opened.
-func (m *Manager) retryTombstones(ctx context.Context) (waiting bool) {
+// retryTombstones leaves out a directory that is offline, which causes another attempt when it is opened.
+func (m *Manager) retryTombstones(ctx context.Context) error {
 	if !m.tombstonesDue.Load() {
-		return false
+		return nil
 	}
-	err := m.RemoveDeletedTopics(ctx)
-	if err != nil && ctx.Err() == nil && m.tombstoneFailures.Allow() {
-		m.logger.Warn("topics that were deleted without this broker are not cleaned up yet, trying again", "error", err)
-	}
-	return err != nil
+	return m.RemoveDeletedTopics(ctx)
 }
 
 // resumeReplicas reports whether any replica has got a log, and whether another attempt is needed.
@@ -147,15 +152,16 @@ func (m *Manager) deleteLater(logs []logdir.TopicPartition) {
 	m.LogsChanged()
 }
 
-// repeatDeletions reports whether any log of deleteLater is gone now, and whether any is left.
-func (m *Manager) repeatDeletions() (deleted, waiting bool) {
+// repeatDeletions reports whether any log of deleteLater is gone now, and why any is left.
+func (m *Manager) repeatDeletions() (deleted bool, failure error) {
 	m.undeleted.Range(func(key, topicID any) bool {
 		tp := key.(logdir.TopicPartition)
 		defer m.locks.Lock(tp.Topic)()
 		t := m.catalog.ByName(tp.Topic)
 		assignedAgain := t != nil && t.Partition(tp.Partition) != nil && t.Partition(tp.Partition).IsLocal()
 		if dir, ok := m.dirs.Get(tp); ok && dir.TopicID() == topicID && !assignedAgain {
-			if waiting = syserr.Passes(m.DeleteLogs([]logdir.TopicPartition{tp})); waiting {
+			if err := m.DeleteLogs([]logdir.TopicPartition{tp}); syserr.Passes(err) {
+				failure = err
 				return false
 			}
 			deleted = true
@@ -163,5 +169,5 @@ func (m *Manager) repeatDeletions() (deleted, waiting bool) {
 		m.undeleted.Delete(tp)
 		return true
 	})
-	return deleted, waiting
+	return deleted, failure
 }

@@ -3,8 +3,10 @@ package scrub
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/pacing"
 )
@@ -14,33 +16,72 @@ const (
 	startDelay = time.Minute
 	// saveInterval bounds the work that a crash repeats, apart from the segment that was being read.
 	saveInterval = 30 * time.Second
+	// recheckInterval is the pause before a segment that could not be read is tried again.
+	recheckInterval = 30 * time.Second
 	// leastRead is what a shorter read counts as, since it costs a seek all the same.
 	leastRead = 64 << 10
 )
 
 var errTurnedOff = errors.New("scrubbing is turned off")
 
+func scrubSpec() jobs.Spec {
+	return jobs.Spec{
+		Symptom: "segments cannot be checked for damage",
+		Fix:     jobs.FixDisk,
+		Quiet:   jobs.LocalGrace, // read logs each failure
+		Grace:   jobs.LocalGrace,
+	}
+}
+
 // runPasses makes a pass whenever one is due.
 func (s *Scrubber) runPasses(ctx context.Context) {
+	job := s.config.Jobs.Job(scrubSpec())
+	job.Moot = func() bool { return s.config.Settings().Scrub.BytesPerSecond == 0 }
+	var failed []place
 	for ctx.Err() == nil {
-		var due <-chan time.Time
+		var due, retry <-chan time.Time
 		if settings := s.config.Settings().Scrub; settings.BytesPerSecond > 0 {
 			s.mu.Lock()
 			wait := s.progress.untilDue(time.Now(), settings.Interval)
 			s.mu.Unlock()
 			due = time.After(max(wait, min(startDelay, settings.Interval)-time.Since(s.started)))
+			if len(failed) > 0 {
+				retry = time.After(recheckInterval)
+			}
 		}
 		select {
 		case <-ctx.Done():
+			return
 		case <-s.settingsChanged:
+		case <-retry:
 		case <-due:
-			s.pass(ctx)
+			failed = s.pass(ctx)
 		}
+		var err error
+		failed, err = s.recheck(ctx, failed)
+		job.Report(err)
 	}
 }
 
-// pass checks all partitions in the order of their names, from where the last one was interrupted.
-func (s *Scrubber) pass(ctx context.Context) {
+// recheck tries the segments that a pass could not read, and returns those from the first that fails again.
+func (s *Scrubber) recheck(ctx context.Context, failed []place) (left []place, err error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	pace := s.pacer(ctx, stop)
+	for i, at := range failed {
+		if p := s.find(at.Topic, at.Partition); p != nil {
+			_ = s.checkRange(ctx, p, at.Offset, at.Offset+1, pace, func(o outcome, _ int64) { err = o.failure })
+		}
+		if err != nil {
+			return failed[i:], fmt.Errorf("partition %s-%d: %w", at.Topic, at.Partition, err)
+		}
+	}
+	return nil, nil
+}
+
+// pass checks all partitions in the order of their names, from where the last one was interrupted. It returns the
+// segments that it could not read.
+func (s *Scrubber) pass(ctx context.Context) (failed []place) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer s.saveProgress()
@@ -59,7 +100,10 @@ func (s *Scrubber) pass(ctx context.Context) {
 			if p == nil || !wanted {
 				continue
 			}
-			_ = s.checkRange(ctx, p, first, p.Log.HighWatermark(), pace, func(_ outcome, next int64) {
+			_ = s.checkRange(ctx, p, first, p.Log.HighWatermark(), pace, func(o outcome, next int64) {
+				if o.failure != nil {
+					failed = append(failed, place{t.Name, p.Index, next - 1})
+				}
 				s.advance(p, next)
 				if time.Since(saved) >= saveInterval {
 					s.saveProgress()
@@ -67,7 +111,7 @@ func (s *Scrubber) pass(ctx context.Context) {
 				}
 			}) // a log that is closed or offline is reported elsewhere
 			if ctx.Err() != nil {
-				return
+				return nil
 			}
 		}
 	}
@@ -76,6 +120,7 @@ func (s *Scrubber) pass(ctx context.Context) {
 	s.finishedMs.Store(s.progress.Finished.UnixMilli())
 	s.mu.Unlock()
 	s.passes.Add(1)
+	return failed
 }
 
 func (s *Scrubber) advance(p *replica.Partition, next int64) {

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
@@ -28,6 +29,7 @@ type Config struct {
 	FS       vfs.FS
 	Settings func() *config.Server
 	Checks   *health.Checks
+	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 }
 
@@ -182,14 +184,20 @@ func (s *Scrubber) check(
 func (s *Scrubber) read(
 	ctx context.Context, p *replica.Partition, id log.SegmentID, o log.ScrubOptions,
 ) (log.Scrubbed, error) {
+	job := s.config.Jobs.Job(scrubSpec(), "partition", p.ID().String())
+	end := job.Begin()
 	pace := o.Pace
 	o.Pace = func(bytes int) error {
-		if s.readBytes.Add(int64(bytes)); pace != nil && ctx.Err() == nil {
+		end() // waiting for the rate is not a stall
+		defer func() { end = job.Begin() }()
+		s.readBytes.Add(int64(bytes))
+		if pace != nil && ctx.Err() == nil {
 			return pace(bytes)
 		}
 		return ctx.Err()
 	}
 	found, err := p.Log.Scrub(id, o)
+	end()
 	switch {
 	case err == nil && found.Reindexed != nil:
 		s.reindexed.Add(1)
@@ -197,7 +205,7 @@ func (s *Scrubber) read(
 			"segment", id.Base(), "error", found.Reindexed)
 	case err == nil || ctx.Err() != nil || p.Log.Err() != nil:
 	case !errors.Is(err, log.ErrSegmentChanged) && !errors.Is(err, log.ErrClosed):
-		s.warn("a segment cannot be checked for damage; the next pass tries again", "partition", p.ID().String(),
+		s.warn("a segment cannot be checked for damage", "partition", p.ID().String(),
 			"segment", id.Base(), "error", err)
 	}
 	return found, err

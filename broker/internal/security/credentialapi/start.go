@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
@@ -22,6 +23,7 @@ type Broker struct {
 	// Subscribe calls a function with the settings in effect, now and after each change.
 	Subscribe     func(func(*config.Server))
 	Now, Earliest func() time.Time
+	Jobs          *jobs.Supervisor
 }
 
 // Start gives the SASL mechanisms the users and tokens of the metadata. It sets h.Tokens unless they are turned off.
@@ -74,6 +76,7 @@ func (h *Handlers) openTokens(ctx context.Context, b Broker) (*tokens.Store, err
 		SweepInterval: setting("expiry.check.interval.ms").Duration(),
 		Now:           b.Now,
 		Earliest:      b.Earliest,
+		Jobs:          b.Jobs,
 		Logger:        h.Logger,
 	}
 	if c.Secret == "" {

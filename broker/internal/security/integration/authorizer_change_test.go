@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
@@ -45,6 +46,7 @@ func (l *lagging) Get(ctx context.Context, path string) ([]byte, int32, error) {
 func addOneACL(t *testing.T, tree meta.Tree) string {
 	out := new(kafkatest.LogBuffer)
 	a, err := authorizer.Start(t.Context(), authorizer.Config{
+		Jobs:        jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 		Settings:    &config.Server{Authorization: config.Authorization{Enabled: true}},
 		Tree:        tree,
 		SameCluster: func(context.Context) error { return nil },

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/testkit/brokertest"
@@ -71,6 +72,7 @@ func startFollower(t *testing.T) *follower {
 	}
 	var err error
 	f.Authorizer, err = authorizer.Start(t.Context(), authorizer.Config{
+		Jobs:     jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 		Settings: &config.Server{Authorization: config.Authorization{Enabled: true}},
 		Tree:     f.session,
 		SameCluster: func(context.Context) error {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/sasl/tokens"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
@@ -15,6 +16,7 @@ func TestChangingTokenThatHasNotArrivedYet(t *testing.T) {
 	ctx, z := t.Context(), brokertest.NewZooKeeper(t)
 	open := func(session *brokertest.Lagging) *tokens.Store {
 		s, err := tokens.Open(ctx, tokens.Config{
+			Jobs: jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 			Tree: session, SessionEnd: session.Expired, Secret: "secret", RenewalMs: 1 << 30, LifetimeMs: 1 << 30,
 			SweepInterval: time.Hour, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 		})

@@ -20,6 +20,9 @@ func (f *Folder) Expire(ctx context.Context, before time.Time) (int, error) {
 }
 
 func (f *Folder) expireBelow(ctx context.Context, dir string, depth int, before time.Time) (deleted int, failed error) {
+	if f.Expiring != nil {
+		f.Expiring()
+	}
 	entries, err := f.FS.List(dir)
 	if err != nil || ctx.Err() != nil {
 		return 0, cmp.Or(ctx.Err(), err)

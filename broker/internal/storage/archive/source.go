@@ -19,6 +19,8 @@ type Source struct {
 	Log *log.Log
 	// Check is called before a copy counts as archived. An error discards the copy.
 	Check func() error
+	// Progress, if set, is called after each batch.
+	Progress func()
 }
 
 // copyTo writes the batches of r to out, and verifies their checksums. r must end between two batches.
@@ -37,7 +39,7 @@ func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content,
 			return content, fmt.Errorf("offset %d is not below the last stable offset", next)
 		}
 		entries.Reset(&slice, 0)
-		next, err = copyEntries(ctx, out, &entries, Range{next, r.Next}, &content)
+		next, err = src.copyEntries(ctx, out, &entries, Range{next, r.Next}, &content)
 		slice.Release()
 		if err != nil {
 			return content, err
@@ -47,7 +49,9 @@ func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content,
 }
 
 // copyEntries copies from one segment, and returns the offset to go on at.
-func copyEntries(ctx context.Context, out io.Writer, entries *log.Entries, r Range, content *Content) (int64, error) {
+func (src *Source) copyEntries(
+	ctx context.Context, out io.Writer, entries *log.Entries, r Range, content *Content,
+) (int64, error) {
 	next := r.From
 	for next < r.Next && ctx.Err() == nil {
 		b, err := entries.Next()
@@ -75,6 +79,9 @@ func copyEntries(ctx context.Context, out io.Writer, entries *log.Entries, r Ran
 		}
 		content.add(b, e.MaxTimestamp)
 		next = e.LastOffset + 1
+		if src.Progress != nil {
+			src.Progress()
+		}
 	}
 	return next, ctx.Err()
 }

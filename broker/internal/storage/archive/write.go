@@ -30,6 +30,8 @@ type Folder struct {
 	Broker      int32
 	Compression Compression
 	Now         func() time.Time
+	// Expiring, if set, is called for each directory that Expire looks at.
+	Expiring func()
 }
 
 // Create makes the root and its parents, if they are missing. Store never does: a root that disappears is more likely

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
+	"gregor/internal/backoff"
 	"gregor/log"
 )
 
@@ -14,6 +16,8 @@ const (
 	progressEvery = 250 * time.Millisecond
 	// stopPatience is how long Stop waits for a file system that does not respond.
 	stopPatience = 3 * time.Second
+	// After a failure, the delay until the next plan doubles from firstReplan to lastReplan, if Interval is longer.
+	firstReplan, lastReplan = 15 * time.Second, time.Minute
 )
 
 // Outcome is the result of a step.
@@ -31,9 +35,13 @@ type Config[T comparable] struct {
 	// Prepare, if set, runs once before anything else.
 	Prepare func()
 	// Plan returns the tasks that may have work. It takes a worker, so with one worker it never runs beside a step.
-	Plan func(context.Context) []T
-	// Step does one piece of a task's work. A task has one step at a time.
-	Step    func(context.Context, T) Outcome
+	Plan func(context.Context) ([]T, error)
+	// Step does one piece of a task's work. A task has one step at a time. One that was merely interrupted
+	// returns Failed without an error.
+	Step func(context.Context, T) (Outcome, error)
+	// PlanJob supervises the plans, and StepJob the steps of a task.
+	PlanJob *jobs.Job
+	StepJob func(T) *jobs.Job
 	Workers func() int
 	// First is the time before the first plan, and Interval that between plans.
 	First, Interval time.Duration
@@ -52,6 +60,8 @@ type Queue[T comparable] struct {
 	// ended takes what a worker has left to do on the queue's goroutine, which owns the fields below.
 	ended chan func()
 
+	nextPlan          *time.Timer
+	replan            backoff.Backoff
 	tasks             map[T]*task
 	waiting           []T
 	working           int
@@ -62,7 +72,7 @@ type Queue[T comparable] struct {
 type task struct {
 	active    bool // waiting or working
 	planned   bool // by a plan since its last step began, which may have missed that work
-	backoff   time.Duration
+	backoff   backoff.Backoff
 	notBefore time.Time
 }
 
@@ -98,14 +108,16 @@ func (q *Queue[T]) Stop() bool {
 func (q *Queue[T]) run(ctx context.Context) {
 	defer close(q.done)
 	if q.config.Prepare != nil {
+		end := q.config.PlanJob.Begin()
 		q.config.Prepare()
+		end()
 	}
-	timer := time.NewTimer(q.config.First)
-	defer timer.Stop()
+	q.nextPlan = time.NewTimer(q.config.First)
+	defer q.nextPlan.Stop()
 	var quiet <-chan time.Time // set while Progress must not be called again
 	for ctx.Err() == nil {
 		if q.planDue && !q.planning && q.working < q.config.Workers() {
-			q.plan(ctx, timer)
+			q.plan(ctx)
 		}
 		q.dispatch(ctx)
 		if q.advanced && quiet == nil && q.config.Progress != nil {
@@ -116,7 +128,7 @@ func (q *Queue[T]) run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-q.wake:
 			q.planDue = true
-		case <-timer.C:
+		case <-q.nextPlan.C:
 			q.planDue = true
 		case <-quiet:
 			quiet = nil
@@ -130,18 +142,33 @@ func (q *Queue[T]) run(ctx context.Context) {
 	}
 }
 
-func (q *Queue[T]) plan(ctx context.Context, next *time.Timer) {
+func (q *Queue[T]) plan(ctx context.Context) {
 	q.planDue, q.planning = false, true
 	q.working++
 	go func() {
-		planned := q.config.Plan(ctx)
+		var planned []T
+		err := q.config.PlanJob.Do(ctx, func(ctx context.Context) (err error) {
+			planned, err = q.config.Plan(ctx)
+			return err
+		})
 		q.ended <- func() {
 			q.planning = false
-			next.Reset(q.config.Interval)
+			q.nextPlan.Reset(q.config.Interval)
+			if err != nil {
+				q.planSooner()
+			} else if len(planned) == 0 {
+				q.replan.Reset()
+			}
 			q.admit(planned)
 			q.dispatch(ctx) // before the next plan, so that frequent checks cannot starve the steps
 		}
 	}()
+}
+
+func (q *Queue[T]) planSooner() {
+	if q.config.Interval > firstReplan {
+		q.nextPlan.Reset(q.replan.Next(firstReplan, min(lastReplan, q.config.Interval)))
+	}
 }
 
 // admit adds new tasks behind those that wait already.
@@ -169,7 +196,13 @@ func (q *Queue[T]) dispatch(ctx context.Context) {
 		q.tasks[key].planned = false
 		q.working++
 		go func() {
-			outcome := q.config.Step(ctx, key)
+			job := q.config.StepJob(key)
+			end := job.Begin()
+			outcome, err := q.config.Step(ctx, key)
+			end()
+			if outcome != Failed || err != nil {
+				job.Report(err)
+			}
 			q.ended <- func() { q.finish(key, outcome) }
 		}()
 	}
@@ -178,10 +211,12 @@ func (q *Queue[T]) dispatch(ctx context.Context) {
 func (q *Queue[T]) finish(key T, outcome Outcome) {
 	switch t := q.tasks[key]; {
 	case outcome == Failed:
-		t.backoff = min(max(2*t.backoff, q.config.Backoff), q.config.MaxBackoff)
-		t.active, t.notBefore = false, time.Now().Add(t.backoff)
+		t.active = false
+		t.notBefore = time.Now().Add(t.backoff.Next(q.config.Backoff, q.config.MaxBackoff))
+		q.planSooner()
 	case outcome == Advanced || t.planned:
-		t.backoff, q.waiting = 0, append(q.waiting, key)
+		t.backoff.Reset()
+		q.waiting = append(q.waiting, key)
 		q.advanced = q.advanced || outcome == Advanced
 	default:
 		delete(q.tasks, key)

@@ -3,14 +3,20 @@ package copier
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/broker/internal/core/jobs"
 )
 
 func start(workers int, step func(context.Context, rune) Outcome) *Queue[rune] {
+	job := jobs.NewSupervisor(slog.New(slog.DiscardHandler)).Job(jobs.Spec{})
 	q := New(Config[rune]{
-		Plan: func(context.Context) []rune { return []rune("abc") }, Step: step, Workers: func() int { return workers },
+		Plan:    func(context.Context) ([]rune, error) { return []rune("abc"), nil },
+		Step:    func(ctx context.Context, task rune) (Outcome, error) { return step(ctx, task), nil },
+		PlanJob: job, StepJob: func(rune) *jobs.Job { return job }, Workers: func() int { return workers },
 		Interval: time.Second, Backoff: time.Second, MaxBackoff: 4 * time.Second,
 	})
 	q.Start()

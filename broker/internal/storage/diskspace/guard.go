@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/vfs"
@@ -29,6 +30,7 @@ type Config struct {
 	Settings    func() *config.Server
 	// LevelChanged, which may be nil, is told what a directory takes. It must not block.
 	LevelChanged func(dir string, l diskwatch.Level)
+	Jobs         *jobs.Supervisor
 	Logger       *slog.Logger
 }
 
@@ -150,13 +152,16 @@ func (g *Guard) run(ctx context.Context) {
 		return
 	case <-g.Maintenance.Started():
 	}
+	job := g.Jobs.Job(jobs.Spec{Symptom: "the disk watermarks are not enforced", Fix: jobs.FixDisk, Stall: 30 * time.Minute})
 	for {
+		end := job.Begin() // a round may delete segments of every partition, with pauses
 		began, interval := time.Now(), calmInterval
 		for _, d := range g.disks {
 			if d.round(ctx) {
 				interval = alertInterval
 			}
 		}
+		end()
 		// A round may look at every segment, and writers ask for one after every few megabytes.
 		select {
 		case <-ctx.Done():

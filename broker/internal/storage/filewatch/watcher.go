@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/openfile"
 	"gregor/internal/problem"
@@ -37,6 +37,7 @@ type Config struct {
 	MetadataFile string
 	// MetadataVanished is called once, and must end all writes to that file. It must not wait for the Watcher to stop.
 	MetadataVanished func(cause error)
+	Jobs             *jobs.Supervisor
 	Logger           *slog.Logger
 }
 
@@ -69,10 +70,12 @@ func (w *Watcher) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	repeat := func(check func()) {
+		job := w.config.Jobs.Job(jobs.Spec{Symptom: "removed files would go unnoticed", Fix: jobs.FixDisk})
 		running.Go(func() {
-			for ctxtime.Sleep(ctx, interval) == nil {
+			job.Run(ctx, jobs.Every(interval), func(context.Context) error {
 				check()
-			}
+				return nil
+			})
 		})
 	}
 	for _, dir := range w.config.LogDirs {

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -135,7 +136,9 @@ func TestBrokenArchiveKeepsTheData(t *testing.T) {
 		if logStart(b, topic) != 0 || !strings.Contains(logs.String(), "cannot be archived") {
 			t.Fatalf("the log starts at %d, and the broker said:\n%s", logStart(b, topic), logs)
 		}
+		b.AwaitStuck(problem.ArchiveStalled, cause.Error())
 		repair()
+		b.AwaitUnstuck(problem.ArchiveStalled)
 		awaitStart(b, topic, 5)
 		wantArchived(t, dir, topic, allValues)
 		awaitMetric(b, "gregor_archive_blocked_partitions 0")

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -121,6 +122,9 @@ func TestCleanerDamage(t *testing.T) {
 	if got := read(t, c, "bad"); len(strings.Fields(got)) < 20 {
 		t.Errorf("the damaged log was changed: %s", got)
 	}
+	b.AwaitStuck(problem.CompactionStalled, "topic bad partition 0")
+	b.DeleteTopic("bad")
+	b.AwaitUnstuck(problem.CompactionStalled)
 }
 
 // What is not dirty enough is left alone until it is too old.

@@ -121,7 +121,7 @@ func TestRetentionKeepsWhatIsOpen(t *testing.T) {
 	r := kmsg.NewPtrDeleteTopicsRequest()
 	r.TopicNames = []string{"b"}
 	kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 3, r)
-	manager(b).LogRetentionError(gone, gone.Log.DeleteBelowStart())
+	_ = gone.Log.DeleteBelowStart()
 	remove := faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: ".deleted", Err: syscall.EIO})
 	manager(b).Retain(t.Context())
 	remove()

@@ -1,6 +1,7 @@
 package keyindex
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/vfs"
@@ -23,6 +25,7 @@ type Config struct {
 	Catalog *replica.Catalog
 	// DiskFull reports whether one of log.dirs is too full to add to its indexes.
 	DiskFull func(dir string) bool
+	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 	Now      func() time.Time
 }
@@ -41,6 +44,14 @@ type Indexer struct {
 	topics  map[*replica.Topic]bool // those with the setting, or with files to remove
 	cancel  context.CancelFunc      // set while the goroutine runs
 	stopped bool
+}
+
+func indexSpec() jobs.Spec {
+	return jobs.Spec{
+		Symptom: "a key index cannot be built, so searches scan its segment",
+		Fix:     jobs.FixDisk,
+		Grace:   2 * retryAfter,
+	}
 }
 
 // New returns an Indexer that does nothing until it is told of a topic.
@@ -81,11 +92,24 @@ func (x *Indexer) Stop() {
 
 func (x *Indexer) run(ctx context.Context) {
 	pacer := newPacer()
-	b := &builder{limits: defaultLimits(), source: source{pace: func() error { return pacer.pace(ctx) }}}
+	job := x.Jobs.Job(indexSpec())
+	defer job.Forget()
+	pace := func() error {
+		job.Progress()
+		return pacer.pace(ctx)
+	}
+	b := &builder{limits: defaultLimits(), source: source{pace: pace}}
 	var partitions map[*log.Log]*partition
 	for ctx.Err() == nil {
 		var worked bool
-		if partitions, worked = x.round(ctx, b, partitions); x.finished() {
+		_ = job.Do(ctx, func(ctx context.Context) (err error) {
+			partitions, worked = x.round(ctx, b, partitions)
+			for _, p := range partitions {
+				err = cmp.Or(err, p.failure)
+			}
+			return err
+		})
+		if x.finished() {
 			return
 		}
 		if pacer.pace(ctx) == nil && !worked {

@@ -1,8 +1,10 @@
 package keyindex
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -23,7 +25,8 @@ type partition struct {
 	*Indexer
 	log     *log.Log
 	indexes map[log.SegmentID]*segmentIndex
-	tidy    bool // the directory has no index files other than those of indexes
+	tidy    bool  // the directory has no index files other than those of indexes
+	failure error // of any of the indexes
 }
 
 // track makes ids the segments that have an index, and removes the files of all others.
@@ -84,9 +87,11 @@ func (p *partition) update(ctx context.Context, b *builder) bool {
 	ids := p.log.SegmentIDs()
 	p.track(ids)
 	steps := 0
+	p.failure = nil
 	for i, id := range slices.Backward(ids) {
 		x := p.indexes[id]
 		for steps < turn && ctx.Err() == nil && (x.retryAt.IsZero() || p.Now().After(x.retryAt)) {
+			x.failure = nil
 			worked, err := p.step(b, x, i < len(ids)-1)
 			if err != nil && ctx.Err() == nil {
 				p.failed(x, err)
@@ -96,6 +101,7 @@ func (p *partition) update(ctx context.Context, b *builder) bool {
 			}
 			steps++
 		}
+		p.failure = cmp.Or(p.failure, x.failure)
 	}
 	return steps > 0
 }
@@ -123,9 +129,7 @@ func (p *partition) failed(x *segmentIndex, err error) {
 	if errors.Is(err, errGone) || errors.Is(err, log.ErrClosed) || p.log.SegmentAt(x.id.Base()) != x.id {
 		return
 	}
-	if x.retryAt.IsZero() {
-		p.Logger.Warn("a key index cannot be built; searches scan the segment until it can", "file", x.path(), "error", err)
-	}
+	x.failure = fmt.Errorf("%s: %w", x.path(), err)
 	p.failures.Add(1)
 	x.retryAt = p.Now().Add(retryAfter)
 }

@@ -28,6 +28,7 @@ type segmentIndex struct {
 
 	// For the indexer's goroutine.
 	loaded  bool
+	failure error     // of the last step
 	retryAt time.Time // after a failure
 }
 

@@ -12,9 +12,10 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/pacing"
+	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/compact"
 	"gregor/log/logdir"
@@ -32,12 +33,13 @@ type cleaner struct {
 	logger   *slog.Logger
 	now      func() time.Time
 
-	pacer   pacing.Pacer
-	alarm   loglimit.Limiter
-	changed signal // the settings changed
+	pacer      pacing.Pacer
+	supervisor *jobs.Supervisor
+	changed    signal // the settings changed
 
-	mu         sync.Mutex                           // guards what follows; a leaf
+	mu         sync.Mutex                           // guards what follows
 	partitions map[*replica.Partition]cleaningState // those that are being compacted or have failed
+	jobs       map[*replica.Partition]*jobs.Job     // of the partitions that have been tried
 	releases   int64                                // how often a worker has finished with a log
 	stats      CleanerStats
 }
@@ -62,6 +64,15 @@ type CleanerStats struct {
 	RecordsRemoved int64
 	SegmentsGone   int64 // segments that were merged into others
 	LargestIndex   int64 // size in bytes of the largest key index
+}
+
+func compactionSpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.CompactionStalled,
+		Symptom: "logs cannot be compacted",
+		Fix:     "repair a damaged log with gregor scrub, or else " + jobs.FixDisk,
+		Grace:   jobs.LocalGrace,
+	}
 }
 
 // snapshot returns the counters.
@@ -119,11 +130,13 @@ func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
 
 // cleanSome compacts the dirtiest logs, and reports whether there were any.
 func (c *cleaner) cleanSome(ctx context.Context, conf config.Cleaner) bool {
+	worker := c.supervisor.Job(compactionSpec())
+	defer worker.Begin()()
 	claimed := c.claimDirtiest(ctx)
 	if len(claimed) == 0 {
 		return false
 	}
-	c.cleanAll(ctx, claimed, conf)
+	c.cleanAll(ctx, claimed, conf, worker)
 	for _, p := range claimed {
 		c.release(p)
 	}
@@ -154,6 +167,8 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 			c.failed(p, err)
 		} else if state.Due() {
 			dirty = append(dirty, candidate{p, found.Ratio()})
+		} else {
+			c.succeeded(p)
 		}
 	})
 	if ctx.Err() != nil {
@@ -203,6 +218,7 @@ func (c *cleaner) available(p *replica.Partition) bool {
 func (c *cleaner) prune() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	maps.DeleteFunc(c.jobs, func(p *replica.Partition, _ *jobs.Job) bool { return gone(p) })
 	now := time.Now()
 	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaningState) bool {
 		if !s.busy && gone(p) && s.damage != nil {
@@ -222,7 +238,7 @@ func (c *cleaner) release(p *replica.Partition) {
 }
 
 // cleanAll compacts logs, with one checkpoint of their recovery points before and one of their progress after.
-func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, conf config.Cleaner) {
+func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, conf config.Cleaner, worker *jobs.Job) {
 	var synced []*replica.Partition
 	for _, p := range claimed {
 		if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // the last records are unsynced, or in the commit log
@@ -241,7 +257,7 @@ func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, co
 	}
 	rounds := int64(0)
 	for _, p := range synced {
-		if ctx.Err() == nil && c.clean(ctx, p, conf) {
+		if ctx.Err() == nil && c.clean(ctx, p, conf, worker) {
 			rounds++
 		}
 	}
@@ -258,12 +274,15 @@ func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, co
 }
 
 // clean compacts one log below its checkpointed recovery point, and reports whether it did.
-func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) bool {
+func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner, worker *jobs.Job) bool {
 	topic := c.policies.of(p.Topic)
 	if !topic.CleanupPolicy.Compact {
 		return false // paused or reconfigured since it was chosen
 	}
-	rate := func() int64 { return int64(min(max(conf.BytesPerSecond, 1), float64(pacing.Unlimited))) }
+	rate := func() int64 {
+		worker.Progress() // waiting for the rate is not a stall
+		return int64(min(max(conf.BytesPerSecond, 1), float64(pacing.Unlimited)))
+	}
 	began := time.Now()
 	done, err := p.Log.Clean(ctx, log.CleanOptions{
 		Bound:             min(p.Log.RecoveryPoint(), c.dirs.CheckpointedRecoveryPoint(p.ID())),
@@ -279,6 +298,7 @@ func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.C
 		c.failed(p, err)
 		return false
 	}
+	c.succeeded(p)
 	f := &done.Filter
 	c.logger.Info("log is compacted", "topic", p.Topic.Name, "partition", p.Index, "clean_below", done.Next,
 		"records", f.RecordsRead, "kept", f.RecordsKept, "bytes", f.BytesRead, "bytes_kept", f.BytesKept,
@@ -326,14 +346,32 @@ func (c *cleaner) failed(p *replica.Partition, err error) {
 	if corrupt {
 		c.stats.Damaged++
 	}
+	job := c.jobOf(p)
 	c.mu.Unlock()
-	switch {
-	case corrupt:
+	if corrupt {
 		c.logger.Error("log is damaged and is not compacted until it is repaired; "+
 			"without another replica, copy what can be read to another topic, or restore the file and restart",
 			"topic", p.Topic.Name, "partition", p.Index, "file", damage.File, "position", damage.Pos, "error", err)
-	case c.alarm.Allow():
-		c.logger.Warn("log could not be compacted, trying again later",
-			"topic", p.Topic.Name, "partition", p.Index, "error", err)
+		err = jobs.Lasting(err)
 	}
+	job.Report(err)
+}
+
+// succeeded records that a log has been compacted, or does not need it.
+func (c *cleaner) succeeded(p *replica.Partition) {
+	c.mu.Lock()
+	job := c.jobOf(p)
+	c.mu.Unlock()
+	job.Report(nil)
+}
+
+// jobOf is called with mu held.
+func (c *cleaner) jobOf(p *replica.Partition) *jobs.Job {
+	job := c.jobs[p]
+	if job == nil {
+		job = c.supervisor.Job(compactionSpec(), "topic", p.Topic.Name, "partition", p.Index)
+		job.Moot = func() bool { return gone(p) || p.Log.Err() != nil || !p.Topic.Config().CleanupPolicy.Compact }
+		c.jobs[p] = job
+	}
+	return job
 }

@@ -48,24 +48,28 @@ type Deletion struct {
 }
 
 // DeleteEarly deletes the segments of each partition below the given offset, as far as they are still expendable. It
-// logs each deletion with the reason, and each failure. It must not be called before Start.
+// logs each deletion with the reason. It must not be called before Start.
 func (m *Manager) DeleteEarly(
 	ctx context.Context, below map[*replica.Partition]int64, keepMs int64, reason string,
-) []Deletion {
+) (done []Deletion) {
 	if len(below) > 0 {
 		m.groups.Refresh(ctx)
 	}
-	var due []expiry
-	for p, offset := range below {
-		limits, ok := m.earlyLimits(p, keepMs)
-		if !ok {
-			continue
-		}
-		found, err := p.Log.Retain(ctx, limits.Keeping(offset, "enough_space"))
-		if m.logRetentionError(p, err); found {
-			due = append(due, expiry{partition: p, due: true, reasons: []string{reason}})
-		}
-	}
 	defer m.sweepDue.notify()
-	return m.deleteAll(ctx, due, map[*replica.Partition]error{})
+	m.outsideCheck(func(failures map[*replica.Partition]error) {
+		var due []expiry
+		for p, offset := range below {
+			limits, ok := m.earlyLimits(p, keepMs)
+			if !ok {
+				continue
+			}
+			found, err := p.Log.Retain(ctx, limits.Keeping(offset, "enough_space"))
+			m.retentionFailed(failures, p, err)
+			if found {
+				due = append(due, expiry{partition: p, due: true, reasons: []string{reason}})
+			}
+		}
+		done = m.deleteAll(ctx, due, failures)
+	})
+	return done
 }

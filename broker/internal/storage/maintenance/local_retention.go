@@ -110,7 +110,7 @@ func (m *Manager) Copied(ctx context.Context, p *replica.Partition) ([]log.Segme
 func (m *Manager) DeleteCopied(p *replica.Partition, below int64) {
 	if m.offloads(m.policies.of(p.Topic)) {
 		_, err := m.deleteCopied(p, below, "disk space")
-		m.logRetentionError(p, err)
+		m.reportFailure(p, err)
 	}
 }
 
@@ -122,6 +122,6 @@ func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
 	conf := m.policies.of(p.Topic)
 	if m.offloads(conf) && !tierconfig.Of(conf).CopyDisabled && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
 		_, err := tierlog.Of(p.Log).Expired(ctx, -1, 0, true)
-		m.logRetentionError(p, err)
+		m.reportFailure(p, err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -36,7 +36,8 @@ type Manager struct {
 	localDue       signal // segments were copied to the remote store
 	sweepDue       signal // segments were deleted outside a check
 	retentionBegun atomic.Bool
-	retentionAlarm loglimit.Limiter // segments cannot be deleted
+	retention      *jobs.Job
+	ticks          *jobs.Job
 
 	started chan struct{}
 	cancel  context.CancelFunc // nil before Start
@@ -44,10 +45,15 @@ type Manager struct {
 }
 
 // New returns a manager that is not started yet. now is the wall clock.
-func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.Logger, now func() time.Time) *Manager {
+func New(
+	catalog *replica.Catalog, settings func() *config.Server, supervisor *jobs.Supervisor, logger *slog.Logger,
+	now func() time.Time,
+) *Manager {
 	shared := &policies{settings: settings}
 	return &Manager{
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
+		retention:     supervisor.Job(retentionSpec()),
+		ticks:         supervisor.Job(jobs.Spec{Symptom: "logs are not synced by flush.ms", Fix: jobs.FixDisk}),
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
 		localDue:      newSignal(),
@@ -55,6 +61,8 @@ func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.
 		started:       make(chan struct{}),
 		cleaner: &cleaner{
 			catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
+			supervisor: supervisor,
+			jobs:       make(map[*replica.Partition]*jobs.Job),
 			changed:    newSignal(),
 			partitions: make(map[*replica.Partition]cleaningState),
 		},
@@ -119,6 +127,7 @@ func (m *Manager) Repaired(p *replica.Partition) {
 			s.damage, s.failure = nil, nil
 			c.partitions[known] = s
 			c.stats.Damaged--
+			c.jobOf(known).Forget()
 		}
 	}
 }

@@ -3,12 +3,16 @@ package maintenance
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/backoff"
+	"gregor/internal/problem"
 	"gregor/internal/syserr"
 	"gregor/log"
 )
@@ -26,12 +30,25 @@ const (
 	maxPause    = 100 * time.Millisecond
 )
 
+// A check that has failed is repeated after a delay that doubles from firstRecheck to lastRecheck.
+const firstRecheck, lastRecheck = 15 * time.Second, time.Minute
+
+func retentionSpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.RetentionStalled,
+		Symptom: "old segments cannot be deleted",
+		Fix:     jobs.FixDisk,
+		Grace:   jobs.LocalGrace,
+	}
+}
+
 // runRetention deletes old segments until ctx ends.
 func (m *Manager) runRetention(ctx context.Context) {
 	every := m.settings().RetentionCheckInterval
 	check := time.Now().Add(m.settings().FirstRetentionCheck)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var retry backoff.Backoff
 	var scheduled time.Time // the next run of any schedule
 	for {
 		wait := max(time.Until(check), 0)
@@ -49,19 +66,24 @@ func (m *Manager) runRetention(ctx context.Context) {
 		case <-m.retentionDue:
 			check = time.Now()
 		case <-m.localDue:
-			m.retainLocal(ctx, false, map[*replica.Partition]error{})
+			m.outsideCheck(func(failures map[*replica.Partition]error) { m.retainLocal(ctx, false, failures) })
 		case <-m.sweepDue:
 		case <-timer.C:
 		}
 		if now := m.now(); !time.Now().Before(check) || !scheduled.IsZero() && !now.Before(scheduled) {
-			m.retain(ctx)
-			check, scheduled = time.Now().Add(every), m.schedules.nextAfter(now)
+			delay := every
+			if m.retention.Do(ctx, m.retain) != nil {
+				delay = retry.Next(firstRecheck, min(lastRecheck, every))
+			} else {
+				retry.Reset()
+			}
+			check, scheduled = time.Now().Add(delay), m.schedules.nextAfter(now)
 		}
 	}
 }
 
 // retain checks all partitions once.
-func (m *Manager) retain(ctx context.Context) {
+func (m *Manager) retain(ctx context.Context) error {
 	m.groups.Refresh(ctx)
 	m.retentionBegun.Store(true)
 	var due []expiry
@@ -83,6 +105,7 @@ func (m *Manager) retain(ctx context.Context) {
 	if len(due) > 0 {
 		m.groups.Refresh(ctx) // reports the unfinished records among those that were deleted
 	}
+	return firstFailure(failures)
 }
 
 // limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause
@@ -107,9 +130,8 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 	}
 	if err := m.dirs.CheckpointStarts(); err != nil {
 		if !syserr.NoSpace(err) {
-			m.logger.Warn("old segments stay: the log start offsets cannot be written", "error", err)
 			for _, e := range due {
-				failures[e.partition] = err
+				failures[e.partition] = fmt.Errorf("the log start offsets cannot be written: %w", err)
 			}
 			return nil
 		}
@@ -209,28 +231,48 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctxtime.Sleep(ctx, min(max(pauseFactor*d, minPause), maxPause)) == nil
 }
 
-// retentionFailed logs err, which may be nil, and adds it to the failures of a check.
+// retentionFailed ends a step on a partition, and adds err, which may be nil, to the failures of a check.
 func (m *Manager) retentionFailed(failures map[*replica.Partition]error, p *replica.Partition, err error) {
+	m.retention.Progress()
 	if err != nil {
 		failures[p] = err
-		m.logRetentionError(p, err)
 	}
 }
 
-// logRetentionError logs a failure, unless the log has reported it or the topic or broker is going away.
-func (m *Manager) logRetentionError(p *replica.Partition, err error) {
-	if err == nil || interrupted(err) {
-		return
+// reportFailure reports err, which may be nil, of a deletion for disk space. The next check replaces it.
+func (m *Manager) reportFailure(p *replica.Partition, err error) {
+	m.outsideCheck(func(failures map[*replica.Partition]error) { m.retentionFailed(failures, p, err) })
+}
+
+// firstFailure leaves out the failures of logs that are offline or going away.
+func firstFailure(failures map[*replica.Partition]error) error {
+	var first *replica.Partition
+	for p, err := range failures {
+		if !interrupted(err) && (first == nil || p.ID().String() < first.ID().String()) {
+			first = p
+		}
 	}
-	if m.retentionAlarm.Allow() {
-		m.logger.Error("old segments of a partition cannot be deleted",
-			"topic", p.Topic.Name, "partition", p.Index, "error", err)
+	if first == nil {
+		return nil
+	}
+	return fmt.Errorf("partition %s: %w", first.ID(), failures[first])
+}
+
+// outsideCheck supervises a deletion between two checks. Only a check of all partitions counts as a success.
+func (m *Manager) outsideCheck(work func(failures map[*replica.Partition]error)) {
+	defer m.retention.Begin()()
+	failures := map[*replica.Partition]error{}
+	work(failures)
+	if err := firstFailure(failures); err != nil {
+		m.retention.Report(err)
 	}
 }
 
 // sweep removes the files of deleted segments whose delay has passed, and returns when the next ones are due.
 func (m *Manager) sweep(ctx context.Context) (next time.Time) {
+	defer m.retention.Begin()()
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
+		m.retention.Progress()
 		if due := p.Log.Sweep(); !due.IsZero() && (next.IsZero() || due.Before(next)) {
 			next = due
 		}

@@ -11,7 +11,7 @@ import (
 // Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
 
 // Retain applies retention to every partition now.
-func (m *Manager) Retain(ctx context.Context) { m.retain(ctx) }
+func (m *Manager) Retain(ctx context.Context) { _ = m.retention.Do(ctx, m.retain) }
 
 // Sweep removes the files of deleted segments whose delay has passed, and returns when the next ones are due.
 func (m *Manager) Sweep(ctx context.Context) time.Time { return m.sweep(ctx) }
@@ -30,9 +30,6 @@ func (m *Manager) Planned() bool { return !m.schedules.nextAfter(m.now()).IsZero
 
 // Settings returns the broker's current settings.
 func (m *Manager) Settings() *config.Server { return m.settings() }
-
-// LogRetentionError logs err as retention would.
-func (m *Manager) LogRetentionError(p *replica.Partition, err error) { m.logRetentionError(p, err) }
 
 // CleanOnce runs one round of the cleaner.
 func (m *Manager) CleanOnce(ctx context.Context) { m.cleaner.cleanSome(ctx, m.settings().Cleaner) }

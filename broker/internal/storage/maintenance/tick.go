@@ -33,12 +33,14 @@ func (m *Manager) runTicks(ctx context.Context) {
 		case <-m.topicsChanged:
 			plan = m.planTicks()
 		case <-timer.C:
+			end := m.ticks.Begin()
 			if time.Since(lastAll) < plan.all {
 				tick(plan.timed)
 			} else {
 				tick(m.catalog.All())
 				plan, lastAll = m.planTicks(), time.Now()
 			}
+			end()
 			last = time.Now()
 		}
 		// Counting from the last tick keeps frequent changes of topics from postponing the next for ever.

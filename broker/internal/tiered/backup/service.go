@@ -2,26 +2,27 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/backoff"
 	"gregor/internal/problem"
 )
 
 const (
 	// pollInterval is how soon a broker makes a backup once it is the controller, or a tiered topic has changed.
 	pollInterval = time.Second
-	// retryDelay follows the first failure.
+	// retryDelay follows a failure, and doubles up to the interval.
 	retryDelay = 5 * time.Second
 	// partTimeout is how long a leader may take to store one partition.
 	partTimeout = 3 * time.Minute
@@ -37,6 +38,7 @@ type Config struct {
 	// Questions is where other brokers ask. Asking must be the service's own, because its questions are not checked.
 	Questions, Asking *relay.Registry
 	Now               func() time.Time
+	Jobs              *jobs.Supervisor
 	Logger            *slog.Logger
 }
 
@@ -46,7 +48,7 @@ type Service struct {
 	objects objects
 	storing sync.Mutex
 	rounds  int
-	problem atomic.Pointer[problem.Problem]
+	job     *jobs.Job
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -55,6 +57,14 @@ type Service struct {
 func Start(c Config) *Service {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Service{config: c, objects: objects{c.Store}, cancel: cancel}
+	s.job = c.Jobs.Job(jobs.Spec{
+		Kind:    problem.RemoteBackup,
+		Symptom: "the controller has stored no backup in the bucket",
+		Fix:     "check the bucket, and the leaders of the internal topics",
+		Quiet:   time.Second, // any change of a leader can cause one failure
+		Grace:   min(tierconfig.Of(c.Settings).BackupInterval, jobs.ClusterGrace/2),
+		Stall:   10 * partTimeout,
+	})
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
 	if tierconfig.Of(c.Settings).Backup {
@@ -69,14 +79,6 @@ func (s *Service) Stop() {
 	s.running.Wait()
 }
 
-// Problems reports backups that keep failing.
-func (s *Service) Problems() []problem.Problem {
-	if p := s.problem.Load(); p != nil {
-		return []problem.Problem{*p}
-	}
-	return nil
-}
-
 // AliveUntil returns Summary.AliveUntil for an index that is stored now.
 func AliveUntil(now time.Time, settings *config.Server) time.Time {
 	return now.Add(2*tierconfig.Of(settings).BackupInterval + time.Minute)
@@ -84,36 +86,24 @@ func AliveUntil(now time.Time, settings *config.Server) time.Time {
 
 func (s *Service) run(ctx context.Context) {
 	interval := tierconfig.Of(s.config.Settings).BackupInterval
-	var due, failingSince time.Time
+	var due time.Time
 	var known map[[16]byte]outline
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(min(interval, pollInterval)):
+	var retry backoff.Backoff
+	for ctxtime.Sleep(ctx, min(interval, pollInterval)) == nil {
+		if live := s.config.Asking.Self().Cluster(); live.Controller != live.Self {
+			s.job.Forget()
+			continue
 		}
-		var err error
-		live := s.config.Asking.Self().Cluster()
-		if live.Controller == live.Self {
-			topics := s.outlines()
-			if time.Now().Before(due) && maps.Equal(topics, known) {
-				continue
-			}
-			err = s.backUp(ctx)
-			due, known = time.Now().Add(interval), topics
+		topics := s.outlines()
+		if time.Now().Before(due) && maps.Equal(topics, known) {
+			continue
 		}
-		switch {
-		case err == nil || ctx.Err() != nil:
-			failingSince = time.Time{}
-			s.problem.Store(nil)
-		case failingSince.IsZero(): // any change of a leader can cause one failure
-			due, failingSince = time.Now().Add(min(interval, retryDelay)), s.config.Now()
-		default:
-			text := fmt.Sprintf("broker %d has stored no backup in the bucket since %s: %v",
-				live.Self, failingSince.UTC().Format(time.RFC3339), err)
-			if old := s.problem.Swap(&problem.Problem{Kind: problem.RemoteBackup, Cause: text}); old == nil || old.Cause != text {
-				s.config.Logger.Warn("cannot store a backup in the bucket", "error", err)
-			}
+		known = topics
+		if s.job.Do(ctx, s.backUp) != nil {
+			due = time.Now().Add(retry.Next(retryDelay, interval))
+		} else {
+			retry.Reset()
+			due = time.Now().Add(interval)
 		}
 	}
 }

@@ -3,8 +3,6 @@ package metastore
 import (
 	"context"
 
-	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
 )
 
@@ -36,10 +34,7 @@ func (p *shard) pruneIfDue(end int64) {
 	}
 	p.pruning = true
 	p.store.runtime.Go(func(ctx context.Context) {
-		if err := p.prune(ctx); err != nil && !coordinator.HasMoved(err) && !p.Resigned() && ctx.Err() == nil {
-			p.store.config.Logger.Warn("partition of "+replica.RemoteMetadataTopic+" was not pruned",
-				"partition", p.Partition.Index, "error", err)
-		}
+		p.SupervisePrune(ctx, p.prune)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.pruning, p.pruneAt = false, p.Partition.Log.EndOffset()+pruneMin/4

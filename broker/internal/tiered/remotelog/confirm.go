@@ -69,7 +69,7 @@ func (p *partition) confirmation() confirmation {
 	return *c
 }
 
-func (s *Service) planConfirmations(context.Context) (due []*partition) {
+func (s *Service) planConfirmations(context.Context) (due []*partition, _ error) {
 	_, outage := s.config.Store.Outage()
 	if s.wasAway && outage == nil {
 		s.config.Maintenance.CheckLocalRetention()
@@ -82,10 +82,10 @@ func (s *Service) planConfirmations(context.Context) (due []*partition) {
 			due = append(due, p)
 		}
 	}
-	return due
+	return due, nil
 }
 
-func (s *Service) confirm(ctx context.Context, p *partition) copier.Outcome {
+func (s *Service) confirm(ctx context.Context, p *partition) (copier.Outcome, error) {
 	p.unconfirmed.Store(false)
 	advanced, err := p.confirmNext(ctx)
 	if err != nil {

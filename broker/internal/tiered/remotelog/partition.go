@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
@@ -30,6 +31,7 @@ type partition struct {
 	since   time.Time
 	journal *metastore.Journal
 	session *leader.Session // nil if the replica only reads
+	jobs    [steps]*jobs.Job
 	ended   atomic.Bool
 	wanted  atomic.Bool // a reader has missed a segment
 	// afterPurge says that an earlier role of the replica has purged.
@@ -92,6 +94,9 @@ func (s *Service) newPartition(r *replica.Partition, previous *partition) *parti
 	}
 	if p.role.leads && (p.role.enabled || p.role.purges) {
 		p.session = leader.New(&s.shared, p.journal, p, p.role.epoch)
+	}
+	for step := range steps {
+		p.jobs[step] = s.newJob(step, p)
 	}
 	return p
 }

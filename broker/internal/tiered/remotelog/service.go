@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/tierconfig"
@@ -64,7 +64,6 @@ type Service struct {
 	removers      map[segments.Partition]*partition // belongs to the plan of deletions
 	wasAway       bool                              // the store was, at the last plan of confirmations
 	failures      [steps]atomic.Int64
-	alarm         loglimit.Limiter
 }
 
 // New returns a service whose coordinator runs. The work on partitions waits for Start.
@@ -83,21 +82,25 @@ func New(ctx context.Context, c Config) *Service {
 
 	type queue = copier.Config[*partition]
 	settings := tierconfig.Of(c.Settings)
-	build := func(q queue, workers func() int) *copier.Queue[*partition] {
+	build := func(step int, q queue, workers func() int) *copier.Queue[*partition] {
 		q.Interval, q.Workers = cmp.Or(q.Interval, min(settings.TaskInterval, maxTick)), workers
 		q.Backoff, q.MaxBackoff = settings.RetryBackoff, cmp.Or(q.MaxBackoff, settings.RetryBackoffMax)
+		q.PlanJob = s.newJob(step, nil)
+		q.StepJob = func(p *partition) *jobs.Job { return p.jobs[step] }
 		return copier.New(q)
 	}
 	one := func() int { return 1 }
-	s.reviews = build(queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second}, func() int { return reviewers })
-	s.copies = build(queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
+	s.reviews = build(reviewing, queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second},
+		func() int { return reviewers })
+	s.copies = build(copying, queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
 		func() int { return tierconfig.Of(c.Current()).CopierThreads })
-	s.confirmations = build(queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
+	s.confirmations = build(confirming,
+		queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
 		func() int { return tierconfig.Of(c.Current()).CopierThreads })
-	s.deletions = build(queue{Plan: s.planDeletions, Step: s.delete},
+	s.deletions = build(deleting, queue{Plan: s.planDeletions, Step: s.delete},
 		func() int { return tierconfig.Of(c.Current()).ExpirationThreads })
-	s.polls = build(queue{Plan: s.poll}, one)
-	s.announcements = build(queue{Plan: s.announce, Interval: min(settings.TaskInterval, 10*maxTick)}, one)
+	s.polls = build(reviewing, queue{Plan: s.poll}, one)
+	s.announcements = build(deleting, queue{Plan: s.announce, Interval: min(settings.TaskInterval, 10*maxTick)}, one)
 	return s
 }
 

@@ -66,6 +66,8 @@ type Status struct {
 	PendingSince time.Time
 	// Err says why the partition's work fails, or what has happened to its records or could.
 	Err error
+	// Risk is the part of Err that is about the records. The supervisor reports the rest.
+	Risk error
 	// Missing names the offsets above the log start that neither tier is known to have.
 	Missing error
 }
@@ -90,10 +92,11 @@ func (s *Service) Status(r *replica.Partition) (status Status) {
 		status.PendingBytes, status.PendingSegments, status.PendingSince = p.work.Bytes, p.work.Segments, p.work.Since
 	}
 	status.Missing = cmp.Or(p.work.Missing, missing)
-	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting],
-		status.Missing, p.work.Restarted, known.Err)
+	status.Risk = cmp.Or(status.Missing, p.work.Restarted)
+	status.Err = cmp.Or(cmp.Or(p.errs[:]...), status.Risk, known.Err)
 	if status.Err == nil && p.role.enabled && p.role.leads {
-		status.Err = s.metadata.CheckReplicas(p.id, len(r.Leadership().Replicas))
+		status.Risk = s.metadata.CheckReplicas(p.id, len(r.Leadership().Replicas))
+		status.Err = status.Risk
 	}
 	return status
 }

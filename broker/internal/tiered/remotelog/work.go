@@ -1,6 +1,7 @@
 package remotelog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -23,9 +24,6 @@ const (
 	steps
 )
 
-// startPatience is how long the metadata may be unavailable after an election before that is logged.
-const startPatience = 10 * time.Second
-
 // leaders returns the partitions that this broker leads and that match. match is called with the partition locked.
 func (s *Service) leaders(match func(*partition) bool) (found []*partition) {
 	for _, p := range *s.partitions.Load() {
@@ -38,7 +36,7 @@ func (s *Service) leaders(match func(*partition) bool) (found []*partition) {
 	return found
 }
 
-func (s *Service) planReviews(context.Context) []*partition {
+func (s *Service) planReviews(context.Context) ([]*partition, error) {
 	if s.topicsChanged.Swap(false) {
 		s.track()
 	}
@@ -53,10 +51,10 @@ func (s *Service) planReviews(context.Context) []*partition {
 	return s.leaders(func(p *partition) bool {
 		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
 			time.Since(p.reviewedAt) >= tierconfig.Of(s.config.Settings).TaskInterval
-	})
+	}), nil
 }
 
-func (s *Service) review(ctx context.Context, p *partition) copier.Outcome {
+func (s *Service) review(ctx context.Context, p *partition) (copier.Outcome, error) {
 	seen, claimed := p.outline(), p.session.Claimed()
 	work, err := p.session.Review(ctx)
 	p.mu.Lock()
@@ -64,9 +62,11 @@ func (s *Service) review(ctx context.Context, p *partition) copier.Outcome {
 	p.work, p.reviewed, p.reviewedAt = work, seen, time.Now()
 	if !work.Copy {
 		p.errs[copying] = nil
+		p.jobs[copying].Forget()
 	}
 	if !work.Delete {
 		p.errs[deleting] = nil
+		p.jobs[deleting].Forget()
 	}
 	p.mu.Unlock()
 	if work.Copy && !before.Copy {
@@ -78,62 +78,60 @@ func (s *Service) review(ctx context.Context, p *partition) copier.Outcome {
 	return s.outcome(ctx, p, reviewing, false, err)
 }
 
-func (s *Service) planCopies(context.Context) []*partition {
-	return s.leaders(func(p *partition) bool { return p.work.Copy })
+func (s *Service) planCopies(context.Context) ([]*partition, error) {
+	return s.leaders(func(p *partition) bool { return p.work.Copy }), nil
 }
 
-func (s *Service) copy(ctx context.Context, p *partition) copier.Outcome {
+func (s *Service) copy(ctx context.Context, p *partition) (copier.Outcome, error) {
 	advanced, err := p.session.Copy(ctx)
 	if errors.Is(err, leader.ErrLeftovers) {
-		return copier.Idle // the deletions have the error and the backoff
+		return copier.Idle, nil // the deletions have the error and the backoff
 	}
 	return s.outcome(ctx, p, copying, advanced, err)
 }
 
-func (s *Service) planDeletions(context.Context) []*partition {
+func (s *Service) planDeletions(context.Context) ([]*partition, error) {
 	due := s.leaders(func(p *partition) bool { return p.work.Delete })
 	removers := map[segments.Partition]*partition{}
 	for _, id := range s.metadata.Deleted() {
 		p := s.removers[id]
 		if p == nil {
 			p = &partition{id: id, session: leader.NewRemover(&s.shared, s.metadata.Open(id))}
+			p.jobs[deleting] = s.newJob(deleting, p)
 		}
 		removers[id], due = p, append(due, p)
 	}
+	for id, p := range s.removers {
+		p.ended.Store(removers[id] == nil)
+	}
 	s.removers = removers
-	return due
+	return due, nil
 }
 
-func (s *Service) delete(ctx context.Context, p *partition) copier.Outcome {
+func (s *Service) delete(ctx context.Context, p *partition) (copier.Outcome, error) {
 	advanced, err := p.session.Delete(ctx)
 	return s.outcome(ctx, p, deleting, advanced, err)
 }
 
 // outcome records the result of a step.
-func (s *Service) outcome(ctx context.Context, p *partition, step int, advanced bool, err error) copier.Outcome {
+func (s *Service) outcome(
+	ctx context.Context, p *partition, step int, advanced bool, err error,
+) (copier.Outcome, error) {
 	if err != nil && (ctx.Err() != nil || overtaken(err) || p.replica != nil && p.Err() != nil) {
 		s.topicsChanged.Store(true)
-		return copier.Failed
+		return copier.Failed, nil
 	}
 	p.mu.Lock()
 	p.errs[step] = err
 	p.mu.Unlock()
 	switch {
 	case err == nil && advanced:
-		return copier.Advanced
+		return copier.Advanced, nil
 	case err == nil:
-		return copier.Idle
+		return copier.Idle, nil
 	}
 	s.failures[step].Add(1)
-	if (step != reviewing || time.Since(p.since) > startPatience) && s.alarm.Allow() {
-		s.config.Logger.Error([steps]string{
-			reviewing:  "tiered storage cannot work on a partition, whose segments stay on the disk",
-			copying:    "segments cannot be copied to the store, and stay on the disk",
-			confirming: "copies cannot be found in the store, so their segments stay on the disk",
-			deleting:   "segments cannot be deleted from the store yet",
-		}[step], "topic", p.id.Topic, "partition", p.id.Index, "error", err)
-	}
-	return copier.Failed
+	return copier.Failed, err
 }
 
 // overtaken reports whether a step has failed only because the log has moved on.
@@ -143,7 +141,7 @@ func overtaken(err error) bool {
 }
 
 // poll refreshes the views: at once those that wait for a copy, and the others once in a task interval.
-func (s *Service) poll(ctx context.Context) []*partition {
+func (s *Service) poll(ctx context.Context) ([]*partition, error) {
 	var journals []*metastore.Journal
 	copied := map[*partition]int64{}
 	for _, p := range *s.partitions.Load() {
@@ -155,17 +153,17 @@ func (s *Service) poll(ctx context.Context) []*partition {
 		}
 	}
 	s.metadata.Refresh(ctx, journals)
+	var err error
 	for p, before := range copied {
-		if p.finishPurge(); p.recordedBelow() > before {
+		err = cmp.Or(err, p.journal.Known().Err)
+		p.finishPurge()
+		if p.recordedBelow() > before {
 			s.config.Maintenance.CheckLocalRetention()
 		}
 	}
-	return nil
+	return nil, err
 }
 
-func (s *Service) announce(ctx context.Context) []*partition {
-	if err := s.metadata.AnnounceDeletions(ctx); err != nil && ctx.Err() == nil && s.alarm.Allow() {
-		s.config.Logger.Warn("segments of deleted topics stay in the store for now", "error", err)
-	}
-	return nil
+func (s *Service) announce(ctx context.Context) ([]*partition, error) {
+	return nil, s.metadata.AnnounceDeletions(ctx)
 }

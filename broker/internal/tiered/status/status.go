@@ -44,6 +44,8 @@ type Usage struct {
 	// PendingSince is zero unless one of them is due.
 	PendingSince time.Time `json:"pending_since,omitzero"`
 	Failing      int       `json:"failing_partitions"`
+
+	atRisk int // the partitions with a remotelog.Status.Risk
 }
 
 // Add includes more partitions.
@@ -52,6 +54,7 @@ func (u *Usage) Add(more Usage) {
 	u.Segments += more.Segments
 	u.PendingBytes += more.PendingBytes
 	u.Failing += more.Failing
+	u.atRisk += more.atRisk
 	if more.Waiting() > u.Waiting() {
 		u.PendingSince = more.PendingSince
 	}
@@ -87,6 +90,9 @@ func (r *Reporter) Partition(p *replica.Partition) (Usage, error) {
 	_, err := r.Store.Outage()
 	if err = cmp.Or(err, s.Err); err != nil {
 		u.Failing = 1
+	}
+	if s.Risk != nil {
+		u.atRisk = 1
 	}
 	return u, err
 }
@@ -136,10 +142,10 @@ func (r *Reporter) Problems() (problems []problem.Problem) {
 	case err != nil:
 		warn(problem.RemoteStoreUnavailable, fmt.Sprintf("has been without its remote store for %s, and %s: %v",
 			prose.Duration(time.Since(since)), total.Backlog(), err), "")
-	case total.Failing > 0:
-		warn(problem.RemoteCopyFailing, "fails to tier "+prose.Count(total.Failing, "partition")+", and "+total.Backlog(),
+	case total.atRisk > 0:
+		warn(problem.RemoteCopyFailing, "fails to tier "+prose.Count(total.atRisk, "partition")+", and "+total.Backlog(),
 			"its log and gregor explain topic give the cause")
-	case total.Waiting() > lateAfter:
+	case total.Failing == 0 && total.Waiting() > lateAfter:
 		warn(problem.RemoteCopyLate, "is behind with tiering: "+total.Backlog(),
 			"check the speed of the store, remote.log.manager.copy.max.bytes.per.second and gregor explain txn")
 	}

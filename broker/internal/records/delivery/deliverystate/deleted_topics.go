@@ -1,6 +1,7 @@
 package deliverystate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,9 +54,9 @@ func (p *shard) removeTopic(id string) {
 }
 
 // removeDeletedTopics removes the values of topics that were deleted before the shard was loaded.
-func (p *shard) removeDeletedTopics(ctx context.Context) {
+func (p *shard) removeDeletedTopics(ctx context.Context) (first error) {
 	if p.store.config.Catalog.MayLackTopics() {
-		return
+		return nil
 	}
 	unknown := make(map[string]string) // names by id
 	p.mu.Lock()
@@ -66,11 +67,11 @@ func (p *shard) removeDeletedTopics(ctx context.Context) {
 	}
 	p.mu.Unlock()
 	for id, name := range unknown {
-		if deleted, err := p.store.Deleted(ctx, name, id); deleted {
+		deleted, err := p.store.Deleted(ctx, name, id)
+		if deleted {
 			p.removeTopic(id)
-		} else if err != nil && ctx.Err() == nil {
-			p.store.config.Logger.Warn("delivery progress of a topic that may have been deleted is kept until the next load",
-				"topic", name, "error", err)
 		}
+		first = cmp.Or(first, err)
 	}
+	return first
 }

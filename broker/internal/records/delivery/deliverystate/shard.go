@@ -56,7 +56,7 @@ func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.values = values
-	p.store.runtime.Go(p.removeDeletedTopics)
+	p.store.runtime.Go(func(ctx context.Context) { p.RetryCleanup(ctx, p.removeDeletedTopics) })
 	return len(values), nil
 }
 

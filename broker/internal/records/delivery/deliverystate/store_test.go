@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -84,6 +85,7 @@ func (f *fixture) start(known []controller.Topic) {
 	questions := relay.New(relay.Config{Cluster: live, Listener: func() (string, net.Addr) { return "", nil }})
 	f.store = New(Config{
 		Config: coordinator.Config{
+			Jobs:    jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 			Catalog: f.replicas.Catalog(), Logger: logger, Now: time.Now, Earliest: time.Now, AwaitClock: func() {},
 			CreateTopic:    f.createTopic,
 			PartitionCount: func(context.Context, string) (int, error) { return 1, nil },

@@ -12,9 +12,12 @@ import (
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/unfinished"
+	"gregor/internal/backoff"
+	"gregor/internal/problem"
 )
 
 // The wait after a failure doubles from minBackoff to maxBackoff.
@@ -32,7 +35,17 @@ type Queue struct {
 	mu     sync.Mutex
 	added  []sharepartition.DeadLetter // not yet taken by run
 	cancel context.CancelFunc          // ends run; nil while that is not running
+	job    *jobs.Job                   // nil before the first dead letter
 	closed bool
+}
+
+func writeSpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.DeadLettersWaiting,
+		Symptom: "dead letters cannot be written, which holds up their queue",
+		Fix:     "check the group's dead-letter topic with gregor explain topic",
+		Quiet:   time.Second,
+	}
 }
 
 // NewQueue returns the queue of a share partition that this broker leads. It calls done, on its own goroutine and with
@@ -53,6 +66,9 @@ func (q *Queue) Add(letters []sharepartition.DeadLetter) {
 	}
 	q.added = append(q.added, letters...)
 	counters := q.writer.noteWaiting(q.key.Group, count(letters))
+	if q.job == nil {
+		q.job = q.writer.config.Jobs.Job(writeSpec(), q.subject()...)
+	}
 	if q.cancel == nil {
 		ctx, cancel := context.WithCancel(q.writer.ctx)
 		q.cancel = cancel
@@ -74,41 +90,29 @@ func (q *Queue) Close() {
 // run writes until the queue is empty. What is added during one write goes into the next together.
 func (q *Queue) run(ctx context.Context, c *counters) {
 	var waiting []sharepartition.DeadLetter
-	backoff := minBackoff
-	resetBackoff := func() {
-		if backoff == maxBackoff {
-			c.stuck.Add(-1)
-		}
-		backoff = minBackoff
-	}
-	defer resetBackoff()
+	var retry backoff.Backoff
 	for {
 		if waiting = q.take(ctx, waiting, c); len(waiting) == 0 {
 			return
 		}
-		n, err := q.writeSome(ctx, waiting, c)
+		var n int64
+		err := q.job.Do(ctx, func(ctx context.Context) (err error) {
+			n, err = q.writeSome(ctx, waiting, c)
+			return err
+		})
 		if err == nil {
 			var finished []sharepartition.DeadLetter
 			finished, waiting = cut(waiting, n)
 			c.waiting.Add(-n)
 			q.done(finished)
-			resetBackoff()
+			retry.Reset()
 			continue
 		}
 		if ctx.Err() != nil {
 			continue
 		}
 		c.failures.Add(1)
-		// A new topic or a new leader takes a moment, which is not worth a warning.
-		if (backoff == maxBackoff || !kerr.IsRetriable(kafkaerr.Of(err))) && c.failureLog.Allow() {
-			q.logger().Warn("dead letters cannot be written; they wait, and hold back the group's start offset",
-				"offset", waiting[0].First, "waiting", c.waiting.Load(), "error", err)
-		}
-		_ = ctxtime.Sleep(ctx, backoff)
-		if backoff < maxBackoff && 2*backoff >= maxBackoff {
-			c.stuck.Add(1)
-		}
-		backoff = min(2*backoff, maxBackoff)
+		_ = ctxtime.Sleep(ctx, retry.Next(minBackoff, maxBackoff))
 	}
 }
 
@@ -123,6 +127,7 @@ func (q *Queue) take(
 		c.waiting.Add(-count(waiting))
 		q.cancel()
 		q.cancel = nil
+		q.job.Forget()
 		return nil
 	}
 	slices.SortFunc(waiting, func(a, b sharepartition.DeadLetter) int { return cmp.Compare(a.First, b.First) })
@@ -183,12 +188,14 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 	return b.records, nil
 }
 
-func (q *Queue) logger() *slog.Logger {
-	logger := q.writer.config.Logger.With("group", q.key.Group)
+func (q *Queue) logger() *slog.Logger { return q.writer.config.Logger.With(q.subject()...) }
+
+func (q *Queue) subject() []any {
+	subject := []any{"group", q.key.Group}
 	if t := q.writer.config.Catalog.ByID(q.key.TopicID); t != nil {
-		logger = logger.With("topic", t.Name)
+		subject = append(subject, "topic", t.Name)
 	}
-	return logger.With("partition", q.key.Partition)
+	return append(subject, "partition", q.key.Partition)
 }
 
 // count returns the number of offsets in letters.

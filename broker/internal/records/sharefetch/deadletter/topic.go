@@ -3,6 +3,7 @@ package deadletter
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,7 +11,9 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 )
 
 // acceptKey is the setting with which a topic accepts dead letters. Kafka checks no ACL for them, and relies on
@@ -66,4 +69,31 @@ func (w *Writer) createTopic(ctx context.Context, group *config.ShareGroup) erro
 		return fmt.Errorf("creating the dead-letter topic %q: %w", name, err)
 	}
 	return nil
+}
+
+// maxNamed bounds the groups that Problems names.
+const maxNamed = 20
+
+// Problems reports the groups whose next dead letter would find no topic. Only the controller does, so that each is
+// listed once, and because it is the first to know a new topic.
+func (w *Writer) Problems() (problems []problem.Problem) {
+	if live := w.config.Cluster.Snapshot(); live.Controller != live.Self || !w.config.Settings.DeadLetters() {
+		return nil
+	}
+	for _, group := range slices.Sorted(slices.Values(w.config.Settings.WithDeadLetters())) {
+		settings := w.config.Settings.Share(group)
+		name := settings.DeadLetterTopic
+		if settings.CreateDeadLetterTopics || w.config.Catalog.ByName(name) != nil || len(problems) == maxNamed {
+			continue
+		}
+		problems = append(problems, problem.Problem{
+			Kind:    problem.DeadLetterTopicMissing,
+			Subject: problem.Group(group),
+			Cause: fmt.Sprintf("the dead-letter topic %s of group %s does not exist, so a failed job holds up the queue",
+				prose.Quote(name), prose.Quote(group)),
+			Fix:     "remove the group's errors.deadletterqueue.topic.name, or create the topic",
+			Command: prose.Command("gregor topic create", name, " -c "+acceptKey+"=true"),
+		})
+	}
+	return problems
 }

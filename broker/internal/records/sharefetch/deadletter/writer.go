@@ -3,7 +3,6 @@ package deadletter
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/netip"
@@ -16,10 +15,10 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/problem"
 )
 
 const (
@@ -31,7 +30,7 @@ const (
 
 // Config is what a Writer needs.
 type Config struct {
-	NodeID   int32
+	Cluster  *cluster.Cache
 	Catalog  *replica.Catalog
 	Settings *groupconfig.Source
 	// As returns a request from a user at a host, for checking that user's rights.
@@ -43,6 +42,7 @@ type Config struct {
 	// CreateTopic creates a topic unless it exists.
 	CreateTopic func(context.Context, controller.NewTopic) error
 	Losses      *unfinished.Losses
+	Jobs        *jobs.Supervisor
 	Logger      *slog.Logger
 	Now         func() time.Time
 }
@@ -73,8 +73,7 @@ type Stats struct {
 
 type counters struct {
 	written, uncopied, waiting, failures atomic.Int64
-	failureLog, uncopiedLog              loglimit.Limiter
-	stuck                                atomic.Int64 // queues whose writes keep failing
+	uncopiedLog                          loglimit.Limiter
 }
 
 // New returns a Writer. It costs nothing until there is a dead letter.
@@ -102,22 +101,6 @@ func (w *Writer) Stats() []Stats {
 	w.mu.Unlock()
 	slices.SortFunc(stats, func(a, b Stats) int { return cmp.Compare(a.Group, b.Group) })
 	return stats
-}
-
-// Problems warns if dead letters keep failing. It names no group, because health is shown to users who may see none.
-func (w *Writer) Problems() []problem.Problem {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, c := range w.groups {
-		if c.stuck.Load() > 0 {
-			return []problem.Problem{{
-				Kind: problem.DeadLettersWaiting, Subject: problem.Broker(w.config.NodeID),
-				Cause: fmt.Sprintf("broker %d cannot write dead letters, which holds up their queue", w.config.NodeID),
-				Fix:   "its log names the group, the cause and the fix",
-			}}
-		}
-	}
-	return nil
 }
 
 // noteWaiting counts n more waiting dead letters, which keeps the group's counters from being dropped.

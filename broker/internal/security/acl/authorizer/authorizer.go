@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
@@ -26,6 +27,7 @@ type Config struct {
 	// SameCluster returns an error if the tree has been emptied or replaced, which would look as if there were no ACLs.
 	SameCluster func(context.Context) error
 	Audit       *audit.Log
+	Jobs        *jobs.Supervisor
 	Logger      *slog.Logger
 	Now         func() time.Time
 }

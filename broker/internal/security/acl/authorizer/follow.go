@@ -26,7 +26,7 @@ func (a *Authorizer) load(ctx context.Context) error {
 	if a.session == nil {
 		return a.reload(ctx)
 	}
-	a.events = metatree.NewQueue(a.session, a.config.Logger)
+	a.events = metatree.NewQueue(a.session, a.config.Jobs, "ACLs")
 	for _, parent := range notificationParents() {
 		if _, err := a.events.Watch(parent); err != nil {
 			return err

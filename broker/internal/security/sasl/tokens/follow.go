@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/meta"
 )
 
@@ -35,6 +36,9 @@ func (f *follower) start(ctx, background context.Context) (err error) {
 }
 
 func (f *follower) run(ctx context.Context) {
+	supervisor := f.store.config.Jobs
+	sweep := supervisor.Job(jobs.Spec{Symptom: "expired delegation tokens cannot be deleted", Fix: jobs.FixMetadata})
+	follow := supervisor.Job(jobs.Spec{Symptom: "changes of delegation tokens cannot be followed", Fix: jobs.FixMetadata})
 	sweeps := time.NewTicker(f.store.config.SweepInterval)
 	defer sweeps.Stop()
 	var retry <-chan time.Time
@@ -43,7 +47,11 @@ func (f *follower) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-sweeps.C:
-			f.report(ctx, "cannot delete expired delegation tokens", f.store.sweep(ctx))
+			if sweep.Do(ctx, f.store.sweep) != nil {
+				sweeps.Reset(min(retryDelay, f.store.config.SweepInterval))
+			} else {
+				sweeps.Reset(f.store.config.SweepInterval)
+			}
 			continue
 		case _, open := <-f.changes:
 			if !open {
@@ -52,16 +60,9 @@ func (f *follower) run(ctx context.Context) {
 		case <-f.sessionEnd:
 		case <-retry:
 		}
-		if err := f.catchUp(ctx); err != nil {
-			f.report(ctx, "cannot read the changes of delegation tokens, and will try again", err)
+		if follow.Do(ctx, f.catchUp) != nil {
 			f.sessionEnd, retry = nil, time.After(retryDelay)
 		}
-	}
-}
-
-func (f *follower) report(ctx context.Context, message string, err error) {
-	if err != nil && ctx.Err() == nil {
-		f.store.config.Logger.Warn(message, "error", err)
 	}
 }
 

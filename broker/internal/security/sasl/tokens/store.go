@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
@@ -32,6 +33,7 @@ type Config struct {
 	SweepInterval time.Duration
 	// Tokens are issued and checked by Now, but deleted only once Earliest has passed their end too. nil means Now.
 	Now, Earliest func() time.Time
+	Jobs          *jobs.Supervisor
 	Logger        *slog.Logger
 }
 

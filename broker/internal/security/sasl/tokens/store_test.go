@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 )
@@ -56,6 +57,7 @@ func newTree(t *testing.T) meta.Tree {
 // open returns a store whose tokens last for two hours at a time, and five in all.
 func open(t *testing.T, tree meta.Tree, sessionEnd func() <-chan struct{}) *Store {
 	s, err := Open(t.Context(), Config{
+		Jobs: jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 		Tree: tree, SessionEnd: sessionEnd, Secret: "secret", RenewalMs: 2 * hour, LifetimeMs: 5 * hour,
 		SweepInterval: 24 * time.Hour, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
 	})

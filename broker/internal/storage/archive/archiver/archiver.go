@@ -3,14 +3,16 @@ package archiver
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
+	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/vfs"
 )
@@ -27,6 +29,7 @@ type Config struct {
 	FS             vfs.FS
 	Broker         int32
 	CheckRetention func() // must not block
+	Jobs           *jobs.Supervisor
 	Logger         *slog.Logger
 	// Archived segments are stamped with Now, and expire by Earliest.
 	Now, Earliest func() time.Time
@@ -37,7 +40,8 @@ type Archiver struct {
 	config  Config
 	folder  *archive.Folder // nil without gregor.archive.dir
 	queue   *copier.Queue[*job]
-	alarm   loglimit.Limiter
+	plans   *jobs.Job
+	expiry  *jobs.Job
 	expired time.Time // when the plan last deleted old archived segments
 
 	mu         sync.Mutex
@@ -54,11 +58,33 @@ type progress struct {
 	failure  error // of the last attempt
 }
 
+func archiveSpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.ArchiveStalled,
+		Symptom: "expired segments cannot be archived, and stay in the log",
+		Fix:     "check that gregor.archive.dir is mounted, writable and not full",
+		Grace:   jobs.LocalGrace,
+	}
+}
+
+func expirySpec() jobs.Spec {
+	return jobs.Spec{
+		Kind:    problem.ArchiveStalled,
+		Symptom: "old segments cannot be deleted from the archive",
+		Fix:     "check the permissions in gregor.archive.dir",
+		Grace:   jobs.LocalGrace,
+	}
+}
+
 // Start returns a running archiver.
 func Start(c Config) *Archiver {
-	a := &Archiver{config: c}
+	a := &Archiver{config: c, plans: c.Jobs.Job(archiveSpec()), expiry: c.Jobs.Job(expirySpec())}
+	a.plans.Moot = func() bool {
+		return !slices.ContainsFunc(c.Catalog.Unsorted(), func(t *replica.Topic) bool { return t.Config().Archive })
+	}
 	a.queue = copier.New(copier.Config[*job]{
 		Prepare: a.create, Plan: a.plan, Step: a.step, Workers: func() int { return 1 }, Progress: c.CheckRetention,
+		PlanJob: a.plans, StepJob: func(j *job) *jobs.Job { return j.supervised },
 		First: c.Settings.FirstRetentionCheck, Interval: c.Settings.RetentionCheckInterval,
 	})
 	settings := c.Settings.Archive
@@ -66,6 +92,7 @@ func Start(c Config) *Archiver {
 		return a
 	}
 	a.folder = &archive.Folder{FS: c.FS, Root: settings.Dir, Broker: c.Broker, Compression: archive.None, Now: c.Now}
+	a.folder.Expiring = a.plans.Progress
 	if settings.Zstd {
 		a.folder.Compression = archive.Zstd
 	}
@@ -89,7 +116,7 @@ func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retentio
 		return r
 	}
 	if a.folder == nil {
-		a.report(p, errNoFolder)
+		a.plans.Report(jobs.Lasting(errNoFolder))
 	}
 	return r.Keeping(a.progressOf(p).archived, NotArchived)
 }
@@ -107,11 +134,4 @@ func (a *Archiver) progressOf(p *replica.Partition) progress {
 func leads(p *replica.Partition, epoch int32) bool {
 	l := p.Leadership()
 	return l.IsLeader && l.Epoch == epoch
-}
-
-func (a *Archiver) report(p *replica.Partition, err error) {
-	if a.alarm.Allow() {
-		a.config.Logger.Error("expired segments cannot be archived, and stay in the log",
-			"topic", p.Topic.Name, "partition", p.Index, "error", err)
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
@@ -30,9 +31,18 @@ var (
 
 // job is the expired segments of one partition that are left to archive.
 type job struct {
-	partition *replica.Partition
-	progress  progress
-	segments  []log.SegmentForecast
+	partition  *replica.Partition
+	progress   progress
+	segments   []log.SegmentForecast
+	supervised *jobs.Job
+}
+
+func (a *Archiver) newJob(p *replica.Partition, epoch int32) *job {
+	supervised := a.config.Jobs.Job(archiveSpec(), "topic", p.Topic.Name, "partition", p.Index)
+	supervised.Moot = func() bool {
+		return p.Topic.Deleted() || p.Topic.Partition(p.Index) != p || !p.Topic.Config().Archive || !leads(p, epoch)
+	}
+	return &job{partition: p, progress: progress{epoch: epoch}, supervised: supervised}
 }
 
 func (a *Archiver) create() {
@@ -44,11 +54,10 @@ func (a *Archiver) create() {
 }
 
 // plan finds the expired segments, and forgets the partitions that this broker no longer archives.
-func (a *Archiver) plan(ctx context.Context) (jobs []*job) {
+func (a *Archiver) plan(ctx context.Context) (due []*job, err error) {
 	// Expiry comes first, because it may make the room that the copies need.
 	if keep := a.config.Settings.Archive.Retention; keep >= 0 && time.Since(a.expired) >= min(keep/10, expireEvery) {
 		a.expire(ctx, keep)
-		a.expired = time.Now()
 	}
 	current := map[*replica.Partition]*job{}
 	for _, t := range a.config.Catalog.All() {
@@ -63,28 +72,32 @@ func (a *Archiver) plan(ctx context.Context) (jobs []*job) {
 			}
 			j := a.partitions[p] // only the queue's one worker changes the map and its values
 			if j == nil || j.progress.epoch != leadership.Epoch {
-				j = &job{partition: p, progress: progress{epoch: leadership.Epoch}}
+				j = a.newJob(p, leadership.Epoch)
 			}
 			current[p] = j
 			forecast, err := p.Log.Forecast(ctx, maintenance.Limits(conf))
 			j.segments = expiredFrom(forecast.Segments, max(j.progress.archived, p.Log.StartOffset()))
 			if a.planned(j, err) {
-				jobs = append(jobs, j)
+				due = append(due, j)
 			}
 		}
+	}
+	if len(current) > 0 && len(due) == 0 { // a missing folder is reported before anything expires
+		_, err = a.config.FS.List(a.folder.Root)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.partitions = current
-	return jobs
+	return due, err
 }
 
 // planned records what waits in a partition, and reports whether that is anything.
 func (a *Archiver) planned(j *job, err error) bool {
 	if interrupted(err) {
 		err = nil
-	} else if err != nil {
-		a.report(j.partition, err)
+	}
+	if err != nil || len(j.segments) == 0 {
+		j.supervised.Report(err)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -104,17 +117,16 @@ func expiredFrom(segments []log.SegmentForecast, offset int64) []log.SegmentFore
 }
 
 // step archives the first segment of a job.
-func (a *Archiver) step(ctx context.Context, j *job) copier.Outcome {
+func (a *Archiver) step(ctx context.Context, j *job) (copier.Outcome, error) {
 	if len(j.segments) == 0 {
-		return copier.Idle
+		return copier.Idle, nil
 	}
 	p, segment := j.partition, j.segments[0]
 	r := archive.Range{From: max(j.progress.archived, p.Log.StartOffset()), Next: segment.Next}
 	if r.From < r.Next {
 		stored, err := a.store(ctx, j, r)
 		if err != nil {
-			a.failed(j, err)
-			return copier.Failed
+			return copier.Failed, a.failed(j, err)
 		}
 		r.Next = stored.Next
 	}
@@ -125,7 +137,7 @@ func (a *Archiver) step(ctx context.Context, j *job) copier.Outcome {
 		j.progress.pending -= segment.Bytes
 		j.segments = j.segments[1:]
 	}
-	return copier.Advanced
+	return copier.Advanced, nil
 }
 
 func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive.Segment, error) {
@@ -153,7 +165,8 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 		Partition: p.Index, Partitions: len(t.Partitions()),
 	}
 	defer a.busy()()
-	s, written, err := a.folder.Store(ctx, archive.Source{Origin: origin, Log: p.Log, Check: check}, r)
+	source := archive.Source{Origin: origin, Log: p.Log, Check: check, Progress: j.supervised.Progress}
+	s, written, err := a.folder.Store(ctx, source, r)
 	if written {
 		a.config.Logger.Info("segment archived", "topic", t.Name, "partition", p.Index, "offsets", s.Range.String(),
 			"file", s.Path(), "bytes", s.StoredBytes)
@@ -162,20 +175,20 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 	return s, err
 }
 
-// failed ends a job. The next check tries again.
-func (a *Archiver) failed(j *job, err error) {
+// failed ends a job, and returns err unless the job was only interrupted. The next check tries again.
+func (a *Archiver) failed(j *job, err error) error {
 	if errors.Is(err, errOvertaken) || errors.Is(err, log.ErrOffsetOutOfRange) {
 		a.Check()
-		return
+		return nil
 	}
 	if interrupted(err) {
-		return
+		return nil
 	}
-	a.report(j.partition, err)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	j.progress.failure = err
 	a.totals.Failures++
+	return err
 }
 
 func interrupted(err error) bool {
@@ -189,10 +202,15 @@ func (a *Archiver) expire(ctx context.Context, keep time.Duration) {
 		a.config.Logger.Info("archived segments deleted", "reason", "gregor.archive.retention.ms", "segments", n)
 		a.count(func(t *Totals) { t.Expired += int64(n) })
 	}
-	if err != nil && ctx.Err() == nil {
-		a.config.Logger.Warn("old segments cannot be deleted from the archive", "error", err)
-		a.count(func(t *Totals) { t.Failures++ })
+	if ctx.Err() != nil {
+		return
 	}
+	a.expiry.Report(err)
+	if err != nil {
+		a.count(func(t *Totals) { t.Failures++ })
+		return
+	}
+	a.expired = time.Now()
 }
 
 // busy notes that the archive's file system is being waited for, until the returned function is called.
@@ -203,12 +221,5 @@ func (a *Archiver) busy() (done func()) {
 		a.busySince = since
 	}
 	set(a.config.Now())
-	warning := time.AfterFunc(slowAfter, func() {
-		a.config.Logger.Warn("archive is slow, and expired segments stay in the log meanwhile",
-			"dir", a.folder.Root, "waited", slowAfter)
-	})
-	return func() {
-		warning.Stop()
-		set(time.Time{})
-	}
+	return func() { set(time.Time{}) }
 }

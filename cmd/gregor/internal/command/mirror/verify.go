@@ -50,6 +50,11 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 		}
 		result.Topics, jobs = append(result.Topics, v), append(jobs, v.comparisons...)
 	}
+	for _, name := range p.link.Pending {
+		v := &verifiedTopic{Name: name}
+		v.differsf("%s is not being copied; gregor mirror status gives the cause", name)
+		result.Topics = append(result.Topics, v)
+	}
 	if err := runAll(ctx, p.session, "Comparing", jobs, (*records.Comparison).Run); err != nil {
 		return err
 	}

@@ -1,0 +1,75 @@
+package control
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/core/jobs"
+	"gregor/internal/mirrorapi"
+	"gregor/internal/problem"
+)
+
+// graceRounds is how many rounds a part of a link may fail. They outlast an election on either side.
+const graceRounds = 12
+
+// superviseSubjects gives a job to each subject that stands for work.
+func (w *worker) superviseSubjects() {
+	add := func(about subject, kind problem.Kind, rounds time.Duration, symptom string) {
+		grace := rounds * w.Interval
+		w.jobs[about] = w.Jobs.Job(jobs.Spec{
+			Kind:    kind,
+			Symptom: "the mirror link " + w.name + " " + symptom,
+			Fix:     "see gregor mirror status",
+			Quiet:   grace, // note logs the first failure
+			Grace:   grace,
+		})
+		w.jobs[about].Moot = func() bool { return w.isMoot(about) }
+	}
+	add(aboutSource, problem.MirrorSource, 1, "cannot read its source")
+	add(aboutTopics, problem.MirrorTopicMissing, graceRounds, "lacks topics of its source")
+	add(aboutStates, problem.MirrorStalled, graceRounds, "cannot store the states of its topics")
+	add(aboutRecords, problem.MirrorStalled, graceRounds, "does not copy all records")
+	add(aboutSettings, problem.MirrorStalled, graceRounds, "does not copy the settings of topics")
+	add(aboutGroups, problem.MirrorStalled, graceRounds, "does not copy all group offsets")
+	add(aboutACLs, problem.MirrorStalled, graceRounds, "does not copy ACLs")
+}
+
+// isMoot reports whether a subject is not meant to work at present, or an unreadable source explains why it does not.
+func (w *worker) isMoot(about subject) bool {
+	s := w.stored()
+	w.mu.Lock()
+	unreadable := len(w.notes[aboutSource]) > 0
+	w.mu.Unlock()
+	switch {
+	case w.life.Err() != nil:
+		return true
+	case about == aboutStates:
+		return false
+	case about == aboutTopics:
+		return s.Stopped || s.Paused
+	}
+	return unreadable && about != aboutSource || len(inState(w.topics(), mirrorapi.Mirroring)) == 0
+}
+
+// watchRecords judges the fetchers of all brokers by their result.
+func (r *round) watchRecords(ctx context.Context) {
+	reports := r.gather(ctx, inState(r.topics(), mirrorapi.Mirroring), false)
+	err := r.standstill.Observe(reports, r.stored().Rate > 0, graceRounds)
+	if err != nil {
+		err = jobs.Lasting(err)
+	}
+	r.jobs[aboutRecords].Report(err)
+}
+
+// lackingTopics returns the matching topics that the source had at the last look, and that have no mirror here.
+func (w *worker) lackingTopics() []string {
+	s := w.stored()
+	if s.Stopped {
+		return nil
+	}
+	w.mu.Lock()
+	listing := w.lastListing
+	w.mu.Unlock()
+	return slices.Concat(w.candidates(s, listing))
+}

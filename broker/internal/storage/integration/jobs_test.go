@@ -1,0 +1,36 @@
+package integration_test
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/problem"
+	"gregor/log/vfs/faultfs"
+)
+
+func TestMissingArchiveIsReportedBeforeAnythingExpires(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "archive")
+	brokertest.Must(t, os.WriteFile(dir, nil, 0o644))
+	b := brokertest.Start(t, t.TempDir(), settings(dir)...)
+	b.Dial().CreateTopic("a", 1, "gregor.archive", "true")
+	b.AwaitStuck(problem.ArchiveStalled, dir)
+	brokertest.Must(t, os.Remove(dir), os.Mkdir(dir, 0o755))
+	b.AwaitUnstuck(problem.ArchiveStalled)
+}
+
+func TestUnwritableCheckpointsAreReported(t *testing.T) {
+	b, faults := brokertest.StartFaulty(t, t.TempDir(),
+		"log.retention.check.interval.ms", "10", "log.flush.offset.checkpoint.interval.ms", "10")
+	c := b.Dial()
+	c.CreateAgedTopic("a")
+	repair := faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: "offset-checkpoint", Err: syscall.EACCES})
+	expire(c, "a")
+	b.AwaitStuck(problem.RetentionStalled, "partition a-0")
+	b.AwaitStuck(problem.JobStalled, "checkpoints cannot be written")
+	repair()
+	b.AwaitUnstuck(problem.RetentionStalled)
+	b.AwaitUnstuck(problem.JobStalled)
+}
