@@ -20,6 +20,9 @@ func mayImport() map[string][]string {
 		"internal/clientauth":  {"internal/oauthclient"},
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
 
+		"internal/protocol": {"internal/placement", "internal/problem"},
+		"internal/txnabort": {"internal/protocol"},
+
 		"internal/schema": {"internal/schema"},
 		// KAFKA_OPTS may name the JAAS file and krb5.conf.
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},

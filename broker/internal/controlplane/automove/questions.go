@@ -11,30 +11,21 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/protocol"
 )
-
-// Order is an operator's change. It may have no effect at all.
-type Order struct {
-	Paused *bool `json:"paused,omitempty"`
-	// Begin and End are the brokers whose maintenance begins and ends. The end also makes a drained broker a target again.
-	Begin []int32 `json:"begin_maintenance,omitempty"`
-	End   []int32 `json:"end_maintenance,omitempty"`
-}
 
 // Any broker passes the first two on to the controller, as the last two.
 const (
-	askStatus           = relay.Question[struct{}, Status]("moves.status")
-	askOrder            = relay.Question[Order, struct{}]("moves.order")
 	askControllerStatus = relay.Question[struct{}, Status]("moves.controller.status")
 	askControllerOrder  = relay.Question[Order, struct{}]("moves.controller.order")
 )
 
 // Register answers the questions of the commands and the console. A single broker has a nil Mover.
 func (m *Mover) Register(r *relay.Registry) {
-	relay.AnswerWaiting(r, askStatus, func(ctx context.Context, req api.Request, in struct{}) (Status, error) {
+	relay.AnswerWaiting(r, protocol.DescribeMoves, func(ctx context.Context, req api.Request, in struct{}) (Status, error) {
 		return askController(ctx, r.Caller(req), askControllerStatus, in)
 	})
-	relay.AnswerWaiting(r, askOrder, func(ctx context.Context, req api.Request, in Order) (struct{}, error) {
+	relay.AnswerWaiting(r, protocol.OrderMoves, func(ctx context.Context, req api.Request, in Order) (struct{}, error) {
 		return askController(ctx, r.Caller(req), askControllerOrder, in)
 	})
 	relay.AnswerWaiting(r, askControllerStatus, m.answerStatus)

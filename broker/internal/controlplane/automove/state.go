@@ -32,15 +32,6 @@ type state struct {
 	Rates map[string]string `json:"rates,omitempty"`
 }
 
-// Kind says what a move is for.
-type Kind string
-
-// The kinds.
-const (
-	Replace Kind = "replace"
-	Balance Kind = "balance"
-)
-
 // move is an automatic move that has started, or is about to.
 type move struct {
 	placement.Move

@@ -8,43 +8,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/internal/placement"
 	"gregor/internal/problem"
 )
-
-// Status is what the commands, the console and the metrics show. Its slices are never nil, and must not be modified.
-type Status struct {
-	Paused bool `json:"paused"`
-	// ReplaceAfterMs is nil if replacing is off.
-	ReplaceAfterMs *int64  `json:"replace_after_ms"`
-	Balancing      bool    `json:"balancing"`
-	Maintenance    []int32 `json:"maintenance"`
-	Drained        []int32 `json:"drained"`
-	// Absent are the brokers whose replicas will be rebuilt, or are being rebuilt.
-	Absent []Absence    `json:"absent"`
-	Moves  []MoveStatus `json:"moves"`
-	// Queued counts the moves that are planned and have not started.
-	Queued int `json:"queued"`
-	// Waiting says why no move starts for now.
-	Waiting string `json:"waiting,omitempty"`
-}
-
-// Absence is a broker that is not registered.
-type Absence struct {
-	Broker   int32 `json:"broker"`
-	Replicas int   `json:"replicas"`
-	// ReplaceInMs is 0 once its time is up.
-	ReplaceInMs int64 `json:"replace_in_ms"`
-}
-
-// MoveStatus is an automatic move in progress.
-type MoveStatus struct {
-	placement.Move
-	Kind   Kind   `json:"kind"`
-	Reason string `json:"reason"`
-	Copied int64  `json:"copied_bytes"`
-	Total  int64  `json:"total_bytes"`
-}
 
 // report is what one step has published.
 type report struct {
@@ -115,13 +80,13 @@ func (r *run) publish(v *view) {
 				left = 0
 			}
 			if v.replicas[id] > 0 {
-				s.Absent = append(s.Absent, Absence{id, v.replicas[id], left.Milliseconds()})
+				s.Absent = append(s.Absent, Absence{Broker: id, Replicas: v.replicas[id], ReplaceInMs: left.Milliseconds()})
 			}
 		}
 	}
 	for _, m := range r.state.Moves {
 		pr := r.progressOf(v, m.ID)
-		s.Moves = append(s.Moves, MoveStatus{m.Move, m.Kind, m.Reason, pr.copied, pr.total})
+		s.Moves = append(s.Moves, MoveStatus{Move: m.Move, Kind: m.Kind, Reason: m.Reason, Copied: pr.copied, Total: pr.total})
 	}
 	r.report.Store(&report{r.controller, v.now, s, r.problems(v)})
 }

@@ -13,12 +13,10 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 const (
-	// timeTag is the tagged field of an ApiVersions response that has the broker's clock in Unix milliseconds. Kafka
-	// numbers its own from 0.
-	timeTag = 0x6772
 	// askInterval is how often each broker is asked.
 	askInterval = 2 * time.Second
 	// maxRoundTrip bounds the error of a reading to half as much.
@@ -32,14 +30,14 @@ const (
 // Tell adds the broker's own clock to an ApiVersions response. Only gregor's brokers and commands are to get it.
 func (c *Clock) Tell(resp *kmsg.ApiVersionsResponse) {
 	if c.votes.Load() != nil {
-		resp.UnknownTags.Set(timeTag, binary.BigEndian.AppendUint64(nil, uint64(c.wall().UnixMilli())))
+		resp.UnknownTags.Set(protocol.ClockTag, binary.BigEndian.AppendUint64(nil, uint64(c.wall().UnixMilli())))
 	}
 }
 
 // told returns what Tell has added.
 func told(resp *kmsg.ApiVersionsResponse) (millis int64, ok bool) {
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == timeTag && len(value) == 8 {
+		if tag == protocol.ClockTag && len(value) == 8 {
 			millis = int64(binary.BigEndian.Uint64(value))
 			ok = -1<<53 < millis && millis < 1<<53 // leaves room for differences
 		}

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/log/logdir"
 )
 
@@ -28,9 +29,6 @@ import (
 
 // electUnclean is the election type that may lose records (KIP-460); 0 is the preferred leader.
 const electUnclean = 1
-
-// leaderTag is the tagged field that names a leader, as an int32. Kafka numbers its own tags from 0.
-const leaderTag = 0x6772
 
 func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
@@ -47,9 +45,9 @@ func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg
 	}
 	resp, leader := kmsg.NewPtrElectLeadersResponse(), int32(election.NoLeader)
 	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == leaderTag && len(value) == 4 {
+		if tag == protocol.LeaderTag && len(value) == 4 {
 			leader = int32(binary.BigEndian.Uint32(value))
-			resp.UnknownTags.Set(leaderTag, slices.Clone(value))
+			resp.UnknownTags.Set(protocol.LeaderTag, slices.Clone(value))
 		}
 	})
 	var errs map[logdir.TopicPartition]error

@@ -7,10 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/internal/protocol"
 )
-
-// originTag is the tagged field of CreateTopics in which a broker tells the controller why it asks for a topic.
-const originTag = 0x6772
 
 // origin is the client that has caused an automatic creation. It is zero if the broker needs the topic itself.
 type origin struct {
@@ -28,7 +26,7 @@ func withOrigin(r *kmsg.CreateTopicsRequest, by slog.Attr) *kmsg.CreateTopicsReq
 		}
 	}
 	tag, _ := json.Marshal(fields) // a map of strings always has an encoding
-	r.UnknownTags.Set(originTag, tag)
+	r.UnknownTags.Set(protocol.OriginTag, tag)
 	return r
 }
 
@@ -37,7 +35,7 @@ func withOrigin(r *kmsg.CreateTopicsRequest, by slog.Attr) *kmsg.CreateTopicsReq
 func originOf(req api.Request, r *kmsg.CreateTopicsRequest) []any {
 	var o *origin
 	r.UnknownTags.Each(func(key uint32, value []byte) {
-		if key == originTag && json.Unmarshal(value, &o) != nil {
+		if key == protocol.OriginTag && json.Unmarshal(value, &o) != nil {
 			o = nil
 		}
 	})

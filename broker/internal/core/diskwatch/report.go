@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 // Level says how well a broker stores records. A greater one is worse. The values are sent to other brokers.
@@ -85,20 +86,17 @@ func (r Report) Problem(broker int32) problem.Problem {
 	return p
 }
 
-// reportTag is the tagged field of an ApiVersions response that has a level and a cause, one byte each.
-const reportTag = 0x6773
-
 // Tell adds the report to an ApiVersions response, unless all is well.
 func (r Report) Tell(resp *kmsg.ApiVersionsResponse) {
 	if r.Level != Working {
-		resp.UnknownTags.Set(reportTag, []byte{byte(r.Level), byte(r.Cause)})
+		resp.UnknownTags.Set(protocol.StorageTag, []byte{byte(r.Level), byte(r.Cause)})
 	}
 }
 
 // Told returns what Tell has added. A broker that says nothing, as Apache Kafka does, counts as working.
 func Told(resp *kmsg.ApiVersionsResponse) (r Report) {
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag != reportTag || len(value) < 2 || Level(value[0]) > Stalled {
+		if tag != protocol.StorageTag || len(value) < 2 || Level(value[0]) > Stalled {
 			return
 		}
 		if r.Level = Level(value[0]); Cause(value[1]) <= QuorumLog {

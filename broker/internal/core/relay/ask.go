@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"sync"
 	"syscall"
@@ -16,23 +15,14 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 // GatherTimeout is how long AskEach waits for another broker. A page is late by this much when a broker hangs.
 const GatherTimeout = 2 * time.Second
 
-// Unreachable is a broker that did not answer. As an error, it is BROKER_NOT_AVAILABLE.
-type Unreachable struct {
-	Broker int32  `json:"broker"`
-	Reason string `json:"reason"`
-}
-
-func (s Unreachable) Error() string {
-	return fmt.Sprintf("broker %d did not answer: %s", s.Broker, s.Reason)
-}
-
-// Unwrap returns Kafka's error.
-func (Unreachable) Unwrap() error { return kerr.BrokerNotAvailable }
+// Unreachable is a broker that did not answer.
+type Unreachable = protocol.Unreachable
 
 // unsupportedError is the Unreachable of a broker that is running, but takes no questions.
 type unsupportedError struct{ Unreachable }
@@ -42,17 +32,17 @@ func (e unsupportedError) Unwrap() error { return e.Unreachable }
 func unreachable(broker int32, err error) error {
 	switch {
 	case errors.Is(err, peers.ErrLeft):
-		return Unreachable{broker, "it is not registered in the cluster"}
+		return Unreachable{Broker: broker, Reason: "it is not registered in the cluster"}
 	case errors.Is(err, peers.ErrUnsupported):
-		return unsupportedError{Unreachable{broker, "it runs Apache Kafka or an older gregor"}}
+		return unsupportedError{Unreachable{Broker: broker, Reason: "it runs Apache Kafka or an older gregor"}}
 	case errors.Is(err, context.DeadlineExceeded):
-		return Unreachable{broker, "the request timed out"}
+		return Unreachable{Broker: broker, Reason: "the request timed out"}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Unreachable{broker, "it refuses connections"}
+		return Unreachable{Broker: broker, Reason: "it refuses connections"}
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return Unreachable{broker, "it has closed the connection"}
+		return Unreachable{Broker: broker, Reason: "it has closed the connection"}
 	}
-	return Unreachable{broker, err.Error()}
+	return Unreachable{Broker: broker, Reason: err.Error()}
 }
 
 // Ask puts a question to one broker. The error is an Unreachable if that broker did not answer. Otherwise it is the
@@ -99,7 +89,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 	case nil:
 		return resp.Body, nil
 	case kerr.UnsupportedVersion, kerr.PrincipalDeserializationFailure: // no verdict on the user's question
-		return nil, Unreachable{broker, resp.ErrorMessage}
+		return nil, Unreachable{Broker: broker, Reason: resp.ErrorMessage}
 	default:
 		return nil, kafkaerr.New(code, "%s", resp.ErrorMessage)
 	}

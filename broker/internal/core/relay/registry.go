@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/quota"
+	"gregor/internal/protocol"
 )
 
 // Config is what a Registry needs. All fields are required.
@@ -46,9 +47,8 @@ func New(c Config) *Registry {
 	return r
 }
 
-// Question names a question, and gives the types of its parameters and of its answer. Both must survive a round trip
-// through JSON. The caller must not modify an answer's slices unless the function that answers has made them for it.
-type Question[In, Out any] string
+// Question names a question, and gives the types of its parameters and of its answer.
+type Question[In, Out any] = protocol.Question[In, Out]
 
 // answer is the function that answers one question, in two forms.
 type answer struct {

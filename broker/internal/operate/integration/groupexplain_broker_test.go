@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 var extraGroups = flag.Int("extra-groups", 5, "stuck groups beyond MaxTroubled")
@@ -174,7 +175,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 	})
 
 	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{
-		Name: string(groupexplain.Question), Body: []byte(`{"name":"stuck"}`),
+		Name: string(protocol.ExplainGroup), Body: []byte(`{"name":"stuck"}`),
 	})
 	var e groupexplain.Explanation
 	if err := json.Unmarshal(resp.Body, &e); err != nil || e.Verdict != groupexplain.Stuck {

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/quota"
+	"gregor/internal/protocol"
 )
 
 // setRight allows or denies alice an operation on the topic t.
@@ -80,7 +81,7 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 		}
 		var values []string
 		for step := 0; step == 0 || q.After != ""; step++ {
-			found, err := relay.Ask(t.Context(), caller, f.Broker.NodeID(), recordview.SearchQuestion, q)
+			found, err := relay.Ask(t.Context(), caller, f.Broker.NodeID(), protocol.Search, q)
 			brokertest.Must(t, err)
 			f.want(step == 0 && found.Complete || strings.Contains(found.Summary, "No record"), false)
 			for _, r := range found.Records {

@@ -135,7 +135,7 @@ func TestExplainCompactionAndTransactions(t *testing.T) {
 	f.kafka.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("log.cleaner.threads", "1"))
 	kafkatest.WaitFor(t, func() bool {
 		e = f.explain("t", "")
-		return e.Partitions[0].Compaction.State == maintenance.CompactionIdle
+		return e.Partitions[0].Compaction.State == "idle"
 	})
 	f.want(e.Partitions[0].Compaction.FirstDirty, "2")
 	f.want(e.Partitions[0].Segments[0].Compaction, "clean")

@@ -148,7 +148,7 @@ func TestHangingTransactions(t *testing.T) {
 	writeOnly(p, "orders", 1, "d")
 	var report txnview.Report
 	console.Get("/api/v1/transactions/payments/explain").Want(http.StatusOK).JSON(&report)
-	holds := report.ByPartition()
+	holds := txnview.ByPartition(report)
 	if len(holds) != 2 || holds[txnview.TopicPartition{Topic: "orders"}].By.Status != txnview.Open ||
 		holds[txnview.TopicPartition{Topic: "orders", Partition: 1}].By.Status != txnview.Hanging {
 		t.Errorf("got %+v", report)

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -265,7 +266,7 @@ func TestProgressGoesWithItsTopic(t *testing.T) {
 func wantExplained(t *testing.T, n *node, texts ...string) {
 	t.Helper()
 	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
-	e, err := relay.Ask(t.Context(), caller, n.NodeID(), topicview.Question, topicview.Query{Name: source})
+	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, topicview.Query{Name: source})
 	brokertest.Must(t, err)
 	for _, text := range texts {
 		if !strings.Contains(fmt.Sprint(e), text) {

@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -128,7 +129,7 @@ func (f *fixture) serve(conn net.Conn) {
 		io.CopyN(io.Discard, conn, int64(size))
 		resp := kmsg.ApiVersionsResponse{Version: heartbeatVersion}
 		if reach := f.reach.Load(); reach != nil {
-			resp.UnknownTags.Set(reachTag, *reach)
+			resp.UnknownTags.Set(protocol.ReachTag, *reach)
 		}
 		switch f.awake() {
 		case atLimit, killed:

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 )
 
 // A broker whose disk hangs cannot apply the controller's decisions, so it sends its clients to the other brokers. It
@@ -14,9 +15,6 @@ import (
 // ask again for up to nine seconds. The other brokers say in their heartbeats' responses when that is.
 
 const (
-	// replacedTag is the tagged field of an ApiVersions response with the ids, four bytes each, of the brokers that
-	// cannot store records and no longer lead.
-	replacedTag = 0x6774
 	// replacementTicks is how long a broker waits to be named there. Apache Kafka never names it.
 	replacementTicks = 5 * ticksPerTimeout
 )
@@ -40,14 +38,14 @@ func (m *Monitor) Tell(resp *kmsg.ApiVersionsResponse) {
 	}
 	m.tellReach(resp)
 	if ids := m.replaced.Load(); ids != nil && len(*ids) > 0 {
-		resp.UnknownTags.Set(replacedTag, *ids)
+		resp.UnknownTags.Set(protocol.ReplacedTag, *ids)
 	}
 }
 
 // namesAsReplaced reports whether Tell has added a broker to a response.
 func namesAsReplaced(resp *kmsg.ApiVersionsResponse, id int32) (named bool) {
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag != replacedTag {
+		if tag != protocol.ReplacedTag {
 			return
 		}
 		for one := range slices.Chunk(value, 4) {

@@ -5,12 +5,11 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol"
 )
 
 const (
-	// reachTag is the tagged field of an ApiVersions response that has the broker's Reach: for each registered broker
-	// its id in four bytes, and one byte that is 1 if it is silent.
-	reachTag       = 0x6775
 	reachEntrySize = 5
 	// steadyReports is how many heartbeats in a row must report a loss of contact before it counts. A broker that was
 	// merely slow has been heard again by then.
@@ -36,13 +35,13 @@ func (m *Monitor) tellReach(resp *kmsg.ApiVersionsResponse) {
 			value[len(value)-1] = 1
 		}
 	}
-	resp.UnknownTags.Set(reachTag, value)
+	resp.UnknownTags.Set(protocol.ReachTag, value)
 }
 
 // reachIn returns nil if a response has no Reach, like those of Apache Kafka.
 func reachIn(resp *kmsg.ApiVersionsResponse) (r *Reach) {
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag != reachTag || len(value) == 0 || len(value)%reachEntrySize != 0 {
+		if tag != protocol.ReachTag || len(value) == 0 || len(value)%reachEntrySize != 0 {
 			return
 		}
 		r = new(Reach)

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
+	"gregor/internal/protocol"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -70,8 +71,10 @@ func TestIdleBrokerDoesNotReplaceOneWithTheSameFault(t *testing.T) {
 
 func TestClientsAreTurnedAwayOnceTheLeadersHaveMoved(t *testing.T) {
 	for name, tell := range map[string]func(*kmsg.ApiVersionsResponse){
-		"gregor": func(r *kmsg.ApiVersionsResponse) { r.UnknownTags.Set(replacedTag, []byte{0, 0, 0, 9, 0, 0, 0, 1}) },
-		"Kafka":  diskwatch.Report{}.Tell,
+		"gregor": func(r *kmsg.ApiVersionsResponse) {
+			r.UnknownTags.Set(protocol.ReplacedTag, []byte{0, 0, 0, 9, 0, 0, 0, 1})
+		},
+		"Kafka": diskwatch.Report{}.Tell,
 	} {
 		runWithFrozenDisk(t, func(f *diskFixture) {
 			go f.disks.MkdirAll("/d/t-0")

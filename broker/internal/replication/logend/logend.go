@@ -13,13 +13,13 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
 
 const (
-	tag        = 0x6772 // Kafka numbers its own tags from 0
 	debuggerID = -2
 	latest     = -1
 )
@@ -83,7 +83,7 @@ func Remote(ctx context.Context, client cluster.Client, broker int32, partitions
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = debuggerID
-	req.UnknownTags.Set(tag, []byte{0})
+	req.UnknownTags.Set(protocol.LogEndTag, []byte{0})
 	for name, list := range byTopic {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: name, Partitions: list})
 	}
@@ -98,22 +98,13 @@ func Remote(ctx context.Context, client cluster.Client, broker int32, partitions
 				continue
 			}
 			end := election.LogEnd{Epoch: election.UnknownEpoch, Offset: p.Offset}
-			if value := tagged(&p.UnknownTags); len(value) == 8 {
+			if value := protocol.Tagged(&p.UnknownTags, protocol.LogEndTag); len(value) == 8 {
 				end.Epoch, end.HighWatermark = p.LeaderEpoch, int64(binary.BigEndian.Uint64(value))
 			}
 			ends[logdir.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = end
 		}
 	}
 	return ends, nil
-}
-
-func tagged(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == tag {
-			value = v
-		}
-	})
-	return value
 }
 
 // Serve returns routes with their ListOffsets extended to serve the requests of Remote.
@@ -124,7 +115,7 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 			continue
 		}
 		routes[i].Handle = func(ctx context.Context, req api.Request) wire.Reply {
-			if r := req.Body.(*kmsg.ListOffsetsRequest); r.ReplicaID == debuggerID && len(tagged(&r.UnknownTags)) > 0 {
+			if r := req.Body.(*kmsg.ListOffsetsRequest); r.ReplicaID == debuggerID && len(protocol.Tagged(&r.UnknownTags, protocol.LogEndTag)) > 0 {
 				return wire.Reply{Body: wire.Message(respond(catalog, req, r))}
 			}
 			return route.Handle(ctx, req)
@@ -151,7 +142,7 @@ func respond(catalog *replica.Catalog, req api.Request, r *kmsg.ListOffsetsReque
 			}
 			if p.Partition, p.ErrorCode = asked.Partition, kafkaerr.Code(err); err == nil {
 				p.Offset, p.LeaderEpoch = end.Offset, end.Epoch
-				p.UnknownTags.Set(tag, binary.BigEndian.AppendUint64(nil, uint64(end.HighWatermark)))
+				p.UnknownTags.Set(protocol.LogEndTag, binary.BigEndian.AppendUint64(nil, uint64(end.HighWatermark)))
 			}
 			out.Partitions = append(out.Partitions, p)
 		}

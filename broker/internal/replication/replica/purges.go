@@ -5,11 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// purgeTag carries a PurgeQuery in a partition of an OffsetForLeaderEpoch request, and the PurgeReply in that of the
-// response. Apache Kafka and earlier versions of gregor ignore it.
-const purgeTag = 0x6770
+	"gregor/internal/protocol"
+)
 
 // PurgeQuery asks a leader which tombstones and markers its cleaner has removed. See log.Log.Purged.
 type PurgeQuery struct{ Position, Since int64 }
@@ -45,12 +43,12 @@ func setPurgeTag(tags *kmsg.Tags, fields ...int64) {
 	for _, field := range fields {
 		b = kbin.AppendInt64(b, field)
 	}
-	tags.Set(purgeTag, b)
+	tags.Set(protocol.PurgeTag, b)
 }
 
 func readPurgeTag(tags *kmsg.Tags, fields ...*int64) (ok bool) {
 	tags.Each(func(tag uint32, value []byte) {
-		if tag != purgeTag {
+		if tag != protocol.PurgeTag {
 			return
 		}
 		r := kbin.Reader{Src: value}

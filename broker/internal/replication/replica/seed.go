@@ -7,23 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol"
 	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
-// seedTag asks for a tierlog.Seed in a partition of an OffsetForLeaderEpoch request, and carries it in that of the
-// response. Kafka's followers read the same from the remote store. The leader's own is sure to fit its log, also after
-// an unclean election, and is there while the store is not.
-const seedTag = 0x6774
-
 // AskForSeed adds the query to the tagged fields of a request's partition. In those of the request itself, it only
 // asks whether the broker knows tiered storage.
-func AskForSeed(tags *kmsg.Tags) { tags.Set(seedTag, []byte{}) }
+func AskForSeed(tags *kmsg.Tags) { tags.Set(protocol.SeedTag, []byte{}) }
 
 // ConfirmSeeds replies to AskForSeed in the tagged fields of a request itself.
 func ConfirmSeeds(request, response *kmsg.Tags) {
 	if KnowsSeeds(request) {
-		response.Set(seedTag, []byte{})
+		response.Set(protocol.SeedTag, []byte{})
 	}
 }
 
@@ -50,7 +46,7 @@ func (p *Partition) ServeSeed(follower, epoch int32, request, response *kmsg.Tag
 		return err
 	}
 	b := kbin.AppendInt64(kbin.AppendInt64(nil, seed.Start), seed.Next)
-	response.Set(seedTag, kbin.AppendBytes(kbin.AppendBytes(b, seed.Snapshot), seed.Epochs))
+	response.Set(protocol.SeedTag, kbin.AppendBytes(kbin.AppendBytes(b, seed.Snapshot), seed.Epochs))
 	return nil
 }
 
@@ -67,7 +63,7 @@ func ReadSeed(tags *kmsg.Tags) (*tierlog.Seed, error) {
 
 func findSeedTag(tags *kmsg.Tags) (value []byte, found bool) {
 	tags.Each(func(tag uint32, b []byte) {
-		if tag == seedTag {
+		if tag == protocol.SeedTag {
 			value, found = b, true
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -34,8 +35,8 @@ type damagedSegment struct {
 	partition logdir.TopicPartition
 	log       *log.Log
 	damage    []log.Damage
-	first     finding // describes damage[0]
-	rebuild   bool    // only a rebuild can repair it
+	first     protocol.ScrubFinding // describes damage[0]
+	rebuild   bool                  // only a rebuild can repair it
 	since     time.Time
 	retryAt   time.Time
 }
@@ -47,7 +48,7 @@ func (d *damagedSegment) offset() int64 { return min(d.damage[0].First, d.damage
 type outcome struct {
 	bytes     int64
 	reindexed bool
-	findings  []finding
+	findings  []protocol.ScrubFinding
 	failure   error // why it could not be checked
 }
 

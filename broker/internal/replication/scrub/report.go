@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
@@ -23,27 +24,11 @@ const repairShown = time.Hour
 // maxNamed bounds the damaged segments that the health check names. The log has them all.
 const maxNamed = 20
 
-// finding is damage as operators are told of it.
-type finding struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	File        string `json:"file"`
-	Position    int64  `json:"position"`
-	Bytes       int64  `json:"bytes"`
-	FirstOffset int64  `json:"first_offset"`
-	LastOffset  int64  `json:"last_offset"`
-	Error       string `json:"error"`
-	Repaired    bool   `json:"repaired"`
-	Source      *int32 `json:"source,omitempty"` // the broker whose copy has repaired it
-	Reason      string `json:"reason,omitempty"` // why it is not repaired
-	Fix         string `json:"fix,omitempty"`
-}
-
 // describe describes damage that was repaired from source, or remains because of why. left is all the damage that
 // remains in its segment.
-func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int32, why error) finding {
+func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int32, why error) protocol.ScrubFinding {
 	id := p.ID()
-	f := finding{
+	f := protocol.ScrubFinding{
 		Topic: id.Topic, Partition: id.Partition, File: d.File, Position: d.Pos, Bytes: d.End - d.Pos,
 		FirstOffset: d.First, LastOffset: d.Next - 1, Error: d.Err.Error(), Repaired: why == nil,
 	}
@@ -112,7 +97,7 @@ func cutOut(d log.Damage, all []log.Damage, end int64) string {
 
 // repairNote is the latest repair, and how many there have been with less than repairShown between them.
 type repairNote struct {
-	finding
+	protocol.ScrubFinding
 	at    time.Time
 	count int
 }

@@ -11,13 +11,10 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
-
-// checkQuestion starts a check of this broker's replicas, and is repeated with the same id until the check is done.
-const checkQuestion = relay.Question[selection, result]("scrub.check")
 
 const (
 	maxRequests = 4
@@ -29,46 +26,24 @@ const (
 	abandonAfter = 30 * time.Second
 )
 
-// selection is what to check.
-type selection struct {
-	ID             string `json:"id"`
-	Topic          string `json:"topic"`            // empty for all
-	Partition      *int32 `json:"partition"`        // nil for all
-	BytesPerSecond int64  `json:"bytes_per_second"` // 0 for no limit
-}
-
-// result is how far a check is.
-type result struct {
-	Done       bool      `json:"done"`
-	TotalBytes int64     `json:"total_bytes"`
-	Bytes      int64     `json:"bytes"`
-	Replicas   int       `json:"replicas"`
-	Segments   int       `json:"segments"`
-	Reindexed  int       `json:"reindexed"`
-	Repaired   int       `json:"repaired"`
-	Damaged    int       `json:"damaged"`
-	Findings   []finding `json:"findings"` // at most maxFindings
-	Failures   []string  `json:"failures"` // what could not be checked; at most maxFindings
-}
-
 // request is a check that a command waits for.
 type request struct {
-	result  result // guarded by Scrubber.mu
+	result  protocol.ScrubResult // guarded by Scrubber.mu
 	done    chan struct{}
 	abandon *time.Timer
 }
 
-func (s *Scrubber) answer(ctx context.Context, req api.Request, what selection) (result, error) {
+func (s *Scrubber) answer(ctx context.Context, req api.Request, what protocol.ScrubRequest) (protocol.ScrubResult, error) {
 	if err := req.Check(api.Alter, api.Cluster()); err != nil {
-		return result{}, err
+		return protocol.ScrubResult{}, err
 	}
 	if what.ID == "" || len(what.ID) > maxIDBytes || what.BytesPerSecond < 0 {
-		return result{}, kafkaerr.New(kerr.InvalidRequest,
+		return protocol.ScrubResult{}, kafkaerr.New(kerr.InvalidRequest,
 			"a check needs an id of 1 to %d bytes, and a rate that is not negative", maxIDBytes)
 	}
 	r, err := s.request(what)
 	if err != nil {
-		return result{}, err
+		return protocol.ScrubResult{}, err
 	}
 	select {
 	case <-r.done:
@@ -85,7 +60,7 @@ func (s *Scrubber) answer(ctx context.Context, req api.Request, what selection) 
 }
 
 // request returns the check with the id of what, and starts it if it is new.
-func (s *Scrubber) request(what selection) (*request, error) {
+func (s *Scrubber) request(what protocol.ScrubRequest) (*request, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
@@ -122,7 +97,7 @@ func (s *Scrubber) request(what selection) (*request, error) {
 	return r, nil
 }
 
-func (s *Scrubber) checkSelection(ctx context.Context, what selection, into *result) {
+func (s *Scrubber) checkSelection(ctx context.Context, what protocol.ScrubRequest, into *protocol.ScrubResult) {
 	update := func(change func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -135,20 +110,20 @@ func (s *Scrubber) checkSelection(ctx context.Context, what selection, into *res
 		err := p.Err
 		if p.Log != nil {
 			err = s.checkRange(ctx, p, 0, p.Log.HighWatermark(), pace, func(o outcome, _ int64) {
-				update(func() { into.add(p, o) })
+				update(func() { addOutcome(into, p, o) })
 			})
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		if err != nil && !(errors.Is(err, log.ErrClosed) && p.Topic.Deleted()) {
-			update(func() { into.fail(p, err) })
+			update(func() { addFailure(into, p, err) })
 		}
 	}
 }
 
 // selected returns the replicas on this broker that are to be checked, and their size.
-func (s *Scrubber) selected(what selection) (selected []*replica.Partition, bytes int64) {
+func (s *Scrubber) selected(what protocol.ScrubRequest) (selected []*replica.Partition, bytes int64) {
 	for _, t := range s.catalog.All() {
 		if what.Topic != "" && what.Topic != t.Name {
 			continue
@@ -165,9 +140,9 @@ func (s *Scrubber) selected(what selection) (selected []*replica.Partition, byte
 	return slices.Clip(selected), bytes
 }
 
-func (r *result) add(p *replica.Partition, o outcome) {
+func addOutcome(r *protocol.ScrubResult, p *replica.Partition, o outcome) {
 	if o.failure != nil {
-		r.fail(p, o.failure)
+		addFailure(r, p, o.failure)
 		return
 	}
 	r.Segments++
@@ -187,7 +162,7 @@ func (r *result) add(p *replica.Partition, o outcome) {
 	}
 }
 
-func (r *result) fail(p *replica.Partition, err error) {
+func addFailure(r *protocol.ScrubResult, p *replica.Partition, err error) {
 	if len(r.Failures) < maxFindings {
 		r.Failures = append(r.Failures, fmt.Sprintf("%s: %v", p.ID(), err))
 	}

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/vfs"
@@ -93,7 +94,7 @@ func New(c Config) *Scrubber {
 func (s *Scrubber) Start(questions *relay.Registry) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.ctx, s.started = ctx, time.Now()
-	relay.AnswerWaiting(questions, checkQuestion, s.answer)
+	relay.AnswerWaiting(questions, protocol.Scrub, s.answer)
 	s.running.Go(func() {
 		s.loadProgress() // before anything saves it
 		s.running.Go(func() { s.runSuspects(ctx) })

@@ -13,13 +13,12 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/internal/protocol"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
 
 const (
-	// prepareTag marks an OffsetForLeaderEpoch as a request to prepare. Kafka numbers its own tags from 0.
-	prepareTag = 0x6772
 	// roundTrip is what a request may take beyond the leader's wait.
 	roundTrip = 500 * time.Millisecond
 )
@@ -56,7 +55,7 @@ func newRequest(partitions []logdir.TopicPartition) *kmsg.OffsetForLeaderEpochRe
 		byTopic[id.Topic] = append(byTopic[id.Topic], p)
 	}
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	req.UnknownTags.Set(prepareTag, []byte{0})
+	req.UnknownTags.Set(protocol.PrepareTag, []byte{0})
 	for name, list := range byTopic {
 		req.Topics = append(req.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: name, Partitions: list})
 	}
@@ -85,7 +84,7 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 }
 
 func isPrepare(r *kmsg.OffsetForLeaderEpochRequest) (found bool) {
-	r.UnknownTags.Each(func(tag uint32, _ []byte) { found = found || tag == prepareTag })
+	r.UnknownTags.Each(func(tag uint32, _ []byte) { found = found || tag == protocol.PrepareTag })
 	return found
 }
 

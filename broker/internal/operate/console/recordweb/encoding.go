@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
-	"gregor/broker/internal/storage/committed"
 )
 
 // The encodings of keys and values in JSON.
@@ -30,10 +29,10 @@ type recordJSON struct {
 	Timestamp *time.Time `json:"timestamp"`
 	Millis    int64      `json:"epoch_millis,string"`
 	pairJSON
-	ValueSize   int               `json:"value_size"`
-	Headers     []pairJSON        `json:"headers"`
-	Transaction committed.Outcome `json:"transaction,omitempty"`
-	Truncated   []string          `json:"truncated,omitempty"` // of key, value and headers
+	ValueSize   int        `json:"value_size"`
+	Headers     []pairJSON `json:"headers"`
+	Transaction string     `json:"transaction,omitempty"`
+	Truncated   []string   `json:"truncated,omitempty"` // of key, value and headers
 
 	KeyDecoded   *decodedJSON `json:"key_decoded,omitempty"`
 	ValueDecoded *decodedJSON `json:"value_decoded,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/protocol"
 	"gregor/internal/schemaclient"
 	"gregor/log/batch"
 )
@@ -22,10 +23,10 @@ const (
 
 // decodedJSON is a key or a value that names a schema. The JSON is in a string, because it may be cut.
 type decodedJSON struct {
-	JSON      string                 `json:"json,omitempty"`
-	Truncated bool                   `json:"truncated,omitempty"`
-	Schema    *schemaclient.Identity `json:"schema,omitempty"`
-	Error     string                 `json:"error,omitempty"`
+	JSON      string           `json:"json,omitempty"`
+	Truncated bool             `json:"truncated,omitempty"`
+	Schema    *protocol.Schema `json:"schema,omitempty"`
+	Error     string           `json:"error,omitempty"`
 }
 
 func encodeDecoded(d *recordview.Decoded) *decodedJSON {

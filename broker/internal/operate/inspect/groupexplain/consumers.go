@@ -49,7 +49,7 @@ func (f *facts) consumers(names namer) []Consumer {
 		consumers[i] = c
 	}
 	slices.SortStableFunc(consumers, func(a, b Consumer) int {
-		return cmp.Or(b.Verdict.rank()-a.Verdict.rank(), cmp.Compare(valueOf(b.Lag), valueOf(a.Lag)))
+		return cmp.Or(rank(b.Verdict)-rank(a.Verdict), cmp.Compare(valueOf(b.Lag), valueOf(a.Lag)))
 	})
 	return consumers
 }

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/protocol"
 )
 
 // MaxConsumers limits the consumers in an Explanation.
@@ -18,14 +19,6 @@ const MaxConsumers = 200
 
 // coordinatorPatience allows for the coordinator's own waits: for the lag, for aborted records and for transactions.
 const coordinatorPatience = 4 * relay.GatherTimeout
-
-// Query is the parameter of Question.
-type Query struct {
-	Name string `json:"name"`
-}
-
-// Question is Explain for the command line, which may ask any broker.
-const Question = relay.Question[Query, Explanation]("explain.group")
 
 // The questions that a coordinator answers about its own groups. A group id need not be UTF-8.
 const (
@@ -44,7 +37,7 @@ type Config struct {
 
 // Register makes this broker answer the questions of this package.
 func Register(r *relay.Registry, c Config) {
-	relay.AnswerWaiting(r, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+	relay.AnswerWaiting(r, protocol.ExplainGroup, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
 		return Explain(ctx, r.Caller(req), q.Name)
 	})
 	relay.Answer(r, explainLocal, func(ctx context.Context, req api.Request, id []byte) (Explanation, error) {

@@ -95,7 +95,7 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 			return err
 		},
 	)
-	f.holds, f.holdsUnknown = report.ByPartition(), err != nil || report.Truncated
+	f.holds, f.holdsUnknown = txnview.ByPartition(report), err != nil || report.Truncated
 	f.silent = relay.JoinUnreachable(f.silent, report.Silent)
 }
 

@@ -48,7 +48,7 @@ func (c Config) Judge(ctx context.Context, caller relay.Caller, ids []string) []
 		ctx, cancel := context.WithTimeout(ctx, holdsPatience)
 		defer cancel()
 		report, err := txnview.Holding(ctx, caller, txnview.Scope{})
-		return report.ByPartition(), err != nil || report.Truncated
+		return txnview.ByPartition(report), err != nil || report.Truncated
 	})
 	verdicts := make([]string, 0, len(ids))
 	for batch := range slices.Chunk(ids, judgedAtOnce) {

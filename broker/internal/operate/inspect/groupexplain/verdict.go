@@ -26,7 +26,7 @@ const (
 // Verdicts returns all verdicts, from best to worst.
 func Verdicts() []Verdict { return []Verdict{Healthy, Idle, Unknown, HeldBack, Slow, Stuck, Gone} }
 
-func (v Verdict) rank() int { return slices.Index(Verdicts(), v) }
+func rank(v Verdict) int { return slices.Index(Verdicts(), v) }
 
 // finding is a verdict with its reason, which continues a sentence such as "The consumer is stuck: ".
 type finding struct {
@@ -123,7 +123,7 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 		findings = slices.DeleteFunc(findings, func(o finding) bool { return o.weak })
 	}
 	worst := slices.MaxFunc(findings, func(a, b finding) int {
-		return cmp.Or(a.verdict.rank()-b.verdict.rank(), cmp.Compare(a.weight, b.weight))
+		return cmp.Or(rank(a.verdict)-rank(b.verdict), cmp.Compare(a.weight, b.weight))
 	})
 	alike := 0
 	for _, o := range findings {
@@ -132,7 +132,7 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 		}
 	}
 	switch {
-	case alike > 1 && worst.verdict.rank() > Unknown.rank():
+	case alike > 1 && rank(worst.verdict) > rank(Unknown):
 		worst.reason += fmt.Sprintf(". It is %s in %d of its %d partitions",
 			worst.verdict.Label(), alike, len(partitions))
 	case worst.verdict == Healthy && len(findings) < len(partitions):
@@ -176,7 +176,7 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		// One record can stop a consumer in all its partitions. The oldest is the most likely one, so age is the weight.
 		o := found(Stuck, age, "its offset in %s has stayed at %d for %s, and the next record is %s old",
 			name, *p.Offset, prose.Duration(still), prose.Duration(age))
-		o.stuckAt = &Position{p.Topic, p.Partition, max(*p.Offset, *p.Start)} // retention may have deleted the record
+		o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: max(*p.Offset, *p.Start)} // retention may have deleted the record
 		return o
 	case age-still >= slowAfter: // the time since the commit says nothing, because the consumer has read on
 		return found(Slow, age, "its next record in %s is %s old", name, prose.Duration(age))

@@ -158,7 +158,7 @@ func TestReasonsNameNoHiddenTopic(t *testing.T) {
 
 func TestStuckConsumerNamesItsRecord(t *testing.T) {
 	f := consumer(900, time.Hour, time.Hour)
-	if got := f.explanation().Consumers[0].StuckAt; got == nil || *got != (Position{"orders", 0, 6000}) {
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || *got != (Position{Topic: "orders", Partition: 0, Offset: 6000}) {
 		t.Errorf("it is stuck at %v", got)
 	}
 	later := consumer(5, 30*time.Minute, 2*time.Hour)

@@ -15,18 +15,6 @@ const (
 	MaxConditionBytes = 1024
 )
 
-// Filter is the conditions as a user writes them. A record must meet all of them. They are bytes, because a string
-// that is not UTF-8 would be changed on its way between brokers.
-type Filter struct {
-	Texts      [][]byte `json:"texts,omitempty"`       // each is part of the value
-	IgnoreCase bool     `json:"ignore_case,omitempty"` // of Texts
-	Fields     [][]byte `json:"fields,omitempty"`      // PATH or PATH=VALUE
-	Headers    [][]byte `json:"headers,omitempty"`     // NAME, NAME=VALUE or "NAME: VALUE"
-}
-
-// Empty reports whether every record meets the filter.
-func (f Filter) Empty() bool { return len(f.Texts)+len(f.Fields)+len(f.Headers) == 0 }
-
 // Matcher applies a Filter. It is for one goroutine at a time, and the zero value matches every record.
 type Matcher struct {
 	// Decode, if set, returns the JSON of a value that has a schema, or nil. Clones call it concurrently.

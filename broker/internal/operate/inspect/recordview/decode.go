@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/protocol"
 	"gregor/internal/schemaclient"
 	"gregor/log/batch"
 )
@@ -24,14 +25,7 @@ const (
 
 var errOutOfTime = errors.New("decoding the records before it took too long; open this one by itself")
 
-// Decoded is a key or a value that names a schema. It has either the JSON and the schema, or a problem.
-type Decoded struct {
-	JSON    Field                  `json:"json"`
-	Schema  *schemaclient.Identity `json:"schema,omitempty"`
-	Problem string                 `json:"problem,omitempty"`
-}
-
-func (d *Decoded) size() int {
+func decodedSize(d *Decoded) int {
 	switch {
 	case d == nil:
 		return 0
@@ -92,5 +86,7 @@ func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) 
 	case text == nil:
 		return nil
 	}
-	return &Decoded{JSON: copyField(text, cut), Schema: schema}
+	return &Decoded{JSON: copyField(text, cut), Schema: &protocol.Schema{
+		ID: schema.ID, GUID: schema.GUID, Type: string(schema.Type), Subject: schema.Subject, Version: schema.Version,
+	}}
 }

@@ -13,19 +13,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
-// Gaps names what could not be read. Its lists are never nil.
-type Gaps struct {
-	Unavailable []Unavailable       `json:"unavailable_partitions"`
-	Silent      []relay.Unreachable `json:"silent_brokers"`
-}
-
-// Unavailable is a partition that could not be read, or not to the end of the step.
-type Unavailable struct {
-	Partition int32  `json:"partition"`
-	Error     string `json:"error"` // Kafka's name for it
-	Detail    string `json:"detail"`
-}
-
 // gathered is one step on all leaders.
 type gathered struct {
 	Gaps
@@ -86,7 +73,7 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 	out.Gaps = Gaps{Unavailable: []Unavailable{}, Silent: silent}
 	for _, p := range out.partitions {
 		if k := kerr.TypedErrorForCode(p.Code); k != nil {
-			out.Unavailable = append(out.Unavailable, Unavailable{p.Partition, k.Message, p.Message})
+			out.Unavailable = append(out.Unavailable, Unavailable{Partition: p.Partition, Error: k.Message, Detail: p.Message})
 		}
 	}
 	return out, nil

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/quota"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -64,8 +65,8 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, askStep, s.step)
 	relay.Answer(registry, askFilteredStep, s.step)
 	relay.AnswerWaiting(registry, askWait, s.wait)
-	relay.AnswerWaiting(registry, SearchQuestion, s.search)
-	relay.AnswerWaiting(registry, filteredSearchQuestion, s.search)
+	relay.AnswerWaiting(registry, protocol.Search, s.search)
+	relay.AnswerWaiting(registry, protocol.SearchFiltered, s.search)
 }
 
 func (s *server) search(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {

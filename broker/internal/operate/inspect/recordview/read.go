@@ -16,20 +16,7 @@ import (
 // pageScanBytes is how much of its logs a broker reads for one page.
 const pageScanBytes = 256 << 20
 
-// Source is what is read, and how much of each record.
-type Source struct {
-	Topic       string `json:"topic"`
-	Partition   *int32 `json:"partition"` // nil is all
-	Uncommitted bool   `json:"uncommitted"`
-	// Cut is the number of bytes that are kept of a key, of a value, and of all headers of a record together.
-	Cut int `json:"cut"`
-	// PageBytes limits what is kept of all records of a page or a step of a search; 0 is MaxPageBytes.
-	PageBytes int `json:"page_bytes"`
-	// Decode adds the JSON of keys and values that have a schema.
-	Decode bool `json:"decode"`
-}
-
-func (s Source) isolation() committed.Isolation {
+func isolationOf(s Source) committed.Isolation {
 	if s.Uncommitted {
 		return committed.ReadUncommitted
 	}
@@ -131,7 +118,7 @@ func (q Query) request(l layout) (stepRequest, error) {
 		return stepRequest{}, err
 	}
 	in := stepRequest{
-		Backward: q.NewestFirst, Isolation: q.isolation(), Decode: q.Decode,
+		Backward: q.NewestFirst, Isolation: isolationOf(q.Source), Decode: q.Decode,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: pageScanBytes,
 	}
 	var start int64

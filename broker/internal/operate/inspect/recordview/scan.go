@@ -177,7 +177,7 @@ func (s *scan) copy(from *batch.Record) Record {
 
 func (s *scan) keep(record Record, rank int64) {
 	s.found = append(s.found, ranked{record, rank})
-	s.foundSize += record.size()
+	s.foundSize += recordSize(&record)
 }
 
 func (s *scan) readForward(l wholelog.Log) error {
@@ -300,8 +300,8 @@ func (s *scan) copyMatches(matches []match) (copies []Record) {
 			continue
 		}
 		copies, matches = append(copies, s.copy(&record)), matches[1:]
-		for size += copies[len(copies)-1].size(); len(copies) > 1 && size-copies[0].size() > s.Bytes; {
-			size -= copies[0].size()
+		for size += recordSize(&copies[len(copies)-1]); len(copies) > 1 && size-recordSize(&copies[0]) > s.Bytes; {
+			size -= recordSize(&copies[0])
 			copies = slices.Delete(copies, 0, 1)
 		}
 	}

@@ -10,50 +10,11 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/records/produce"
 )
 
-// SearchQuestion has any one broker take a step of a Search in the whole cluster.
-const SearchQuestion = relay.Question[SearchQuery, Found]("records.search")
-
-// filteredSearchQuestion is SearchQuestion with a Filter. See askFilteredStep for why it has its own name.
-const filteredSearchQuestion = relay.Question[SearchQuery, Found]("records.search.filtered")
-
 // notJSONMark ends Found.Next once NotJSON is set, so that the last step can still say it.
 const notJSONMark = "-"
-
-// SearchQuery asks for the records that have a key and meet a filter. With a filter, a nil Key stands for any key.
-// Otherwise null keys are never found.
-type SearchQuery struct {
-	Source
-	Key    []byte             `json:"key"`
-	Filter recordmatch.Filter `json:"filter,omitzero"`
-	Since  time.Time          `json:"since,omitzero"`
-	// Latest asks only for the last matching record; if several partitions have one, for the newest of those.
-	// A step then returns a record only if it is newer than what earlier steps have returned.
-	Latest bool   `json:"latest"`
-	Limit  int    `json:"limit"`
-	After  string `json:"after"` // Found.Next of the step before
-}
-
-// Found is the result of one step of a search.
-type Found struct {
-	Gaps
-	Records []Record `json:"items"`
-	// Complete reports whether every partition has been searched to its start, by this step and those before it.
-	Complete bool   `json:"complete"`
-	Next     string `json:"next"` // empty if Complete
-	Summary  string `json:"summary"`
-	// Total is the number of offsets to search in the available partitions, and Remaining how many of them are left.
-	Total      int64 `json:"total_offsets,string"`
-	Remaining  int64 `json:"remaining_offsets,string"`
-	Held       int64 `json:"held_offsets,string"` // not searched, because transactions are open
-	Bytes      int64 `json:"scanned_bytes"`       // by this step
-	Partitions int   `json:"partitions"`          // of the topic
-	// NotJSON reports that this step or one before it could not look for fields in a value.
-	NotJSON bool `json:"not_json,omitempty"`
-}
 
 // Search takes one step of a search, in which each leader scans its partitions from their newest segment backward, for
 // at most a second. It ends early with ctx.
@@ -62,7 +23,7 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	in, err := q.request(l)
+	in, err := searchRequest(q, l)
 	if err != nil {
 		return Found{}, err
 	}
@@ -92,13 +53,13 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 			found.Next += notJSONMark
 		}
 	}
-	found.Summary = q.summarize(found)
+	found.Summary = summarize(q, found)
 	return found, nil
 }
 
-func (q SearchQuery) request(l layout) (stepRequest, error) {
+func searchRequest(q SearchQuery, l layout) (stepRequest, error) {
 	in := stepRequest{
-		Backward: true, Isolation: q.isolation(), Key: q.Key, Filter: q.Filter, Latest: q.Latest, Decode: q.Decode,
+		Backward: true, Isolation: isolationOf(q.Source), Key: q.Key, Filter: q.Filter, Latest: q.Latest, Decode: q.Decode,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: maxScanBytes,
 	}
 	if _, err := compile(q.Filter); err != nil {
@@ -135,7 +96,7 @@ func (q SearchQuery) request(l layout) (stepRequest, error) {
 }
 
 // summarize says what a step has found and what it has not looked at.
-func (q SearchQuery) summarize(f Found) string {
+func summarize(q SearchQuery, f Found) string {
 	scope := ""
 	if q.Partition != nil {
 		scope += fmt.Sprintf(" in partition %d", *q.Partition)

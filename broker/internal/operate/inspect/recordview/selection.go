@@ -52,9 +52,9 @@ func (s *selection) add(records []ranked) {
 	}
 	s.records = append(s.records, records...)
 	slices.SortStableFunc(s.records, func(a, b ranked) int { return cmp.Compare(a.Rank, b.Rank) })
-	n, size := 1, s.records[0].size()
+	n, size := 1, recordSize(&s.records[0].Record)
 	for ; n < min(len(s.records), s.maxRecords); n++ {
-		if size += s.records[n].size(); size > s.maxBytes {
+		if size += recordSize(&s.records[n].Record); size > s.maxBytes {
 			break
 		}
 	}

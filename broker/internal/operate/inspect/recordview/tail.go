@@ -98,7 +98,7 @@ func (t *Tail) pause(ctx context.Context) error {
 		return nil
 	}
 	_, err := relay.Ask(ctx, t.caller, self, askWait, stepRequest{
-		Topic: t.source.Topic, Isolation: t.source.isolation(),
+		Topic: t.source.Topic, Isolation: isolationOf(t.source),
 		Partitions: t.cursor.positions(slices.Collect(maps.Keys(t.cursor)), 0),
 	})
 	return err
@@ -122,7 +122,7 @@ func (t *Tail) step(ctx context.Context) (TailStep, error) {
 	rand.Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
 	from := t.cursor.positions(partitions, 0)
 	g, err := gather(ctx, t.caller, l, stepRequest{
-		Partitions: from, Isolation: t.source.isolation(), Live: true, Decode: t.source.Decode,
+		Partitions: from, Isolation: isolationOf(t.source), Live: true, Decode: t.source.Decode,
 		Records: tailRecords, Bytes: tailBytes, Cut: t.source.Cut, ScanBytes: tailScanBytes,
 	})
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/status"
+	"gregor/internal/protocol"
 )
 
 // Config is what the answers are made from. Only History may be nil.
@@ -50,7 +51,7 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, tieringQuestion, func(ctx context.Context, req api.Request, q Query) (*Tiering, error) {
 		return GetTiering(ctx, registry.Caller(req), q.Name)
 	})
-	relay.AnswerWaiting(registry, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+	relay.AnswerWaiting(registry, protocol.ExplainTopic, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
 		return Explain(ctx, registry.Caller(req), q)
 	})
 }

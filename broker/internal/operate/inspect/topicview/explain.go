@@ -14,6 +14,13 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
+// The limits of an explanation.
+const (
+	MaxExplained = 16 // partitions
+	// MaxSegments is the number of segments that are listed one by one. It is shared among the partitions of a leader.
+	MaxSegments = 200
+)
+
 // Explain says why the segments of a topic are still there. It needs DESCRIBE and DESCRIBE_CONFIGS on the topic.
 func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) {
 	set := partitionSet{Topic: q.Name}
@@ -32,7 +39,7 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 	var mirror []string
 	e, scope := Explanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
-		func() error { return e.addPlans(ctx, c, partitions) },
+		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
 	); err != nil {
@@ -40,13 +47,13 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 	}
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
-	e.summarize(held)
+	summarize(&e, held)
 	e.Summary = slices.Insert(e.Summary, 0, mirror...)
 	return e, nil
 }
 
 // chooseLargest returns the partitions to explain, and counts the others as omitted.
-func (e *Explanation) chooseLargest(ctx context.Context, c relay.Caller, all []Partition) ([]Partition, error) {
+func chooseLargest(ctx context.Context, e *Explanation, c relay.Caller, all []Partition) ([]Partition, error) {
 	silent, err := askLeaders(ctx, c, e.Topic, all)
 	e.Silent = relay.JoinUnreachable(e.Silent, silent)
 	slices.SortStableFunc(all, func(a, b Partition) int { return cmp.Compare(b.figures().Bytes, a.figures().Bytes) })
@@ -59,9 +66,9 @@ func (e *Explanation) chooseLargest(ctx context.Context, c relay.Caller, all []P
 	return chosen, err
 }
 
-func (e *Explanation) addPlans(ctx context.Context, c relay.Caller, partitions []Partition) (err error) {
+func addPlans(ctx context.Context, e *Explanation, c relay.Caller, partitions []Partition) (err error) {
 	if len(partitions) > MaxExplained {
-		if partitions, err = e.chooseLargest(ctx, c, partitions); err != nil {
+		if partitions, err = chooseLargest(ctx, e, c, partitions); err != nil {
 			return err
 		}
 	}
@@ -76,9 +83,9 @@ func (e *Explanation) addPlans(ctx context.Context, c relay.Caller, partitions [
 		case i >= 0:
 			plan = plans[i]
 		case p.Leader == replica.NoLeader:
-			plan.warn("It has no leader, so its segments are not known.")
+			warn(&plan, "It has no leader, so its segments are not known.")
 		default:
-			plan.warn("Its leader, broker %d, did not answer.", p.Leader)
+			warn(&plan, "Its leader, broker %d, did not answer.", p.Leader)
 		}
 		e.Partitions = append(e.Partitions, plan)
 	}
@@ -89,12 +96,12 @@ func (e *Explanation) addPlans(ctx context.Context, c relay.Caller, partitions [
 const maxWarnings = 3
 
 // summarize puts what is wrong first, then what happens next, then the rules.
-func (e *Explanation) summarize(held txnview.Report) {
-	e.Summary = e.warnings()
+func summarize(e *Explanation, held txnview.Report) {
+	e.Summary = warningsOf(e)
 	if len(held.Transactions) > 0 {
 		e.Summary = append(e.Summary, held.Summary...)
 	}
-	if next := e.nextToChange(); next != nil {
+	if next := nextToChange(e); next != nil {
 		for _, sentence := range next.Summary {
 			e.Summary = append(e.Summary, fmt.Sprintf("Partition %d: %s", next.Partition, sentence))
 		}
@@ -115,8 +122,8 @@ func (e *Explanation) summarize(held txnview.Report) {
 	}
 }
 
-// warnings returns the first warnings of the partitions, each of them once.
-func (e *Explanation) warnings() (sentences []string) {
+// warningsOf returns the first warnings of the partitions, each of them once.
+func warningsOf(e *Explanation) (sentences []string) {
 	var order []string
 	partitions := make(map[string][]int32)
 	for _, p := range e.Partitions {
@@ -140,7 +147,7 @@ func (e *Explanation) warnings() (sentences []string) {
 }
 
 // nextToChange returns the partition that loses a segment first, or else the largest. It is nil if none is known.
-func (e *Explanation) nextToChange() (next *PartitionPlan) {
+func nextToChange(e *Explanation) (next *PartitionPlan) {
 	goesAt := func(p *PartitionPlan) int64 {
 		switch oldest := p.Segments[0]; {
 		case oldest.Due:

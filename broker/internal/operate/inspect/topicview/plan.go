@@ -54,7 +54,7 @@ func newPlan(partition, leader int32) PartitionPlan {
 	}
 }
 
-func (p *PartitionPlan) warn(format string, args ...any) {
+func warn(p *PartitionPlan, format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
@@ -67,16 +67,16 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		f, err = l.Maintenance.Forecast(ctx, p)
 	}
 	if err != nil {
-		plan.warn("Its segments cannot be examined: %v.", err)
+		warn(&plan, "Its segments cannot be examined: %v.", err)
 		return plan
 	}
 	n := narrator{Forecast: f, limits: maintenance.Limits(f.Config), settings: settings, now: l.Now().UnixMilli()}
 	if losses := p.Log.Losses(); len(losses) > 0 {
-		plan.warn("Its %s. Put the files back or accept the loss, as gregor health describes.", log.DescribeLosses(losses))
+		warn(&plan, "Its %s. Put the files back or accept the loss, as gregor health describes.", log.DescribeLosses(losses))
 	}
 	n.addWarnings(&plan)
 	if err := l.Archiver.Problem(p); err != nil {
-		plan.warn("Expired segments cannot be archived, and stay in the log: %v.", err)
+		warn(&plan, "Expired segments cannot be archived, and stay in the log: %v.", err)
 	}
 	plan.Policy, plan.Summary, plan.NextCheck = n.policy(), n.summary(), f.NextCheck.UTC()
 	n.addHolds(&plan, p.Log.StartOffset())
@@ -92,7 +92,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 	}
 	if c := f.Compaction; c != nil {
 		plan.Compaction = &Compaction{
-			State: c.State, FirstDirty: c.First, DirtyBytes: c.DirtyBytes, DirtyRatio: c.Ratio(),
+			State: string(c.State), FirstDirty: c.First, DirtyBytes: c.DirtyBytes, DirtyRatio: c.Ratio(),
 		}
 	}
 	return plan
@@ -131,7 +131,7 @@ func (n *narrator) listSegments(limit int) []Segment {
 func (n *narrator) segment(i int) Segment {
 	s := n.Segments[i]
 	row := sumOf(n.Segments[i : i+1])
-	row.Active, row.Reason = i == len(n.Segments)-1, s.Verdict
+	row.Active, row.Reason = i == len(n.Segments)-1, string(s.Verdict)
 	row.Compaction = n.stage(s, row.Active)
 	row.Text = n.describe(s, row)
 	return row

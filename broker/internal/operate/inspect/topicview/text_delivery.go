@@ -17,7 +17,7 @@ func (n *narrator) addDelivery(p *PartitionPlan, s delivery.Status) {
 			"nor any record after it (gregor.deliver.to).", to))
 	}
 	if s.Problem != nil {
-		p.warn("Records cannot be delivered to %s, and are kept meanwhile: %v.", to, s.Problem)
+		warn(p, "Records cannot be delivered to %s, and are kept meanwhile: %v.", to, s.Problem)
 	}
 	if s.Waiting == 0 {
 		return

@@ -18,7 +18,7 @@ func (n *narrator) addHolds(p *PartitionPlan, logStart int64) {
 		nameGroups(n.Config.RetentionGroups())))
 	for _, h := range n.Holds {
 		if bytes := n.HeldBytes(h); bytes > 0 {
-			p.warn("Group %s holds %s beyond the retention, because %s.", prose.Quote(h.Group), prose.Bytes(bytes), whyHeld(h))
+			warn(p, "Group %s holds %s beyond the retention, because %s.", prose.Quote(h.Group), prose.Bytes(bytes), whyHeld(h))
 		}
 		if tierconfig.Of(n.Config).Enabled && max(h.From, logStart) < n.Segments[0].Base {
 			p.Summary = append(p.Summary, fmt.Sprintf("Group %s holds records in the remote store, because %s.",

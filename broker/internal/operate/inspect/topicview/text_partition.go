@@ -16,23 +16,23 @@ const clockSkew = 60_000
 
 func (n *narrator) addWarnings(p *PartitionPlan) {
 	if n.settings.Problem != "" {
-		p.warn("The stored settings are not valid, so not all of them are in effect: %s.", n.settings.Problem)
+		warn(p, "The stored settings are not valid, so not all of them are in effect: %s.", n.settings.Problem)
 	}
 	if n.Paused {
-		p.warn("Retention and compaction are paused until the broker has read all settings from the cluster's metadata, " +
+		warn(p, "Retention and compaction are paused until the broker has read all settings from the cluster's metadata, "+
 			"or until you repeat a lost change that gregor health names.")
 	}
 	if n.Failure != nil {
-		p.warn("The last retention check failed: %v.", n.Failure)
+		warn(p, "The last retention check failed: %v.", n.Failure)
 	}
 	if c := n.Compaction; c != nil {
 		switch c.State {
 		case maintenance.CompactionDisabled:
-			p.warn("Nothing is compacted, because log.cleaner.enable is false.")
+			warn(p, "Nothing is compacted, because log.cleaner.enable is false.")
 		case maintenance.CompactionFailed:
-			p.warn("The last compaction failed, and will be tried again: %v.", c.Failure)
+			warn(p, "The last compaction failed, and will be tried again: %v.", c.Failure)
 		case maintenance.CompactionDamaged:
-			p.warn("Compaction has stopped: %v. gregor scrub repairs it, or says what to do.", c.Failure)
+			warn(p, "Compaction has stopped: %v. gregor scrub repairs it, or says what to do.", c.Failure)
 		}
 	}
 	future := func(s log.SegmentForecast) bool {
@@ -42,7 +42,7 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 	}
 	if i := slices.IndexFunc(n.Segments, future); i >= 0 {
 		s := n.Segments[i]
-		p.warn("Segment %d has a record dated %s in the future, so neither it nor a later segment expires "+
+		warn(p, "Segment %d has a record dated %s in the future, so neither it nor a later segment expires "+
 			"before then. Set message.timestamp.after.max.ms to reject such records.",
 			s.Base, prose.Millis(s.NewestMs-n.now))
 	}

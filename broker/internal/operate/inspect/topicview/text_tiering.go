@@ -25,7 +25,7 @@ func describeRemote(u status.Usage) string {
 func (l *local) addTiering(plan *PartitionPlan, p *replica.Partition, n *narrator) {
 	remote, err := l.remote(p)
 	if err != nil {
-		plan.warn("Tiering fails, and what is not copied stays on the disk: %v.", err)
+		warn(plan, "Tiering fails, and what is not copied stays on the disk: %v.", err)
 	}
 	text := describeRemote(remote.Usage)
 	if start := p.Log.StartOffset(); start < remote.LocalStart {

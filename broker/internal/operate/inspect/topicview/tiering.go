@@ -8,11 +8,12 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/status"
+	"gregor/internal/protocol"
 	"gregor/internal/tierlog"
 )
 
 // tieringQuestion is GetTiering for gregor topic describe.
-const tieringQuestion = relay.Question[Query, *Tiering]("topics.tiering")
+const tieringQuestion = relay.Question[Query, *Tiering](protocol.DescribeTiering)
 
 // Remote is the part of a tiered partition that is in the remote store.
 type Remote struct {

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
@@ -17,14 +18,6 @@ const MaxPartitions = 10_000
 
 // maxClientID limits the bytes of a client id that are reported.
 const maxClientID = 255
-
-// Question is what `gregor explain txn` asks any one broker.
-const Question = relay.Question[Query, Report]("explain.txn")
-
-// Query names a transactional id. Without one, it asks for all transactions that hold something back.
-type Query struct {
-	Name string `json:"name"`
-}
 
 const (
 	askLeader      = relay.Question[Scope, leaderAnswer]("txn.pinned")
@@ -42,7 +35,7 @@ type Config struct {
 func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, askLeader, c.pinnedPartitions)
 	relay.Answer(r, askCoordinator, c.coordinated)
-	relay.AnswerWaiting(r, Question, func(ctx context.Context, req api.Request, q Query) (Report, error) {
+	relay.AnswerWaiting(r, protocol.ExplainTxn, func(ctx context.Context, req api.Request, q Query) (Report, error) {
 		if q.Name == "" {
 			return Holding(ctx, r.Caller(req), Scope{})
 		}

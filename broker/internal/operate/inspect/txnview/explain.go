@@ -46,7 +46,7 @@ func Explain(ctx context.Context, c relay.Caller, id string) (Report, error) {
 		case t.ID == id:
 			related[0] = t
 		case t.ProducerID == own.Producer.ID,
-			slices.ContainsFunc(t.Partitions, func(p Partition) bool { return inTransaction[p.name()] }):
+			slices.ContainsFunc(t.Partitions, func(p Partition) bool { return inTransaction[nameOf(p)] }):
 			related = append(related, t)
 		}
 	}

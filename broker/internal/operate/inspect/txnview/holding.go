@@ -75,7 +75,7 @@ func (s *search) pins(ctx context.Context, scope Scope) ([]pin, error) {
 	}
 	slices.SortFunc(pins, func(a, b pin) int { return comparePartitions(a.Partition, b.Partition) })
 	// Two brokers may both claim a partition while its leadership moves.
-	return slices.CompactFunc(pins, func(a, b pin) bool { return a.Partition.name() == b.Partition.name() }), err
+	return slices.CompactFunc(pins, func(a, b pin) bool { return nameOf(a.Partition) == nameOf(b.Partition) }), err
 }
 
 func comparePartitions(a, b Partition) int {
@@ -158,7 +158,7 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 	}
 	partitions := make([][]Partition, len(found))
 	for _, p := range pins {
-		switch i, owned := owners[key{p.Producer.ID, p.Partition.name()}]; {
+		switch i, owned := owners[key{p.Producer.ID, nameOf(p.Partition)}]; {
 		case p.Hidden, p.Loss != "":
 			held = append(held, p.transaction(Unknown))
 		case p.Marked:
@@ -183,12 +183,12 @@ func (s *search) stillPinned(ctx context.Context, before []pin) ([]pin, error) {
 	firstOffsets := make(map[TopicPartition]int64)
 	for _, p := range before {
 		scope.Topics = append(scope.Topics, p.Partition.Topic)
-		firstOffsets[p.Partition.name()] = p.FirstOffset
+		firstOffsets[nameOf(p.Partition)] = p.FirstOffset
 	}
 	scope.Topics = slices.Compact(scope.Topics)
 	after, err := s.pins(ctx, scope)
 	return slices.DeleteFunc(after, func(p pin) bool {
-		first, suspected := firstOffsets[p.Partition.name()]
+		first, suspected := firstOffsets[nameOf(p.Partition)]
 		return !suspected || p.Producer.ID < 0 || p.FirstOffset != first
 	}), err
 }

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
 
 // ErrNotGregor means that no broker that was reached takes questions.
@@ -47,14 +48,16 @@ func ClientOptionsWithin(timeout time.Duration) []kgo.Opt {
 	return append(ClientOptions(), kgo.RequestTimeoutOverhead(min(max(timeout, time.Second), 15*time.Minute)))
 }
 
-// Ask puts the named question to one broker, and decodes the answer into answer. It also returns the answer as the
+// Ask puts a question to one broker, and decodes the answer into answer. It also returns the answer as the
 // broker has sent it. If the broker refuses, the error has its message and wraps its *kerr.Error.
-func Ask(ctx context.Context, s *admin.Session, name string, parameters, answer any) (json.RawMessage, error) {
+func Ask[In, Out any](
+	ctx context.Context, s *admin.Session, q protocol.Question[In, Out], parameters In, answer *Out,
+) (json.RawMessage, error) {
 	body, err := json.Marshal(parameters)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := send(ctx, s.Client, &peers.QuestionRequest{Name: name, Body: body})
+	resp, err := send(ctx, s.Client, &peers.QuestionRequest{Name: string(q), Body: body})
 	if err != nil {
 		return nil, err
 	}
@@ -65,12 +68,14 @@ func Ask(ctx context.Context, s *admin.Session, name string, parameters, answer 
 }
 
 // AskBroker is Ask for a question that each broker answers for itself.
-func AskBroker(ctx context.Context, broker *kgo.Broker, name string, parameters, answer any) error {
+func AskBroker[In, Out any](
+	ctx context.Context, broker *kgo.Broker, q protocol.Question[In, Out], parameters In, answer *Out,
+) error {
 	body, err := json.Marshal(parameters)
 	if err != nil {
 		return err
 	}
-	resp, err := sendToFirst(ctx, []*kgo.Broker{broker}, &peers.QuestionRequest{Name: name, Body: body})
+	resp, err := sendToFirst(ctx, []*kgo.Broker{broker}, &peers.QuestionRequest{Name: string(q), Body: body})
 	if err != nil {
 		return err
 	}
@@ -131,14 +136,8 @@ type refusal struct {
 func (r refusal) Error() string { return terminal.Escape(strings.TrimSuffix(r.message, ".")) }
 func (r refusal) Unwrap() error { return r.code }
 
-// Silent is a broker whose part is missing from an answer.
-type Silent struct {
-	Broker int32  `json:"broker"`
-	Reason string `json:"reason"`
-}
-
 // WarnOfSilent names the silent brokers on standard error.
-func WarnOfSilent(s *admin.Session, brokers []Silent) {
+func WarnOfSilent(s *admin.Session, brokers []protocol.Unreachable) {
 	for _, b := range brokers {
 		s.Warnf("broker %d did not answer, so its part is missing: %s", b.Broker, b.Reason)
 	}

@@ -10,20 +10,8 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
-
-// OwnTag is the number of the tagged fields that gregor adds to Kafka's requests, and that Apache Kafka ignores.
-const OwnTag = 0x6772
-
-// Tagged returns the value of OwnTag, or nil.
-func Tagged(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(tag uint32, v []byte) {
-		if tag == OwnTag {
-			value = v
-		}
-	})
-	return value
-}
 
 // Log is the end of a replica's log. What its broker does not tell is nil.
 type Log struct {
@@ -66,7 +54,7 @@ func (c *Cluster) Logs(ctx context.Context, s *admin.Session, partitions []Parti
 					continue
 				}
 				all[i].End = &p.Offset
-				if value := Tagged(&p.UnknownTags); len(value) == 8 {
+				if value := protocol.Tagged(&p.UnknownTags, protocol.LogEndTag); len(value) == 8 {
 					all[i].HighWatermark = new(int64(binary.BigEndian.Uint64(value)))
 					if p.LeaderEpoch >= -1 { // logs from before Kafka 0.11 have no epochs
 						all[i].LastEpoch = &p.LeaderEpoch
@@ -83,7 +71,7 @@ func logsRequest(broker int32, partitions []Partition) *kmsg.ListOffsetsRequest 
 	const debuggerID, latest = -2, -1
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = debuggerID
-	req.UnknownTags.Set(OwnTag, []byte{0})
+	req.UnknownTags.Set(protocol.LogEndTag, []byte{0})
 	for _, p := range partitions {
 		if !slices.Contains(p.Replicas, broker) {
 			continue

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,13 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-)
-
-// The tagged fields with which a DescribeAcls request asks a gregor broker for more. The response has JSON in the same
-// field.
-const (
-	explainTag = 0x6772
-	denialsTag = 0x6773
+	"gregor/internal/protocol"
 )
 
 var errNotGregor = errors.New("only a gregor broker can answer this; with Apache Kafka, use gregor acl list " +
@@ -60,19 +53,8 @@ type explanation struct {
 	ResourceType kmsg.ACLResourceType `json:"resource_type"`
 	ResourceName string               `json:"resource_name"`
 	Host         string               `json:"host,omitempty"`
-	verdict
+	protocol.ACLVerdict
 	Fix string `json:"fix,omitempty"`
-}
-
-// verdict is the broker's part of an explanation.
-type verdict struct {
-	Allowed     bool   `json:"allowed"`
-	Reason      string `json:"reason"`
-	DeniedByACL bool   `json:"denied_by_acl"`
-	NearMisses  []struct {
-		ACL        string `json:"acl"`
-		Difference string `json:"difference"`
-	} `json:"near_misses,omitempty"`
 }
 
 func explainCommand(s *admin.Session) *cobra.Command {
@@ -121,7 +103,7 @@ func explain(ctx context.Context, s *admin.Session, questions []rule) (all []exp
 		}
 		e := explanation{Principal: q.Principal, Operation: q.Operation, ResourceType: q.Type, ResourceName: q.Name, Host: q.Host}
 		for err = errNotGregor; len(brokers) > 0; brokers = brokers[1:] {
-			if err = inquire(ctx, s, brokers[0], explainTag, q, &e.verdict); !errors.Is(err, errNotGregor) {
+			if err = inquire(ctx, s, brokers[0], protocol.ExplainACLTag, q, &e.ACLVerdict); !errors.Is(err, errNotGregor) {
 				break
 			}
 		}
@@ -165,17 +147,8 @@ func addCommandLine(q rule) string {
 }
 
 type denial struct {
-	Broker       int32     `json:"broker"`
-	Time         time.Time `json:"time"`
-	Count        int64     `json:"count"`
-	Principal    string    `json:"principal"`
-	Host         string    `json:"host"`
-	ClientID     string    `json:"client_id"`
-	Request      string    `json:"request"`
-	Operation    string    `json:"operation"`
-	ResourceType string    `json:"resource_type"`
-	ResourceName string    `json:"resource_name"`
-	Reason       string    `json:"reason"`
+	Broker int32 `json:"broker"`
+	protocol.Denial
 }
 
 func deniedCommand(s *admin.Session) *cobra.Command {
@@ -220,7 +193,7 @@ func recentDenials(ctx context.Context, s *admin.Session) ([]denial, error) {
 	answers, errs := make([][]denial, len(brokers)), make([]error, len(brokers))
 	var asking sync.WaitGroup
 	for i, id := range brokers {
-		asking.Go(func() { errs[i] = inquire(ctx, s, id, denialsTag, nothing, &answers[i]) })
+		asking.Go(func() { errs[i] = inquire(ctx, s, id, protocol.DenialsTag, nothing, &answers[i]) })
 	}
 	asking.Wait()
 	if !slices.Contains(errs, nil) {

@@ -2,32 +2,26 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // order is a change of what the controller does by itself.
-type order struct {
-	Paused *bool   `json:"paused,omitempty"`
-	Begin  []int32 `json:"begin_maintenance,omitempty"`
-	End    []int32 `json:"end_maintenance,omitempty"`
-}
+type order protocol.MoveOrder
 
 func (o order) send(ctx context.Context, s *admin.Session, done string) error {
-	if _, err := question.Ask(ctx, s, "moves.order", o, &struct{}{}); err != nil {
+	if _, err := question.Ask(ctx, s, protocol.OrderMoves, protocol.MoveOrder(o), &struct{}{}); err != nil {
 		return err
 	}
 	return s.Print(o, func(p *terminal.Page) { p.Linef("%s", done) })
@@ -97,43 +91,18 @@ func brokerList(ids []int32) string {
 }
 
 // automatic is what the controller says about its own moves.
-type automatic struct {
-	Paused         bool    `json:"paused"`
-	ReplaceAfterMs *int64  `json:"replace_after_ms"`
-	Balancing      bool    `json:"balancing"`
-	Maintenance    []int32 `json:"maintenance"`
-	Drained        []int32 `json:"drained"`
-	Absent         []struct {
-		Broker      int32 `json:"broker"`
-		Replicas    int   `json:"replicas"`
-		ReplaceInMs int64 `json:"replace_in_ms"`
-	} `json:"absent"`
-	Moves   []automaticMove `json:"moves"`
-	Queued  int             `json:"queued"`
-	Waiting string          `json:"waiting,omitempty"`
-}
-
-type automaticMove struct {
-	placement.Move
-	Kind   string         `json:"kind"`
-	Reason string         `json:"reason"`
-	Copied inventory.Size `json:"copied_bytes"`
-	Total  inventory.Size `json:"total_bytes"`
-}
+type automatic protocol.AutomaticMoves
 
 // readAutomatic returns nil for a single broker, for a controller that runs Apache Kafka or an older gregor, and for a
 // user who may not describe the cluster.
-func readAutomatic(ctx context.Context, s *admin.Session, controller int32) (a *automatic) {
+func readAutomatic(ctx context.Context, s *admin.Session, controller int32) *automatic {
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
-	resp, err := s.Client.Broker(int(controller)).Request(ctx, &peers.QuestionRequest{Name: "moves.status", Body: []byte("{}")})
-	if err != nil {
+	var moves protocol.AutomaticMoves
+	if question.AskBroker(ctx, s.Client.Broker(int(controller)), protocol.DescribeMoves, struct{}{}, &moves) != nil {
 		return nil
 	}
-	if answer := resp.(*peers.QuestionResponse); answer.ErrorCode != 0 || json.Unmarshal(answer.Body, &a) != nil {
-		return nil
-	}
-	return a
+	return (*automatic)(&moves)
 }
 
 // addAutomatic adds the controller's moves to a status that has been judged. It withdraws the advice to drain a broker
@@ -143,7 +112,9 @@ func (st *status) addAutomatic(c *topology.Cluster, a *automatic) {
 		return
 	}
 	for _, b := range c.Brokers {
-		leaves := func(m automaticMove) bool { return slices.Contains(m.From, b.ID) && !slices.Contains(m.To, b.ID) }
+		leaves := func(m protocol.AutomaticMove) bool {
+			return slices.Contains(m.From, b.ID) && !slices.Contains(m.To, b.ID)
+		}
 		if b.State != topology.Down || !slices.ContainsFunc(a.Moves, leaves) {
 			continue
 		}
@@ -156,7 +127,7 @@ func (st *status) addAutomatic(c *topology.Cluster, a *automatic) {
 // reason returns why the controller moves a partition, or nil if it is an operator's move.
 func (a *automatic) reason(id placement.ID) *string {
 	if a != nil {
-		if i := slices.IndexFunc(a.Moves, func(m automaticMove) bool { return m.ID == id }); i >= 0 {
+		if i := slices.IndexFunc(a.Moves, func(m protocol.AutomaticMove) bool { return m.ID == id }); i >= 0 {
 			return &a.Moves[i].Reason
 		}
 	}

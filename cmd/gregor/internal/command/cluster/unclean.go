@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // candidate is a running replica of a partition without a leader.
@@ -160,7 +161,7 @@ func showCandidates(p *terminal.Page, elections []election) {
 func namedElection(leader int32) *kmsg.ElectLeadersRequest {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType, req.Topics = int8(kadm.ElectLiveReplica), []kmsg.ElectLeadersRequestTopic{}
-	req.UnknownTags.Set(topology.OwnTag, binary.BigEndian.AppendUint32(nil, uint32(leader)))
+	req.UnknownTags.Set(protocol.LeaderTag, binary.BigEndian.AppendUint32(nil, uint32(leader)))
 	return req
 }
 
@@ -171,7 +172,7 @@ func (e *elector) controllerCompares(ctx context.Context, c *topology.Cluster) (
 	if err != nil {
 		return false, admin.Unsupported(err, "leader elections", "2.4")
 	}
-	return topology.Tagged(&resp.UnknownTags) != nil, nil
+	return protocol.Tagged(&resp.UnknownTags, protocol.LeaderTag) != nil, nil
 }
 
 // electNamed asks only the controller that was probed, because another one might ignore the name.

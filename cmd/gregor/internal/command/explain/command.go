@@ -1,7 +1,7 @@
 package explain
 
 import (
-	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 // Command returns "gregor explain".
@@ -23,38 +24,17 @@ func Command(streams terminal.Streams) *cobra.Command {
 	return usage.Parent(c, topicCommand(s), groupCommand(s), txnCommand(s))
 }
 
-// subject is what a question is about.
-type subject struct {
-	Name      string `json:"name"`
-	Partition *int32 `json:"partition,omitempty"`
-}
-
-// common is the part that all explanations have.
-type common struct {
-	Summary []string          `json:"summary"`
-	Silent  []question.Silent `json:"silent_brokers"`
-}
-
-func (c *common) base() *common { return c }
-
-// explanation is an answer that can show its details below the summary.
-type explanation interface {
-	base() *common
-	details(*terminal.Page)
-}
-
-// show asks a question, decodes the answer into e and prints it.
-func show(ctx context.Context, s *admin.Session, name string, about subject, e explanation) error {
-	answer, err := question.Ask(ctx, s, name, about, e)
-	if err != nil {
-		return err
-	}
-	question.WarnOfSilent(s, e.base().Silent)
+// show prints the summary of an explanation, and its details below. For --format json, it prints the broker's answer.
+func show(
+	s *admin.Session, answer json.RawMessage, summary []string, silent []protocol.Unreachable,
+	details func(*terminal.Page),
+) error {
+	question.WarnOfSilent(s, silent)
 	return s.Print(answer, func(p *terminal.Page) {
-		for _, sentence := range e.base().Summary {
+		for _, sentence := range summary {
 			p.Advicef("%s", sentence)
 		}
-		e.details(p)
+		details(p)
 	})
 }
 
@@ -83,9 +63,9 @@ func clock(t time.Time) string {
 	return t.Local().Format(time.RFC3339)
 }
 
-// ago returns the time since t, or nil for the zero time.
-func ago(t time.Time) *terminal.Seconds {
-	if t.IsZero() {
+// ago returns the time since t, or nil if t is not known.
+func ago(t *time.Time) *terminal.Seconds {
+	if t == nil || t.IsZero() {
 		return nil
 	}
 	return terminal.Age(t.UnixMilli())

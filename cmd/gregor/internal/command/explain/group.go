@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 // shownEvents limits the rebalances, and the other events, in the text format.
@@ -31,50 +32,28 @@ since the last ones.`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
 		RunE: question.Run(s, func(ctx context.Context, args []string) error {
-			err := show(ctx, s, "explain.group", subject{Name: args[0]}, &groupExplanation{})
+			var e protocol.GroupExplanation
+			answer, err := question.Ask(ctx, s, protocol.ExplainGroup, protocol.Subject{Name: args[0]}, &e)
 			if errors.Is(err, kerr.GroupIDNotFound) {
 				listed, _ := s.Admin.ListGroups(ctx) // a failure only means no suggestion
 				hint := cmp.Or(usage.Suggest(args[0], listed.Groups()), " (gregor group list shows the groups)")
 				return fmt.Errorf("group %q does not exist%s", args[0], hint)
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showGroup(p, e) })
 		}),
 	}
 }
 
-type groupExplanation struct {
-	common
-	Consumers     []consumer `json:"consumers"`
-	ConsumerCount int        `json:"consumer_count"`
-	Rebalances    []struct {
-		Began time.Time `json:"began"`
-		Text  string    `json:"text"`
-	} `json:"rebalances"`
-	Incidents []struct {
-		Time time.Time `json:"time"`
-		Text string    `json:"text"`
-	} `json:"incidents"`
-}
-
-type consumer struct {
-	Member struct {
-		ClientID string `json:"client_id"`
-		Host     string `json:"host"`
-	} `json:"member"`
-	Verdict       string    `json:"verdict"`
-	Partitions    int       `json:"partitions"`
-	Lag           *int64    `json:"lag"`
-	LagTime       *millis   `json:"lag_ms"`
-	LastHeartbeat time.Time `json:"last_heartbeat"`
-	LastCommit    time.Time `json:"last_commit"`
-}
-
-func (e *groupExplanation) details(p *terminal.Page) {
+func showGroup(p *terminal.Page, e protocol.GroupExplanation) {
 	if len(e.Consumers) > 0 {
 		header(p, "CLIENT-ID", "HOST", "VERDICT", "PARTITIONS", "LAG", "LAG-TIME", "HEARTBEAT", "COMMIT")
 	}
 	for _, c := range e.Consumers {
-		p.Row(short(c.Member.ClientID), c.Member.Host, c.Verdict, c.Partitions, c.Lag, c.LagTime,
+		member := cmp.Or(c.Member, &protocol.Member{})
+		p.Row(short(member.ClientID), member.Host, string(c.Verdict), c.Partitions, c.Lag, (*millis)(c.LagMillis),
 			ago(c.LastHeartbeat), ago(c.LastCommit))
 	}
 	if more := e.ConsumerCount - len(e.Consumers); more > 0 {

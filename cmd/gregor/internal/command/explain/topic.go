@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 func topicCommand(s *admin.Session) *cobra.Command {
@@ -31,58 +32,34 @@ why each segment is kept.`,
 	}
 	partition := c.Flags().Int32P("partition", "p", 0, "list the segments of this `PARTITION`")
 	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
-		about := subject{Name: args[0]}
+		about := protocol.Subject{Name: args[0]}
 		if c.Flags().Changed("partition") {
 			about.Partition = partition
 		}
-		err := show(ctx, s, "explain.topic", about, &topicExplanation{})
+		var e protocol.TopicExplanation
+		answer, err := question.Ask(ctx, s, protocol.ExplainTopic, about, &e)
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			_, missing := connect.Topic(ctx, s.Admin, about.Name) // nil if only the partition is missing
 			return cmp.Or(missing, err)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showTopic(p, e) })
 	})
 	return c
 }
 
-type topicExplanation struct {
-	common
-	Partitions []partition `json:"partitions"`
-	Omitted    struct {
-		Partitions int            `json:"partitions"`
-		Bytes      inventory.Size `json:"size_bytes"`
-	} `json:"omitted"`
-	Transactions []transaction `json:"transactions"`
-}
-
-type partition struct {
-	Partition int32          `json:"partition"`
-	Leader    int32          `json:"leader"`
-	Bytes     inventory.Size `json:"size_bytes"`
-	Warnings  []string       `json:"warnings"`
-	Summary   []string       `json:"summary"`
-	Segments  []segment      `json:"segments"`
-	Deleted   []segment      `json:"deleted_segments"`
-}
-
-// segment stands for several segments if Count is above 1.
-type segment struct {
-	Count int            `json:"count"`
-	Base  int64          `json:"base_offset,string"`
-	Bytes inventory.Size `json:"size_bytes"`
-	Text  string         `json:"text"`
-}
-
-func (e *topicExplanation) details(p *terminal.Page) {
+func showTopic(p *terminal.Page, e protocol.TopicExplanation) {
 	if len(e.Partitions) == 1 {
-		showSegments(p, slices.Concat(e.Partitions[0].Deleted, e.Partitions[0].Segments))
+		showSegments(p, e.Partitions[0])
 	} else {
-		e.showPartitions(p)
+		showPartitions(p, e)
 	}
 	showTransactions(p, e.Transactions)
 }
 
-func (e *topicExplanation) showPartitions(p *terminal.Page) {
+func showPartitions(p *terminal.Page, e protocol.TopicExplanation) {
 	header(p, "PARTITION", "LEADER", "SIZE", "SEGMENTS", "OUTLOOK")
 	for _, one := range e.Partitions {
 		outlook := cmp.Or(slices.Concat(one.Warnings, one.Summary)...)
@@ -94,20 +71,24 @@ func (e *topicExplanation) showPartitions(p *terminal.Page) {
 		for _, s := range one.Segments {
 			segments += s.Count
 		}
-		p.Row(one.Partition, one.Leader, one.Bytes, segments, outlook)
+		p.Row(one.Partition, one.Leader, inventory.Size(one.Bytes), segments, outlook)
 	}
 	if e.Omitted.Partitions > 0 {
-		p.Linef("and %s with %s", terminal.Count(e.Omitted.Partitions, "smaller partition"), e.Omitted.Bytes)
+		p.Linef("and %s with %s", terminal.Count(e.Omitted.Partitions, "smaller partition"),
+			inventory.Size(e.Omitted.Bytes))
 	}
 	p.Linef("")
 	p.Linef("Add --partition to see why each segment is kept.")
 }
 
-func showSegments(p *terminal.Page, segments []segment) {
-	if len(segments) > 0 {
+func showSegments(p *terminal.Page, plan protocol.PartitionPlan) {
+	if len(plan.Deleted)+len(plan.Segments) > 0 {
 		header(p, "BASE-OFFSET", "SIZE", "WHY")
 	}
-	for _, s := range segments {
-		p.Row(s.Base, s.Bytes, s.Text)
+	for _, s := range plan.Deleted {
+		p.Row(s.Base, inventory.Size(s.Bytes), s.Text)
+	}
+	for _, s := range plan.Segments {
+		p.Row(s.Base, inventory.Size(s.Bytes), s.Text)
 	}
 }

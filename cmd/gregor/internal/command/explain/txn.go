@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 func txnCommand(s *admin.Session) *cobra.Command {
@@ -34,40 +34,22 @@ its partitions.`,
 			if len(args) > 0 {
 				id = args[0]
 			}
-			err := show(ctx, s, "explain.txn", subject{Name: id}, &txnExplanation{})
+			var e protocol.TxnReport
+			answer, err := question.Ask(ctx, s, protocol.ExplainTxn, protocol.Subject{Name: id}, &e)
 			if errors.Is(err, kerr.TransactionalIDNotFound) {
 				listed, _ := s.Admin.ListTransactions(ctx, nil, nil) // a failure only means no suggestion
 				hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()), " (gregor txn list --all shows the IDs)")
 				return fmt.Errorf("transactional ID %q does not exist%s", id, hint)
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showTransactions(p, e.Transactions) })
 		}),
 	}
 }
 
-type txnExplanation struct {
-	common
-	Transactions []transaction `json:"transactions"`
-}
-
-type transaction struct {
-	ID         string    `json:"transactional_id"`
-	Status     string    `json:"status"`
-	ProducerID int64     `json:"producer_id,string"`
-	Since      time.Time `json:"since"`
-	Age        millis    `json:"age_ms"`
-	Command    string    `json:"command"`
-	Partitions []struct {
-		Topic      string `json:"topic"`
-		Partition  int32  `json:"partition"`
-		LastStable int64  `json:"last_stable_offset,string"`
-		Waiting    int64  `json:"records_waiting"`
-	} `json:"partitions"`
-}
-
-func (e *txnExplanation) details(p *terminal.Page) { showTransactions(p, e.Transactions) }
-
-func showTransactions(p *terminal.Page, transactions []transaction) {
+func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
 	var commands []string
 	started := false
 	for _, t := range transactions {
@@ -80,14 +62,14 @@ func showTransactions(p *terminal.Page, transactions []transaction) {
 		}
 		var age *millis
 		if !t.Since.IsZero() {
-			age = &t.Age
+			age = new(millis(t.AgeMillis))
 		}
 		for _, at := range t.Partitions {
 			if !started {
 				header(p, "TOPIC", "PARTITION", "STABLE", "WAITING", "STATUS", "AGE", "PRODUCER", "TRANSACTIONAL-ID")
 				started = true
 			}
-			p.Row(at.Topic, at.Partition, at.LastStable, at.Waiting, t.Status, age, producer, short(t.ID))
+			p.Row(at.Topic, at.Partition, at.LastStable, at.Waiting, string(t.Status), age, producer, short(t.ID))
 		}
 	}
 	if len(commands) > 0 {

@@ -21,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 // ErrNone means that everything was searched, and no record matches.
@@ -101,9 +102,12 @@ the search failed or is incomplete.`,
 	return c
 }
 
-func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) (q query, err error) {
-	q = query{Topic: topic, Latest: o.latest, Limit: stepRecords, Cut: maxFieldBytes, After: o.after}
-	q.Filter = filter{bytesOf(o.texts), o.ignoreCase, bytesOf(o.fields), bytesOf(o.headers)}
+func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) (q protocol.SearchQuery, err error) {
+	q = protocol.SearchQuery{Latest: o.latest, Limit: stepRecords, After: o.after}
+	q.Source = protocol.Source{Topic: topic, Cut: maxFieldBytes}
+	q.Filter = protocol.Filter{
+		Texts: bytesOf(o.texts), IgnoreCase: o.ignoreCase, Fields: bytesOf(o.fields), Headers: bytesOf(o.headers),
+	}
 	switch {
 	case o.ignoreCase && len(o.texts) == 0:
 		return q, errors.New("--ignore-case applies only to --text; add that, or leave it out")
@@ -122,7 +126,7 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 			return q, fmt.Errorf("--since %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", o.since)
 		}
 	}
-	if q.Key, err = o.decodeKey(f); err == nil && q.Key == nil && q.Filter.IsZero() {
+	if q.Key, err = o.decodeKey(f); err == nil && q.Key == nil && q.Filter.Empty() {
 		err = errors.New("name what to find with at least one of --key, --text, --field and --header")
 	}
 	return q, err
@@ -159,12 +163,16 @@ func (o *options) decodeKey(f *pflag.FlagSet) (key []byte, err error) {
 	return key, nil
 }
 
-func (o *options) run(s *admin.Session, q query) error {
+func (o *options) run(s *admin.Session, q protocol.SearchQuery) error {
 	ctx, stop := s.UntilInterrupted()
 	defer stop()
-	ask := func(ctx context.Context, q query) (found, error) {
-		return admin.Within(ctx, s, func(ctx context.Context) (f found, err error) {
-			_, err = question.Ask(ctx, s, q.question(), q, &f)
+	name := protocol.Search
+	if !q.Filter.Empty() {
+		name = protocol.SearchFiltered
+	}
+	ask := func(ctx context.Context, q protocol.SearchQuery) (protocol.Found, error) {
+		return admin.Within(ctx, s, func(ctx context.Context) (f protocol.Found, err error) {
+			_, err = question.Ask(ctx, s, name, q, &f)
 			return f, err
 		})
 	}

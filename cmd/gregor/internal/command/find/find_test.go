@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
 
 func TestFind(t *testing.T) {
@@ -191,12 +192,12 @@ func TestSteps(t *testing.T) {
 		session.Connection.Timeout = test.timeout
 		steps := test.steps
 		s := search{session: session, out: &printer{session: session, writer: recordio.NewWriter(session.Streams, "", nil)}}
-		s.ask = func(context.Context, query) (f found, err error) {
+		s.ask = func(context.Context, protocol.SearchQuery) (f protocol.Found, err error) {
 			err = json.Unmarshal([]byte(steps[0]), &f)
 			steps = steps[min(1, len(steps)-1):]
 			return f, err
 		}
-		err := s.run(t.Context(), query{Latest: test.latest})
+		err := s.run(t.Context(), protocol.SearchQuery{Latest: test.latest})
 		if out.String() != test.out || (err == nil) != (test.fail == "") || errors.Is(err, ErrNone) ||
 			err != nil && !strings.Contains(err.Error(), test.fail) {
 			t.Errorf("%v: got %q, %v", test.steps, &out, err)
@@ -217,12 +218,12 @@ func TestACountLeavesAPositionBehindThePrintedRecords(t *testing.T) {
 	s := search{session: session, count: 3}
 	s.out = &printer{session: session, writer: recordio.NewWriter(session.Streams, "", nil)}
 	position := 10
-	s.ask = func(_ context.Context, q query) (found, error) {
-		records := slices.Repeat([]record{{pair: pair{Value: field{[]byte("a"), 1}}}}, min(q.Limit, 2))
+	s.ask = func(_ context.Context, q protocol.SearchQuery) (protocol.Found, error) {
+		records := slices.Repeat([]protocol.Record{{Value: protocol.Field{Data: []byte("a"), Size: 1}}}, min(q.Limit, 2))
 		position -= len(records)
-		return found{Records: records, Next: strconv.Itoa(position)}, nil
+		return protocol.Found{Records: records, Next: strconv.Itoa(position)}, nil
 	}
-	clitest.Check(t, s.run(t.Context(), query{}))
+	clitest.Check(t, s.run(t.Context(), protocol.SearchQuery{}))
 	if out.String() != "a\na\na\n" || !strings.HasSuffix(errOut.String(), "add --after 7\n") {
 		t.Errorf("got %q and %q", &out, &errOut)
 	}

@@ -2,7 +2,6 @@ package find
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -10,31 +9,8 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
-
-// record is a record as a broker sends it.
-type record struct {
-	pair
-	Partition   int32  `json:"partition"`
-	Offset      int64  `json:"offset,string"`
-	Timestamp   int64  `json:"timestamp,string"`
-	Headers     []pair `json:"headers"`
-	HeaderCount int    `json:"header_count"`
-	Transaction string `json:"transaction"`
-}
-
-type pair struct {
-	Key   field `json:"key"`
-	Value field `json:"value"`
-}
-
-// field is the beginning of a key or a value.
-type field struct {
-	Data []byte `json:"data"` // nil is null
-	Size int    `json:"size"`
-}
-
-func (p pair) cut() bool { return len(p.Key.Data) < p.Key.Size || len(p.Value.Data) < p.Value.Size }
 
 // printer prints records as gregor consume does.
 type printer struct {
@@ -44,12 +20,12 @@ type printer struct {
 	cut     int // records that were not printed in full
 }
 
-func (p *printer) print(records []record) error {
+func (p *printer) print(records []protocol.Record) error {
 	asJSON := p.session.Format == terminal.JSON
 	var pending []*kgo.Record
 	for _, r := range records {
 		pending = append(pending, p.convert(r))
-		cut := r.cut() || asJSON && (len(r.Headers) < r.HeaderCount || slices.ContainsFunc(r.Headers, pair.cut))
+		cut := r.Key.Cut() || r.Value.Cut() || asJSON && r.HeadersCut()
 		tombstone := r.Value.Data == nil && !asJSON // in text, it looks like an empty value
 		if !cut && !tombstone {
 			continue
@@ -70,7 +46,7 @@ func (p *printer) print(records []record) error {
 	return p.writer.Write(pending)
 }
 
-func (p *printer) convert(r record) *kgo.Record {
+func (p *printer) convert(r protocol.Record) *kgo.Record {
 	out := &kgo.Record{Topic: p.topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key.Data, Value: r.Value.Data}
 	if r.Timestamp >= 0 {
 		out.Timestamp = time.UnixMilli(r.Timestamp)

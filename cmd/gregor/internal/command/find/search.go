@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -26,62 +27,13 @@ const (
 	notJSONWarning = "some values are not JSON objects or arrays, and were not searched for fields"
 )
 
-// query asks for a step of a search.
-type query struct {
-	Topic       string    `json:"topic"`
-	Partition   *int32    `json:"partition"`
-	Uncommitted bool      `json:"uncommitted"`
-	Cut         int       `json:"cut"`
-	Key         []byte    `json:"key"`
-	Filter      filter    `json:"filter,omitzero"`
-	Since       time.Time `json:"since,omitzero"`
-	Latest      bool      `json:"latest"`
-	Limit       int       `json:"limit"`
-	After       string    `json:"after"`
-}
-
-// filter is the conditions other than the key. The brokers parse them.
-type filter struct {
-	Texts      [][]byte `json:"texts"`
-	IgnoreCase bool     `json:"ignore_case"`
-	Fields     [][]byte `json:"fields"`
-	Headers    [][]byte `json:"headers"`
-}
-
-// IsZero reports whether there are no conditions.
-func (f filter) IsZero() bool { return len(f.Texts)+len(f.Fields)+len(f.Headers) == 0 }
-
-// question returns the name under which q is sent. A broker that would ignore a filter refuses the second name.
-func (q query) question() string {
-	if q.Filter.IsZero() {
-		return "records.search"
-	}
-	return "records.search.filtered"
-}
-
-// found is the result of a step.
-type found struct {
-	Records     []record          `json:"items"`
-	Complete    bool              `json:"complete"`
-	Next        string            `json:"next"`
-	Total       int64             `json:"total_offsets,string"`
-	Remaining   int64             `json:"remaining_offsets,string"`
-	Held        int64             `json:"held_offsets,string"`
-	NotJSON     bool              `json:"not_json"`
-	Silent      []question.Silent `json:"silent_brokers"`
-	Unavailable []struct {
-		Partition int32  `json:"partition"`
-		Detail    string `json:"detail"`
-	} `json:"unavailable_partitions"`
-}
-
 // errEnough ends a walk early.
 var errEnough = errors.New("enough records")
 
 // search is one run of the command.
 type search struct {
 	session *admin.Session
-	ask     func(context.Context, query) (found, error)
+	ask     func(context.Context, protocol.SearchQuery) (protocol.Found, error)
 	out     *printer
 	count   int64 // 0 for all
 
@@ -90,14 +42,14 @@ type search struct {
 	notJSON bool  // some values could not be searched for fields
 }
 
-func (s *search) run(ctx context.Context, q query) error {
+func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	if s.count > 0 {
 		q.Limit = int(min(s.count, stepRecords))
 	}
-	var latest []record
+	var latest []protocol.Record
 	var printed int64
 	step := q
-	err := s.walk(ctx, &step, func(records []record) error {
+	err := s.walk(ctx, &step, func(records []protocol.Record) error {
 		if q.Latest { // a later step may find a newer one
 			latest = records
 			return nil
@@ -142,12 +94,12 @@ func (s *search) run(ctx context.Context, q query) error {
 
 // none returns ErrNone, unless a match is among the records that open transactions hold back. A topic with busy
 // transactional producers nearly always has some of those.
-func (s *search) none(ctx context.Context, q query) error {
+func (s *search) none(ctx context.Context, q protocol.SearchQuery) error {
 	if s.held > 0 {
 		all := q
 		all.Uncommitted, all.Latest, all.Cut, all.Limit = true, false, 1, stepRecords
-		err := s.walk(ctx, &all, func(records []record) error {
-			if slices.ContainsFunc(records, func(r record) bool { return r.Transaction != "aborted" }) {
+		err := s.walk(ctx, &all, func(records []protocol.Record) error {
+			if slices.ContainsFunc(records, func(r protocol.Record) bool { return r.Transaction != "aborted" }) {
 				return errors.New("a matching record is held back by an open transaction; try again when that " +
 					"has ended, or see gregor explain txn")
 			}
@@ -170,7 +122,7 @@ func (s *search) none(ctx context.Context, q query) error {
 	switch {
 	case s.notJSON:
 		return noMatch("no JSON value matches" + scope + "; " + notJSONWarning)
-	case !q.Filter.IsZero():
+	case !q.Filter.Empty():
 		return noMatch("no record matches" + scope)
 	}
 	return fmt.Errorf("%w%s", ErrNone, scope)
@@ -179,7 +131,7 @@ func (s *search) none(ctx context.Context, q query) error {
 // walk takes steps until everything has been searched, and passes on the records of each step that has some. It waits
 // for partitions that are unavailable, as during a change of leader, until nothing has moved for --timeout. It
 // leaves in q.After the position behind the records that it has passed on.
-func (s *search) walk(ctx context.Context, q *query, each func([]record) error) error {
+func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]protocol.Record) error) error {
 	defer s.eraseBar()
 	for moved := time.Now(); ; {
 		f, err := s.ask(ctx, *q)
@@ -215,7 +167,7 @@ func (s *search) walk(ctx context.Context, q *query, each func([]record) error) 
 	}
 }
 
-func (s *search) incomplete(f found, busy error) error {
+func (s *search) incomplete(f protocol.Found, busy error) error {
 	if busy != nil {
 		return fmt.Errorf("the search is incomplete: %w", busy)
 	}
@@ -229,7 +181,7 @@ func (s *search) incomplete(f found, busy error) error {
 }
 
 // show draws the progress in thousandths, since the total changes as records come and go.
-func (s *search) show(f found) {
+func (s *search) show(f protocol.Found) {
 	if s.bar == nil {
 		s.bar = progress.New(s.session.Streams, "searching", progress.Share)
 	}

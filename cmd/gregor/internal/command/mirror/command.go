@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol"
 )
 
 const pollInterval = 200 * time.Millisecond
@@ -64,7 +65,7 @@ func (s *session) addSourceFlag(c *cobra.Command) {
 // ask puts one question to the cluster, within --timeout.
 func ask[Answer any](ctx context.Context, s *session, name string, parameters any) (Answer, error) {
 	return admin.Within(ctx, s.Session, func(ctx context.Context) (answer Answer, err error) {
-		_, err = question.Ask(ctx, s.Session, name, parameters, &answer)
+		_, err = question.Ask(ctx, s.Session, protocol.Question[any, Answer](name), parameters, &answer)
 		if errors.Is(err, question.ErrNotGregor) {
 			err = fmt.Errorf("%w; -b must name the gregor that holds the copy, not the source", err)
 		}

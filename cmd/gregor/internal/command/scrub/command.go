@@ -19,19 +19,12 @@ import (
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
-
-// selection is what the brokers are asked to check.
-type selection struct {
-	ID             string `json:"id"`
-	Topic          string `json:"topic"`
-	Partition      *int32 `json:"partition"`
-	BytesPerSecond int64  `json:"bytes_per_second"`
-}
 
 type scrubbing struct {
 	*admin.Session
-	what   selection
+	what   protocol.ScrubRequest
 	broker *int32
 	rate   string
 }
@@ -172,7 +165,7 @@ func (o *scrubbing) await(ctx context.Context, id int32, registered bool, update
 		now := brokerResult{Broker: id, err: errors.New("it is not registered in the cluster")}
 		if registered {
 			_, now.err = admin.Within(ctx, o.Session, func(ctx context.Context) (struct{}, error) {
-				return struct{}{}, question.AskBroker(ctx, o.Client.Broker(int(id)), "scrub.check", o.what, &now)
+				return struct{}{}, question.AskBroker(ctx, o.Client.Broker(int(id)), protocol.Scrub, o.what, &now.ScrubResult)
 			})
 		}
 		if errors.Is(now.err, question.ErrNotGregor) {
@@ -180,7 +173,7 @@ func (o *scrubbing) await(ctx context.Context, id int32, registered bool, update
 		} else if now.err != nil {
 			now.Error = now.err.Error()
 		}
-		now.Findings, now.Failures = append([]finding{}, now.Findings...), append([]string{}, now.Failures...)
+		now.Findings, now.Failures = append([]protocol.ScrubFinding{}, now.Findings...), append([]string{}, now.Failures...)
 		if update(now); now.Done || now.err != nil {
 			return
 		}

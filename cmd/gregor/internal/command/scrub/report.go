@@ -9,6 +9,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
 
 type report struct {
@@ -16,35 +17,11 @@ type report struct {
 }
 
 type brokerResult struct {
-	Broker     int32     `json:"broker"`
-	Done       bool      `json:"done"`
-	TotalBytes int64     `json:"total_bytes"`
-	Bytes      int64     `json:"bytes"`
-	Replicas   int       `json:"replicas"`
-	Segments   int       `json:"segments"`
-	Reindexed  int       `json:"reindexed"`
-	Repaired   int       `json:"repaired"`
-	Damaged    int       `json:"damaged"`
-	Findings   []finding `json:"findings"`
-	Failures   []string  `json:"failures"`
-	Error      string    `json:"error,omitempty"` // why the broker has checked nothing, or not all
+	Broker int32 `json:"broker"`
+	protocol.ScrubResult
+	Error string `json:"error,omitempty"` // why the broker has checked nothing, or not all
 
 	err error
-}
-
-type finding struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	File        string `json:"file"`
-	Position    int64  `json:"position"`
-	Bytes       int64  `json:"bytes"`
-	FirstOffset int64  `json:"first_offset"`
-	LastOffset  int64  `json:"last_offset"`
-	Error       string `json:"error"`
-	Repaired    bool   `json:"repaired"`
-	Source      *int32 `json:"source,omitempty"`
-	Reason      string `json:"reason,omitempty"`
-	Fix         string `json:"fix,omitempty"`
 }
 
 // isRefusal reports whether err needs no table, if all brokers give it.

@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/command/configs"
+	"gregor/internal/protocol"
 )
 
 // tiering is what a topic has in the remote store.
@@ -24,12 +25,13 @@ func loadTiering(ctx context.Context, s *admin.Session, topic string, settings [
 	}) {
 		return tiering{}
 	}
-	var answer struct {
-		Text string `json:"text"`
-	}
-	raw, err := question.Ask(ctx, s, "topics.tiering", map[string]string{"name": topic}, &answer)
+	var answer *protocol.Tiering
+	raw, err := question.Ask(ctx, s, protocol.DescribeTiering, protocol.Subject{Name: topic}, &answer)
 	if err != nil && !errors.Is(err, question.ErrNotGregor) {
 		s.Warnf("the size in the remote store is unknown: %v", s.Connection.Explain(err))
+	}
+	if answer == nil {
+		return tiering{Remote: raw}
 	}
 	return tiering{raw, answer.Text}
 }

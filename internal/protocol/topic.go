@@ -1,44 +1,33 @@
-package topicview
+package protocol
 
-import (
-	"time"
+import "time"
 
-	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/txnview"
-	"gregor/broker/internal/storage/maintenance"
-	"gregor/log"
+const (
+	// ExplainTopic asks any broker about one partition of a topic, or about its largest partitions.
+	ExplainTopic Question[Subject, TopicExplanation] = "explain.topic"
+	// DescribeTiering asks any broker what a topic has in the remote store. The answer is nil unless it is tiered.
+	DescribeTiering Question[Subject, *Tiering] = "topics.tiering"
 )
 
-// Question is Explain for clients, who may put it to any broker.
-const Question = relay.Question[Query, Explanation]("explain.topic")
-
-// Query names what to explain.
-type Query struct {
-	Name      string `json:"name"`
-	Partition *int32 `json:"partition,omitempty"` // nil for the MaxExplained largest
+// Tiering is the part of the answer to DescribeTiering that commands read. They pass on the rest as it is.
+type Tiering struct {
+	Text string `json:"text"`
 }
 
-// The limits of an explanation.
-const (
-	MaxExplained = 16 // partitions
-	// MaxSegments is the number of segments that are listed one by one. It is shared among the partitions of a leader.
-	MaxSegments = 200
-)
-
-// Explanation says why the segments of a topic are still there and when they will go, if nothing more is written.
-type Explanation struct {
+// TopicExplanation says why the segments of a topic are still there and when they will go, if nothing more is written.
+type TopicExplanation struct {
 	Topic      string          `json:"topic"`
 	Summary    []string        `json:"summary"`
 	Partitions []PartitionPlan `json:"partitions"`
-	// Omitted is the partitions beyond MaxExplained.
-	Omitted Omitted `json:"omitted"`
+	// Omitted is the smaller partitions of a topic that has many.
+	Omitted OmittedPartitions `json:"omitted"`
 	// Transactions hold back the read_committed consumers of the topic.
-	Transactions []txnview.Transaction `json:"transactions"`
-	Silent       []relay.Unreachable   `json:"silent_brokers"`
+	Transactions []Transaction `json:"transactions"`
+	Silent       []Unreachable `json:"silent_brokers"`
 }
 
-// Omitted sums up partitions that are not explained.
-type Omitted struct {
+// OmittedPartitions sums up partitions that are not explained.
+type OmittedPartitions struct {
 	Partitions int   `json:"partitions"`
 	Bytes      int64 `json:"size_bytes"`
 }
@@ -62,10 +51,10 @@ type PartitionPlan struct {
 
 // Compaction is the state of a compacted partition.
 type Compaction struct {
-	State      maintenance.CompactionState `json:"state"`
-	FirstDirty int64                       `json:"first_dirty_offset,string"`
-	DirtyBytes int64                       `json:"dirty_bytes"`
-	DirtyRatio float64                     `json:"dirty_ratio"`
+	State      string  `json:"state"`
+	FirstDirty int64   `json:"first_dirty_offset,string"`
+	DirtyBytes int64   `json:"dirty_bytes"`
+	DirtyRatio float64 `json:"dirty_ratio"`
 }
 
 // Segment is one segment, or the sum of those that are not listed.
@@ -77,7 +66,7 @@ type Segment struct {
 	Newest time.Time `json:"newest_timestamp,omitzero"`
 	Active bool      `json:"active"`
 	// Reason is the verdict of retention. It is empty if Count is above 1.
-	Reason log.Verdict `json:"reason,omitempty"`
+	Reason string `json:"reason,omitempty"`
 	// Due reports that the next retention check deletes it. If not, ExpiresAt is when retention.ms lets it go, if ever.
 	Due       bool      `json:"due"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`

@@ -1,0 +1,79 @@
+package protocol
+
+import "time"
+
+// Both questions ask any broker for one step of a search. A broker that would ignore a filter does not know the second.
+const (
+	Search         Question[SearchQuery, Found] = "records.search"
+	SearchFiltered Question[SearchQuery, Found] = "records.search.filtered"
+)
+
+// SearchQuery asks for the records that have a key and meet a filter. With a filter, a nil Key stands for any key.
+// Otherwise null keys are never found.
+type SearchQuery struct {
+	Source
+	Key    []byte    `json:"key"`
+	Filter Filter    `json:"filter,omitzero"`
+	Since  time.Time `json:"since,omitzero"`
+	// Latest asks only for the last matching record; if several partitions have one, for the newest of those.
+	// A step then returns a record only if it is newer than what earlier steps have returned.
+	Latest bool   `json:"latest"`
+	Limit  int    `json:"limit"`
+	After  string `json:"after"` // Found.Next of the step before
+}
+
+// Source is what is read, and how much of each record.
+type Source struct {
+	Topic       string `json:"topic"`
+	Partition   *int32 `json:"partition"` // nil is all
+	Uncommitted bool   `json:"uncommitted"`
+	// Cut is the number of bytes that are kept of a key, of a value, and of all headers of a record together.
+	Cut int `json:"cut"`
+	// PageBytes limits what is kept of all records of a page or a step of a search; 0 is the broker's limit.
+	PageBytes int `json:"page_bytes"`
+	// Decode adds the JSON of keys and values that have a schema.
+	Decode bool `json:"decode"`
+}
+
+// Found is the result of one step of a search.
+type Found struct {
+	Gaps
+	Records []Record `json:"items"`
+	// Complete reports whether every partition has been searched to its start, by this step and those before it.
+	Complete bool   `json:"complete"`
+	Next     string `json:"next"` // empty if Complete
+	Summary  string `json:"summary"`
+	// Total is the number of offsets to search in the available partitions, and Remaining how many of them are left.
+	Total      int64 `json:"total_offsets,string"`
+	Remaining  int64 `json:"remaining_offsets,string"`
+	Held       int64 `json:"held_offsets,string"` // not searched, because transactions are open
+	Bytes      int64 `json:"scanned_bytes"`       // by this step
+	Partitions int   `json:"partitions"`          // of the topic
+	// NotJSON reports that this step or one before it could not look for fields in a value.
+	NotJSON bool `json:"not_json,omitempty"`
+}
+
+// Gaps names what could not be read. Its lists are never nil.
+type Gaps struct {
+	Unavailable []Unavailable `json:"unavailable_partitions"`
+	Silent      []Unreachable `json:"silent_brokers"`
+}
+
+// Unavailable is a partition that could not be read, or not to the end of the step.
+type Unavailable struct {
+	Partition int32  `json:"partition"`
+	Error     string `json:"error"` // Kafka's name for it
+	Detail    string `json:"detail"`
+}
+
+// Filter is the conditions as a user writes them. A record must meet all of them. They are bytes, because a string
+// that is not UTF-8 would be changed on its way between brokers.
+type Filter struct {
+	Texts      [][]byte `json:"texts,omitempty"`       // each is part of the value
+	IgnoreCase bool     `json:"ignore_case,omitempty"` // of Texts
+	Fields     [][]byte `json:"fields,omitempty"`      // PATH or PATH=VALUE
+	Headers    [][]byte `json:"headers,omitempty"`     // NAME, NAME=VALUE or "NAME: VALUE"
+}
+
+// Empty reports whether every record meets the filter.
+func (f Filter) Empty() bool { return len(f.Texts)+len(f.Fields)+len(f.Headers) == 0 }

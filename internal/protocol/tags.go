@@ -1,0 +1,60 @@
+package protocol
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+// Apache Kafka numbers its tagged fields from 0, and ignores these. A number has to be unique only within one message.
+
+// The tags of an ApiVersions response to another broker.
+const (
+	// ClockTag has the broker's clock in Unix milliseconds.
+	ClockTag = 0x6772
+	// StorageTag has the level and the cause of a storage fault, one byte each.
+	StorageTag = 0x6773
+	// ReplacedTag has the ids, four bytes each, of the brokers that cannot store records and no longer lead.
+	ReplacedTag = 0x6774
+	// ReachTag has, for each registered broker, its id in four bytes and one byte that is 1 if it is silent.
+	ReachTag = 0x6775
+)
+
+// The tags of OffsetForLeaderEpoch.
+const (
+	// PurgeTag has a replica.PurgeQuery in a partition of the request, and the reply in that of the response.
+	PurgeTag = 0x6770
+	// PrepareTag makes the request one to prepare a transfer of leadership.
+	PrepareTag = 0x6772
+	// SeedTag asks for a tierlog.Seed in a partition of the request, and has it in that of the response. Kafka's
+	// followers read the same from the remote store. The leader's own is sure to fit its log, also after an unclean
+	// election, and is available while the store is not.
+	SeedTag = 0x6774
+)
+
+// The tags of DescribeAcls. They need the same right as listing the ACLs, and the response has JSON under the same tag.
+const (
+	// ExplainACLTag turns the filter into a question. Its name, principal and operation are required; its host is not.
+	ExplainACLTag = 0x6772
+	// DenialsTag asks for the recent denials of one broker.
+	DenialsTag = 0x6773
+)
+
+// The tags of requests that have only one.
+const (
+	// LogEndTag makes ListOffsets return the end of any replica's log. Each partition of the response has its high
+	// watermark under the same tag, as an int64.
+	LogEndTag = 0x6772
+	// LeaderTag names the leader that ElectLeaders is to elect, as an int32. The response repeats it.
+	LeaderTag = 0x6772
+	// OriginTag tells the controller why a broker sends CreateTopics.
+	OriginTag = 0x6772
+	// AbortConditionTag limits a request that aborts a transaction to the one that the user saw; see package txnabort.
+	AbortConditionTag = 0x6772
+)
+
+// Tagged returns the value of a tag, or nil.
+func Tagged(tags *kmsg.Tags, tag uint32) (value []byte) {
+	tags.Each(func(t uint32, v []byte) {
+		if t == tag {
+			value = v
+		}
+	})
+	return value
+}

@@ -1,0 +1,79 @@
+package protocol
+
+import "time"
+
+// ExplainTxn asks any broker about a transactional id or, without one, about all transactions that hold something back.
+const ExplainTxn Question[Subject, TxnReport] = "explain.txn"
+
+// TxnReport is an explanation of transactions.
+type TxnReport struct {
+	Summary []string `json:"summary"`
+	// Transactions has the hanging ones first, and then the oldest.
+	Transactions []Transaction `json:"transactions"`
+	// Truncated reports that a broker leads more partitions that are held back than it lists.
+	Truncated bool          `json:"truncated"`
+	Silent    []Unreachable `json:"silent_brokers"`
+}
+
+// TxnStatus says what a transaction waits for.
+type TxnStatus string
+
+// The statuses of a transaction.
+const (
+	TxnOpen        TxnStatus = "open"        // its producer or its timeout will end it
+	TxnTwoPhase    TxnStatus = "two_phase"   // it waits for the decision of a two-phase commit (KIP-939)
+	TxnEnding      TxnStatus = "ending"      // it is decided, and the coordinator is writing its markers
+	TxnReplicating TxnStatus = "replicating" // its marker is in the log, but not yet below the high watermark
+	TxnHanging     TxnStatus = "hanging"     // no coordinator knows it, so it never ends by itself
+	TxnUnknown     TxnStatus = "unknown"     // a coordinator did not answer, its marker may be lost, or READ is denied
+	TxnIdle        TxnStatus = "idle"        // the transactional id has no transaction
+)
+
+// Transaction is a transaction and the partitions that it holds back. Unless a coordinator knows it, it has one.
+type Transaction struct {
+	// ID is empty if no coordinator knows the transaction, or if the user may not describe it.
+	ID     string    `json:"transactional_id,omitempty"`
+	Status TxnStatus `json:"status"`
+	// State is the coordinator's state under Kafka's name, such as Ongoing.
+	State string `json:"state,omitempty"`
+	// ProducerID, ProducerEpoch and Coordinator are -1 if they are not known.
+	ProducerID    int64  `json:"producer_id,string"`
+	ProducerEpoch int16  `json:"producer_epoch"`
+	Coordinator   int32  `json:"coordinator"`
+	ClientID      string `json:"client_id,omitempty"`
+	Address       string `json:"address,omitempty"`
+	// Since is when the transaction began. If no coordinator knows it, it is the timestamp of its latest record.
+	Since     time.Time `json:"since,omitzero"`
+	AgeMillis int64     `json:"age_ms"`
+	// AbortsAt is when the timeout aborts the transaction.
+	AbortsAt time.Time `json:"aborts_at,omitzero"`
+	// Waiting is the sum over Partitions.
+	Waiting    int64           `json:"records_waiting"`
+	Partitions []HeldPartition `json:"partitions"`
+	// Text says all of the above in two or three sentences.
+	Text string `json:"text"`
+	// Command aborts the transaction, and is quoted for a shell. It is empty if there is nothing to abort.
+	Command string `json:"command,omitempty"`
+}
+
+// Age returns how long ago Since was when the broker answered.
+func (t Transaction) Age() time.Duration { return time.Duration(t.AgeMillis) * time.Millisecond }
+
+// overdueAfter is the default transaction.timeout.ms of producers, within which ordinary transactions end.
+const overdueAfter = time.Minute
+
+// Overdue reports whether the transaction deserves a warning. Every transaction holds consumers back for a moment.
+func (t Transaction) Overdue() bool { return t.Status == TxnHanging || t.Age() >= overdueAfter }
+
+// HeldPartition is a partition whose last stable offset is below its high watermark.
+type HeldPartition struct {
+	Topic         string `json:"topic"`
+	Partition     int32  `json:"partition"`
+	Leader        int32  `json:"leader"`
+	LastStable    int64  `json:"last_stable_offset,string"`
+	HighWatermark int64  `json:"high_watermark,string"`
+	// Waiting counts the offsets between the two, including those of markers and of aborted records.
+	Waiting int64 `json:"records_waiting"`
+	// Later counts the other open transactions, one of which holds the partition back next.
+	Later int `json:"later_transactions"`
+}
