@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strconv"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
@@ -191,11 +192,7 @@ func (l *Log) writeEpochs(list epochList) error {
 
 // replaceFile writes a small file beside and renames it into place.
 func (l *Log) replaceFile(name string, content []byte) error {
-	path := filepath.Join(l.Dir(), name)
-	if err := writeFile(l.fs, path+".tmp", content); err != nil {
-		return err
-	}
-	return l.fs.Rename(path+".tmp", path)
+	return atomicfile.ReplaceHint(l.fs, filepath.Join(l.Dir(), name), content)
 }
 
 // writeFile makes a file with content; one that is there is left from a crash and goes.

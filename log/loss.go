@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/log/internal/atomicfile"
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/batch"
+	"gregor/log/vfs"
 )
 
 // damagedExt names the copy of bytes that recovery has removed although they were durable. Only an operator deletes it.
@@ -110,17 +112,11 @@ func (r *recovery) keepDamaged(content io.Reader) error {
 
 // copyAside durably creates a file in the log's directory.
 func (r *recovery) copyAside(name string, content io.Reader) error {
-	path := filepath.Join(r.Dir(), name)
-	out, err := r.fs.Create(path + ".tmp")
-	if err == nil {
-		_, err = io.Copy(io.NewOffsetWriter(out, 0), content)
-		err = errors.Join(err, out.Sync(), out.Close())
-	}
-	if err == nil {
-		err = r.fs.Rename(path+".tmp", path)
-	}
+	err := atomicfile.ReplaceWith(r.fs, filepath.Join(r.Dir(), name), func(out vfs.File) error {
+		_, err := io.Copy(io.NewOffsetWriter(out, 0), content)
+		return errors.Join(err, out.Sync())
+	})
 	if err != nil {
-		_ = r.fs.Remove(path + ".tmp") // else the next Open removes it
 		return fmt.Errorf("saving the bytes after offset %d before the segment is cut: %w", r.end, err)
 	}
 	return r.fs.SyncDir(r.Dir())

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/atomicfile"
 	"gregor/internal/syserr"
 	"gregor/internal/tierlog"
-	"gregor/log/internal/atomicfile"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )

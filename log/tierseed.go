@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/atomicfile"
 	"gregor/internal/tierlog"
-	"gregor/log/internal/atomicfile"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -54,7 +55,7 @@ func format(fsys vfs.FS, dir string, w *Wanted) error {
 		"partition.metadata":      []byte("version: 0\ntopic_id: " + base64.RawURLEncoding.EncodeToString(id[:])),
 		"leader-epoch-checkpoint": fmt.Appendf(nil, "0\n1\n%d 0\n", firstEpoch),
 	} {
-		if err := writeFile(fsys, filepath.Join(tmp, name), content); err != nil {
+		if err := atomicfile.WriteSynced(fsys, filepath.Join(tmp, name), content); err != nil {
 			return err
 		}
 	}
@@ -150,10 +151,7 @@ func appendSegment(fsys vfs.FS, dir string, st *State, records [][]byte, nowMs i
 		}
 	}
 	name := filepath.Join(dir, segmentName(st.End))
-	if err := writeFile(fsys, name+".tmp", content); err != nil {
-		return err
-	}
-	if err := fsys.Rename(name+".tmp", name); err != nil {
+	if err := atomicfile.Replace(fsys, name, content); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)
@@ -172,22 +170,6 @@ func cutTail(fsys vfs.FS, dir string, st *State) error {
 	if err == nil {
 		err = f.Truncate(size - st.Torn)
 	}
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-// writeFile makes a synced file in place of any of that name.
-func writeFile(fsys vfs.FS, name string, content []byte) error {
-	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := fsys.Create(name)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(content, 0)
 	if err == nil {
 		err = f.Sync()
 	}

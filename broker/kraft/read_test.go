@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 )
@@ -105,7 +106,7 @@ func copyFrom(t testing.TB, from string, cut int64) vfs.FS {
 
 func put(t testing.TB, fsys vfs.FS, name string, b []byte) {
 	t.Helper()
-	if err := writeFile(fsys, name, b); err != nil {
+	if err := atomicfile.WriteSynced(fsys, name, b); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"gregor/log/internal/atomicfile"
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"gregor/internal/atomicfile"
 	"gregor/log"
 	"gregor/log/commit"
-	"gregor/log/internal/atomicfile"
 	"gregor/log/vfs"
 )
 

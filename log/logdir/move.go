@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/atomicfile"
 	"gregor/log"
-	"gregor/log/internal/atomicfile"
 )
 
 // Moves between directories (AlterReplicaLogDirs). The copy grows in a directory with the suffix -future while the log goes on; when it has caught up

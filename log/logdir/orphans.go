@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/log/internal/atomicfile"
+	"gregor/internal/atomicfile"
 	"gregor/log/internal/commitlog"
 )
 

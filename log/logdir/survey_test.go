@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/log/internal/atomicfile"
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs/crashfs"
 )
 

@@ -13,15 +13,16 @@ func mayImport() map[string][]string {
 		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/backoff", "internal/budget", "internal/deferred"},
 		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/openfile", "internal/recordhook", "internal/syserr",
-			"internal/pacing", "internal/tierlog"},
+			"internal/atomicfile", "internal/pacing", "internal/tierlog"},
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
 		"internal/clientauth":  {"internal/oauthclient"},
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
 
-		"internal/protocol": {"internal/placement", "internal/problem"},
-		"internal/txnabort": {"internal/protocol"},
+		"internal/atomicfile": {"log/vfs"},
+		"internal/protocol":   {"internal/placement", "internal/problem"},
+		"internal/txnabort":   {"internal/protocol"},
 
 		"internal/schema": {"internal/schema"},
 		// KAFKA_OPTS may name the JAAS file and krb5.conf.
@@ -33,7 +34,7 @@ func mayImport() map[string][]string {
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
-		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
+		"broker/kraft": {"broker/", "internal/atomicfile", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
 
 		"cmd":        {"broker", "internal/units", commandAreas},

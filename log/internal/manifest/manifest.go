@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"gregor/log/internal/atomicfile"
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 

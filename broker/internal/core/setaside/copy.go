@@ -11,6 +11,7 @@ import (
 	"slices"
 	"syscall"
 
+	"gregor/internal/atomicfile"
 	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -110,15 +111,11 @@ func writeFile(fsys vfs.FS, path string, content *io.SectionReader) error {
 	if usage, err := fsys.Usage(dir); err == nil && int64(usage.Free/2) < content.Size() {
 		return &fs.PathError{Op: "write", Path: path, Err: syscall.ENOSPC}
 	}
-	out, err := fsys.Create(temporary)
+	err := atomicfile.ReplaceWith(fsys, path, func(out vfs.File) error {
+		_, err := io.CopyN(io.NewOffsetWriter(out, 0), content, content.Size())
+		return errors.Join(err, out.Sync())
+	})
 	if err != nil {
-		return err
-	}
-	_, err = io.CopyN(io.NewOffsetWriter(out, 0), content, content.Size())
-	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
-		return errors.Join(err, fsys.Remove(temporary))
-	}
-	if err := fsys.Rename(temporary, path); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/stamp"
+	"gregor/internal/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -193,20 +194,7 @@ func (f *file[E]) write(dirs *logdir.Set, entries map[string]E) error {
 }
 
 func (f *file[E]) replace(dir string, data []byte) error {
-	path := filepath.Join(dir, f.name)
-	temporary := path + ".tmp"
-	if err := f.fs.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	out, err := f.fs.Create(temporary)
-	if err != nil {
-		return err
-	}
-	_, err = out.WriteAt(data, 0)
-	if err = cmp.Or(err, out.Sync(), out.Close()); err != nil {
-		return err
-	}
-	if err := f.fs.Rename(temporary, path); err != nil {
+	if err := atomicfile.Replace(f.fs, filepath.Join(dir, f.name), data); err != nil {
 		return err
 	}
 	return f.fs.SyncDir(dir)

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/atomicfile"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -252,19 +252,7 @@ func writeStamp(fsys vfs.FS, dir string, s stamp) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, runFile)
-	if err := fsys.Remove(path + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := fsys.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(data, 0)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("writing %s.tmp: %w", path, err)
-	}
-	if err := fsys.Rename(path+".tmp", path); err != nil {
+	if err := atomicfile.Replace(fsys, filepath.Join(dir, runFile), data); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

@@ -3,12 +3,11 @@ package scrub
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -93,16 +92,5 @@ func writeProgress(fsys vfs.FS, path string, p progress) error {
 	if err != nil {
 		return err
 	}
-	if err := fsys.Remove(path + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	file, err := fsys.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteAt(data, 0)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	return fsys.Rename(path+".tmp", path)
+	return atomicfile.ReplaceHint(fsys, path, data)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/logdir"
 )
 
@@ -100,17 +101,9 @@ func (ds *Dirs) write(dir string, s state) error {
 		return err
 	}
 	name := filepath.Join(dir, FileName)
-	unfinished := name + ".tmp"
-	if err := errors.Join(ds.fs.RemoveAll(name), ds.fs.RemoveAll(unfinished)); err != nil {
+	if err := ds.fs.RemoveAll(name); err != nil {
 		return err
 	}
-	f, err := ds.fs.Create(unfinished)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(content, 0)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = ds.fs.Rename(unfinished, name)
-	}
+	err = atomicfile.Replace(ds.fs, name, content)
 	return errors.Join(err, ds.fs.SyncDir(dir))
 }
