@@ -4,7 +4,7 @@
 //	objectstore  the interface of a store
 //	bucket       the stores: a folder, and S3
 //	owner        keeps two clusters from sharing a store
-//	layout       the names and formats of a segment's objects
+//	layout       the names and formats of a segment's objects; layout/layouttest stores them in tests
 //	segments     the records of remote segments, and each replica's view of them
 //	metastore    keeps those records in __remote_log_metadata
 //	plan         decides what to copy, expire and delete

@@ -1,12 +1,12 @@
 package restore
 
 import (
-	"bytes"
 	"errors"
 	"testing"
 
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -39,7 +39,7 @@ func TestTwoHistoriesInOneEpoch(t *testing.T) {
 					w.Append(1, nil, []byte{v})
 					data, _ = w.Finish(data) // nothing is compressed
 				}
-				errUpload := layout.Upload(t.Context(), store, s, bytes.NewReader(data), int64(len(data)), layout.Indexes{})
+				errUpload := layouttest.Upload(t.Context(), store, s, data, layout.Indexes{})
 				m, err := layout.ReadManifest(t.Context(), store, s.Name)
 				if err := errors.Join(errUpload, err); err != nil {
 					t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/log"
@@ -80,7 +81,7 @@ func TestForgottenSegmentsOfTwoHistoriesAreNotMixed(t *testing.T) {
 	other.Segment.ID[0]++
 	other.Segment.EndOffset = 0
 	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "other", 1))
-	err = layout.Upload(t.Context(), store, other.Segment, bytes.NewReader(records), int64(len(records)), layout.Indexes{})
+	err = layouttest.Upload(t.Context(), store, other.Segment, records, layout.Indexes{})
 	brokertest.Must(t, err)
 
 	b = forgetSegments(b, store)

@@ -37,7 +37,8 @@ func example(t testing.TB) (*memstore.Store, Segment, Indexes) {
 	store := memstore.New()
 	s := Segment{Name{"my.orders-eu", [16]byte{0xfb}, 7, 300, [16]byte{0xfc}}, 399, 5, 1, 6, map[int32]int64{4: 300}}
 	x := Indexes{Offset: []byte("12"), Timestamp: []byte("345"), LeaderEpoch: []byte("6789")}
-	must(t, Upload(t.Context(), store, s, strings.NewReader(storedLog), int64(len(storedLog)), x))
+	must(t, objectstore.PutBytes(t.Context(), store, s.Log(), []byte(storedLog)))
+	must(t, Complete(t.Context(), store, s, int64(len(storedLog)), x))
 	return store, s, x
 }
 

@@ -2,20 +2,12 @@ package layout
 
 import (
 	"context"
-	"io"
 
 	"gregor/broker/internal/tiered/objectstore"
 )
 
-// Upload stores a segment of size bytes. The manifest goes last, so a segment that has one is complete.
-func Upload(ctx context.Context, store objectstore.Store, s Segment, log io.Reader, size int64, indexes Indexes) error {
-	if err := store.Put(ctx, s.Log(), log, size); err != nil {
-		return err
-	}
-	return Complete(ctx, store, s, size, indexes)
-}
-
-// Complete stores the indexes and the manifest of a segment whose log object is stored.
+// Complete stores the indexes and the manifest of a segment whose log object is stored. The manifest goes last, so a
+// segment that has one is complete.
 func Complete(ctx context.Context, store objectstore.Store, s Segment, size int64, indexes Indexes) error {
 	joined, ranges := indexes.join()
 	if err := ranges.check(); err != nil { // never store what ReadManifest would refuse

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -131,7 +132,7 @@ func (f *fixture) upload(segments int, valueSizes []int, edit func(*layout.Index
 		}
 		p.segments = append(p.segments, named(p.Partition, s))
 		described := layout.Segment{Name: named(p.Partition, s).name, EndOffset: s.End - 1}
-		f.must(layout.Upload(f.t.Context(), f.store, described, bytes.NewReader(data), s.Size, indexes))
+		f.must(layouttest.Upload(f.t.Context(), f.store, described, data, indexes))
 	}
 	return p
 }

@@ -1,0 +1,2 @@
+// Package layouttest puts segments into a store for tests.
+package layouttest
