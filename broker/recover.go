@@ -5,10 +5,22 @@ import (
 	"io"
 
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/restore"
 )
 
 // Recover makes a stopped node the only voter of a cluster whose majority is lost for good (gregor cluster recover).
 // It writes to out what may be lost and calls confirm. If that returns an error, so does Recover, and nothing changes.
 func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func() error) error {
 	return offline.Tools(*m).Recover(ctx, out, confirm)
+}
+
+// RestoreOptions has the flags of gregor restore as the fields Force, AcceptMissing, IgnoreLogStart, NoRetention and
+// NodeIDs, and an optional Progress function. The zero value is the most careful.
+type RestoreOptions = restore.Options
+
+// Restore fills an empty data directory from the bucket that gregor.remote.url names, and takes that bucket over
+// (gregor restore). It writes to out what it would restore and calls confirm. If that returns an error, so does
+// Restore, and nothing changes. After an interruption, call it again.
+func (m *MetadataTools) Restore(ctx context.Context, options RestoreOptions, out io.Writer, confirm func() error) error {
+	return offline.Tools(*m).Restore(ctx, options, out, confirm)
 }

@@ -18,3 +18,18 @@ func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
 	_, err := New(Config{Layers: m.Layers})
 	return securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, Refusal: err, View: view, Empty: offline.EmptyTree{}})
 }
+
+// ConfigReport is the result of CheckConfig. It holds no secret.
+type ConfigReport struct {
+	Errors   []string // why the broker would not start, or could not use its remote store
+	Warnings []string // probable mistakes
+	Notes    []string // settings without effect, and other remarks
+}
+
+// CheckConfig checks the settings and the files that they name (gregor config check). It opens no data directory, so
+// the broker may be running, and it connects only to the remote store.
+func (m *MetadataTools) CheckConfig(ctx context.Context) ConfigReport {
+	_, err := New(Config{Layers: m.Layers})
+	r := securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, Refusal: err, OnlyFiles: true})
+	return ConfigReport{Errors: r.Errors, Warnings: r.Warnings, Notes: r.Notes}
+}

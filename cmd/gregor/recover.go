@@ -42,7 +42,9 @@ If the lost nodes can come back with their data, start them instead.`,
 		if err != nil {
 			return err
 		}
-		return consent.recover(c.Context(), s, tools, "Recover the cluster from this node?")
+		return consent.run(s, "Recover the cluster from this node?", func(confirm func() error) error {
+			return tools.Recover(c.Context(), s.out, confirm)
+		})
 	}
 	settings.AddFlags(c)
 	c.Flag("zookeeper").Hidden = true
@@ -53,13 +55,15 @@ If the lost nodes can come back with their data, start them instead.`,
 func restoreCommand(s streams) *cobra.Command {
 	var consent recoveryConsent
 	settings := &brokerSettings{streams: s}
-	c := restore.Command(s.terminal(), func(ctx context.Context, given config.Layer) error {
+	c := restore.Command(s.terminal(), func(ctx context.Context, given config.Layer, o broker.RestoreOptions) error {
 		tools, err := settings.Tools()
 		if err != nil {
 			return err
 		}
 		tools.Layers = append([]config.Layer{given}, tools.Layers...)
-		return consent.recover(ctx, s, tools, "Take over the bucket and restore this?")
+		return consent.run(s, "Take over the bucket and restore this?", func(confirm func() error) error {
+			return tools.Restore(ctx, o, s.out, confirm)
+		})
 	})
 	settings.AddFlags(c)
 	c.Flag("zookeeper").Hidden = true
@@ -78,9 +82,9 @@ func (r *recoveryConsent) addFlags(c *cobra.Command, dryRunUsage string) {
 	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for confirmation")
 }
 
-func (r *recoveryConsent) recover(ctx context.Context, s streams, tools *broker.MetadataTools, question string) error {
+func (r *recoveryConsent) run(s streams, question string, change func(confirm func() error) error) error {
 	t, errDryRun := s.terminal(), errors.New("dry run")
-	err := tools.Recover(ctx, s.out, func() error {
+	err := change(func() error {
 		switch {
 		case r.dryRun:
 			return errDryRun

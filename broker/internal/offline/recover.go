@@ -11,19 +11,15 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/internal/restoreapi"
 	"gregor/log/vfs"
 )
 
 // Recover makes a stopped node the only voter of its cluster. It writes to out what may be lost, and goes on only if
-// confirm returns nil. If ctx asks for a restore from a bucket, it does that instead.
+// confirm returns nil.
 func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error) error {
 	conf, err := t.settings()
 	if err != nil {
 		return err
-	}
-	if request, ok := restoreapi.From(ctx); ok {
-		return restore.Run(ctx, restore.Config{Request: request, Settings: conf, Logger: t.Logger, Out: out, Confirm: confirm})
 	}
 	fsys, dirs := vfs.OS(), metadatadir.SearchPath(conf)
 	dir, err := store.Find(dirs...)
@@ -57,4 +53,13 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 	_, err = fmt.Fprintf(out, "This node is now the only voter. Its old metadata is kept in %s. Next:\n%s",
 		aside, plan.NextSteps())
 	return err
+}
+
+// Restore fills an empty data directory from the bucket that the settings name. It uses out and confirm like Recover.
+func (t Tools) Restore(ctx context.Context, options restore.Options, out io.Writer, confirm func() error) error {
+	conf, err := t.settings()
+	if err != nil {
+		return err
+	}
+	return restore.Run(ctx, restore.Config{Options: options, Settings: conf, Logger: t.Logger, Out: out, Confirm: confirm})
 }

@@ -81,7 +81,7 @@ func (s *site) config(dir string, more ...string) restore.Config {
 	s.must(err)
 	s.report.Reset()
 	c := restore.Config{Settings: settings, Out: &s.report, Confirm: func() error { return nil }}
-	c.Force, c.Progress = true, func(string, int, int) {}
+	c.Force = true
 	return c
 }
 

@@ -18,12 +18,28 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/restoreapi"
 )
 
-// Config is what a restore needs. Only Logger may be nil.
+// Options are the choices of a restore. The zero value is the most careful.
+type Options struct {
+	// Force takes the bucket from a cluster that may still run.
+	Force bool
+	// AcceptMissing goes on although segments are missing from the bucket.
+	AcceptMissing bool
+	// IgnoreLogStart also restores the records below the log starts of the backup.
+	IgnoreLogStart bool
+	// NoRetention turns off the retention of all tiered topics.
+	NoRetention bool
+	// NodeIDs are those of the new cluster. Without them, the nodes are numbered from 1.
+	NodeIDs []int32
+	// Progress is told how much of a step is done, one call at a time. A step that succeeds ends with done == total.
+	// It may be nil.
+	Progress func(step string, done, total int)
+}
+
+// Config is what a restore needs. Only Logger and Progress may be nil.
 type Config struct {
-	restoreapi.Request
+	Options
 	// Settings are those of the new broker.
 	Settings *config.Server
 	Logger   *slog.Logger
@@ -59,6 +75,9 @@ func Run(ctx context.Context, c Config) error {
 
 func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	testhook.Visit(ctx, &store)
+	if c.Progress == nil {
+		c.Progress = func(string, int, int) {}
+	}
 	r := &restorer{Config: c, store: store, manifests: map[layout.Name]*layout.Manifest{}}
 	if r.nodes, err = findNodes(ctx, c.Settings, c.NodeIDs); err != nil {
 		return err

@@ -21,7 +21,6 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
-	"gregor/internal/checkscope"
 	"gregor/log/logdir"
 )
 
@@ -31,6 +30,9 @@ type Input struct {
 	Layers []config.Layer
 	// Refusal is the error of broker.New for these layers, if it has one.
 	Refusal error
+	// OnlyFiles limits the check to the settings, their files and the remote store, and the report to what a start would
+	// refuse or log. View and Empty are then not used.
+	OnlyFiles bool
 	// View calls its argument with the broker's metadata, or with an empty tree if it has never started.
 	View func(func(meta.Tree) error) error
 	// Empty is a tree without nodes. It stands in for metadata that cannot be read.
@@ -54,15 +56,14 @@ type checker struct {
 func Run(ctx context.Context, in Input) Report {
 	c := &checker{Report: Report{Listeners: []Listener{}, Errors: []string{}, Warnings: []string{}, Notes: []string{}}}
 	conf, notes, err := config.NewServer(in.Layers...)
-	onlyFiles := checkscope.IsOnlyFiles(ctx)
-	c.checkNotes(notes, onlyFiles)
+	c.checkNotes(notes, in.OnlyFiles)
 	if c.fail(cmp.Or(err, in.Refusal)); err != nil {
 		return c.Report
 	}
 	c.conf, c.logger = conf, slog.New(warningLog{&c.Report})
 	c.logins = sasl.NewSet(c.logger, time.Now)
 	defer c.logins.Close()
-	if onlyFiles {
+	if in.OnlyFiles {
 		c.checkOnlyFiles()
 		c.checkRemoteStore(ctx)
 		return c.Report

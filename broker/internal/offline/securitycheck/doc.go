@@ -2,7 +2,7 @@
 // may start: it runs the checks of packages config, tlsconfig, sasl and authorizer, and reports their errors and
 // warnings. It adds only advice that no start depends on, such as the permissions of files.
 //
-// Package checkscope limits it to the settings and their files, for gregor config check.
+// Input.OnlyFiles limits it to the settings and their files, for gregor config check.
 //
 // It binds no port and writes no metadata. It has no locks and leaves no goroutines.
 package securitycheck

@@ -7,8 +7,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"gregor/internal/checkscope"
 )
 
 func TestRemoteStore(t *testing.T) {
@@ -20,7 +18,11 @@ func TestRemoteStore(t *testing.T) {
 		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", strings.Split(r.URL.Path, "/")[2]) // the prefix
 	}))
 	defer server.Close()
-	check := func(settings ...string) Report { return Run(checkscope.OnlyFiles(t.Context()), input(t, settings...)) }
+	check := func(settings ...string) Report {
+		in := input(t, settings...)
+		in.OnlyFiles = true
+		return Run(t.Context(), in)
+	}
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	dir := t.TempDir()

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/checkscope"
 )
 
 // Settings gathers a broker's settings from a file, the flags that it adds, and the environment.
@@ -66,7 +65,7 @@ func check(ctx context.Context, settings Settings, path string) verdict {
 	if err != nil {
 		return verdict{File: path, Errors: strings.Split(err.Error(), "\n"), Warnings: []string{}, Notes: []string{}}
 	}
-	r := (&broker.MetadataTools{Layers: layers}).CheckSecurity(checkscope.OnlyFiles(ctx))
+	r := (&broker.MetadataTools{Layers: layers}).CheckConfig(ctx)
 	if slices.ContainsFunc(layers, func(l config.Layer) bool { return l.Origin == path && len(l.Values) == 0 }) {
 		r.Warnings = append(r.Warnings, "the file has no settings")
 	}

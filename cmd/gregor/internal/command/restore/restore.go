@@ -8,16 +8,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/restoreapi"
 )
 
-// Command returns the command without the flags for the broker's settings. run passes its context to
-// MetadataTools.Recover, with the given settings above the broker's.
-func Command(t terminal.Streams, run func(context.Context, config.Layer) error) *cobra.Command {
-	var request restoreapi.Request
+// Command returns the command without the flags for the broker's settings. run calls MetadataTools.Restore,
+// with the given settings above the broker's.
+func Command(t terminal.Streams, run func(context.Context, config.Layer, broker.RestoreOptions) error) *cobra.Command {
+	var options broker.RestoreOptions
 	c := &cobra.Command{
 		Use:   "restore [URL]",
 		Short: "Restore a lost broker or cluster from its bucket",
@@ -46,15 +46,15 @@ there. If the command is interrupted, run it again.`,
 		}
 		steps := &stepProgress{streams: t, printed: time.Now()}
 		defer steps.close()
-		request.Progress = steps.set
-		return run(restoreapi.With(c.Context(), request), given)
+		options.Progress = steps.set
+		return run(c.Context(), given, options)
 	}
 	f := c.Flags()
-	f.Int32SliceVar(&request.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
-	f.BoolVar(&request.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
-	f.BoolVar(&request.AcceptMissing, "accept-missing", false, "go on although segments are missing from the bucket")
-	f.BoolVar(&request.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
-	f.BoolVar(&request.NoRetention, "no-retention", false, "let tiered topics keep their records until you set a retention")
+	f.Int32SliceVar(&options.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
+	f.BoolVar(&options.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
+	f.BoolVar(&options.AcceptMissing, "accept-missing", false, "go on although segments are missing from the bucket")
+	f.BoolVar(&options.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
+	f.BoolVar(&options.NoRetention, "no-retention", false, "let tiered topics keep their records until you set a retention")
 	return c
 }
 
