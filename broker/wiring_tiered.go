@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/owner"
@@ -21,16 +21,16 @@ type tieredParts struct {
 
 // startTiered opens the object store, and builds the service that serve starts.
 func (b *Broker) startTiered(ctx context.Context, s *services) error {
-	if !tierconfig.Of(b.conf).Enabled {
+	if !setting.Tiering.Of(b.conf) {
 		return nil
 	}
-	objects, err := bucket.Open(ctx, tierconfig.Of(b.conf).Store)
+	objects, err := bucket.Open(ctx, setting.RemoteStore.Of(b.conf))
 	if err != nil {
 		return err
 	}
 	b.onStop(objects.Close)
 	own := owner.Config{
-		Store: objects, Location: tierconfig.Of(b.conf).Store, Tree: b.store.Tree, ClusterID: b.ClusterID(),
+		Store: objects, Location: setting.RemoteStore.Of(b.conf), Tree: b.store.Tree, ClusterID: b.ClusterID(),
 		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck,
 	}
 	testhook.Visit(ctx, &own.Store)

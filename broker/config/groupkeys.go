@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/broker/internal/core/setting"
 )
 
 // groupOwnKeys are those of one group. The classic protocol has none.
@@ -128,7 +130,8 @@ func (s *Server) ValidateGroup(own map[string]string) error {
 
 // groupNames checks the keys that name things.
 func (s *Server) groupNames(own map[string]string) error {
-	const assignor, tags, letters = "streams.assignor.name", rackAwareTags, "errors.deadletterqueue.topic.name"
+	const assignor, letters = "streams.assignor.name", "errors.deadletterqueue.topic.name"
+	tags := setting.StreamsRackAwareTags.Name
 	known := s.list("group.streams.assignors")
 	if name, ok := own[assignor]; ok && !slices.Contains(known, strings.TrimSpace(name)) {
 		return &ResourceError{Key: assignor, text: fmt.Sprintf("%s '%s' is not a registered task assignor. Registered assignors are: [%s].",
@@ -152,7 +155,7 @@ func groupLimited() []string {
 		"share.session.timeout.ms", "share.heartbeat.interval.ms", "share.assignment.interval.ms", "share.record.lock.duration.ms",
 		"share.delivery.count.limit", "share.partition.max.record.locks",
 		"streams.session.timeout.ms", "streams.heartbeat.interval.ms", "streams.assignment.interval.ms",
-		standbyReplicas, warmupReplicas, taskOffsetInterval,
+		setting.StreamsStandbyReplicas.Name, setting.StreamsWarmupReplicas.Name, setting.StreamsTaskOffsetInterval.Name,
 	}
 }
 

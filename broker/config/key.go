@@ -3,6 +3,8 @@ package config
 import (
 	"sort"
 	"sync"
+
+	"gregor/broker/internal/core/setting"
 )
 
 // key is the definition of one configuration key.
@@ -56,20 +58,20 @@ func newCatalog(lists ...[]key) catalog {
 // The tables are made once and never changed.
 var (
 	topicCatalog = sync.OnceValue(func() catalog {
-		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys(),
+		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicLegacyKeys(), topicOwnKeys(),
 			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys(), topicMirrorKeys(), topicRegistryKeys(),
-			topicRetentionGroupKeys())
+			topicRetentionGroupKeys(), declaredKeys(setting.TopicKeys[:]))
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
-			streamsGroupKeys(),
+			membershipKeys("streams"), declaredKeys(setting.BrokerKeys[:]), declaredGroupDefaults(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
-			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), remoteKeys(), acceptedKeys())
+			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
-	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })
+	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys(), declaredGroupKeys()) })
 )
 
 // fallbacks returns the broker keys that stand in for each other, in the order in which DescribeConfigs lists them.

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 )
 
-func parseRemoteURL(text string) (r tierconfig.Store, err error) {
+func parseRemoteURL(text string) (r setting.Store, err error) {
 	u, err := url.Parse(text)
 	switch {
 	case err == nil && u.User != nil:
@@ -24,7 +24,7 @@ func parseRemoteURL(text string) (r tierconfig.Store, err error) {
 	case u.Scheme == "file" && (u.Host != "" || !filepath.IsAbs(u.Path) || u.RawQuery != ""):
 		return r, errors.New("needs three slashes, an absolute path and no options, as in file:///mnt/tier")
 	case u.Scheme == "file":
-		return tierconfig.Store{Dir: filepath.Clean(u.Path)}, nil
+		return setting.Store{Dir: filepath.Clean(u.Path)}, nil
 	}
 	r.Bucket = u.Host
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
@@ -52,7 +52,7 @@ func parseRemoteURL(text string) (r tierconfig.Store, err error) {
 	return r, nil
 }
 
-func checkStore(r tierconfig.Store, s *Server) error {
+func checkStore(r setting.Store, s *Server) error {
 	if r.Dir != "" {
 		for _, other := range append([]string{s.Archive.Dir, s.MetadataLogDir}, s.LogDirs...) {
 			if other != "" && (isWithin(r.Dir, other) || isWithin(other, r.Dir)) {

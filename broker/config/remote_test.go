@@ -5,18 +5,18 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 )
 
 const pluginFile = "remote.log.storage.system.enable=true rsm.config.chunk.size=4194304 rsm.config.key.prefix=eu- " +
 	"rsm.config.storage.s3.bucket.name=tier rsm.config.storage.s3.region=r rsm.config.storage.aws.access.key.id=id " +
 	"rsm.config.storage.aws.secret.access.key=hush "
 
-func remoteOf(t *testing.T, settings string) (tierconfig.Broker, Report, error) {
+func remoteOf(t *testing.T, settings string) (*Server, Report, error) {
 	t.Helper()
 	layer, _ := Settings("test", strings.Fields("log.dirs=/data "+settings))
 	s, report, err := NewServer(layer)
-	shown := fmt.Sprintf("%v %v %+v", report, err, tierconfig.Of(s))
+	shown := fmt.Sprintf("%v %v %+v", report, err, setting.RemoteStore.Of(s))
 	for _, e := range s.DescribeBroker(nil) {
 		if err == nil && e.Value != nil {
 			shown += *e.Value
@@ -25,19 +25,20 @@ func remoteOf(t *testing.T, settings string) (tierconfig.Broker, Report, error) 
 	if strings.Contains(shown, "hush") {
 		t.Errorf("%s shows its secret", settings)
 	}
-	return *tierconfig.Of(s), report, err
+	return s, report, err
 }
 
 func TestRemoteStores(t *testing.T) {
-	for settings, want := range map[string]tierconfig.Store{
+	for settings, want := range map[string]setting.Store{
 		"gregor.remote.url=file:///mnt/my%20tier/":                             {Dir: "/mnt/my tier"},
 		"gregor.remote.url=file:///mnt remote.log.storage.system.enable=false": {},
 		"gregor.remote.url=s3://tier/a/b?endpoint=https://s3.test:9000&sse=AES256": {
 			Bucket: "tier", Prefix: "a/b/", Endpoint: "https://s3.test:9000", Encryption: "AES256"},
 		pluginFile: {Bucket: "tier", Prefix: "eu-", Region: "r", AccessKeyID: "id", SecretAccessKey: "hush", FromPlugin: true},
 	} {
-		if r, _, err := remoteOf(t, settings); err != nil || r.Store != want || r.Enabled == (want == tierconfig.Store{}) {
-			t.Errorf("%s: %#v, %v", settings, r, err)
+		r, _, err := remoteOf(t, settings)
+		if got := setting.RemoteStore.Of(r); err != nil || got != want || setting.Tiering.Of(r) == (want == setting.Store{}) {
+			t.Errorf("%s: %#v, %v", settings, got, err)
 		}
 	}
 }
@@ -74,8 +75,8 @@ func TestPluginFilesKeepStarting(t *testing.T) {
 		pluginFile + "rsm.config.storage.aws.session.token=${vault:a:b}",
 	} {
 		r, report, err := remoteOf(t, settings)
-		if err != nil || r.Enabled || !strings.Contains(fmt.Sprint(report.Warnings), "tiered topics are refused") {
-			t.Errorf("%s: enabled %v, %v, %v", settings, r.Enabled, report.Warnings, err)
+		if err != nil || setting.Tiering.Of(r) || !strings.Contains(fmt.Sprint(report.Warnings), "tiered topics are refused") {
+			t.Errorf("%s: enabled %v, %v, %v", settings, setting.Tiering.Of(r), report.Warnings, err)
 		}
 	}
 }

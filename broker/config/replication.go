@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/broker/internal/core/setting"
 )
 
 // Replication is how a broker copies partitions, and how it moves leaders while it is the controller.
@@ -133,7 +135,7 @@ func (b *builder) replication() {
 		ImbalancePercentage:       int32(max(0, s.integer("leader.imbalance.per.broker.percentage"))),
 		ControlledShutdown:        s.boolean("controlled.shutdown.enable"),
 		ControlledShutdownRetries: int32(max(0, s.integer("controlled.shutdown.max.retries"))),
-		ControlledShutdownBackoff: milliseconds(max(0, s.integer("controlled.shutdown.retry.backoff.ms"))),
+		ControlledShutdownBackoff: setting.Milliseconds(max(0, s.integer("controlled.shutdown.retry.backoff.ms"))),
 		RackAwareFetch:            s.text(replicaSelector) == rackAwareSelector,
 		HeartbeatTimeout:          s.duration("gregor.broker.heartbeat.timeout.ms"),
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gregor/broker/internal/core/setting"
 )
 
 // SecurityProtocol says how a listener is protected. The values are those of Kafka's protocol.
@@ -142,7 +144,7 @@ func (s Setting) Int() int64 {
 }
 
 // Duration returns the value of a key in milliseconds.
-func (s Setting) Duration() time.Duration { return milliseconds(s.Int()) }
+func (s Setting) Duration() time.Duration { return setting.Milliseconds(s.Int()) }
 
 // Errorf returns a *ValueError that names the key, its origin and, unless it is a secret, its value.
 func (s Setting) Errorf(format string, args ...any) error {

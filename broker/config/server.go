@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"time"
+
+	"gregor/broker/internal/core/setting"
 )
 
 // Server is the configuration of one broker, typed and checked. It is made by NewServer and never changes.
@@ -117,8 +119,6 @@ type Server struct {
 	Disk    Disk
 	Scrub   Scrub
 	Archive Archive
-	serverStreams
-	serverTiering
 
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization
@@ -133,8 +133,8 @@ type Server struct {
 	// Defaults is the configuration of a topic without keys of its own.
 	Defaults Topic
 
-	// values are the effective values of all broker keys, nil for those without one.
-	values map[string]any
+	// values are the effective values of all broker keys, nil for those without one, and each setting.Derived.
+	values
 	// layers are what was given, the strongest source first, one for each source.
 	layers []Layer
 	// static has all static settings, unknown keys too.
@@ -189,15 +189,7 @@ func (s *Server) list(name string) []string {
 }
 
 // duration reads a key in milliseconds.
-func (s *Server) duration(name string) time.Duration { return milliseconds(s.integer(name)) }
-
-// milliseconds converts without overflow: what a time.Duration cannot hold becomes its largest value, 292 years.
-func milliseconds(ms int64) time.Duration {
-	if ms > math.MaxInt64/int64(time.Millisecond) {
-		return math.MaxInt64
-	}
-	return time.Duration(ms) * time.Millisecond
-}
+func (s *Server) duration(name string) time.Duration { return setting.Milliseconds(s.integer(name)) }
 
 // limit reads a key whose largest value means none.
 func (s *Server) limit(name string) int32 {
@@ -239,7 +231,7 @@ func (s *Server) fill() {
 	s.DescribedPartitions = int32(s.integer("max.request.partition.size.limit"))
 	s.QuotaWindows = int32(s.integer("quota.window.num"))
 	s.QuotaWindow = time.Duration(s.integer("quota.window.size.seconds")) * time.Second
-	s.MutationQuotaBurst = milliseconds(1000 * min(math.MaxInt32, s.ofController("quota.window.num")*s.ofController("quota.window.size.seconds")))
+	s.MutationQuotaBurst = setting.Milliseconds(1000 * min(math.MaxInt32, s.ofController("quota.window.num")*s.ofController("quota.window.size.seconds")))
 	s.DefaultProducerQuota, s.DefaultConsumerQuota = s.integer("quota.producer.default"), s.integer("quota.consumer.default")
 	s.FetchSessionSlots = int32(s.integer("max.incremental.fetch.session.cache.slots"))
 	s.RetentionCheckInterval = s.duration("log.retention.check.interval.ms")
@@ -271,7 +263,7 @@ func (s *Server) fill() {
 	s.GroupMaxSession = s.duration("group.max.session.timeout.ms")
 	s.GroupInitialDelay = max(0, s.duration("group.initial.rebalance.delay.ms"))
 	s.GroupMaxSize = int32(s.integer("group.max.size"))
-	s.OffsetsRetention = milliseconds(s.integer("offsets.retention.minutes") * minute)
+	s.OffsetsRetention = setting.Milliseconds(s.integer("offsets.retention.minutes") * minute)
 	s.OffsetsRetentionCheck = s.duration("offsets.retention.check.interval.ms")
 	s.OffsetsCommitTimeout = s.duration("offsets.commit.timeout.ms")
 	s.OffsetMetadataMax = int32(s.integer("offset.metadata.max.bytes"))

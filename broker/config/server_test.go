@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"gregor/broker/internal/core/tierconfig"
 )
 
 func TestDefaults(t *testing.T) {
@@ -30,7 +28,7 @@ func TestDefaults(t *testing.T) {
 		Compression: Compression{Codec: CodecProducer}, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3600000, MinInsyncReplicas: 1,
 		Magic: 2, DownConversion: true,
 	}
-	tierconfig.Of(&want).CopyLagBytes = -1
+	want.topicValues = topicValues{false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1)}
 	if s.Defaults != want {
 		t.Errorf("got  %+v\nwant %+v", s.Defaults, want)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/core/streamsconfig"
+	"gregor/broker/internal/core/setting"
 )
 
 func TestStreamsGroupSettings(t *testing.T) {
@@ -13,16 +13,18 @@ func TestStreamsGroupSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conf := streamsconfig.Of(s)
-	if got := conf.Group(nil); !conf.Enabled || len(got.RackAwareTags) != 0 || got.WarmupReplicas != 2 {
-		t.Errorf("the defaults are %+v, enabled: %v", got, conf.Enabled)
+	group, enabled := setting.StreamsGroups.Of(s), setting.StreamsEnabled.Of(s)
+	if got := group(nil); !enabled || len(got.RackAwareTags) != 0 || got.WarmupReplicas != 2 {
+		t.Errorf("the defaults are %+v, enabled: %v", got, enabled)
 	}
 	// Values that were stored under other limits are clamped.
-	got := conf.Group(map[string]string{
-		standbyReplicas: "9", warmupReplicas: "0", taskOffsetInterval: "1", recoveryLag: "5000000000",
-		streamsDelay: "soon", rackAwareTags: "zone, rack", "streams.session.timeout.ms": "50000",
+	got := group(map[string]string{
+		setting.StreamsStandbyReplicas.Name: "9", setting.StreamsWarmupReplicas.Name: "0",
+		setting.StreamsTaskOffsetInterval.Name: "1", setting.StreamsRecoveryLag.Name: "5000000000",
+		setting.StreamsInitialDelay.Name: "soon", setting.StreamsRackAwareTags.Name: "zone, rack",
+		"streams.session.timeout.ms": "50000",
 	})
-	want := streamsconfig.Group{
+	want := setting.StreamsGroup{
 		SessionTimeout: 50 * time.Second, HeartbeatInterval: 5 * time.Second, AssignmentInterval: time.Second,
 		InitialRebalanceDelay: 3 * time.Second, TaskOffsetInterval: 15 * time.Second, MaxSize: 1<<31 - 1,
 		StandbyReplicas: 2, AcceptableRecoveryLag: 5e9, RackAwareTags: []string{"zone", "rack"},

@@ -73,7 +73,7 @@ type Topic struct {
 	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
 	KeyIndex bool
 	Delivery Delivery
-	topicTiering
+	topicValues
 
 	retentionGroups string // not a slice, so that a Topic stays comparable
 }
@@ -287,7 +287,8 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	t.Restoring, t.Mirror = r.boolean("gregor.restoring"), r.text("gregor.mirror")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
 	t.retentionGroups = retentionGroupsOf(overrides)
-	r.remote(&t)
+	t.topicValues = r.declared()
+	t.inheritLocalRetention()
 	return t
 }
 

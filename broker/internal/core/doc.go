@@ -32,8 +32,7 @@
 //	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines
 //	schedule  the cron lines of retention schedules
-//	tierconfig  the settings of tiered storage
-//	streamsconfig  the settings of streams groups
+//	setting   typed declarations of settings
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
 //

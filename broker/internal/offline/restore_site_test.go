@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -36,7 +36,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Parallel()
 	s := &site{T: t, folder: t.TempDir()}
-	store, err := bucket.Open(t.Context(), tierconfig.Store{Dir: s.folder})
+	store, err := bucket.Open(t.Context(), setting.Store{Dir: s.folder})
 	s.must(err)
 	t.Cleanup(func() { store.Close() })
 	s.store = store

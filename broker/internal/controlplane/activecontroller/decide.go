@@ -9,8 +9,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -136,7 +136,7 @@ func (t *term) conditions(
 	brokers map[int32]election.Status, name string, topic *config.Topic, offline []int32,
 ) election.Conditions {
 	topic = systemtopic.Protected(t.settings(), name).Restrict(topic)
-	if tierconfig.Of(topic).Enabled {
+	if setting.RemoteStorageEnable.Of(topic) {
 		offline = slices.Concat(offline, t.withoutTieredLogs())
 	}
 	return election.Conditions{

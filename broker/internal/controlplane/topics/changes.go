@@ -12,7 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/meta"
 )
 
@@ -78,7 +78,7 @@ func (a *Admin) grow(
 	if err := a.protected(name).CheckGrow(); err != nil {
 		return err
 	}
-	if tierconfig.Of(t.Config()).Enabled {
+	if setting.RemoteStorageEnable.Of(t.Config()) {
 		if err := a.checkClusterTiers(ctx, name); err != nil {
 			return err
 		}

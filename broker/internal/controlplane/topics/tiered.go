@@ -9,8 +9,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -45,21 +45,21 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 	switch {
 	case err != nil:
 		return err
-	case tierconfig.Of(&before).Enabled && !tierconfig.Of(next).Enabled && !tierconfig.Of(next).DeleteOnDisable:
+	case setting.RemoteStorageEnable.Of(&before) && !setting.RemoteStorageEnable.Of(next) && !setting.RemoteDeleteOnDisable.Of(next):
 		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
-	case !tierconfig.Of(next).Enabled:
+	case !setting.RemoteStorageEnable.Of(next):
 		return nil
-	case !tierconfig.Of(&before).Enabled && !tierconfig.Of(a.settings()).Enabled:
+	case !setting.RemoteStorageEnable.Of(&before) && !setting.Tiering.Of(a.settings()):
 		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
 	}
 	if why := whyNotTiered(name, next); why != "" {
 		return invalidTiering("topic %s cannot have remote.storage.enable=true, because %s", name, why)
 	}
-	if err := checkLocalRetention(next); err != nil || tierconfig.Of(&before).Enabled {
+	if err := checkLocalRetention(next); err != nil || setting.RemoteStorageEnable.Of(&before) {
 		return err
 	}
 	return a.checkClusterTiers(ctx, name)
@@ -90,8 +90,8 @@ func checkLocalRetention(c *config.Topic) error {
 		unit              string
 		total, local, lag int64
 	}{
-		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, tierconfig.Of(c).CopyLagBytes},
-		{"ms", c.RetentionMs, c.LocalRetentionMs, tierconfig.Of(c).CopyLagMs},
+		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, setting.RemoteCopyLagBytes.Of(c)},
+		{"ms", c.RetentionMs, c.LocalRetentionMs, setting.RemoteCopyLagMs.Of(c)},
 	} {
 		const invalid = "Invalid value %d for configuration %s: Value must not be "
 		total, local := "retention."+limit.unit, "local.retention."+limit.unit
@@ -103,7 +103,7 @@ func checkLocalRetention(c *config.Topic) error {
 		case limit.local >= 0 && limit.lag > limit.local:
 			return invalidTiering(invalid+"more than %s property value: %d",
 				limit.lag, "remote.copy.lag."+limit.unit, local, limit.local)
-		case tierconfig.Of(c).CopyDisabled && limit.local != limit.total:
+		case setting.RemoteCopyDisable.Of(c) && limit.local != limit.total:
 			return invalidTiering("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
 				"the identical value because there will be no more logs copied to the remote storage.", local, total)
 		}
@@ -124,7 +124,7 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 	var live map[int32]meta.BrokerNode
 	for _, move := range moves {
 		t := a.catalog.ByName(move.Topic)
-		if t == nil || !tierconfig.Of(t.Config()).Enabled || t.Partition(move.Partition) == nil {
+		if t == nil || !setting.RemoteStorageEnable.Of(t.Config()) || t.Partition(move.Partition) == nil {
 			continue
 		}
 		if live == nil {

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 )
 
 // The names of the topics.
@@ -119,8 +119,8 @@ var table = sync.OnceValue(func() []*Topic {
 		},
 		Internal: true,
 		layout:   remoteMetadataLayout,
-		enabled:  func(s *config.Server) bool { return tierconfig.Of(s).Enabled },
-		neededBy: func(c *config.Topic) bool { return tierconfig.Of(c).Enabled },
+		enabled:  func(s *config.Server) bool { return setting.Tiering.Of(s) },
+		neededBy: func(c *config.Topic) bool { return setting.RemoteStorageEnable.Of(c) },
 		toDelete: "turn remote.storage.enable off on all topics, and restart the brokers without a store first",
 	}, {
 		Name: Schemas, Holds: "the schema registry", ReplicationKey: offsetsReplication,
@@ -167,7 +167,7 @@ func shareStateLayout(s *config.Server) Layout {
 
 func remoteMetadataLayout(s *config.Server) Layout {
 	return Layout{
-		Partitions:  tierconfig.Of(s).MetadataPartitions,
+		Partitions:  int32(setting.RemoteMetadataPartitions.Of(s)),
 		Replication: s.OffsetsTopicReplication, ReplicationSet: s.OffsetsTopicReplicationSet,
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/knownbrokers"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
@@ -125,7 +125,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)
 	}
-	if tierconfig.Of(s.config.Initial).Enabled {
+	if setting.Tiering.Of(s.config.Initial) {
 		capabilities = append(capabilities, topics.TieredCapability)
 	}
 	return controller.Config{

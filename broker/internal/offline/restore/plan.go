@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/replication/replica"
@@ -65,7 +65,7 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	b, skipped, err := backup.Load(ctx, r.store)
 	if errors.Is(err, backup.ErrNone) {
 		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
-			"with gregor.remote.backup=true", tierconfig.Of(r.Settings).Store)
+			"with gregor.remote.backup=true", setting.RemoteStore.Of(r.Settings))
 	}
 	if p.backup = b; err != nil {
 		return nil, err

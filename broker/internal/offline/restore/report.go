@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/tiered/layout"
 )
 
@@ -33,7 +33,7 @@ func listed(names []string) string {
 // describe says what is restored, and up to which moment.
 func (p *plan) describe() string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s has a backup of cluster %s.\n", tierconfig.Of(p.Settings).Store, prose.Quote(p.backup.ClusterID))
+	fmt.Fprintf(&out, "%s has a backup of cluster %s.\n", setting.RemoteStore.Of(p.Settings), prose.Quote(p.backup.ClusterID))
 	fmt.Fprintf(&out, "Topics, settings, users, ACLs, %s and the offsets of %s are as of %s.\n\n",
 		prose.Count(p.subjects, "schema subject"), prose.Count(len(p.groups), "group"), moment(p.backup.Time))
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)

@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
@@ -59,13 +59,13 @@ type restorer struct {
 // Run restores from the bucket that the settings name.
 func Run(ctx context.Context, c Config) error {
 	switch {
-	case !tierconfig.Of(c.Settings).Enabled:
+	case !setting.Tiering.Of(c.Settings):
 		return errors.New("the settings name no bucket; give its URL, or a --config file with gregor.remote.url")
 	case c.Settings.ZooKeeper.Connect != "":
 		return errors.New("zookeeper.connect is set, and a restore writes only to the data directory; restore a single " +
 			"broker without it, and then move the metadata with gregor meta export")
 	}
-	store, err := bucket.Open(ctx, tierconfig.Of(c.Settings).Store)
+	store, err := bucket.Open(ctx, setting.RemoteStore.Of(c.Settings))
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
@@ -17,12 +17,12 @@ import (
 
 // checkRemoteStore tries the store of tiered storage. An outage is only a warning, as it does not prevent a start.
 func (c *checker) checkRemoteStore(ctx context.Context) {
-	if !tierconfig.Of(c.conf).Enabled {
+	if !setting.Tiering.Of(c.conf) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	location := tierconfig.Of(c.conf).Store
+	location := setting.RemoteStore.Of(c.conf)
 	store, err := bucket.Open(ctx, location)
 	if err != nil {
 		c.fail(err)
@@ -47,7 +47,7 @@ func (c *checker) checkRemoteStore(ctx context.Context) {
 }
 
 func (c *checker) checkRemoteEndpoint() {
-	u, err := url.Parse(tierconfig.Of(c.conf).Store.Endpoint)
+	u, err := url.Parse(setting.RemoteStore.Of(c.conf).Endpoint)
 	if err == nil && u.Scheme == "http" && !(config.Listener{Host: u.Hostname()}).IsLoopback() {
 		c.warnf("records and backups travel to %s without encryption; use an endpoint with https://", u)
 	}

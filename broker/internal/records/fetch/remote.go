@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
@@ -48,7 +48,7 @@ func (p *partitionFetch) failedInStore() bool {
 // remote.fetch.max.wait.ms, since it could take an empty response for the end of the partition.
 func (f *fetch) waitEnd() time.Time {
 	if f.onlyLoading {
-		if end := f.arrived.Add(tierconfig.Of(f.handler.settings()).FetchMaxWait); end.After(f.deadline) {
+		if end := f.arrived.Add(setting.RemoteFetchMaxWait.Of(f.handler.settings())); end.After(f.deadline) {
 			return end
 		}
 	}

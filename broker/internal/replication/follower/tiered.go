@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/tierlog"
 )
@@ -19,7 +19,7 @@ var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an 
 // but errLeaderCannotTier is a connectionError.
 func (f *fetcher) checkLeaderStart(ctx context.Context, p *partition, start int64) error {
 	own := p.Log.StartOffset()
-	if start <= own || !tierconfig.Of(p.Topic.Config()).Enabled && tierlog.Of(p.Log).LocalStart() == own {
+	if start <= own || !setting.RemoteStorageEnable.Of(p.Topic.Config()) && tierlog.Of(p.Log).LocalStart() == own {
 		return nil
 	}
 	if f.leaderTiers == nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/internal/mirrorlog"
 	"gregor/internal/tierlog"
 	"gregor/log"
@@ -146,6 +146,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
 	}
-	tierlog.Enable(&c, tierconfig.Of(&t).Enabled)
+	tierlog.Enable(&c, setting.RemoteStorageEnable.Of(&t))
 	return c
 }

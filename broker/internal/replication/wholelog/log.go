@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/tierlog"
 	"gregor/log"
@@ -149,7 +149,7 @@ type Chunk interface {
 
 // CopiedEnd returns the offset after the last one that was copied to tiered storage, or 0.
 func (l Log) CopiedEnd() (end int64, err error) {
-	if l.partition.RemoteReader() == nil || !tierconfig.Of(l.partition.Topic.Config()).Enabled {
+	if l.partition.RemoteReader() == nil || !setting.RemoteStorageEnable.Of(l.partition.Topic.Config()) {
 		return 0, nil
 	}
 	err = l.askRemote(func(r replica.RemoteReader) (err error) {

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
@@ -84,7 +84,7 @@ func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
 		usage = d.usage()
 	}
 	m = marksOf(conf, usage.Total)
-	if tierconfig.Of(d.guard.Settings()).Enabled {
+	if setting.Tiering.Of(d.guard.Settings()) {
 		m.offload = max(2*m.resume, m.deleteUntil)
 	}
 	was := d.level

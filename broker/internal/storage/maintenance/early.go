@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -15,7 +15,7 @@ import (
 // deleting another would also delete all that is in the remote store.
 func expendable(t *replica.Topic, conf *config.Topic) bool {
 	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring &&
-		!tierconfig.Of(conf).Enabled
+		!setting.RemoteStorageEnable.Of(conf)
 }
 
 // earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.

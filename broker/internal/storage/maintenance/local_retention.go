@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/tierlog"
 	"gregor/log"
@@ -41,12 +41,12 @@ func hasRemoteOnly(p *replica.Partition) bool {
 
 // offloads reports whether copied segments of a topic may leave the disk.
 func (m *Manager) offloads(conf *config.Topic) bool {
-	return m.copied != nil && tierconfig.Of(conf).Enabled
+	return m.copied != nil && setting.RemoteStorageEnable.Of(conf)
 }
 
 // expiresRemote reports whether tiered storage moves the log start of a topic past its remote records.
 func (m *Manager) expiresRemote(conf *config.Topic) bool {
-	return m.copied != nil && (tierconfig.Of(conf).Enabled || tierconfig.Of(conf).DeleteOnDisable)
+	return m.copied != nil && (setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf))
 }
 
 // retainLocal applies local retention to all partitions. With roll it also closes the active segments that are due,
@@ -59,10 +59,10 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 			m.retentionFailed(failures, p, fmt.Errorf("offsets %d to %d are only in a remote store and cannot expire; "+
 				"set gregor.remote.url and the topic's remote.storage.enable, or give them up with gregor topic trim",
 				p.Log.StartOffset(), tierlog.Of(p.Log).LocalStart()-1))
-		case !tierconfig.Of(conf).Enabled:
+		case !setting.RemoteStorageEnable.Of(conf):
 			m.retentionFailed(failures, p, tierlog.Of(p.Log).Unmark())
 		case m.offloads(conf):
-			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !tierconfig.Of(conf).CopyDisabled))
+			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !setting.RemoteCopyDisable.Of(conf)))
 		}
 	})
 }
@@ -120,7 +120,7 @@ const minEarlyRoll = 256 << 10
 // RollForCopy closes the active segment of a tiered partition, since only closed ones can leave the disk.
 func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
 	conf := m.policies.of(p.Topic)
-	if m.offloads(conf) && !tierconfig.Of(conf).CopyDisabled && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
+	if m.offloads(conf) && !setting.RemoteCopyDisable.Of(conf) && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
 		_, err := tierlog.Of(p.Log).Expired(ctx, -1, 0, true)
 		m.reportFailure(p, err)
 	}

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/tierlog"
@@ -43,7 +43,7 @@ func answer[In, Out any](c Config, q relay.Question[In, Out], f func(context.Con
 func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, err error) {
 	for _, t := range s.config.Catalog.Unsorted() {
 		c := t.Config()
-		if !tierconfig.Of(c).Enabled {
+		if !setting.RemoteStorageEnable.Of(c) {
 			continue
 		}
 		one := Tiered{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}

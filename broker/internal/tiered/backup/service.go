@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -62,12 +62,12 @@ func Start(c Config) *Service {
 		Symptom: "the controller has stored no backup in the bucket",
 		Fix:     "check the bucket, and the leaders of the internal topics",
 		Quiet:   time.Second, // any change of a leader can cause one failure
-		Grace:   min(tierconfig.Of(c.Settings).BackupInterval, jobs.ClusterGrace/2),
+		Grace:   min(setting.RemoteBackupInterval.Of(c.Settings), jobs.ClusterGrace/2),
 		Stall:   10 * partTimeout,
 	})
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
-	if tierconfig.Of(c.Settings).Backup {
+	if setting.RemoteBackup.Of(c.Settings) {
 		s.running.Go(func() { s.run(ctx) })
 	}
 	return s
@@ -81,11 +81,11 @@ func (s *Service) Stop() {
 
 // AliveUntil returns Summary.AliveUntil for an index that is stored now.
 func AliveUntil(now time.Time, settings *config.Server) time.Time {
-	return now.Add(2*tierconfig.Of(settings).BackupInterval + time.Minute)
+	return now.Add(2*setting.RemoteBackupInterval.Of(settings) + time.Minute)
 }
 
 func (s *Service) run(ctx context.Context) {
-	interval := tierconfig.Of(s.config.Settings).BackupInterval
+	interval := setting.RemoteBackupInterval.Of(s.config.Settings)
 	var due time.Time
 	var known map[[16]byte]outline
 	var retry backoff.Backoff
@@ -118,7 +118,7 @@ type outline struct {
 func (s *Service) outlines() map[[16]byte]outline {
 	all := map[[16]byte]outline{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		if c := t.Config(); tierconfig.Of(c).Enabled {
+		if c := t.Config(); setting.RemoteStorageEnable.Of(c) {
 			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
 		}
 	}

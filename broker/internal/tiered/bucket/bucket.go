@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/vfs"
 )
@@ -24,7 +24,7 @@ type Bucket struct {
 }
 
 // Open reads the files that the settings name. It does not contact the store.
-func Open(_ context.Context, c tierconfig.Store) (*Bucket, error) {
+func Open(_ context.Context, c setting.Store) (*Bucket, error) {
 	if c.Dir != "" {
 		return OpenFolder(vfs.OS(), c.Dir), nil
 	}

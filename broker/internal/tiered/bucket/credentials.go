@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/internal/textfile"
 )
 
@@ -17,7 +17,7 @@ import (
 const rereadTime = time.Second
 
 // credentialsOf uses exactly one source. A chain would hide a mistake by falling back to the machine's role.
-func credentialsOf(c tierconfig.Store) (*credentials.Credentials, error) {
+func credentialsOf(c setting.Store) (*credentials.Credentials, error) {
 	switch {
 	case c.AccessKeyID != "":
 		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken), nil

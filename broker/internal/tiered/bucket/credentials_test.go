@@ -14,7 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 )
 
@@ -36,11 +36,11 @@ func wantCredentials(t *testing.T, source *credentials.Credentials, id any) {
 
 func TestCredentialsFromEnvironment(t *testing.T) {
 	clearEnvironment(t)
-	_, err := credentialsOf(tierconfig.Store{})
+	_, err := credentialsOf(setting.Store{})
 	wantError(t, err, objectstore.ErrRejected)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s/e+c=\n")
-	source, err := credentialsOf(tierconfig.Store{})
+	source, err := credentialsOf(setting.Store{})
 	must(t, err)
 	wantCredentials(t, source, "id")
 }
@@ -49,7 +49,7 @@ func TestCredentialsFileRotates(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "credentials")
 	synctest.Test(t, func(t *testing.T) {
-		source, err := credentialsOf(tierconfig.Store{CredentialsFile: path})
+		source, err := credentialsOf(setting.Store{CredentialsFile: path})
 		wantError(t, err, objectstore.ErrRejected)
 		for id, text := range []string{
 			"[default]\naws_access_key_id = 0\naws_secret_access_key = s/e+c=\n[other]\naws_access_key_id = wrong\n",

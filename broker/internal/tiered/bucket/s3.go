@@ -20,7 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/textfile"
 )
@@ -37,7 +37,7 @@ type s3 struct {
 }
 
 // openS3 leaves mistakes in the plugin's keys to each request, because earlier releases started with those keys.
-func openS3(c tierconfig.Store) (*s3, error) {
+func openS3(c setting.Store) (*s3, error) {
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil && !c.FromPlugin {
 		return nil, rejected("%w", err)
 	}

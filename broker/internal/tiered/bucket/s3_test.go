@@ -21,7 +21,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 )
 
@@ -31,18 +31,18 @@ func fakeS3(t *testing.T) http.HandlerFunc {
 	return gofakes3.New(backend).Server().ServeHTTP
 }
 
-func settings(endpoint string) tierconfig.Store {
-	return tierconfig.Store{Endpoint: endpoint, Bucket: "tier", Prefix: "eu/prod/", AccessKeyID: "id",
+func settings(endpoint string) setting.Store {
+	return setting.Store{Endpoint: endpoint, Bucket: "tier", Prefix: "eu/prod/", AccessKeyID: "id",
 		SecretAccessKey: "secret-key", SessionToken: "secret-token"}
 }
 
-func serve(t *testing.T, handler http.HandlerFunc) tierconfig.Store {
+func serve(t *testing.T, handler http.HandlerFunc) setting.Store {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return settings(server.URL)
 }
 
-func open(t *testing.T, c tierconfig.Store) *Bucket {
+func open(t *testing.T, c setting.Store) *Bucket {
 	b, err := Open(t.Context(), c)
 	must(t, err)
 	t.Cleanup(b.Close)

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -28,7 +28,7 @@ const (
 // Config is what a Guard uses.
 type Config struct {
 	Store     objectstore.Store
-	Location  tierconfig.Store
+	Location  setting.Store
 	Tree      meta.Tree
 	ClusterID string
 	NodeID    int32

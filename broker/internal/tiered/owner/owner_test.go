@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
@@ -29,7 +29,7 @@ func newCluster(t *testing.T, store objectstore.Store) Config {
 	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), "meta.db"))
 	must(t, err)
 	t.Cleanup(func() { tree.Close() })
-	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: tierconfig.Store{Dir: "/tier"},
+	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: setting.Store{Dir: "/tier"},
 		Logger: slog.New(slog.DiscardHandler)}
 }
 

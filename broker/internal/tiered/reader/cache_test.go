@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/vfs/faultfs"
 )
@@ -124,7 +124,7 @@ func TestReadsGoOnWhenTheDiskFails(t *testing.T) {
 
 func TestFetchRateLimit(t *testing.T) {
 	run(t, func(f *fixture) {
-		tierconfig.Of(&f.settings).FetchBytesPerSecond = 128 << 10
+		f.configure(map[string]string{setting.RemoteFetchBytesPerSecond.Name: "131072"})
 		began := time.Now()
 		f.must(f.readAll(f.upload(4, batches(30), nil)))
 		if took := time.Since(began); took < 25*time.Second || took > 35*time.Second {

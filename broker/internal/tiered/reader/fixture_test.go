@@ -16,7 +16,6 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
@@ -62,7 +61,7 @@ func run(t *testing.T, test func(*fixture)) {
 			t: t, store: memstore.New(), disk: faultfs.New(crashfs.New()), random: rand.New(rand.NewPCG(1, 2)),
 			stored: map[*replica.Partition]*partition{},
 		}
-		*tierconfig.Of(&f.settings) = tierconfig.Broker{ReaderThreads: 10, ReaderMaxPending: 100, FetchBytesPerSecond: math.MaxInt64}
+		f.configure(nil)
 		f.room.Store(400e6)
 		f.must(f.disk.MkdirAll("/data"))
 		f.restart()
@@ -178,4 +177,10 @@ func (f *fixture) readAll(p *partition) (err error) {
 		err = f.read(p, offset)
 	}
 	return err
+}
+
+func (f *fixture) configure(values map[string]string) {
+	settings, _, err := config.NewServer(config.Layer{Values: values})
+	f.must(err)
+	f.settings = *settings
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -64,7 +64,7 @@ type loads struct {
 	endTick context.CancelFunc
 }
 
-func (r *Reader) threads() int { return tierconfig.Of(r.config.Settings()).ReaderThreads }
+func (r *Reader) threads() int { return setting.RemoteReaderThreads.Of(r.config.Settings()) }
 
 func (r *Reader) hasThread(k kind) bool { return r.loads.running[k] < r.threads() }
 
@@ -89,7 +89,7 @@ func (r *Reader) demand(l *load) error {
 		if i := slices.Index(r.loads.ahead, l); i >= 0 {
 			r.loads.ahead, r.loads.queue = slices.Delete(r.loads.ahead, i, i+1), append(r.loads.queue, l)
 		}
-	case len(r.loads.queue) >= tierconfig.Of(r.config.Settings()).ReaderMaxPending:
+	case len(r.loads.queue) >= setting.RemoteReaderMaxPending.Of(r.config.Settings()):
 		return r.retryLater(errQueueFull)
 	default:
 		r.register(l)

@@ -14,8 +14,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/throttle"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
@@ -94,7 +94,7 @@ func New(c Config) *Reader {
 		space:    newSpace(c),
 		indexes:  lru.New[key, *index](memoryBytes(c.Settings())),
 		aborted:  lru.New[key, []log.AbortedTxn](memoryBytes(c.Settings())),
-		throttle: throttle.New(func() int64 { return tierconfig.Of(c.Settings()).FetchBytesPerSecond }, 2, time.Second),
+		throttle: throttle.New(func() int64 { return setting.RemoteFetchBytesPerSecond.Of(c.Settings()) }, 2, time.Second),
 		buffers:  sync.Pool{New: func() any { return new([bufferBytes]byte) }},
 		searches: make(chan struct{}, maxSearches),
 		busy:     make(log.Signal, 1),

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/log/vfs"
 )
 
@@ -54,21 +54,21 @@ func (s *space) chunkBytes() int64 { return min(s.capacity()/minChunks, maxChunk
 func (s *space) measure() {
 	usage, err := s.config.FS.Usage(s.config.Dir)
 	known := err == nil && usage.Total > 0
-	setting := tierconfig.Of(s.config.Settings()).CacheBytes
-	if setting < 0 {
-		if setting = maxDefaultBytes; known {
-			setting = min(setting, usage.Total/10)
+	limit := setting.RemoteCacheBytes.Of(s.config.Settings())
+	if limit < 0 {
+		if limit = maxDefaultBytes; known {
+			limit = min(limit, usage.Total/10)
 		}
 	}
-	setting = max(setting, minCacheBytes)
-	onDisk := setting
+	limit = max(limit, minCacheBytes)
+	onDisk := limit
 	if known {
-		onDisk = min(setting, (s.onDisk.Load()+s.config.Room(usage))/2)
+		onDisk = min(limit, (s.onDisk.Load()+s.config.Room(usage))/2)
 	}
 	if failed := s.failed.Load(); failed != nil && time.Since(*failed) < diskBackoff {
 		onDisk = 0
 	}
-	least := min(setting, memoryBytes(s.config.Settings()))
+	least := min(limit, memoryBytes(s.config.Settings()))
 	s.limit.Store(max(onDisk, least))
 	s.inMemory.Store(onDisk < least)
 }

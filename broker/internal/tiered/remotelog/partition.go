@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/leader"
@@ -54,8 +54,9 @@ type role struct {
 }
 
 func roleOf(p *replica.Partition) role {
-	l, conf := p.Leadership(), tierconfig.Of(p.Topic.Config())
-	return role{l.Epoch, l.IsLeader, conf.Enabled, !conf.Enabled && conf.DeleteOnDisable}
+	l, conf := p.Leadership(), p.Topic.Config()
+	enabled := setting.RemoteStorageEnable.Of(conf)
+	return role{l.Epoch, l.IsLeader, enabled, !enabled && setting.RemoteDeleteOnDisable.Of(conf)}
 }
 
 // track brings the partitions in line with the catalog. A topic that is merely not tiered keeps what it has in the
@@ -63,11 +64,12 @@ func roleOf(p *replica.Partition) role {
 func (s *Service) track() {
 	before, now := *s.partitions.Load(), map[*replica.Partition]*partition{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		conf := tierconfig.Of(t.Config())
+		conf := t.Config()
+		tiered := setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf)
 		for _, r := range t.Partitions() {
 			if p := before[r]; p != nil && p.Err() == nil {
 				now[r] = p
-			} else if r.Log != nil && (conf.Enabled || conf.DeleteOnDisable || hasRemoteOnly(r)) {
+			} else if r.Log != nil && (tiered || hasRemoteOnly(r)) {
 				now[r] = s.newPartition(r, p)
 			}
 		}
@@ -126,11 +128,12 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	p.mu.Lock()
 	limits := c.Maintenance.RemoteLimits(p.replica, c.Earliest(), &p.run)
 	p.mu.Unlock()
-	conf := tierconfig.Of(p.replica.Topic.Config())
+	conf := p.replica.Topic.Config()
 	l := plan.Local{
 		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(), Losses: stored.Losses(),
 		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
-		Copy: p.role.enabled && !conf.CopyDisabled, LagMs: conf.CopyLagMs, LagBytes: conf.CopyLagBytes,
+		Copy:  p.role.enabled && !setting.RemoteCopyDisable.Of(conf),
+		LagMs: setting.RemoteCopyLagMs.Of(conf), LagBytes: setting.RemoteCopyLagBytes.Of(conf),
 		Purge: p.role.purges, Retention: plan.Forever(),
 	}
 	if limits.Apply {

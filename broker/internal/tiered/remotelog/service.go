@@ -10,8 +10,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
@@ -74,17 +74,18 @@ func New(ctx context.Context, c Config) *Service {
 	s.shared = leader.Shared{
 		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
 		Pace: func(ctx context.Context, wanted int) (int, error) {
-			return pacer.Take(ctx, wanted, tierconfig.Of(c.Current()).CopyBytesPerSecond)
+			return pacer.Take(ctx, wanted, setting.RemoteCopyBytesPerSecond.Of(c.Current()))
 		},
 	}
 	s.partitions.Store(new(map[*replica.Partition]*partition))
 	s.topicsChanged.Store(true)
 
 	type queue = copier.Config[*partition]
-	settings := tierconfig.Of(c.Settings)
+	interval := setting.RemoteTaskInterval.Of(c.Settings)
 	build := func(step int, q queue, workers func() int) *copier.Queue[*partition] {
-		q.Interval, q.Workers = cmp.Or(q.Interval, min(settings.TaskInterval, maxTick)), workers
-		q.Backoff, q.MaxBackoff = settings.RetryBackoff, cmp.Or(q.MaxBackoff, settings.RetryBackoffMax)
+		q.Interval, q.Workers = cmp.Or(q.Interval, min(interval, maxTick)), workers
+		q.Backoff = setting.RemoteRetryBackoff.Of(c.Settings)
+		q.MaxBackoff = cmp.Or(q.MaxBackoff, setting.RemoteRetryBackoffMax.Of(c.Settings))
 		q.PlanJob = s.newJob(step, nil)
 		q.StepJob = func(p *partition) *jobs.Job { return p.jobs[step] }
 		return copier.New(q)
@@ -93,14 +94,14 @@ func New(ctx context.Context, c Config) *Service {
 	s.reviews = build(reviewing, queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second},
 		func() int { return reviewers })
 	s.copies = build(copying, queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return tierconfig.Of(c.Current()).CopierThreads })
+		func() int { return setting.RemoteCopierThreads.Of(c.Current()) })
 	s.confirmations = build(confirming,
 		queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return tierconfig.Of(c.Current()).CopierThreads })
+		func() int { return setting.RemoteCopierThreads.Of(c.Current()) })
 	s.deletions = build(deleting, queue{Plan: s.planDeletions, Step: s.delete},
-		func() int { return tierconfig.Of(c.Current()).ExpirationThreads })
+		func() int { return setting.RemoteExpirationThreads.Of(c.Current()) })
 	s.polls = build(reviewing, queue{Plan: s.poll}, one)
-	s.announcements = build(deleting, queue{Plan: s.announce, Interval: min(settings.TaskInterval, 10*maxTick)}, one)
+	s.announcements = build(deleting, queue{Plan: s.announce, Interval: min(interval, 10*maxTick)}, one)
 	return s
 }
 

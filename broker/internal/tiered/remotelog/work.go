@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
@@ -50,7 +50,7 @@ func (s *Service) planReviews(context.Context) ([]*partition, error) {
 	}
 	return s.leaders(func(p *partition) bool {
 		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
-			time.Since(p.reviewedAt) >= tierconfig.Of(s.config.Settings).TaskInterval
+			time.Since(p.reviewedAt) >= setting.RemoteTaskInterval.Of(s.config.Settings)
 	}), nil
 }
 
@@ -148,7 +148,7 @@ func (s *Service) poll(ctx context.Context) ([]*partition, error) {
 		known := p.journal.Known()
 		waits := p.session == nil && p.role.enabled && p.newest() < p.outline().closed-1
 		if p.wanted.Swap(false) || waits || known.Err != nil || known.At.Before(p.since) ||
-			time.Since(known.At) >= tierconfig.Of(s.config.Settings).TaskInterval {
+			time.Since(known.At) >= setting.RemoteTaskInterval.Of(s.config.Settings) {
 			journals, copied[p] = append(journals, p.journal), p.recordedBelow()
 		}
 	}

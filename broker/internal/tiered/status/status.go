@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
@@ -106,7 +106,7 @@ type Topic struct {
 // Topics returns all tiered topics, and their sum.
 func (r *Reporter) Topics() (topics []Topic, total Usage) {
 	for _, t := range r.Catalog.Unsorted() {
-		if !tierconfig.Of(t.Config()).Enabled {
+		if !setting.RemoteStorageEnable.Of(t.Config()) {
 			continue
 		}
 		sum := Topic{Name: t.Name}

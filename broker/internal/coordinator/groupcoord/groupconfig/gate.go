@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/streamsconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/server/features"
 )
 
@@ -44,7 +44,7 @@ func (s *Source) CheckShareGroups() error {
 func (s *Source) CheckStreamsGroups() error {
 	const instead = ", or set group.protocol=classic in the application."
 	switch {
-	case !streamsconfig.Of(s.Server()).Enabled:
+	case !setting.StreamsEnabled.Of(s.Server()):
 		return kafkaerr.New(kerr.UnsupportedVersion, "Streams groups are off on this broker. "+
 			"Add streams to group.coordinator.rebalance.protocols"+instead)
 	case !s.cluster.hasLevel(features.StreamsVersion, 1):

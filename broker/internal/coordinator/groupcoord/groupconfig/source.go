@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/groupnode"
-	"gregor/broker/internal/core/streamsconfig"
+	"gregor/broker/internal/core/setting"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.
@@ -24,14 +24,14 @@ type group struct {
 	own      map[string]string
 	consumer config.ConsumerGroup
 	share    config.ShareGroup
-	streams  streamsconfig.Group
+	streams  setting.StreamsGroup
 	backoff  Backoff
 }
 
 // newGroup needs s.mu.
 func (s *Source) newGroup(server *config.Server, own map[string]string) *group {
 	g := &group{
-		own, server.ConsumerGroup(own), server.ShareGroup(own), streamsconfig.Of(server).Group(own), readBackoff(own),
+		own, server.ConsumerGroup(own), server.ShareGroup(own), setting.StreamsGroups.Of(server)(own), readBackoff(own),
 	}
 	if s.earliest && own["share.auto.offset.reset"] == "" {
 		g.share.Reset = config.OffsetReset{Strategy: config.ResetEarliest}
@@ -61,7 +61,7 @@ func (s *Source) Consumer(groupID string) *config.ConsumerGroup { return &s.find
 func (s *Source) Share(groupID string) *config.ShareGroup { return &s.find(groupID).share }
 
 // Streams is like Consumer for a streams group.
-func (s *Source) Streams(groupID string) *streamsconfig.Group { return &s.find(groupID).streams }
+func (s *Source) Streams(groupID string) *setting.StreamsGroup { return &s.find(groupID).streams }
 
 // ShareAndCopier is Share with the value of groupnode.CopierKey, which may be empty. It reads both at once, so that one
 // user's topic is never paired with another's rights.

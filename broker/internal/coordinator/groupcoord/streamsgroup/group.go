@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
 	"gregor/broker/internal/coordinator/groupcoord/topology"
-	"gregor/broker/internal/core/streamsconfig"
+	"gregor/broker/internal/core/setting"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -26,7 +26,7 @@ type Environment interface {
 }
 
 // Settings is the configuration of one group.
-type Settings streamsconfig.Group
+type Settings setting.StreamsGroup
 
 // initialEpoch is the group epoch and the assignment epoch of a group that has not stored them yet.
 const initialEpoch = 1

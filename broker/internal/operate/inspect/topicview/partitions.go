@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
 )
@@ -183,7 +183,7 @@ func (l *local) findPartitions(req api.Request, s partitionSet) (partitions []*r
 	if s.IfKnown && errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	}
-	if err != nil || s.IfTiered && !tierconfig.Of(t.Config()).Enabled {
+	if err != nil || s.IfTiered && !setting.RemoteStorageEnable.Of(t.Config()) {
 		return nil, err
 	}
 	all := t.Announced()
@@ -215,7 +215,7 @@ func (l *local) partitions(_ context.Context, req api.Request, s partitionSet) (
 				Read:  conf.Readable == nil || conf.Readable.Has(p.Index),
 			}
 		}
-		if log := rows[i].Log; log != nil && tierconfig.Of(conf).Enabled {
+		if log := rows[i].Log; log != nil && setting.RemoteStorageEnable.Of(conf) {
 			log.Remote, _ = l.remote(p) // Explain gives the cause, to those who may see the settings
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
@@ -84,7 +84,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		n.addDelivery(&plan, status)
 	}
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
-	if tierconfig.Of(f.Config).Enabled {
+	if setting.RemoteStorageEnable.Of(f.Config) {
 		l.addTiering(&plan, p, &n)
 	}
 	for _, s := range f.Segments {

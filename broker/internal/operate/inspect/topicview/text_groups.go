@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
 )
 
@@ -20,7 +20,7 @@ func (n *narrator) addHolds(p *PartitionPlan, logStart int64) {
 		if bytes := n.HeldBytes(h); bytes > 0 {
 			warn(p, "Group %s holds %s beyond the retention, because %s.", prose.Quote(h.Group), prose.Bytes(bytes), whyHeld(h))
 		}
-		if tierconfig.Of(n.Config).Enabled && max(h.From, logStart) < n.Segments[0].Base {
+		if setting.RemoteStorageEnable.Of(n.Config) && max(h.From, logStart) < n.Segments[0].Base {
 			p.Summary = append(p.Summary, fmt.Sprintf("Group %s holds records in the remote store, because %s.",
 				prose.Quote(h.Group), whyHeld(h)))
 		}

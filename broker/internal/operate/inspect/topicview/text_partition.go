@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
@@ -125,7 +125,7 @@ func (n *narrator) nextDeletion() string {
 		}
 		return fmt.Sprintf("The next retention check %s, and deletes %s with %s.",
 			when, prose.Count(due, "segment"), prose.Bytes(bytes))
-	case tierconfig.Of(n.Config).Enabled: // the oldest segment may not be a local one
+	case setting.RemoteStorageEnable.Of(n.Config): // the oldest segment may not be a local one
 		return ""
 	case oldest.Verdict == log.KeepEmpty:
 		return "There are no records."

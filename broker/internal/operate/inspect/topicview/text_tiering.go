@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/tierconfig"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/status"
 )
@@ -59,7 +59,7 @@ func (n *narrator) tieringPolicy() (sentences []string) {
 	}
 	c := n.Config
 	switch {
-	case tierconfig.Of(c).CopyDisabled:
+	case setting.RemoteCopyDisable.Of(c):
 		say("remote.log.copy.disable", "No more segments are copied to the remote store")
 	case c.SegmentBytes < smallSegment:
 		say("segment.bytes", "Segments of "+prose.Bytes(int64(c.SegmentBytes))+" cause many requests to the store; "+

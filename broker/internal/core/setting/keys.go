@@ -1,0 +1,24 @@
+package setting
+
+// BrokerKeys lists every Broker.
+var BrokerKeys = [...]Declaration{
+	&Profiling,
+	&StreamsMaxSize,
+	&RemoteURL, &RemoteSystemEnable, &RemoteBackup, &RemoteBackupInterval, &RemoteMetadataPartitions,
+	&RemoteCacheBytes, &RemotePluginPrefix, &RemoteTaskInterval, &RemoteRetryBackoff, &RemoteRetryBackoffMax,
+	&RemoteCopierThreads, &RemoteExpirationThreads, &RemoteCopyBytesPerSecond, &RemoteFetchBytesPerSecond,
+	&RemoteReaderThreads, &RemoteReaderMaxPending, &RemoteFetchMaxWait, &RemoteListOffsetsTimeout,
+	&defaultLocalRetentionMs, &defaultLocalRetentionBytes, &defaultCopyLagMs, &defaultCopyLagBytes,
+}
+
+// TopicKeys lists every Topic.
+var TopicKeys = [...]Declaration{
+	&RemoteStorageEnable, &RemoteCopyDisable, &RemoteDeleteOnDisable, &LocalRetentionMs, &LocalRetentionBytes,
+	&RemoteCopyLagMs, &RemoteCopyLagBytes,
+}
+
+// GroupKeys lists every Group.
+var GroupKeys = [...]Declaration{
+	&StreamsStandbyReplicas, &StreamsWarmupReplicas, &StreamsRecoveryLag, &StreamsTaskOffsetInterval,
+	&StreamsInitialDelay, &StreamsRackAwareTags,
+}
