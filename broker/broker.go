@@ -122,6 +122,7 @@ func New(c Config) (*Broker, error) {
 		Settings: func() *config.Server { return b.settings.Current() },
 		Cluster:  b.cluster,
 		Audit:    b.audit,
+		Jobs:     b.jobs,
 		Logger:   b.logger,
 		Now:      b.now,
 		FS:       b.fs,

@@ -111,6 +111,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.attachMonitor(s)
 	b.server.Serve()
 	b.http.Serve()
+	b.listeners.CheckLogin()
 	s.records.unfinished.Start()
 	b.onStop(s.records.unfinished.Stop)
 	b.maintenance.Start(b.store.Dirs)

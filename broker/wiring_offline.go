@@ -3,8 +3,10 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
+	"gregor/internal/problem"
 )
 
 func (b *Broker) newStore() *bootstrap.Store {
@@ -28,6 +30,10 @@ func (b *Broker) newStore() *bootstrap.Store {
 func (b *Broker) openStore(ctx context.Context, _ *services) error {
 	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
 		return err
+	}
+	if session := b.store.ZooKeeper; session != nil {
+		b.onStop(zookeeper.Supervise(b.jobs, session.Ping))
+		b.checks.Add(func() []problem.Problem { return session.CertificateProblems(b.store.NodeID) })
 	}
 	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
 	testhook.Visit(ctx, &b.logLevels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,

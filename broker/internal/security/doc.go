@@ -4,6 +4,7 @@
 //
 //	tlsconfig           TLS configurations from the ssl.* settings, and renewed files
 //	tlsconfig/certname  user names from certificates
+//	certexpiry          the certificates and authorities that have expired or soon will
 //
 // Then the login:
 //

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -331,6 +332,14 @@ func (t *Tree) Sync(ctx context.Context) error {
 	_, err := retry(ctx, t, func() (string, error) { return t.conn.Sync(t.full("/")) })
 	if err != nil {
 		return fmt.Errorf("waiting for what was written before: %w", known(err))
+	}
+	return nil
+}
+
+// Ping is a Sync whose error says why there is no connection. It succeeds only while ZooKeeper has a leader.
+func (t *Tree) Ping(ctx context.Context) error {
+	if err := t.Sync(ctx); err != nil {
+		return fmt.Errorf("%s: %w", strings.Join(t.at.servers, ","), cmp.Or(t.dialer.why(), err))
 	}
 	return nil
 }

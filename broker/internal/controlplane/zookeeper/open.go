@@ -5,28 +5,47 @@ import (
 	"log/slog"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta/zk"
 )
 
+// Session is a session with ZooKeeper.
+type Session struct {
+	*zk.Tree
+	stores certexpiry.Stores // zero without TLS
+}
+
 // Open starts a session. With createChroot, it creates the path at the end of zookeeper.connect if that is missing.
-func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createChroot bool) (*zk.Tree, error) {
-	options, err := Options(conf, logger)
+func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createChroot bool) (*Session, error) {
+	s := new(Session)
+	options, err := s.configure(conf, logger)
 	if err != nil {
 		return nil, err
 	}
 	options.NoChroot = !createChroot
-	return zk.Open(ctx, options)
+	if s.Tree, err = zk.Open(ctx, options); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
-// Options reads the stores and the login for a session. It does not connect.
-func Options(conf *config.Server, logger *slog.Logger) (zk.Options, error) {
+// CheckSettings reads the stores and the login for a session. It does not connect.
+func CheckSettings(conf *config.Server, logger *slog.Logger) error {
+	_, err := new(Session).configure(conf, logger)
+	return err
+}
+
+func (s *Session) configure(conf *config.Server, logger *slog.Logger) (zk.Options, error) {
 	z := &conf.ZooKeeper
-	secure, warning, err := loadTLS(conf)
+	secure, err := loadTLS(conf)
 	if err != nil {
 		return zk.Options{}, err
 	}
-	if warning != "" {
-		logger.Warn(warning, "for", "ZooKeeper")
+	if secure.Warning != "" {
+		logger.Warn(secure.Warning, "for", "ZooKeeper")
+	}
+	if secure.Config != nil {
+		s.stores = certexpiry.WatchClient(secure, "the connection to ZooKeeper", "zookeeper.", "restart the broker")
 	}
 	login, err := loadLogin(conf)
 	if err != nil {
@@ -34,6 +53,6 @@ func Options(conf *config.Server, logger *slog.Logger) (zk.Options, error) {
 	}
 	return zk.Options{
 		Connect: z.Connect, SessionTimeout: z.SessionTimeout, ConnectTimeout: z.ConnectionTimeout,
-		SetACL: z.SetACL, Digest: z.Digest, SASL: login, TLS: secure, Logger: logger,
+		SetACL: z.SetACL, Digest: z.Digest, SASL: login, TLS: secure.Config, Logger: logger,
 	}, nil
 }

@@ -1,19 +1,18 @@
 package zookeeper
 
 import (
-	"crypto/tls"
 	"strings"
 
 	"gregor/broker/config"
 	"gregor/internal/tlssettings"
 )
 
-// loadTLS reads the stores of zookeeper.ssl.*. It returns nil for a connection without TLS.
-func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
+// loadTLS reads the stores of zookeeper.ssl.*. The result is zero for a connection without TLS.
+func loadTLS(conf *config.Server) (tlssettings.Client, error) {
 	if conf.ZooKeeper.TLS == nil {
-		return nil, "", nil
+		return tlssettings.Client{}, nil
 	}
-	client, err := tlssettings.Lookup(func(key string) config.Setting {
+	return tlssettings.Lookup(func(key string) config.Setting {
 		if strings.HasPrefix(key, tlssettings.DefaultTrustStore) {
 			return conf.Lookup("", "", key)
 		}
@@ -26,5 +25,4 @@ func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
 		}
 		return s
 	}).Client()
-	return client.Config, client.Warning, err
 }

@@ -45,7 +45,7 @@ func TestPEMFilesSavedOnWindows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := loadTLS(conf); err != nil {
+		if _, err := loadTLS(conf); err != nil {
 			t.Errorf("%v: %v", e, err)
 		}
 	}
@@ -60,8 +60,8 @@ func TestTrustStoreIgnoresUnmarkedCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, warning, err := loadTLS(conf)
-	if err != nil || !c.RootCAs.Equal(own.Client(nil).RootCAs) || !strings.Contains(warning, "CN=other") {
-		t.Errorf("got %q, %v, want trust in CN=own only and a warning about CN=other", warning, err)
+	c, err := loadTLS(conf)
+	if err != nil || !c.Config.RootCAs.Equal(own.Client(nil).RootCAs) || !strings.Contains(c.Warning, "CN=other") {
+		t.Errorf("got %q, %v, want trust in CN=own only and a warning about CN=other", c.Warning, err)
 	}
 }

@@ -181,6 +181,9 @@ func (m *Manager) Problems() (problems []problem.Problem) {
 			add(problem.MirrorFailed, "has "+prose.Count(n, "failed topic"))
 		}
 		w.mu.Lock()
+		if w.client != nil && w.client.Source.Serves(w.state.Link) && (!w.state.Stopped || len(unpromoted(topics)) > 0) {
+			problems = append(problems, w.client.Source.CertificateProblems()...)
+		}
 		if len(w.notes[aboutBrokers]) > 0 {
 			add(problem.MirrorBroker, "does not work on every broker")
 		}

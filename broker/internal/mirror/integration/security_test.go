@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"crypto/x509"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
@@ -234,4 +236,13 @@ func TestLogins(t *testing.T) {
 	}
 	mirror.refuses(mirrorapi.Pause, named(), "several links")
 	wantText(t, mirror.must(mirrorapi.Pause, named(clientauth.SCRAM512)), `"link":"SCRAM-SHA-512"`)
+
+	for _, days := range []int{1, 100} {
+		client = ca.Issue(t, "copy", func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(0, 0, days) })
+		mirror.must(mirrorapi.Update, request(clientauth.SCRAM256, "correct horse"))
+		kafkatest.WaitFor(t, func() bool {
+			problems := fmt.Sprint(brokertest.Part[*health.Checks](mirror.broker).Problems())
+			return strings.Contains(problems, "of the mirror link SCRAM-SHA-256 expires") == (days == 1)
+		})
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/peers"
 	"gregor/internal/clientauth"
 	"gregor/internal/kerberos/initiator"
@@ -24,34 +25,35 @@ import (
 )
 
 // newSecurity refuses a setting that the protocol would not apply.
-func newSecurity(s mirrorapi.Source) (*peers.Security, error) {
-	protocol := cmp.Or(s.Protocol, "PLAINTEXT")
+func (s *Source) newSecurity(settings mirrorapi.Source) (*peers.Security, error) {
+	protocol := cmp.Or(settings.Protocol, "PLAINTEXT")
 	if !slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 		return nil, fmt.Errorf("security.protocol=%.50q must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
 	security := new(peers.Security)
 	if strings.HasSuffix(protocol, "SSL") {
-		c, err := newTLS(s.TLS)
+		c, err := s.newTLS(settings.TLS)
 		if err != nil {
 			return nil, err
 		}
 		security.TLS = func(host string) (*tls.Config, error) { return tlsverify.ForHost(c, host), nil }
-	} else if len(s.TLS) > 0 {
+	} else if len(settings.TLS) > 0 {
 		return nil, fmt.Errorf("the ssl settings have no effect with security.protocol=%s; use SSL or SASL_SSL", protocol)
 	}
 	if strings.HasPrefix(protocol, "SASL") {
-		mechanism, err := newMechanism(s)
+		mechanism, err := s.newMechanism(settings)
 		if err != nil {
 			return nil, err
 		}
 		security.SASL = func() (sasl.Mechanism, error) { return mechanism, nil }
-	} else if s.Mechanism != "" || s.Password != "" || s.OAuth != nil || s.AWS != nil || s.Kerberos != nil {
+	} else if settings.Mechanism != "" || settings.Password != "" ||
+		settings.OAuth != nil || settings.AWS != nil || settings.Kerberos != nil {
 		return nil, fmt.Errorf("the login has no effect with security.protocol=%s; use SASL_SSL", protocol)
 	}
 	return security, nil
 }
 
-func newTLS(settings map[string]string) (*tls.Config, error) {
+func (s *Source) newTLS(settings map[string]string) (*tls.Config, error) {
 	for key := range settings {
 		if !slices.Contains(mirrorapi.TLSKeys(), key) {
 			return nil, fmt.Errorf("a link cannot have %.100q; brokers open no files for it, so give stores as inline PEM", key)
@@ -61,18 +63,25 @@ func newTLS(settings map[string]string) (*tls.Config, error) {
 	if wrong, ok := errors.AsType[*config.ValueError](err); ok {
 		return nil, fmt.Errorf("%s: %s", wrong.Key, wrong.Problem) // without the value, which may be a key
 	}
-	return c.Config, err
+	if err != nil {
+		return nil, err
+	}
+	reload := "run gregor mirror update " + s.Link + " --source FILE"
+	s.stores = append(s.stores, certexpiry.WatchClient(c, "the mirror link "+s.Link, "the source's ", reload))
+	return c.Config, nil
 }
 
-func newMechanism(s mirrorapi.Source) (_ sasl.Mechanism, err error) {
-	login := clientauth.Login{Mechanism: s.Mechanism, User: s.User, Password: s.Password, TokenAuth: s.TokenAuth}
-	switch s.Mechanism {
+func (s *Source) newMechanism(settings mirrorapi.Source) (_ sasl.Mechanism, err error) {
+	login := clientauth.Login{
+		Mechanism: settings.Mechanism, User: settings.User, Password: settings.Password, TokenAuth: settings.TokenAuth,
+	}
+	switch settings.Mechanism {
 	case clientauth.GSSAPI:
-		return newKerberos(cmp.Or(s.Kerberos, new(mirrorapi.Kerberos)))
+		return newKerberos(cmp.Or(settings.Kerberos, new(mirrorapi.Kerberos)))
 	case clientauth.MSKIAM:
-		login.AWS = clientauth.AWS(*cmp.Or(s.AWS, new(mirrorapi.AWS)))
+		login.AWS = clientauth.AWS(*cmp.Or(settings.AWS, new(mirrorapi.AWS)))
 	case clientauth.OAuthBearer:
-		if login.OAuth, err = newOAuth(cmp.Or(s.OAuth, new(mirrorapi.OAuth))); err != nil {
+		if login.OAuth, err = s.newOAuth(cmp.Or(settings.OAuth, new(mirrorapi.OAuth))); err != nil {
 			return nil, err
 		}
 	}
@@ -85,20 +94,20 @@ func newKerberos(k *mirrorapi.Kerberos) (sasl.Mechanism, error) {
 	})
 }
 
-func newOAuth(o *mirrorapi.OAuth) (clientauth.OAuth, error) {
+func (s *Source) newOAuth(o *mirrorapi.OAuth) (clientauth.OAuth, error) {
 	if o.URL == "" {
 		return clientauth.OAuth{
 			UnsecuredClaims: o.UnsecuredClaims, UnsecuredLifetime: time.Hour, Now: time.Now, Extensions: o.Extensions,
 		}, nil
 	}
-	endpoint, err := tokenEndpoint(o)
+	endpoint, err := s.tokenEndpoint(o)
 	provider := &oauthclient.Source{
 		Endpoint: endpoint, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, Now: time.Now,
 	}
 	return clientauth.OAuth{Provider: provider, Extensions: o.Extensions}, err
 }
 
-func tokenEndpoint(o *mirrorapi.OAuth) (none oauthclient.Endpoint, err error) {
+func (s *Source) tokenEndpoint(o *mirrorapi.OAuth) (none oauthclient.Endpoint, err error) {
 	const key = clientauth.EndpointKey
 	u, err := url.Parse(o.URL)
 	switch {
@@ -107,7 +116,7 @@ func tokenEndpoint(o *mirrorapi.OAuth) (none oauthclient.Endpoint, err error) {
 	case u.Scheme == "http" && len(o.TLS) > 0:
 		return none, errors.New("the ssl options of the login have no effect unless " + key + " begins with https://")
 	}
-	trust, err := newTLS(o.TLS)
+	trust, err := s.newTLS(o.TLS)
 	if err != nil {
 		return none, err
 	}

@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/problem"
 )
 
 const (
@@ -32,6 +34,7 @@ type Source struct {
 
 	sealed      string
 	dialer      peers.Dialer
+	stores      []certexpiry.Stores // for the source and its identity provider
 	hideSecrets *strings.Replacer
 }
 
@@ -48,15 +51,21 @@ func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
 	if len(settings.ClientID) > 255 {
 		return nil, fmt.Errorf("client.id has %d bytes; give at most 255", len(settings.ClientID))
 	}
-	security, err := newSecurity(settings)
+	s := &Source{
+		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
+		hideSecrets: secretHider(settings),
+	}
+	security, err := s.newSecurity(settings)
 	if err != nil {
 		return nil, err
 	}
-	return &Source{
-		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
-		dialer:      peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security},
-		hideSecrets: secretHider(settings),
-	}, nil
+	s.dialer = peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security}
+	return s, nil
+}
+
+// CertificateProblems reports the certificates of the link that have expired or soon will.
+func (s *Source) CertificateProblems() []problem.Problem {
+	return certexpiry.Problems(problem.Subject{}, time.Now(), s.stores...)
 }
 
 // Serves reports whether s is still right for a link.

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/clustertime"
+	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
@@ -55,6 +56,8 @@ type Store struct {
 	Controller *controller.Controller
 	Dirs       *logdir.Set
 	Ledger     *ledger.Ledger
+	// ZooKeeper is the session below Tree, or nil if the metadata is elsewhere.
+	ZooKeeper *zookeeper.Session
 	// Topics are the topics as Open has read them, including those that are being deleted.
 	Topics []controller.Topic
 	// Events is the queue of changes in the cluster, to which Dirs reports failed logs. It is nil for a single broker.

@@ -34,6 +34,7 @@ func (s *Store) openZooKeeper(ctx context.Context) (clusterID string, nodeID int
 			return "", nodeID, err
 		}
 		s.config.Clock.UseZooKeeper(session)
+		s.ZooKeeper = session
 		tree = metatree.WithTimeout(session)
 	}
 	s.Tree = tree

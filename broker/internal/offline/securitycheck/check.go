@@ -89,7 +89,8 @@ func (c *checker) loadListeners() {
 		commit()
 		c.loginsBuilt = true
 	}
-	c.stores, err = tlsconfig.NewSet(c.logger).Prepare(c.conf) // without Commit, nothing watches the files
+	certificates := tlsconfig.NewSet(c.logger, jobs.NewSupervisor(c.logger))
+	c.stores, err = certificates.Prepare(c.conf) // without Commit, nothing watches the files
 	c.fail(err)
 	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
 		_, err := l.Client(c.peerMechanism())
@@ -104,7 +105,7 @@ func (c *checker) checkOnlyFiles() {
 		c.stores.LogWarnings()
 	}
 	if c.conf.ZooKeeper.Connect != "" {
-		_, err := zookeeper.Options(c.conf, c.logger)
+		err := zookeeper.CheckSettings(c.conf, c.logger)
 		c.fail(err)
 	}
 }

@@ -19,6 +19,9 @@ import (
 // confirmTimeout bounds the reading of the stored partition states.
 const confirmTimeout = 20 * time.Second
 
+// syncTimeout bounds the round trip before that reading, so that a probe gets an answer while ZooKeeper is down.
+const syncTimeout = 2 * time.Second
+
 // Replicas decides whether the replicas of a broker in a cluster are in sync, so that the next broker may stop.
 type Replicas struct {
 	self     int32
@@ -172,7 +175,9 @@ func (r *Replicas) confirm(ctx context.Context) (reason string) {
 }
 
 func (r *Replicas) readTopics(ctx context.Context) ([]controller.Topic, error) {
-	if err := r.tree.Sync(ctx); err != nil {
+	syncing, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	if err := r.tree.Sync(syncing); err != nil {
 		return nil, err
 	}
 	names, err := r.tree.Children(ctx, meta.TopicsPath)

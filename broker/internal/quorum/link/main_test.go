@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/server/dynconfig"
@@ -56,7 +57,7 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 	c.Audit, c.Router = audit.New(c.Logger, time.Now), api.NewRouter(c.Quotas)
 	c.Listeners = listeners.New(listeners.Config{
 		Initial: conf, Settings: func() *config.Server { return c.Settings.Current() }, Cluster: new(cluster.Cache),
-		Audit: c.Audit, Logger: c.Logger, Now: time.Now,
+		Audit: c.Audit, Jobs: jobs.NewSupervisor(c.Logger), Logger: c.Logger, Now: time.Now,
 	})
 	c.Settings = dynconfig.New(conf, c.Listeners, c.Logger)
 	n.Gate = NewGate(c)

@@ -124,6 +124,19 @@ func (s *Set) MayLogIn(user string) bool {
 	return false
 }
 
+// HasKeys reports whether a listener checks tokens with the keys of an identity provider.
+func (s *Set) HasKeys() bool { return len(s.current.Load().keys) > 0 }
+
+// RefreshKeys fetches those keys if they are due. It fails while any cannot be fetched.
+func (s *Set) RefreshKeys(ctx context.Context) (failure error) {
+	for _, keys := range s.current.Load().keys {
+		if err := keys.Refresh(ctx); err != nil {
+			failure = err
+		}
+	}
+	return failure
+}
+
 // Close ends the requests to identity providers that logins are waiting for, and closes the replay cache.
 func (s *Set) Close() {
 	s.cancel()

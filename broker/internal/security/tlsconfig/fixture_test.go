@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
 	"gregor/internal/certtest"
 )
 
@@ -21,13 +22,16 @@ type fixture struct {
 	ca                   *certtest.Identity
 	keyStore, trustStore string
 	set                  *Set
+	jobs                 *jobs.Supervisor
 	log                  strings.Builder
 }
 
 func newFixture(t *testing.T) *fixture {
 	f := &fixture{T: t, ca: certtest.NewAuthority(t, "ca")}
 	f.keyStore, f.trustStore = certtest.File(t, f.ca.Issue(t, "broker").KeyStore()), certtest.File(t, f.ca.CertificatePEM)
-	f.set = NewSet(slog.New(slog.NewTextHandler(&f.log, nil)))
+	f.jobs = jobs.NewSupervisor(slog.New(slog.DiscardHandler))
+	t.Cleanup(f.jobs.Stop)
+	f.set = NewSet(slog.New(slog.NewTextHandler(&f.log, nil)), f.jobs)
 	t.Cleanup(f.set.Close)
 	return f
 }

@@ -23,9 +23,10 @@ type Listener struct {
 	listError atomic.Pointer[error]
 
 	// Guarded by Set.mu.
-	seen     stamps // the files at the last look
-	rejected stamps // the files whose failure was reported last
-	warned   time.Time
+	seen      stamps // the files at the last look
+	rejected  stamps // the files whose failure was reported last
+	rejection error  // why the present files are not in effect, or nil
+	warned    time.Time
 }
 
 func newListener(st *state) *Listener {

@@ -3,12 +3,18 @@ package tlsconfig
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
+	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/internal/tlssettings"
 )
 
@@ -18,7 +24,7 @@ const (
 	watchInterval = 10 * time.Second
 
 	day           = 24 * time.Hour
-	expiryWarning = 30 * day
+	expiryWarning = certexpiry.MaxNotice
 )
 
 // stamps identifies the versions of a listener's files. The entry of a file that is missing is nil.
@@ -54,12 +60,33 @@ func (s *Set) watch(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
+		end := s.renewal.Begin() // not Job.Run, whose quick retries would not give a writer time to finish
 		s.mu.Lock()
 		for _, l := range *s.listeners.Load() {
 			l.look(s.logger)
 		}
+		s.reportRejections()
 		s.mu.Unlock()
+		end()
 	}
+}
+
+// reportRejections tells the supervisor of files that cannot be used. The caller holds s.mu.
+func (s *Set) reportRejections() {
+	listeners := *s.listeners.Load()
+	for _, name := range slices.Sorted(maps.Keys(listeners)) {
+		if err := listeners[name].rejection; err != nil && !isOfRevocationLists(err) {
+			s.renewal.Report(jobs.Lasting(fmt.Errorf("listener %s: %w", name, err)))
+			return
+		}
+	}
+	s.renewal.Report(nil)
+}
+
+// isOfRevocationLists reports whether RevocationError has the error, so that it is a problem already.
+func isOfRevocationLists(err error) bool {
+	wrong, ok := errors.AsType[*config.ValueError](err)
+	return ok && strings.HasSuffix(wrong.Key, revocationLists+".location")
 }
 
 // look reloads files that have been the same for two looks, so that whoever writes them has time to finish.
@@ -77,15 +104,17 @@ func (l *Listener) look(logger *slog.Logger) {
 func (l *Listener) reload(files stamps, logger *slog.Logger) {
 	old := l.current.Load()
 	if files.equal(old.files) && l.listError.Load() == nil {
+		l.rejection = nil
 		return
 	}
-	next, err := load(old.settings)
+	next, err := load(old.settings, old.peers)
 	if err == nil {
 		err = checkReplacement(old, next)
 	}
 	if err != nil && old.revoked.Load() != nil {
 		l.setListError(old.readRevocations()) // a bad store must not delay a revocation
 	}
+	l.rejection = err
 	switch {
 	case err == nil:
 		l.replace(next, logger)
@@ -100,7 +129,7 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 
 func (l *Listener) replace(next *state, logger *slog.Logger) {
 	old, leaf := l.current.Swap(next), next.chain[0]
-	l.rejected = nil
+	l.rejected, l.rejection = nil, nil
 	l.setListError(nil)
 	logger.Info("TLS certificate loaded", "listener", next.listener, "subject", leaf.Subject.String(),
 		"hosts", hostNames(leaf), "expires", leaf.NotAfter)

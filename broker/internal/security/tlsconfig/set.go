@@ -10,11 +10,15 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/security/certexpiry"
+	"gregor/internal/problem"
 )
 
 // Set holds the listeners of a broker that use TLS.
 type Set struct {
 	logger    *slog.Logger
+	renewal   *jobs.Job
 	listeners atomic.Pointer[map[string]*Listener] // replaced as a whole, under mu
 	watching  sync.WaitGroup
 
@@ -23,8 +27,11 @@ type Set struct {
 }
 
 // NewSet returns an empty Set.
-func NewSet(logger *slog.Logger) *Set {
-	s := &Set{logger: logger}
+func NewSet(logger *slog.Logger, supervisor *jobs.Supervisor) *Set {
+	s := &Set{logger: logger, renewal: supervisor.Job(jobs.Spec{
+		Kind: problem.RenewalRejected, Symptom: "renewed certificates cannot be loaded",
+		Fix: "correct the files or put the old ones back before you restart the broker",
+	})}
 	s.listeners.Store(new(map[string]*Listener))
 	return s
 }
@@ -47,7 +54,11 @@ func (s *Set) Prepare(conf *config.Server) (*Update, error) {
 	for _, wanted := range allSettings(conf) {
 		l := s.Listener(wanted.listener)
 		if l == nil || !l.current.Load().equal(wanted) {
-			next, err := load(wanted)
+			peers := new(certexpiry.Peers)
+			if l != nil {
+				peers = l.current.Load().peers
+			}
+			next, err := load(wanted, peers)
 			if err != nil {
 				return nil, err
 			}
@@ -87,6 +98,7 @@ func (u *Update) Commit() {
 		}
 	}
 	s.listeners.Store(&u.listeners)
+	s.reportRejections()
 	if len(u.listeners) > 0 && s.stop == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		s.stop = cancel
@@ -103,6 +115,16 @@ func (s *Set) Close() {
 	s.stop()
 	s.mu.Unlock()
 	s.watching.Wait()
+}
+
+// Problems reports the certificates of the listeners that have expired or soon will.
+func (s *Set) Problems(self int32) []problem.Problem {
+	listeners := *s.listeners.Load()
+	var stores []certexpiry.Stores
+	for _, name := range slices.Sorted(maps.Keys(listeners)) {
+		stores = append(stores, listeners[name].current.Load().stores)
+	}
+	return certexpiry.Problems(problem.Broker(self), time.Now(), stores...)
 }
 
 // Stats describes one listener.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/keystore"
 	"gregor/internal/tlssettings"
@@ -34,12 +35,15 @@ type state struct {
 	warnings  []string
 	wrongHost string // the warning that the certificate lacks the advertised host, if it does
 
+	peers  *certexpiry.Peers // passed on to the next state
+	stores certexpiry.Stores
+
 	revoked     atomic.Pointer[keystore.Revocations] // nil without a file
 	authorities []*x509.Certificate                  // verify the revocation lists
 }
 
-func load(s settings) (*state, error) {
-	st := &state{settings: s, files: stampFiles(s)}
+func load(s settings, peers *certexpiry.Peers) (*state, error) {
+	st := &state{settings: s, files: stampFiles(s), peers: peers}
 	if err := s.checkProviders(); err != nil {
 		return nil, err
 	}
@@ -85,7 +89,23 @@ func load(s settings) (*state, error) {
 		return nil, err
 	}
 	st.checkAdvertised()
+	st.watchExpiry(trust)
 	return st, nil
+}
+
+func (st *state) watchExpiry(trust tlssettings.Trust) {
+	st.stores = certexpiry.Stores{
+		User: "listener " + st.listener, KeyStore: tlssettings.Describe(st.keySource()),
+		TrustStore: tlssettings.Describe(trust.Source),
+		Own:        certexpiry.Path(st.chain, trust.Authorities), Trusted: trust.Authorities,
+	}
+	if st.server.ClientAuth != tls.NoClientCert || st.interBroker {
+		st.stores.Peers = st.peers
+		st.peers.Observe(st.server)
+	}
+	if st.interBroker {
+		st.peers.Observe(st.client)
+	}
 }
 
 func (st *state) configureServer(roots *x509.CertPool, identity *tls.Certificate) error {

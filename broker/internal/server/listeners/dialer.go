@@ -39,9 +39,10 @@ func (s *Set) Hosts() *network.Hosts { return s.hosts }
 
 // Attach puts the broker on the network of ctx, and returns the context for the rest of its start. A broker in a
 // cluster keeps the addresses of the others current from then on, and adds a check of DNS. Every broker adds a check of its
-// revocation lists.
+// certificates and revocation lists.
 func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context {
 	ctx = s.hosts.Attach(ctx)
+	checks.Add(s.certificateProblems)
 	checks.Add(s.revocationProblems)
 	if s.initial.InCluster() {
 		s.hosts.Follow(s.peerHosts)

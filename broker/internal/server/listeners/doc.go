@@ -6,6 +6,8 @@
 //
 // A node of the built-in quorum binds its inter-broker listener before the others: see [Set.OpenInterBroker].
 //
-// The package has no locks and no goroutines of its own. Readers see an immutable list of listeners;
+// Two jobs may run until Close: one tries the broker's own login, and one refreshes the keys of identity providers.
+//
+// The package has no locks. Readers see an immutable list of listeners;
 // package dynconfig makes one change at a time.
 package listeners

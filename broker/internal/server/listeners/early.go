@@ -28,7 +28,7 @@ func (s *Set) OpenInterBroker(server *wire.Server) (net.Addr, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.commit()
+	s.commit(p)
 	s.early = &bound[0]
 	if s.early.protocol.SASL() {
 		_, err = s.peerLogin()
@@ -60,7 +60,7 @@ func (s *Set) openRest() error {
 	if err != nil {
 		return err
 	}
-	p.commit()
+	s.commit(p)
 	s.sasl.SetInterimUsers(nil)
 	bound = slices.Insert(bound, i, early)
 	s.bound.Store(&bound)

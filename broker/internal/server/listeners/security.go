@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
@@ -17,6 +19,13 @@ import (
 
 // TLS returns the certificates of the listeners. It is empty before Open.
 func (s *Set) TLS() *tlsconfig.Set { return s.tls }
+
+func (s *Set) certificateProblems() []problem.Problem {
+	if live := s.cluster.Snapshot(); live != nil {
+		return s.tls.Problems(live.Self)
+	}
+	return nil
+}
 
 func (s *Set) revocationProblems() []problem.Problem {
 	live, err := s.cluster.Snapshot(), s.tls.RevocationError()
@@ -32,10 +41,12 @@ func (s *Set) revocationProblems() []problem.Problem {
 // SASL returns the mechanisms of the listeners. It has no listeners before Open.
 func (s *Set) SASL() *sasl.Set { return s.sasl }
 
-// Close stops watching key stores, and ends logins that wait for an identity provider.
+// Close stops the background jobs, and ends logins that wait for an identity provider.
 func (s *Set) Close() {
+	s.stop()
 	s.tls.Close()
 	s.sasl.Close()
+	s.running.Wait()
 }
 
 // plan is a configuration whose key stores and JAAS settings have been read.
@@ -54,9 +65,26 @@ func (s *Set) prepare(conf *config.Server) (p plan, err error) {
 	return p, err
 }
 
-func (p plan) commit() {
+func (s *Set) commit(p plan) {
 	p.tls.Commit()
 	p.commitSASL()
+	if s.sasl.HasKeys() {
+		s.refreshing.Do(func() { s.running.Go(s.refreshKeys) })
+	}
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
+}
+
+// keysInterval is how often the age of the identity providers' keys is checked.
+const keysInterval = 10 * time.Second
+
+func (s *Set) refreshKeys() {
+	s.jobs.Job(jobs.Spec{
+		Kind: problem.StaleOAuthKeys, Symptom: "the identity provider's keys cannot be fetched, so the earlier ones stay in use",
+		Fix: "check the provider, its certificate and sasl.oauthbearer.jwks.endpoint.url before you restart the broker",
+	}).Run(s.life, jobs.Every(keysInterval), s.sasl.RefreshKeys)
 }
 
 // Validate returns the error of Change for settings that cannot secure the listeners. It binds nothing.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/security/audit"
@@ -34,6 +36,7 @@ type Config struct {
 	Settings func() *config.Server // those in effect
 	Cluster  *cluster.Cache
 	Audit    *audit.Log
+	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 	Now      func() time.Time
 	FS       vfs.FS // of the log directories
@@ -51,6 +54,13 @@ type Set struct {
 	sasl         *sasl.Set
 	hosts        *network.Hosts
 	peerSecurity *peers.Security // nil for PLAINTEXT
+
+	jobs       *jobs.Supervisor
+	life       context.Context // ends with Close
+	stop       context.CancelFunc
+	running    sync.WaitGroup
+	refreshing sync.Once     // starts refreshKeys
+	changed    chan struct{} // wakes the check of the login after new settings
 
 	// Set by Open.
 	server    *wire.Server
@@ -76,9 +86,10 @@ type listener struct {
 func New(c Config) *Set {
 	s := &Set{
 		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
-		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
-		hosts: network.NewHosts(network.System{}, c.Logger),
+		tls: tlsconfig.NewSet(c.Logger, c.Jobs), sasl: sasl.NewSet(c.Logger, c.Now),
+		hosts: network.NewHosts(network.System{}, c.Logger), jobs: c.Jobs, changed: make(chan struct{}, 1),
 	}
+	s.life, s.stop = context.WithCancel(context.Background())
 	s.sasl.KeepReplaysIn(c.FS, c.Initial.LogDirs)
 	s.peerSecurity = s.newPeerSecurity()
 	s.bound.Store(new([]listener))
@@ -115,7 +126,7 @@ func (s *Set) open(conf *config.Server) error {
 	if err != nil {
 		return err
 	}
-	p.commit()
+	s.commit(p)
 	s.bound.Store(&bound)
 	s.warnOfOpen(bound, conf)
 	return nil
@@ -147,7 +158,7 @@ func (s *Set) Change(ctx context.Context, conf *config.Server, commit func() err
 		s.unbind(added)
 		return err
 	}
-	p.commit()
+	s.commit(p)
 	s.warnOfOpen(added, conf)
 	both := slices.Concat(old, added)
 	next := make([]listener, len(wanted))

@@ -21,7 +21,7 @@ const minBackoff = 100 * time.Millisecond
 
 // Schedule says when keys are fetched again.
 type Schedule struct {
-	// Refresh is how long keys are used before a login fetches them again.
+	// Refresh is how long keys are used before they are fetched again.
 	Refresh time.Duration
 	// Backoff is the pause after a failed fetch. It doubles up to MaxBackoff, which is also the pause after a fetch
 	// that has succeeded: anyone who can connect can name an unknown key.
@@ -38,6 +38,7 @@ type Keys struct {
 
 	fetching  sync.Mutex
 	notBefore time.Time // of the next fetch
+	failure   error     // of the last fetch
 	backoff   backoff.Backoff
 }
 
@@ -52,7 +53,7 @@ func FetchKeys(ctx context.Context, e oauthclient.Endpoint, s Schedule, now func
 
 // find returns the key, or the keys, that may have signed a token.
 func (k *Keys) find(ctx context.Context, token *jwt.Token) (any, error) {
-	if k.now().Sub(k.current.Load().fetched) >= k.schedule.Refresh && k.fetching.TryLock() {
+	if k.due() && k.fetching.TryLock() {
 		k.refresh(ctx)
 		k.fetching.Unlock()
 	}
@@ -66,18 +67,31 @@ func (k *Keys) find(ctx context.Context, token *jwt.Token) (any, error) {
 	return key, err
 }
 
+// Refresh fetches the keys if they are due or the last fetch has failed. It returns the error of the last fetch.
+func (k *Keys) Refresh(ctx context.Context) error {
+	k.fetching.Lock()
+	defer k.fetching.Unlock()
+	if k.failure != nil || k.due() {
+		k.refresh(ctx)
+	}
+	if k.failure != nil {
+		return fmt.Errorf("%s: %w", k.endpoint, k.failure)
+	}
+	return nil
+}
+
+func (k *Keys) due() bool { return k.now().Sub(k.current.Load().fetched) >= k.schedule.Refresh }
+
 // refresh fetches the keys unless it is too early. The caller holds k.fetching.
 func (k *Keys) refresh(ctx context.Context) {
 	if k.now().Before(k.notBefore) {
 		return
 	}
 	pause := k.schedule.MaxBackoff
-	if err := k.fetch(ctx); err == nil {
+	if k.failure = k.fetch(ctx); k.failure == nil {
 		k.backoff.Reset()
 	} else {
 		pause = k.backoff.Next(max(k.schedule.Backoff, minBackoff), k.schedule.MaxBackoff)
-		k.logger.Warn("cannot fetch the keys of the identity provider; the earlier ones stay in use",
-			"url", k.endpoint.String(), "error", err)
 	}
 	k.notBefore = k.now().Add(max(pause, minBackoff))
 }

@@ -189,3 +189,23 @@ func FuzzParseKeys(f *testing.F) {
 	f.Add([]byte(keySetOf("one")))
 	f.Fuzz(func(t *testing.T, document []byte) { _, _ = parseKeys(document) })
 }
+
+func TestRefreshFailsUntilTheProviderIsBack(t *testing.T) {
+	p := newProvider(t)
+	v, err := p.validator()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, step := range []struct {
+		after    time.Duration
+		document string
+		fails    bool
+		requests int32
+	}{{time.Minute, "", false, 1}, {time.Hour, "", true, 2}, {0, "", true, 2}, {time.Minute, keySetOf("two"), false, 3}} {
+		p.time = p.time.Add(step.after)
+		p.document.Store(step.document)
+		if err := v.Keys.Refresh(t.Context()); (err != nil) != step.fails || p.requests.Load() != step.requests {
+			t.Errorf("step %d: got %v after %d requests", i, err, p.requests.Load())
+		}
+	}
+}
