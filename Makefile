@@ -53,7 +53,7 @@ unit: ## Run the unit tests
 	go test $(TESTFLAGS) ./...
 
 # mutex_test.go in the package explains the tag and the linker's flag.
-simulation: ## Run a cluster through faults on virtual time; SIMULATION='-seed 100 -seeds 50' runs other seeds
+simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_SEEDS=50 runs other seeds
 	go test -vet=off -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 ./broker/internal/testkit/simulation $(SIMULATION)
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README

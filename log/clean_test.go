@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -352,11 +353,7 @@ func (m *cleanModel) removeHints() {
 
 // TestCleanCut cuts the power at every call of the file system that a clean makes, and opens what is left.
 func TestCleanCut(t *testing.T) {
-	seeds := uint64(2)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
+	for seed := range seedtest.RangeShort(t, 2, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newCleanModel(t, seed+100)
 			m.keys = 12

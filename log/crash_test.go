@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -349,11 +350,7 @@ func (m *crashModel) world(c capture) *crashModel {
 
 // TestCrash runs random histories and cuts the power after random calls of the file system, then goes on from there.
 func TestCrash(t *testing.T) {
-	runs := 18
-	if testing.Short() {
-		runs = 8
-	}
-	for seed := range uint64(runs) {
+	for seed := range seedtest.RangeShort(t, 18, 8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newCrashModel(t, seed)
 			for life := range 4 {
@@ -386,11 +383,7 @@ func TestCrash(t *testing.T) {
 
 // TestCrashDuringRecovery cuts the power in recovery again and again.
 func TestCrashDuringRecovery(t *testing.T) {
-	seeds := uint64(5)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
+	for seed := range seedtest.RangeShort(t, 5, 1) {
 		m := newCrashModel(t, 1000+seed)
 		for range 80 {
 			m.append()

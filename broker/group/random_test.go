@@ -1,7 +1,6 @@
 package group
 
 import (
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -13,11 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
-)
-
-var (
-	steps = flag.Int("steps", 150_000, "events of TestRandom, over all seeds")
-	seed  = flag.Uint64("seed", 1, "first seed of TestRandom")
+	"gregor/internal/seedtest"
 )
 
 // TestRandom lets clients of all kinds do anything at any time, with writes that fail and restarts, and checks after every event what must
@@ -26,17 +21,17 @@ func TestRandom(t *testing.T) {
 	const perSeed = 5_000
 	assignments, leaders := 0, 0
 	record := rebalancetest.Checker{Seen: make(map[string]int)}
-	for i := range uint64(max(*steps/perSeed, 1)) {
-		w := newWorld(*seed + i)
+	for seed := range seedtest.Range(t, 30) {
+		w := newWorld(seed)
 		w.record.Seen = record.Seen
 		for n := range perSeed {
 			w.event()
 			if w.check(); w.failure != "" {
-				t.Fatalf("seed %d, event %d: %s\n%s", *seed+i, n, w.failure, strings.Join(w.trace, "\n"))
+				t.Fatalf("seed %d, event %d: %s\n%s", seed, n, w.failure, strings.Join(w.trace, "\n"))
 			}
 		}
 		if w.drain(); w.failure != "" {
-			t.Fatalf("seed %d, at the end: %s\n%s", *seed+i, w.failure, strings.Join(w.trace, "\n"))
+			t.Fatalf("seed %d, at the end: %s\n%s", seed, w.failure, strings.Join(w.trace, "\n"))
 		}
 		assignments, leaders = assignments+len(w.assigned), leaders+len(w.leader)
 	}

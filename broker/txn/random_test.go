@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -9,11 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-)
 
-var (
-	steps = flag.Int("steps", 200_000, "events of TestRandom, over all seeds")
-	seed  = flag.Uint64("seed", 1, "first seed of TestRandom")
+	"gregor/internal/seedtest"
 )
 
 // TestRandom lets processes that share a transactional id do anything at any time, with writes that fail, markers that fail, and crashes between
@@ -22,16 +18,16 @@ var (
 func TestRandom(t *testing.T) {
 	const perSeed = 2_000
 	var sum tally
-	for i := range uint64(max(*steps/perSeed, 1)) {
-		w := newWorld(*seed + i)
+	for seed := range seedtest.Range(t, 100) {
+		w := newWorld(seed)
 		for n := range perSeed {
 			w.event()
 			if w.check(); w.failure != "" {
-				t.Fatalf("seed %d, event %d: %s\n%s", *seed+i, n, w.failure, strings.Join(w.trace, "\n"))
+				t.Fatalf("seed %d, event %d: %s\n%s", seed, n, w.failure, strings.Join(w.trace, "\n"))
 			}
 		}
 		if w.drain(); w.failure != "" {
-			t.Fatalf("seed %d, at the end: %s\n%s", *seed+i, w.failure, strings.Join(w.trace, "\n"))
+			t.Fatalf("seed %d, at the end: %s\n%s", seed, w.failure, strings.Join(w.trace, "\n"))
 		}
 		sum.add(&w.tally)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -114,11 +115,7 @@ func (f *follower) verify(disk *crashfs.FS, end int64) {
 
 // The power is cut at every call of a random history of appends, truncations, checkpoints and kills.
 func TestFollowerKeepsWhatItReports(t *testing.T) {
-	seeds := uint64(6)
-	if testing.Short() {
-		seeds = 2
-	}
-	for seed := range seeds {
+	for seed := range seedtest.RangeShort(t, 6, 2) {
 		r, disk := rand.New(rand.NewPCG(seed, 1)), crashfs.New()
 		fsys := faultfs.New(disk)
 		f := startFollower(t, fsys, seed%2 == 0)

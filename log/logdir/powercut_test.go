@@ -1,18 +1,13 @@
 package logdir_test
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"testing"
 
+	"gregor/internal/seedtest"
 	"gregor/log/logdir"
 	"gregor/log/vfs/faultfs"
-)
-
-var (
-	firstSeed = flag.Uint64("seed", 0, "first seed of the random histories")
-	seeds     = flag.Uint64("seeds", 2, "number of random histories")
 )
 
 // Each script begins with records that only the commit log keeps durable, and ends with new ones in their place.
@@ -162,11 +157,7 @@ func TestPowerCutAtEveryCallOfTheReplay(t *testing.T) {
 }
 
 func TestPowerCutsInRandomHistories(t *testing.T) {
-	n := *seeds
-	if testing.Short() {
-		n = 1
-	}
-	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+	for seed := range seedtest.RangeShort(t, 2, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			options := func(o *logdir.Options) {
 				if seed%2 == 1 {

@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -18,10 +17,9 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/seedtest"
 	"gregor/log/vfs/faultfs"
 )
-
-var seeds = flag.Int("seeds", 2, "how many random runs TestMemoryNeverDepartsFromTheLog makes")
 
 func startFaultyConsumers(t *testing.T) (*brokertest.Broker, *kafkatest.Client, *faultfs.FS) {
 	b, faults := brokertest.StartFaulty(t, t.TempDir(), quickConsumers()...)
@@ -152,7 +150,7 @@ func TestHeartbeatsWaitForFollowers(t *testing.T) {
 // Members of both protocols come and go at the same time, while the disk is full now and then. Whatever the group is
 // afterwards, the log must give the same.
 func TestMemoryNeverDepartsFromTheLog(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 2) {
 		b, c, faults := startFaultyConsumers(t)
 		classicConsumer(c)
 		for round := range uint64(5) {

@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,12 +13,11 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/seedtest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
-
-var crashSeeds = flag.Int("crash-seeds", 6, "seeds of TestTransactionsSurviveCrashes")
 
 // TestTransactionsSurviveCrashes cuts the power in the middle of transactions of several producers, over and over on
 // the same disk, and looks at what a reader of committed records sees after each: of a transaction everything, in all
@@ -27,9 +25,9 @@ var crashSeeds = flag.Int("crash-seeds", 6, "seeds of TestTransactionsSurviveCra
 // aborted is not; in order; and nothing hangs.
 func TestTransactionsSurviveCrashes(t *testing.T) {
 	var commits, unknown int
-	for seed := range *crashSeeds {
+	for seed := range seedtest.Range(t, 6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &crashWorld{t: t, r: rand.New(rand.NewPCG(uint64(seed), 3)), dir: t.TempDir(), fs: crashfs.New()}
+			w := &crashWorld{t: t, r: rand.New(rand.NewPCG(seed, 3)), dir: t.TempDir(), fs: crashfs.New()}
 			for range 4 {
 				w.round()
 			}

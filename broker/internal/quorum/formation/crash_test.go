@@ -1,20 +1,18 @@
 package formation
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"gregor/broker/internal/quorum/quorumtest"
+	"gregor/internal/seedtest"
 )
-
-var crashSeeds = flag.Uint64("crash-seeds", 3, "how many seeds TestCrashesWhileAClusterForms runs")
 
 // The delays spread the forming over a few seconds, so that the crashes fall between any two of its steps.
 func TestCrashesWhileAClusterForms(t *testing.T) {
-	for seed := range *crashSeeds {
+	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inCluster(t, func(t *testing.T, c *testCluster) {
 				random := rand.New(rand.NewPCG(seed, 0))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/internal/seedtest"
 )
 
 // simulated is a node that takes one small step at a time: it asks one node, decides, or writes to its disk. Anything
@@ -99,11 +100,7 @@ func (h *history) act(n *simulated, d decision) {
 }
 
 func TestNoHistoryHasTwoQuorums(t *testing.T) {
-	seeds := uint64(1500)
-	if testing.Short() {
-		seeds = 50
-	}
-	for seed := range seeds {
+	for seed := range seedtest.RangeShort(t, 1500, 50) {
 		h := &history{random: rand.New(rand.NewPCG(seed, 0)), leaders: map[rpc.Quorum]*simulated{}}
 		list := []string{"a", "b", "c", "d"}[:3+seed%2]
 		for _, address := range list {

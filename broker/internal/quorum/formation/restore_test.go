@@ -4,7 +4,6 @@ package formation
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -18,9 +17,8 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
+	"gregor/internal/seedtest"
 )
-
-var restoreSeeds = flag.Uint64("restore-seeds", 3, "number of histories that TestRestoresLoseNothing checks")
 
 // restore gives the machine a backup, and skips the test if the file system cannot tell that from the original.
 func (m *machine) restore(backup string) {
@@ -169,7 +167,7 @@ func TestNodeWithEntriesThatTheLeaderLacksWaitsForARecovery(t *testing.T) {
 // any order. A seed fixes the faults, but not raft's timers or the order of goroutines.
 func TestRestoresLoseNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range *restoreSeeds {
+	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inRunningCluster(t, func(t *testing.T, c *testCluster) {
 				s := restoreSimulation{testCluster: c, random: rand.New(rand.NewPCG(seed, 0)), backups: map[*machine][]string{}}

@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -21,15 +20,14 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/meta"
+	"gregor/internal/seedtest"
 )
-
-var seeds = flag.Uint64("seeds", 3, "number of histories that TestLinearizable checks")
 
 // TestLinearizable checks histories of concurrent calls under faults. A seed fixes the kinds of faults and calls, but
 // not raft's timers or the order of goroutines.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	for seed := range *seeds {
+	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			var h history

@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -13,17 +12,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 	"gregor/log/producer"
 )
 
-var seeds = flag.Uint64("seeds", 10, "seeds of TestIdlePartitionsChangeNothing")
-
 // TestIdlePartitionsChangeNothing gives the same random events to a broker that skips idle partitions and to one that
 // does not. They must send the same responses at the same steps, and know the same about their followers.
 func TestIdlePartitionsChangeNothing(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range seedtest.Range(t, 10) {
 		var skipping, visiting *world
 		synctest.Test(t, func(t *testing.T) { skipping = runWorld(t, seed, false) })
 		synctest.Test(t, func(t *testing.T) { visiting = runWorld(t, seed, true) })

@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -13,13 +12,12 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
 )
-
-var absenceSeeds = flag.Uint64("absence-seeds", 3, "how many seeds TestReplicasReadAlikeAfterAbsences runs")
 
 // entry is a record of the model. A tombstone has no value.
 type entry struct {
@@ -42,7 +40,7 @@ type absences struct {
 }
 
 func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
-	for seed := range *absenceSeeds {
+	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			// Small responses make a copy take many rounds, during which the leader compacts. Without heartbeats and
 			// preferred elections, the leader changes only when the test stops it.

@@ -3,7 +3,6 @@
 package isr_test
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,14 +12,13 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
+	"gregor/internal/seedtest"
 )
 
 // The simulation runs three to five replicas and a controller over a network that delays, reorders and loses messages,
 // while brokers stop, crash, lose their unsynced records or their whole disk, return to a backup, and are wrongly
 // suspected. The controller decides with package election. There is one goroutine, so the race detector would only
 // slow it down.
-
-var seeds = flag.Uint64("seeds", 10_000, "the number of simulated histories")
 
 const maxLag = 3 * time.Second
 
@@ -47,7 +45,7 @@ const (
 
 func TestSimulation(t *testing.T) {
 	var committed, elections, changes, restores, eligible int
-	for seed := range *seeds {
+	for seed := range seedtest.Range(t, 10_000) {
 		w := simulate(seed, "")
 		if w.violation != nil {
 			t.Fatalf("seed %d: %v", seed, w.violation)
@@ -57,8 +55,8 @@ func TestSimulation(t *testing.T) {
 		changes += int(w.state.Version - w.state.LeaderEpoch)
 		restores, eligible = restores+w.restores, eligible+w.electedFromELR
 	}
-	t.Logf("%d seeds: %d records committed, %d leader epochs, %d changes of the ISR by leaders, %d restores, "+
-		"%d elections from the ELR", *seeds, committed, elections, changes, restores, eligible)
+	t.Logf("%d records committed, %d leader epochs, %d changes of the ISR by leaders, %d restores, "+
+		"%d elections from the ELR", committed, elections, changes, restores, eligible)
 }
 
 func TestSimulationFindsBrokenRules(t *testing.T) {

@@ -3,7 +3,6 @@ package archive
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -11,14 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
-
-var seeds = flag.Uint64("seeds", 1, "number of logs for the power cut test")
 
 // retain archives and deletes all segments, in the order in which the broker does it.
 func retain(t *testing.T, f *Folder, src Source) {
@@ -33,7 +31,7 @@ func retain(t *testing.T, f *Folder, src Source) {
 // After a power cut before any step, the archive is undamaged and reaches at least to the start of the log. The next
 // run completes it.
 func TestPowerCutAtEveryStep(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range seedtest.Range(t, 1) {
 		disk, r := crashfs.New(), rand.New(rand.NewPCG(seed, 2))
 		observed, compression := faultfs.New(disk), []Compression{None, Zstd}[seed%2]
 		src := openLog(t, observed, "/t-0", 600)
@@ -54,7 +52,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 			if l := after.Log; got.From != 0 || got.Next < l.StartOffset() || l.EndOffset() != src.Log.EndOffset() {
 				t.Fatalf("%s: the archive has %v, the log %d-%d", what, got.Range, l.StartOffset(), l.EndOffset()-1)
 			}
-			if *seeds > 1 || i%5 == 0 {
+			if seed > 0 || i%5 == 0 {
 				retain(t, newFolder(t, cut, 1, None), after)
 				read(t, afterCut(cut), everything()).wantOnly(t, what+", resumed", committed)
 			}

@@ -3,7 +3,6 @@ package committed
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -15,14 +14,13 @@ import (
 
 	"go.uber.org/goleak"
 
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 )
-
-var seeds = flag.Int("seeds", 4, "the number of random logs to read")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -154,7 +152,7 @@ func batches(t *testing.T, r *Reader, limit int) (all []seen) {
 }
 
 func TestBothDirectionsYieldWhatAConsumerSees(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 4) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		l, records, stable := randomLog(t, r)
 		var reader Reader

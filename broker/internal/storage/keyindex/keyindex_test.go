@@ -2,7 +2,6 @@ package keyindex
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/compact"
@@ -17,8 +17,6 @@ import (
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
-
-var seeds = flag.Int("seeds", 4, "histories for TestIndexEqualsScan")
 
 func (m *model) writeRandom(r *rand.Rand, producerID int64) {
 	all, keys := append(testKeys(), nil), make([][]byte, 1+r.IntN(8))
@@ -101,7 +99,7 @@ func (m *model) change(r *rand.Rand, step int) string {
 }
 
 func TestIndexEqualsScan(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))

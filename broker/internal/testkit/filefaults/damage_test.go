@@ -16,12 +16,10 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/seedtest"
 )
 
-var (
-	seed = flag.Uint64("seed", 1, "chooses the bits that change and where files are cut")
-	all  = flag.Bool("all", false, "give each kind of file every damage, instead of one that the seed chooses")
-)
+var all = flag.Bool("all", false, "give each kind of file every damage, instead of one that the seed chooses")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -51,7 +49,7 @@ func damageEveryKind(t *testing.T, v variant) {
 			damages = damages[1:] // its removal is how an operator accepts the loss
 		}
 		// All cases together take minutes, so by default the seed chooses one damage for each kind.
-		turn := int(crc32.ChecksumIEEE([]byte(kind))) + int(*seed)
+		turn := int(crc32.ChecksumIEEE([]byte(kind))) + int(seedtest.One(t))
 		switch {
 		case kind == "partition":
 			damages = damages[:1]
@@ -81,7 +79,7 @@ func runCase(t *testing.T, v variant, kind, damage string, rule rule) {
 		}
 	}
 	for _, path := range filesByKind(t, s.Dirs[victim])[kind] {
-		random := rand.New(rand.NewPCG(*seed, uint64(crc32.ChecksumIEEE([]byte(t.Name()+path)))))
+		random := rand.New(rand.NewPCG(seedtest.One(t), uint64(crc32.ChecksumIEEE([]byte(t.Name()+path)))))
 		t.Log(path, s.damage(path, damage, random))
 	}
 	if v.nodes > 1 {

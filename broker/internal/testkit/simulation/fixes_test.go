@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/core/network"
+	"gregor/internal/seedtest"
 )
 
 // change returns a hook that changes the part of type T in every broker.
@@ -49,7 +50,7 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 			// Not every victim leads a partition. The run ends with the first violation.
 			faults := slices.Repeat([]string{test.fault}, 20)
 			result := simulate(t, Options{
-				Seed: *firstSeed, Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook,
+				Seed: seedtest.One(t), Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook,
 			})
 			if !errors.Is(result.Violation, test.want) {
 				t.Fatalf("got the violation %v, want %v", result.Violation, test.want)

@@ -14,13 +14,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/internal/seedtest"
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 3, "how many seeds to run")
-	faults    = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
-	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
+	faults = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
+	logDir = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
 )
 
 // simulate does one run in a bubble of its own.
@@ -61,7 +61,7 @@ func report(t *testing.T, seed uint64, result Result) {
 func TestClusterSurvivesFaults(t *testing.T) {
 	var lifetime time.Duration
 	count, longest := 0, map[string]time.Duration{}
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			o := Options{Seed: seed}
 			if *faults != "" {
@@ -82,9 +82,9 @@ func TestClusterSurvivesFaults(t *testing.T) {
 }
 
 func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
-	result := simulate(t, Options{Seed: *firstSeed, Faults: []string{"blackout", "blackout"}})
+	result := simulate(t, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "blackout"}})
 	if result.Violation != nil {
-		report(t, *firstSeed, result)
+		report(t, seedtest.One(t), result)
 	}
 	if !strings.Contains(result.Log, "records are restored from the commit log") {
 		t.Error("no start has needed the commit log")
@@ -93,9 +93,9 @@ func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
 
 func TestASeedChoosesTheSameFaultsAndNodes(t *testing.T) {
 	choices := func() (chosen []string) {
-		result := simulate(t, Options{Seed: *firstSeed, Faults: []string{"blackout", "new-node", "kill"}})
+		result := simulate(t, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "new-node", "kill"}})
 		if result.Violation != nil {
-			report(t, *firstSeed, result)
+			report(t, seedtest.One(t), result)
 		}
 		for _, f := range result.Faults {
 			chosen = append(chosen, fmt.Sprint(f.Name, " of node ", f.Node))

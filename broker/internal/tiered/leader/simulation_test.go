@@ -3,7 +3,6 @@ package leader_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -19,11 +18,7 @@ import (
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
-)
-
-var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 24, "how many seeds to run")
+	"gregor/internal/seedtest"
 )
 
 const settle = 3 * time.Minute
@@ -64,7 +59,7 @@ func (w *world) lock() (unlock func()) {
 // TestSimulation checks at each event that every replica has every record in one tier, and that every object has a
 // record. In the end all must be copied, and after the topic's deletion the store must be empty.
 func TestSimulation(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := range seedtest.Range(t, 24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { simulate(t, seed) }) })
 	}
 }

@@ -1,7 +1,6 @@
 package consumergroup
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,9 +11,8 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
+	"gregor/internal/seedtest"
 )
-
-var seeds = flag.Int("seeds", 50, "number of simulations to run")
 
 // TestSimulation runs clients of both protocols through lost responses, failed writes, timeouts, reloads, conversions
 // and changing topics. After each event, no partition has two owners, no client reads a partition that the group does
@@ -22,7 +20,7 @@ var seeds = flag.Int("seeds", 50, "number of simulations to run")
 // stop, the group settles.
 func TestSimulation(t *testing.T) {
 	seen := make(map[string]int)
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 50) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &simulation{fixture: newFixture(t), rand: rand.New(rand.NewPCG(seed, 0)), faults: true}
 			s.record = &rebalancetest.Checker{Seen: seen}

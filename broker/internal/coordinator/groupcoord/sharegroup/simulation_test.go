@@ -1,7 +1,6 @@
 package sharegroup
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -16,14 +15,13 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
+	"gregor/internal/seedtest"
 )
-
-var seeds = flag.Uint64("seeds", 60, "number of simulations")
 
 // Members, administrators and topics act at random, while responses get lost, writes and calls fail, and the
 // coordinator restarts. Once that stops, the group must settle, and its deletion must leave no state behind.
 func TestSimulation(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range seedtest.Range(t, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSimulation(t, seed)
 			for range 500 {

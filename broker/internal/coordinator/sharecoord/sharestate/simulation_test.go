@@ -1,7 +1,6 @@
 package sharestate
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -10,9 +9,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-)
 
-var seeds = flag.Int("seeds", 200, "number of random histories for each property")
+	"gregor/internal/seedtest"
+)
 
 // offsets is the range of the offsets in random changes.
 const offsets = 40
@@ -77,7 +76,7 @@ func checkNormalized(t *testing.T, s State) {
 }
 
 func forEachSeed(t *testing.T, run func(*testing.T, *rand.Rand)) {
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { run(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -1,13 +1,12 @@
 package timetable
 
 import (
-	"flag"
 	"math/rand/v2"
 	"slices"
 	"testing"
-)
 
-var seeds = flag.Int("seeds", 60, "number of simulations")
+	"gregor/internal/seedtest"
+)
 
 // record has either a time of its own, or the rule's delay after its timestamp.
 type record struct {
@@ -243,7 +242,7 @@ func (w *world) disturb() {
 }
 
 func TestSimulation(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range seedtest.Range(t, 60) {
 		w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), batches: map[batchID]bool{}, delivered: map[int64]bool{}}
 		func() {
 			defer func() {

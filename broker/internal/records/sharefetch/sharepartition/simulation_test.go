@@ -1,7 +1,6 @@
 package sharepartition
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,11 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-)
-
-var (
-	seeds     = flag.Uint64("seeds", 300, "number of seeds of TestSimulation")
-	firstSeed = flag.Uint64("seed", 1, "first seed of TestSimulation")
+	"gregor/internal/seedtest"
 )
 
 // simulation drives a partition with random members, failures and reloads, and checks it against a model.
@@ -37,7 +32,7 @@ type sentWrite struct {
 }
 
 func TestSimulation(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := range seedtest.Range(t, 300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		config := Config{
 			LockDuration:  10 * time.Second,
