@@ -13,7 +13,7 @@ import (
 // TestOpenAPIHasExactlyTheServedRoutes compares only the routes. compat/product/openapi checks what they return.
 func TestOpenAPIHasExactlyTheServedRoutes(t *testing.T) {
 	var document struct{ Paths map[string]map[string]any }
-	text, err := os.ReadFile("console/openapi/openapi.json")
+	text, err := os.ReadFile("../console/openapi/openapi.json")
 	if err == nil {
 		err = json.Unmarshal(text, &document)
 	}
