@@ -1,6 +1,9 @@
 package crashfs
 
-import "time"
+import (
+	"bytes"
+	"time"
+)
 
 // inode is a file or a directory, reachable by any number of names and handles.
 type inode struct {
@@ -31,7 +34,12 @@ func (n *inode) writeAt(p []byte, off int64) {
 	}
 	for done := 0; done < len(p); {
 		i, at := int((off+int64(done))/pageSize), int((off+int64(done))%pageSize)
-		done += copy(n.now.writable(i).b[at:], p[done:])
+		part := p[done:min(len(p), done+pageSize-at)]
+		// A commit log is megabytes of written zeros, and tests read it again after every cut.
+		if n.now.pages[i] != nil || bytes.Count(part, []byte{0}) < len(part) {
+			copy(n.now.writable(i).b[at:], part)
+		}
+		done += len(part)
 		n.dirty[i] = struct{}{}
 	}
 	n.changed = true
