@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/postgres"
 )
 
@@ -15,7 +16,7 @@ const itemsTopic = "shop.public.items"
 
 // testDebezium captures a table through SIGKILL of a broker and of the worker. Each is killed right after a series of
 // changes, while their events are on the way.
-func testDebezium(t *testing.T, c *cluster, w *worker) {
+func testDebezium(t *testing.T, c cluster.Cluster, w *worker) {
 	db := postgres.Start(t)
 	t.Log("PostgreSQL", db.Exec("SHOW server_version"))
 	items := newTable(db)
@@ -34,12 +35,12 @@ func testDebezium(t *testing.T, c *cluster, w *worker) {
 		// With offsets in the worker's topic, a restarted worker waits until the killed one's transaction times out.
 		"offsets.storage.topic": "shop-offsets",
 	})
-	events := c.reader(t, itemsTopic)
+	events := newReader(t, c, itemsTopic)
 	items.expectEvents(t, "the snapshot", events)
 	items.change()
 	items.expectEvents(t, "the first changes", events)
 
-	leader := c.leader(t, itemsTopic)
+	leader := c.Leader(t, itemsTopic)
 	items.change()
 	leader.Kill(t)
 	items.change()

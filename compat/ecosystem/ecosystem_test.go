@@ -3,6 +3,8 @@ package ecosystem
 import (
 	"testing"
 	"time"
+
+	"gregor/compat/internal/poll"
 )
 
 // patience is generous: it catches a hang, and measures nothing.
@@ -31,15 +33,7 @@ func TestStreamsGroups(t *testing.T) {
 // eventually repeats check until it succeeds.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	poll.Until(t, patience, check)
 }
 
 // expectEqual reports the first difference between two lists.

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/cluster"
 )
 
 const (
@@ -19,10 +21,10 @@ const (
 )
 
 // testMirrorMaker copies a topic from a second cluster, and moves a consumer group over to the copy.
-func testMirrorMaker(t *testing.T, target *cluster, w *worker) {
+func testMirrorMaker(t *testing.T, target cluster.Cluster, w *worker) {
 	source := startCluster(t)
-	admin, producer := source.admin(t), source.client(t)
-	source.create(t, ordersTopic, 2, map[string]*string{
+	admin, producer := source.Admin(t), source.Client(t)
+	source.CreateTopic(t, ordersTopic, 2, map[string]*string{
 		"retention.ms": new("123456789"), "max.message.bytes": new("200000"),
 		"gregor.key.index": new("true"), // must not be copied
 	})
@@ -36,7 +38,7 @@ func testMirrorMaker(t *testing.T, target *cluster, w *worker) {
 	must(t, admin.CommitAllOffsets(t.Context(), billingGroup, kadm.OffsetsFromRecords(values(consumed)...)))
 
 	w.run(t, "records", mirrorConfig(source, target, "MirrorSourceConnector"))
-	copied := target.reader(t, mirrorTopic).await(t, len(consumed))
+	copied := newReader(t, target, mirrorTopic).await(t, len(consumed))
 	expectEqual(t, "the copy", describe(copied), describe(consumed))
 
 	expectSettings(t, target, map[string]string{"retention.ms": "123456789", "max.message.bytes": "200000"})
@@ -49,11 +51,11 @@ func testMirrorMaker(t *testing.T, target *cluster, w *worker) {
 	w.run(t, "offsets", mirrorConfig(source, target, "MirrorCheckpointConnector"))
 	expectCommitted(t, target, kadm.OffsetsFromRecords(values(copied)...))
 	unread := writeOrders(t, producer, 300, 400)
-	moved := target.reader(t, mirrorTopic, kgo.ConsumerGroup(billingGroup))
+	moved := newReader(t, target, mirrorTopic, kgo.ConsumerGroup(billingGroup))
 	expectEqual(t, "the group on the copy", describe(moved.await(t, len(unread))), describe(unread))
 }
 
-func mirrorConfig(source, target *cluster, class string) map[string]string {
+func mirrorConfig(source, target cluster.Cluster, class string) map[string]string {
 	const bytesConverter = "org.apache.kafka.connect.converters.ByteArrayConverter"
 	return map[string]string{
 		"connector.class":                  "org.apache.kafka.connect.mirror." + class,
@@ -61,9 +63,9 @@ func mirrorConfig(source, target *cluster, class string) map[string]string {
 		"value.converter":                  bytesConverter,
 		"header.converter":                 bytesConverter,
 		"source.cluster.alias":             "east",
-		"source.cluster.bootstrap.servers": source.bootstrap(),
+		"source.cluster.bootstrap.servers": source.Bootstrap(),
 		"target.cluster.alias":             "west",
-		"target.cluster.bootstrap.servers": target.bootstrap(),
+		"target.cluster.bootstrap.servers": target.Bootstrap(),
 		"topics":                           ordersTopic,
 		"replication.factor":               "3",
 		"sync.group.offsets.enabled":       "true",
@@ -118,9 +120,9 @@ func values(records []*kgo.Record) []kgo.Record {
 }
 
 // expectSettings waits until the copy has these settings of its own, and no others.
-func expectSettings(t *testing.T, target *cluster, want map[string]string) {
+func expectSettings(t *testing.T, target cluster.Cluster, want map[string]string) {
 	t.Helper()
-	admin := target.admin(t)
+	admin := target.Admin(t)
 	eventually(t, func() error {
 		described, err := admin.DescribeTopicConfigs(t.Context(), mirrorTopic)
 		if err != nil {
@@ -140,9 +142,9 @@ func expectSettings(t *testing.T, target *cluster, want map[string]string) {
 }
 
 // expectCommitted waits until the group has these offsets in the target cluster.
-func expectCommitted(t *testing.T, target *cluster, want kadm.Offsets) {
+func expectCommitted(t *testing.T, target cluster.Cluster, want kadm.Offsets) {
 	t.Helper()
-	admin := target.admin(t)
+	admin := target.Admin(t)
 	eventually(t, func() error {
 		committed, err := admin.FetchOffsets(t.Context(), billingGroup)
 		if err != nil {

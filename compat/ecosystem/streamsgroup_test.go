@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
 )
@@ -32,7 +33,7 @@ func quickStreamsGroups() []string {
 
 // testStreamsGroupKills kills the coordinator's node, and then one of two instances, each during a transaction. Only
 // the long run kills the instance, because its transaction has to time out.
-func testStreamsGroupKills(t *testing.T, c *cluster) {
+func testStreamsGroupKills(t *testing.T, c cluster.Cluster) {
 	app := newStreamsApp(t, c, "kills", maven.Streams())
 	app.configure(t, "streams.num.standby.replicas", "1")
 	first := app.start(t, "streams")
@@ -40,9 +41,9 @@ func testStreamsGroupKills(t *testing.T, c *cluster) {
 	app.write(t, kgo.TryAbort)
 	app.awaitStable(t, 2, statefulTasks)
 
-	found := c.admin(t).FindGroupCoordinators(t.Context(), app.id)[app.id]
+	found := c.Admin(t).FindGroupCoordinators(t.Context(), app.id)[app.id]
 	must(t, found.Err)
-	coordinator := c.node(found.Host, found.Port)
+	coordinator := c.Node(found.Host, found.Port)
 	app.writeUntilInTransaction(t)
 	coordinator.Kill(t)
 	app.expectProgress(t)
@@ -60,10 +61,10 @@ func testStreamsGroupKills(t *testing.T, c *cluster) {
 
 // testStreamsGroupSwitch takes an application from the classic protocol to a streams group and back. Its version of
 // Kafka Streams sends version 0 of the heartbeat.
-func testStreamsGroupSwitch(t *testing.T, c *cluster) {
+func testStreamsGroupSwitch(t *testing.T, c cluster.Cluster) {
 	long.Only(t)
 	app := newStreamsApp(t, c, "switch", maven.KafkaPrograms())
-	admin := c.admin(t)
+	admin := c.Admin(t)
 	for _, protocol := range []string{"classic", "streams", "classic"} {
 		instance := app.start(t, protocol)
 		app.expectProgress(t)
@@ -80,7 +81,7 @@ func testStreamsGroupSwitch(t *testing.T, c *cluster) {
 
 // testStreamsGroupWarmup adds an instance to an application with more state than the acceptable recovery lag. The new
 // instance is a static member, and keeps its tasks through a restart.
-func testStreamsGroupWarmup(t *testing.T, c *cluster) {
+func testStreamsGroupWarmup(t *testing.T, c cluster.Cluster) {
 	long.Only(t)
 	app := newStreamsApp(t, c, "warmup", maven.Streams())
 	app.configure(t, "streams.acceptable.recovery.lag", "10")
@@ -91,7 +92,7 @@ func testStreamsGroupWarmup(t *testing.T, c *cluster) {
 	static := []string{"group.instance.id=second", "state.dir=" + t.TempDir()}
 	second := app.start(t, "streams", static...)
 	before := app.awaitStable(t, 2, 0)
-	explain := []string{"explain", "group", app.id, "-b", c.bootstrap(), "--format", "json"}
+	explain := []string{"explain", "group", app.id, "-b", c.Bootstrap(), "--format", "json"}
 	if _, history := harness.RunArgs(t, harness.Binary(t), explain, patience); !strings.Contains(history, "warmed_up") {
 		t.Errorf("no task was warmed up: %s", history)
 	}
@@ -108,21 +109,21 @@ func testStreamsGroupWarmup(t *testing.T, c *cluster) {
 // streamsApp is a word count with any number of instances.
 type streamsApp struct {
 	*wordCount
-	cluster *cluster
+	cluster cluster.Cluster
 	client  *kgo.Client
 	id      string
 	jars    maven.Set
 }
 
-func newStreamsApp(t *testing.T, c *cluster, id string, jars maven.Set) *streamsApp {
-	return &streamsApp{wordCount: newWordCount(t, c, id), cluster: c, client: c.client(t), id: id, jars: jars}
+func newStreamsApp(t *testing.T, c cluster.Cluster, id string, jars maven.Set) *streamsApp {
+	return &streamsApp{wordCount: newWordCount(t, c, id), cluster: c, client: c.Client(t), id: id, jars: jars}
 }
 
 // start starts an instance with an empty state directory.
 func (a *streamsApp) start(t *testing.T, protocol string, settings ...string) *program {
 	t.Helper()
 	args := []string{
-		a.cluster.bootstrap(), a.input, a.output, t.TempDir(), "application.id=" + a.id, "group.protocol=" + protocol,
+		a.cluster.Bootstrap(), a.input, a.output, t.TempDir(), "application.id=" + a.id, "group.protocol=" + protocol,
 		"commit.interval.ms=500",
 	}
 	if protocol == "classic" {
@@ -153,7 +154,7 @@ func (a *streamsApp) expectProgress(t *testing.T) {
 // writeUntilInTransaction writes words until both instances have counts in an open transaction.
 func (a *streamsApp) writeUntilInTransaction(t *testing.T) {
 	t.Helper()
-	admin := a.cluster.admin(t)
+	admin := a.cluster.Admin(t)
 	eventually(t, func() error {
 		a.write(t, kgo.TryCommit)
 		open, err := admin.DescribeProducers(t.Context(), kadm.TopicsSet{a.output: {0: {}, 1: {}}})

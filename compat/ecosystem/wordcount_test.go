@@ -10,13 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
 )
 
 // testStreams counts words through a repartition topic and a RocksDB store. The second instance has an empty state
 // directory, so it can continue the counts only from the changelog topic. Package txn tests Streams under SIGKILL.
-func testStreams(t *testing.T, c *cluster) {
+func testStreams(t *testing.T, c cluster.Cluster) {
 	// The second instance takes over at once, and does not wait for the session of the first to expire.
 	const static = "group.instance.id=only"
 	w := newWordCount(t, c, "streams")
@@ -24,18 +25,18 @@ func testStreams(t *testing.T, c *cluster) {
 
 	w.write(t, kgo.TryCommit)
 	w.write(t, kgo.TryAbort)
-	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir(), static)
+	app.start(t, c.Bootstrap(), w.input, w.output, t.TempDir(), static)
 	w.write(t, kgo.TryCommit)
 	w.expectCounts(t)
 
 	app.stop(syscall.SIGTERM)
 	w.write(t, kgo.TryCommit)
-	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir(), static)
+	app.start(t, c.Bootstrap(), w.input, w.output, t.TempDir(), static)
 	w.expectCounts(t)
 }
 
 // testFlink counts words with an exactly-once sink, kills the job, and resumes it from its last checkpoint.
-func testFlink(t *testing.T, c *cluster) {
+func testFlink(t *testing.T, c cluster.Cluster) {
 	long.Only(t)
 	w := newWordCount(t, c, "flink")
 	job := compile(t, maven.Flink(), "FlinkWordCount")
@@ -43,14 +44,14 @@ func testFlink(t *testing.T, c *cluster) {
 
 	w.write(t, kgo.TryCommit)
 	w.write(t, kgo.TryAbort)
-	job.start(t, c.bootstrap(), w.input, w.output, checkpoints)
+	job.start(t, c.Bootstrap(), w.input, w.output, checkpoints)
 	w.write(t, kgo.TryCommit)
 	w.expectCounts(t)
 
 	w.write(t, kgo.TryCommit) // the job is killed while it works on these
 	job.stop(syscall.SIGKILL)
 	w.write(t, kgo.TryCommit)
-	job.start(t, c.bootstrap(), w.input, w.output, checkpoints, lastCheckpoint(t, checkpoints))
+	job.start(t, c.Bootstrap(), w.input, w.output, checkpoints, lastCheckpoint(t, checkpoints))
 	w.expectCounts(t)
 }
 
@@ -83,13 +84,13 @@ type wordCount struct {
 	committed     int
 }
 
-func newWordCount(t *testing.T, c *cluster, name string) *wordCount {
+func newWordCount(t *testing.T, c cluster.Cluster, name string) *wordCount {
 	t.Helper()
 	w := &wordCount{input: name + "-words", output: name + "-counts", want: map[string][]string{}}
-	c.create(t, w.input, 2, nil)
-	c.create(t, w.output, 2, nil)
-	w.producer = c.client(t, kgo.TransactionalID(w.input), kgo.TransactionTimeout(patience))
-	w.results = c.reader(t, w.output)
+	c.CreateTopic(t, w.input, 2, nil)
+	c.CreateTopic(t, w.output, 2, nil)
+	w.producer = c.Client(t, kgo.TransactionalID(w.input), kgo.TransactionTimeout(patience))
+	w.results = newReader(t, c, w.output)
 	return w
 }
 

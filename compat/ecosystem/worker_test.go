@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/maven"
 )
 
@@ -22,7 +23,7 @@ type worker struct {
 	properties string // path of the file
 }
 
-func startWorker(t *testing.T, c *cluster) *worker {
+func startWorker(t *testing.T, c cluster.Cluster) *worker {
 	t.Helper()
 	libs, err := maven.KafkaPrograms().Ensure(t.Context())
 	must(t, err)
@@ -37,7 +38,7 @@ func startWorker(t *testing.T, c *cluster) *worker {
 		properties: filepath.Join(t.TempDir(), "worker.properties"),
 	}
 	must(t, os.WriteFile(w.properties, []byte(strings.Join([]string{
-		"bootstrap.servers=" + c.bootstrap(),
+		"bootstrap.servers=" + c.Bootstrap(),
 		"listeners=" + w.url,
 		"plugin.path=" + plugins,
 		"group.id=connect",

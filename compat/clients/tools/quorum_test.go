@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
@@ -18,29 +20,24 @@ func TestQuorumTools(t *testing.T) {
 		t.Skip("the flags choose among the scripts, and this test has none")
 	}
 	addresses := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
-	launch := func(id int) *harness.Broker {
-		return harness.Launch(t, harness.Config{Listen: addresses[id-1], Set: []string{
+	config := func(id int) harness.Config {
+		return harness.Config{Listen: addresses[id-1], Set: []string{
 			fmt.Sprint("node.id=", id), "gregor.cluster=" + strings.Join(addresses[:max(id, 3)], ","),
-		}})
+		}}
 	}
-	nodes := []*harness.Broker{launch(1), launch(2), launch(3)}
+	nodes := cluster.StartWithCleanStop(t, []harness.Config{config(1), config(2), config(3)})
 	shell := jars.NewShell(t, "4.4.0")
-	for _, n := range nodes {
-		n.AwaitReady(t)
-	}
 	prints := func(pattern, command string) {
 		t.Helper()
 		words := strings.Fields(command)
 		args := (&stage{broker: nodes[0]}).arguments(words)
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		poll.Until(t, time.Minute, func() error {
 			got := strings.Join(shell.Run(classes()[words[0]][1], args...), "\n")
 			if regexp.MustCompile(pattern).MatchString(got) {
-				return
+				return nil
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: nothing matches %q in:\n%s", command, pattern, got)
-			}
-		}
+			return fmt.Errorf("%s: nothing matches %q in:\n%s", command, pattern, got)
+		})
 	}
 	shell.Causes = true
 	const status, replication = "metadata-quorum describe --status", "metadata-quorum describe --replication"
@@ -48,8 +45,7 @@ func TestQuorumTools(t *testing.T) {
 	prints(`LeaderId: [123]\nLeaderEpoch: \d+\nHighWatermark: \d+\nMaxFollowerLag: 0\nMaxFollowerLagTimeMs: \d+\n`+
 		`CurrentVoters: \[(`+member+`(, )?){3}\]\nCurrentObservers: \[\]`, status)
 
-	fourth := launch(4)
-	fourth.AwaitReady(t)
+	fourth := harness.Start(t, config(4))
 	const row = `\n\d [\w-]{22} \d+ 0 \d+ ms ago \d+ ms ago `
 	prints(row+"Leader"+row+"Follower"+row+"Follower"+row+"Observer", replication+" --human-readable")
 

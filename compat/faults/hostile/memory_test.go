@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 )
 
 var (
@@ -108,44 +109,33 @@ type limitedNode struct {
 }
 
 func startLimitedNode(t *testing.T) limitedNode {
-	addrs := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
+	configs := cluster.Configs(t, 3, "auto.create.topics.enable=false",
+		"controlled.shutdown.enable=false", // all nodes stop
+		// The load may keep a node from the CPU for seconds, and its partitions must stay where they are.
+		"gregor.cluster.session.timeout.ms=120000", "gregor.broker.heartbeat.timeout.ms=120000")
+	c := &configs[0]
 	n := limitedNode{
-		plain: addrs[0], secure: harness.FreeAddr(t), console: harness.FreeAddr(t), metrics: harness.FreeAddr(t),
+		plain: c.Listen, secure: harness.FreeAddr(t), console: harness.FreeAddr(t), metrics: harness.FreeAddr(t),
 		partition: map[string]int32{},
 	}
 	key := filepath.Join(t.TempDir(), "broker.pem")
 	if err := os.WriteFile(key, localKey(t), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var nodes []*harness.Broker
-	for i, addr := range addrs {
-		c := harness.Config{Listen: addr, Flags: []string{"--cluster", strings.Join(addrs, ",")}, Set: []string{
-			"auto.create.topics.enable=false",
-			"controlled.shutdown.enable=false", // all nodes stop
-			// The load may keep a node from the CPU for seconds, and its partitions must stay where they are.
-			"gregor.cluster.session.timeout.ms=120000", "gregor.broker.heartbeat.timeout.ms=120000",
-		}}
-		if i == 0 {
-			c.Flags = append(c.Flags, "--listen", "SSL://"+n.secure, "--http", n.console)
-			c.Set = append(c.Set, "gregor.metrics.listener="+n.metrics, "ssl.keystore.type=PEM", "ssl.keystore.location="+key)
-			if c.Cgroup = *cgroup; c.Cgroup == "" {
-				c.Env = []string{"GOMEMLIMIT=192MiB"} // what the broker chooses in such a cgroup
-			}
-		}
-		nodes = append(nodes, harness.Launch(t, c))
+	c.Flags = append(c.Flags, "--listen", "SSL://"+n.secure, "--http", n.console)
+	c.Set = append(c.Set, "gregor.metrics.listener="+n.metrics, "ssl.keystore.type=PEM", "ssl.keystore.location="+key)
+	if c.Cgroup = *cgroup; c.Cgroup == "" {
+		c.Env = []string{"GOMEMLIMIT=192MiB"} // what the broker chooses in such a cgroup
 	}
-	for _, node := range nodes {
-		node.AwaitReady(t)
-	}
-	n.Broker = nodes[0]
+	n.Broker = cluster.StartWithCleanStop(t, configs)[0]
 	admin := kadm.NewClient(n.Client(t))
 	for deadline := time.Now().Add(time.Minute); len(n.partition) < 2; pause(t.Context(), 50*time.Millisecond) {
 		created, err := admin.CreateTopics(t.Context(), 3, 3, nil, "plain", "packed") // fails until all nodes are known
 		if time.Now().After(deadline) {
 			t.Fatalf("the node leads no partition of the topics: %v, %v", created, err)
 		}
-		cluster, _ := admin.Metadata(t.Context(), "plain", "packed")
-		n.notePartitions(cluster)
+		metadata, _ := admin.Metadata(t.Context(), "plain", "packed")
+		n.notePartitions(metadata)
 	}
 	for range 20 { // something to read
 		dial(t, n.plain).ask(t, 1, n.produce("plain", packedBatch(t, kgo.NoCompression(), 900<<10)))

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 // patience is generous: it catches a hang, and measures nothing.
@@ -47,26 +49,30 @@ func addresses(nodes []*node) (list []string) {
 	return list
 }
 
-func (n *node) launch() *node {
-	n.t.Helper()
+func (n *node) config() harness.Config {
 	config := harness.Config{Dir: n.dir, Listen: n.addr, Set: n.set}
 	if n.list != nil {
 		config.Flags = []string{"--cluster", strings.Join(addresses(n.list), ",")}
 	}
-	n.Broker = harness.Launch(n.t, config)
+	return config
+}
+
+func (n *node) launch() *node {
+	n.t.Helper()
+	n.Broker = harness.Launch(n.t, n.config())
 	return n
 }
 
 // start starts the nodes together, and waits until they serve clients.
 func start(nodes ...*node) {
 	nodes[0].t.Helper()
+	var configs []harness.Config
 	for _, n := range nodes {
-		n.launch()
+		configs = append(configs, n.config())
 	}
-	for _, n := range nodes {
-		n.AwaitReady(n.t)
+	for i, b := range cluster.Start(nodes[0].t, configs) {
+		nodes[i].Broker = b
 	}
-	nodes[0].t.Cleanup(func() { kill(nodes...) }) // a clean stop of the last nodes would wait for a majority
 }
 
 func kill(nodes ...*node) {
@@ -182,15 +188,7 @@ func (n *node) expectHealthy(members string) {
 
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	poll.Until(t, patience, check)
 }
 
 func must(t *testing.T, err error) {

@@ -13,36 +13,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 )
 
 // configs returns the settings of a single broker, or of the nodes of a cluster.
 func (s *site) configs(n int) (all []harness.Config) {
-	var addrs []string
-	for i := range n {
+	for range n {
 		all = append(all, s.config("group.initial.rebalance.delay.ms=0"))
-		addrs = append(addrs, all[i].Listen)
 	}
-	for i := 0; n > 1 && i < n; i++ {
-		all[i].Flags = []string{"--cluster", strings.Join(addrs, ",")}
-	}
+	cluster.Join(all)
 	return all
-}
-
-func (s *site) start(configs []harness.Config) (nodes []*harness.Broker) {
-	for _, c := range configs {
-		nodes = append(nodes, harness.Launch(s, c))
-	}
-	for _, b := range nodes {
-		b.AwaitReady(s)
-	}
-	return nodes
 }
 
 func TestRestore(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			s := newSite(t)
-			old := s.start(s.configs(size))
+			old := cluster.StartWithCleanStop(t, s.configs(size))
 			s.create(old[0], 1<<20)
 			s.must(s.produce(s.producer(old[0]), 0, 600))
 			s.awaitRemote(old[0], 300)
@@ -51,13 +38,11 @@ func TestRestore(t *testing.T) {
 				out, _ := s.command("restore", s.url, "--dry-run").Output() // it fails while there is none
 				return strings.Contains(string(out), "1 group")
 			})
-			for _, b := range old {
-				b.Kill(t)
-			}
+			old.Kill(t)
 
 			configs := s.configs(size)
 			end := s.restoreWithKill(configs[0])
-			nodes := s.start(configs)
+			nodes := cluster.StartWithCleanStop(t, configs)
 			if size > 1 { // the others must have all that the restored node had
 				s.await("full ISRs", func() bool { return s.command("health", "-b", nodes[0].Addr()).Run() == nil })
 				nodes[0].Kill(t)

@@ -31,7 +31,7 @@ type client struct {
 // member is a running client.
 type member struct {
 	client
-	cluster *cluster
+	cluster *side
 	topic   string
 	stop    func()
 
@@ -39,7 +39,7 @@ type member struct {
 	records []record
 }
 
-func (c client) join(in *cluster, topic string) *member {
+func (c client) join(in *side, topic string) *member {
 	ctx, cancel := context.WithCancel(in.t.Context())
 	m, ended := &member{client: c, cluster: in, topic: topic}, make(chan error, 1)
 	go func() { ended <- c.consume(ctx, m) }()

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -34,13 +36,7 @@ func must(t *testing.T, err error) {
 
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := check(); err != nil; err = check() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	poll.Until(t, patience, check)
 }
 
 func expectf(ok bool, format string, args ...any) error {
@@ -62,40 +58,40 @@ func quickSettings() []string {
 		"group.initial.rebalance.delay.ms=0", "log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=8388608"}
 }
 
-// cluster is a Kafka or a gregor, as its clients see it.
-type cluster struct {
+// side is the source or the target of a mirror, as its clients see it. It is a Kafka or a gregor.
+type side struct {
 	t     *testing.T
 	addrs []string
 	raw   *kgo.Client
 	admin *kadm.Client
 }
 
-func connectTo(t *testing.T, addrs ...string) *cluster {
-	c := &cluster{t: t, addrs: addrs}
+func connectTo(t *testing.T, addrs ...string) *side {
+	c := &side{t: t, addrs: addrs}
 	c.raw = c.client()
 	c.admin = kadm.NewClient(c.raw)
 	return c
 }
 
-func (c *cluster) bootstrap() string { return strings.Join(c.addrs, ",") }
+func (c *side) bootstrap() string { return strings.Join(c.addrs, ",") }
 
-func (c *cluster) file() string { return writeFile(c.t, "bootstrap.servers="+c.bootstrap()) }
+func (c *side) file() string { return writeFile(c.t, "bootstrap.servers="+c.bootstrap()) }
 
-func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
+func (c *side) client(opts ...kgo.Opt) *kgo.Client {
 	opts = slices.Insert(opts, 0, kgo.Opt(kgo.ProducerBatchCompression(kgo.NoCompression()))) // kafkajs has no snappy
 	return harness.At(c.addrs[0]).Client(c.t, append(opts, kgo.SeedBrokers(c.addrs...), kgo.UnknownTopicRetries(-1),
 		kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())...)
 }
 
 // command prepares a command of gregor for this cluster.
-func (c *cluster) command(args ...string) *exec.Cmd {
+func (c *side) command(args ...string) *exec.Cmd {
 	binary := harness.Binary(c.t)
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	c.t.Cleanup(cancel)
 	return exec.CommandContext(ctx, binary, append(args, "-b", c.bootstrap(), "--timeout", "1m")...)
 }
 
-func (c *cluster) run(args ...string) string {
+func (c *side) run(args ...string) string {
 	c.t.Helper()
 	out, err := c.command(args...).CombinedOutput()
 	if err != nil {
@@ -105,7 +101,7 @@ func (c *cluster) run(args ...string) string {
 }
 
 // create makes a topic with a replica on every broker.
-func (c *cluster) create(topic string, partitions int32, settings ...string) {
+func (c *side) create(topic string, partitions int32, settings ...string) {
 	c.t.Helper()
 	configs := map[string]*string{}
 	for _, setting := range settings {
@@ -120,13 +116,13 @@ func (c *cluster) create(topic string, partitions int32, settings ...string) {
 }
 
 // link mirrors every topic and group of source, and waits for the copy.
-func (c *cluster) link(source *cluster) {
+func (c *side) link(source *side) {
 	c.t.Helper()
 	c.run("mirror", "create", "old", "--source", source.file(), "--topics", ".*", "--groups", ".*")
 	c.run("mirror", "status", "--wait", "1m")
 }
 
-func (c *cluster) promote() {
+func (c *side) promote() {
 	c.t.Helper()
 	c.run("mirror", "promote", "--quiet-period", "500ms", "--wait", "1m")
 }
@@ -137,7 +133,7 @@ type topicStatus struct {
 	Partitions    []struct{ Partition, Fork int64 }
 }
 
-func (c *cluster) awaitState(topic, state string) (found topicStatus) {
+func (c *side) awaitState(topic, state string) (found topicStatus) {
 	c.t.Helper()
 	eventually(c.t, func() error {
 		var report struct {
@@ -152,23 +148,9 @@ func (c *cluster) awaitState(topic, state string) (found topicStatus) {
 	return found
 }
 
-func startGregors(t *testing.T, count int, settings ...string) (*cluster, []*harness.Broker) {
-	addrs, nodes := make([]string, count), make([]*harness.Broker, count)
-	for i := range addrs {
-		addrs[i] = harness.FreeAddr(t)
-	}
-	for i, addr := range addrs {
-		config := harness.Config{Listen: addr, Set: append(quickSettings(), settings...)}
-		if count > 1 {
-			config.Flags = []string{"--cluster", strings.Join(addrs, ",")}
-		}
-		nodes[i] = harness.Launch(t, config)
-		t.Cleanup(func() { nodes[i].Kill(t) }) // a clean stop of the last nodes would wait for a majority
-	}
-	for _, node := range nodes {
-		node.AwaitReady(t)
-	}
-	return connectTo(t, addrs...), nodes
+func startGregors(t *testing.T, count int, settings ...string) (*side, []*harness.Broker) {
+	nodes := cluster.Start(t, cluster.Configs(t, count, append(quickSettings(), settings...)...))
+	return connectTo(t, nodes.Addrs()...), nodes
 }
 
 // kafkaNode is a node of the newest Kafka that can be started again.
@@ -179,7 +161,7 @@ func (n *kafkaNode) up(t *testing.T) {
 }
 
 // startKafkas starts three brokers in KRaft mode. The first is also the controller.
-func startKafkas(t *testing.T) (*cluster, []*kafkaNode) {
+func startKafkas(t *testing.T) (*side, []*kafkaNode) {
 	var addrs []string
 	var nodes []*kafkaNode
 	controller := harness.FreeAddr(t)

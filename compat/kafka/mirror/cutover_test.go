@@ -28,7 +28,7 @@ type load struct {
 	state        []string // the last value of each key
 }
 
-func startLoad(t *testing.T, c *cluster, name string) *load {
+func startLoad(t *testing.T, c *side, name string) *load {
 	transactional := c.client(kgo.TransactionalID("load"))
 	plain, err := sarama.NewSyncProducer(c.addrs, saramaConfig())
 	must(t, err)
@@ -70,7 +70,7 @@ func (l *load) advance(t *testing.T) {
 	eventually(t, func() error { return expectf(l.rounds.Load() >= goal || t.Failed(), "the load stands still") })
 }
 
-func (l *load) expectState(t *testing.T, c *cluster) {
+func (l *load) expectState(t *testing.T, c *side) {
 	t.Helper()
 	values := valuesOf(c.read(stateTopic, 1, true))
 	expectSame(t, "the compacted topic", values[max(len(values)-len(l.state), 0):], l.state)
@@ -131,7 +131,7 @@ func TestCutOver(t *testing.T) {
 }
 
 // raiseEpochs moves the leader of partition 0 until its epoch is higher than the copy's will be.
-func raiseEpochs(c *cluster, topic string, epoch int32) {
+func raiseEpochs(c *side, topic string, epoch int32) {
 	eventually(c.t, func() error {
 		topics, err := c.admin.ListTopics(c.t.Context(), topic)
 		p := topics[topic].Partitions[0]

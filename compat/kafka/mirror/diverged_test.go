@@ -13,7 +13,7 @@ import (
 	"gregor/compat/internal/long"
 )
 
-func reassign(c *cluster, topic string, replicas ...int32) {
+func reassign(c *side, topic string, replicas ...int32) {
 	altered, err := c.admin.AlterPartitionAssignments(c.t.Context(), kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
 	must(c.t, cmp.Or(err, altered.Error()))
 	eventually(c.t, func() error {
@@ -24,7 +24,7 @@ func reassign(c *cluster, topic string, replicas ...int32) {
 }
 
 // expectFailure changes the source's history, and checks that the topics fail with one of the words and keep their bytes.
-func expectFailure(t *testing.T, local *cluster, topics []string, words string, change func()) {
+func expectFailure(t *testing.T, local *side, topics []string, words string, change func()) {
 	t.Helper()
 	before := map[string][]string{}
 	for _, topic := range topics {

@@ -25,7 +25,7 @@ func numbered(topic, prefix string, count, partitions int) []*kgo.Record {
 	return records
 }
 
-func (c *cluster) write(records []*kgo.Record, opts ...kgo.Opt) {
+func (c *side) write(records []*kgo.Record, opts ...kgo.Opt) {
 	c.t.Helper()
 	client := c.client(opts...)
 	defer client.Close()
@@ -33,7 +33,7 @@ func (c *cluster) write(records []*kgo.Record, opts ...kgo.Opt) {
 }
 
 // begin writes the records in a transaction, and leaves it open.
-func (c *cluster) begin(id string, records []*kgo.Record) (end func(kgo.TransactionEndTry)) {
+func (c *side) begin(id string, records []*kgo.Record) (end func(kgo.TransactionEndTry)) {
 	c.t.Helper()
 	client := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(5*patience))
 	must(c.t, client.BeginTransaction())
@@ -41,7 +41,7 @@ func (c *cluster) begin(id string, records []*kgo.Record) (end func(kgo.Transact
 	return func(how kgo.TransactionEndTry) { must(c.t, client.EndTransaction(c.t.Context(), how)) }
 }
 
-func (c *cluster) bounds(topic string, partition int32) (start, end int64) {
+func (c *side) bounds(topic string, partition int32) (start, end int64) {
 	c.t.Helper()
 	eventually(c.t, func() error {
 		starts, startErr := c.admin.ListStartOffsets(c.t.Context(), topic)
@@ -53,7 +53,7 @@ func (c *cluster) bounds(topic string, partition int32) (start, end int64) {
 	return start, end
 }
 
-func (c *cluster) fetch(topic string, partition int32, offset int64, isolation int8) (got *kmsg.FetchResponseTopicPartition) {
+func (c *side) fetch(topic string, partition int32, offset int64, isolation int8) (got *kmsg.FetchResponseTopicPartition) {
 	c.t.Helper()
 	eventually(c.t, func() error {
 		metadata, err := c.admin.Metadata(c.t.Context(), topic)
@@ -75,7 +75,7 @@ func (c *cluster) fetch(topic string, partition int32, offset int64, isolation i
 }
 
 // batches returns the stored bytes of partition 0 without the leader epochs, and without the batches that only fill a gap.
-func (c *cluster) batches(topic string) (all []string) {
+func (c *side) batches(topic string) (all []string) {
 	c.t.Helper()
 	for at, end := c.bounds(topic, 0); at < end; {
 		data := c.fetch(topic, 0, at, 0).RecordBatches
@@ -106,7 +106,7 @@ type record struct {
 }
 
 // read returns the records of the first partitions in order. It fails unless it reaches their high watermarks.
-func (c *cluster) read(topic string, partitions int32, committed bool) (all []record) {
+func (c *side) read(topic string, partitions int32, committed bool) (all []record) {
 	c.t.Helper()
 	options, isolation := kgo.ProcessFetchPartitionOpts{}, int8(0)
 	if committed {
@@ -151,7 +151,7 @@ func expectSame[T comparable](t *testing.T, what string, got, want []T) {
 }
 
 // committed returns the group's offset in each partition of the topic that has one.
-func (c *cluster) committed(group, topic string) map[int32]int64 {
+func (c *side) committed(group, topic string) map[int32]int64 {
 	c.t.Helper()
 	offsets := map[int32]int64{}
 	eventually(c.t, func() error {

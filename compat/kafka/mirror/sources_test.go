@@ -51,7 +51,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-func startSource(t *testing.T, version string) *cluster {
+func startSource(t *testing.T, version string) *side {
 	switch version {
 	case "gregor":
 		source, _ := startGregors(t, 1)
@@ -62,7 +62,7 @@ func startSource(t *testing.T, version string) *cluster {
 	return connectTo(t, peer.StartOnZooKeeper(t, version, t.TempDir(), quickSettings()...).Addr())
 }
 
-func expectCopy(t *testing.T, local, source *cluster, topic string) {
+func expectCopy(t *testing.T, local, source *side, topic string) {
 	t.Helper()
 	eventually(t, func() error {
 		got, want := fmt.Sprint(local.bounds(topic, 0)), fmt.Sprint(source.bounds(topic, 0))
@@ -74,13 +74,13 @@ func expectCopy(t *testing.T, local, source *cluster, topic string) {
 	}
 }
 
-func commit(c *cluster, group, topic string, at int64) {
+func commit(c *side, group, topic string, at int64) {
 	offsets := kadm.OffsetsList{{Topic: topic, At: at, LeaderEpoch: -1}}.Offsets()
 	eventually(c.t, func() error { return c.admin.CommitAllOffsets(c.t.Context(), group, offsets) })
 }
 
 // goBack writes to the promoted topic, and returns its records and a group in two steps.
-func goBack(t *testing.T, local, source *cluster) {
+func goBack(t *testing.T, local, source *side) {
 	const topic = "transactions"
 	for round := range 2 {
 		local.begin("new", numbered(topic, "aborted", 10, 1))(kgo.TryAbort)
@@ -98,7 +98,7 @@ func goBack(t *testing.T, local, source *cluster) {
 }
 
 // writeCodecs writes with the first codecs, and checks that the source has stored them in the format.
-func writeCodecs(c *cluster, topic string, format, codecs int, opts ...kgo.Opt) {
+func writeCodecs(c *side, topic string, format, codecs int, opts ...kgo.Opt) {
 	all := []kgo.CompressionCodec{
 		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
 	}
@@ -109,7 +109,7 @@ func writeCodecs(c *cluster, topic string, format, codecs int, opts ...kgo.Opt) 
 	}
 }
 
-func fillCodecs(c *cluster) []string {
+func fillCodecs(c *side) []string {
 	c.create("codecs", 1)
 	writeCodecs(c, "codecs", 2, 5)
 	c.create("stamped", 1, "message.timestamp.type=LogAppendTime")
@@ -117,7 +117,7 @@ func fillCodecs(c *cluster) []string {
 	return []string{"codecs", "stamped"}
 }
 
-func fillOldFormats(c *cluster) (topics []string) {
+func fillOldFormats(c *side) (topics []string) {
 	for format, version := range []string{"0.9.0", "0.10.2"} {
 		topic := fmt.Sprint("format", format)
 		c.create(topic, 1, "message.format.version="+version)
@@ -128,7 +128,7 @@ func fillOldFormats(c *cluster) (topics []string) {
 	return topics
 }
 
-func fillTransactions(c *cluster) []string {
+func fillTransactions(c *side) []string {
 	const topic = "transactions"
 	c.create(topic, 1)
 	first, second := c.begin("a", numbered(topic, "aborted", 5, 1)), c.begin("b", numbered(topic, "committed", 5, 1))
@@ -140,7 +140,7 @@ func fillTransactions(c *cluster) []string {
 }
 
 // fillTrimmed makes a log that starts inside a batch, one that starts at its end, and one that was never written.
-func fillTrimmed(c *cluster) []string {
+func fillTrimmed(c *side) []string {
 	for topic, start := range map[string]int64{"trimmed": 27, "emptied": 40} {
 		c.create(topic, 1)
 		c.write(numbered(topic, "a", 20, 1))
@@ -157,7 +157,7 @@ func compactOften() []string {
 }
 
 // fillCompacted leaves one closed segment, so that the source's bytes do not change after its first compaction.
-func fillCompacted(c *cluster) []string {
+func fillCompacted(c *side) []string {
 	const topic = "compacted"
 	c.create(topic, 1, compactOften()...)
 	old := time.Now().Add(-time.Minute)

@@ -79,7 +79,7 @@ func TestResetMarker(t *testing.T) {
 	}
 }
 
-func awaitOffset(c *cluster, group string, want int64) {
+func awaitOffset(c *side, group string, want int64) {
 	eventually(c.t, func() error {
 		got := c.committed(group, ordersTopic)
 		return expectf(got[0] == want, "group %s is at %v, want %d", group, got, want)
@@ -92,7 +92,7 @@ func offline(t *testing.T, args ...string) {
 	must(t, expectf(code == 0, "gregor %s:\n%s", args[0], out))
 }
 
-func readWithJava(t *testing.T, c *cluster, count int) []string {
+func readWithJava(t *testing.T, c *side, count int) []string {
 	lib, err := jars.Tools(newestKafka).Ensure(t.Context())
 	must(t, err)
 	out, err := jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server",
@@ -138,7 +138,7 @@ func segmentBytes(node *harness.Broker, topic string) (sum int64) {
 	return sum
 }
 
-func killDuringStop(t *testing.T, local *cluster, topic string, victims []*harness.Broker, delay time.Duration) {
+func killDuringStop(t *testing.T, local *side, topic string, victims []*harness.Broker, delay time.Duration) {
 	failover := local.command("mirror", "failover", topic)
 	before := segmentBytes(victims[0], topic)
 	must(t, failover.Start())

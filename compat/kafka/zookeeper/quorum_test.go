@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
@@ -69,13 +70,7 @@ func (c *travellers) onQuorum(id int) harness.Config { return c.config(id, "greg
 
 func (c *travellers) start(config func(int) harness.Config) {
 	c.t.Helper()
-	c.brokers = nil
-	for id := 1; id <= 3; id++ {
-		c.brokers = append(c.brokers, harness.Launch(c.t, config(id)))
-	}
-	for _, b := range c.brokers {
-		b.AwaitReady(c.t)
-	}
+	c.brokers = cluster.StartWithCleanStop(c.t, []harness.Config{config(1), config(2), config(3)})
 	c.gregor(0, "", "health", "--strict", "--wait", "1m", "-b", c.addrs[0])
 }
 

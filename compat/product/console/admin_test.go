@@ -4,14 +4,13 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
 )
 
@@ -64,24 +63,9 @@ func administration(_ *testing.T, b *browser) {
 func TestMoves(t *testing.T) {
 	long.Only(t)
 	t.Parallel()
-	addresses, console := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}, harness.FreeAddr(t)
-	slices.Sort(addresses)
-	var nodes []*harness.Broker
-	for i, address := range addresses {
-		flags := []string{"--cluster", strings.Join(addresses, ",")}
-		if i == 0 {
-			flags = append(flags, "--http", console)
-		}
-		nodes = append(nodes, harness.Launch(t, harness.Config{Listen: address, Flags: flags}))
-	}
-	for _, n := range nodes {
-		n.AwaitReady(t)
-	}
-	t.Cleanup(func() { // a clean stop of the last nodes would wait for a majority
-		for _, n := range nodes {
-			n.Kill(t)
-		}
-	})
+	configs, console := cluster.Configs(t, 3), harness.FreeAddr(t)
+	configs[0].Flags = append(configs[0].Flags, "--http", console)
+	nodes := cluster.Start(t, configs)
 	client := nodes[0].Client(t)
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 2, 1,
 		map[string]*string{"leader.replication.throttled.replicas": new("*")}, "orders")

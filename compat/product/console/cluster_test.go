@@ -5,7 +5,6 @@ import (
 	"math"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 // TestIncident opens the console of three nodes only when one of them is down, a consumer is slow and another is stuck.
@@ -81,21 +82,13 @@ func gregor(t *testing.T, command string) {
 }
 
 // startCluster returns three nodes, and the address of the first one's console.
-func startCluster(t *testing.T) (nodes []*harness.Broker, console string) {
-	addresses := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
+func startCluster(t *testing.T) (nodes cluster.Cluster, console string) {
+	configs := cluster.Configs(t, 3, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 	consoles := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
-	for i, address := range addresses {
-		node := harness.Launch(t, harness.Config{
-			Listen: address, Flags: []string{"--cluster", strings.Join(addresses, ","), "--http", consoles[i]},
-			Set: []string{"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"},
-		})
-		nodes = append(nodes, node)
+	for i := range configs {
+		configs[i].Flags = append(configs[i].Flags, "--http", consoles[i])
 	}
-	for _, node := range nodes {
-		t.Cleanup(func() { node.Kill(t) }) // a clean stop of the last nodes would wait for a majority
-		node.AwaitReady(t)
-	}
-	return nodes, consoles[0]
+	return cluster.Start(t, configs), consoles[0]
 }
 
 // poison is the key of the record that the group invoices does not get past.
@@ -103,13 +96,10 @@ const poison = "order-48010"
 
 func runTroubledShop(t *testing.T, node *harness.Broker) {
 	admin := kadm.NewClient(node.Client(t))
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	poll.Until(t, patience, func() error {
 		_, err := admin.CreateTopic(t.Context(), 3, 3, nil, "orders") // fails until all nodes have registered
-		if err == nil || time.Now().After(deadline) {
-			check(t, err)
-			break
-		}
-	}
+		return err
+	})
 	checkout, start := node.Client(t, kgo.ClientID("checkout"), kgo.UnknownTopicRetries(-1)), time.Now()
 	n := 0
 	for ; n < 3*orders; n++ {

@@ -12,29 +12,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 )
 
 // TestClusterMetrics covers the metrics of replication, the quorum and consumer lag with their labels. Those that need
 // some other feature or a failure are covered by their names in the source.
 func TestClusterMetrics(t *testing.T) {
-	addrs := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
-	var nodes []*harness.Broker
-	var scraped []string
-	for _, addr := range addrs {
-		scraped = append(scraped, harness.FreeAddr(t))
-		nodes = append(nodes, harness.Launch(t, harness.Config{Listen: addr, Flags: []string{"--cluster", strings.Join(addrs, ",")},
-			Set: []string{"gregor.metrics.listener=" + scraped[len(scraped)-1], "offsets.topic.num.partitions=1"}}))
+	configs := cluster.Configs(t, 3, "offsets.topic.num.partitions=1")
+	scraped := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
+	for i := range configs {
+		configs[i].Set = append(configs[i].Set, "gregor.metrics.listener="+scraped[i])
 	}
-	for _, node := range nodes {
-		defer node.Kill(t) // a clean stop of the last nodes would wait for a majority
-		node.AwaitReady(t)
-	}
+	nodes := cluster.Start(t, configs)
+	nodes.CreateTopic(t, "orders", 1, nil)
 	c := connect(t, nodes[0])
-	await(t, "a topic on three nodes", func() bool {
-		_, err := c.admin.CreateTopic(t.Context(), 1, 3, nil, "orders")
-		return err == nil
-	})
-	producer := nodes[0].Client(t, kgo.UnknownTopicRetries(-1))
+	producer := nodes.Client(t)
 	check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 
 	metrics := metricsInSource(t)
