@@ -1,5 +1,6 @@
 # `make help` lists the targets.
-.PHONY: run cluster help build test check policy unit simulation e2e race race-core race-build cross apidiff apidiff-record fuzz clean
+.PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-build
+.PHONY: cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -16,14 +17,22 @@ CONSOLE_PORT ?= 9308
 REGISTRY_PORT ?= 8081
 CLUSTER_DIR ?= gregor-cluster
 
+# Debug information takes a sixth of the compiler's time, and the linker drops it. All targets have the same flags, so
+# that they share what they compile.
+export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-check unit simulation compat-check cross apidiff: export GOGC = 400
-check compat-check cross apidiff: export GOMEMLIMIT = 2GiB
-# No test reads debug information, which takes a sixth of the compiler's time. With the same flags, these targets share
-# what they compile.
-check policy unit simulation e2e race race-build: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
-# Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
-TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
+build check policy unit unit-short simulation race-build compat-check cross apidiff: export GOGC = 400
+build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
+
+# The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
+# use crashfs, or are in compat. An empty value selects the usual temporary directory.
+TEST_TMPDIR ?= $(shell test -w /dev/shm && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 2 * 1024 * 1024 { print "/dev/shm" }')
+# These packages hold only tests and their support. Inlining would take a third of the time to compile them.
+NO_INLINING = $(foreach pattern,.../integration testkit/...,'-gcflags=./broker/internal/$(pattern)=-dwarf=false -l')
+# To cache a result, go test resolves every path that the tests have opened, which can cost as much as running them.
+# -count=1 prevents that. Many tests wait for timers, so more packages run at once than there are cores.
+TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(NO_INLINING) \
+	$(if $(TEST_TMPDIR),-exec 'env TMPDIR=$(TEST_TMPDIR)')
 
 run: build ## Run the broker on 127.0.0.1:9092, with its console on 9308, its registry on 8081 and its data in ./gregor-data
 	./bin/gregor serve --http 127.0.0.1:9308 --registry 127.0.0.1:$(REGISTRY_PORT)
@@ -39,7 +48,9 @@ help: ## List the targets
 build: ## Build bin/gregor
 	go build -ldflags "$(LINKFLAGS)" -o bin/gregor ./cmd/gregor
 
-test: check policy unit simulation e2e ## Run check, policy, unit, simulation and e2e; needs only Go and make
+test: policy unit-short ## Run policy, and the unit tests with fewer random cases; needs only Go and make
+
+test-all: policy unit simulation e2e ## Run policy, unit, simulation and e2e; needs only Go and make
 
 check: ## Run gofmt, go vet and staticcheck
 	@unformatted=$$(gofmt -l . 2>/dev/null); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
@@ -47,17 +58,23 @@ check: ## Run gofmt, go vet and staticcheck
 	go run $(STATICCHECK) -tags simulation ./...
 
 policy: ## Check the rules for imports, file sizes and layout
-	go -C compat test -count=1 ./product/policy
+	go -C compat test -vet=off -count=1 ./product/policy
 
+# The second command tests the system calls on a real file system too.
 unit: ## Run the unit tests
 	go test $(TESTFLAGS) ./...
+	go test -vet=off -count=1 ./log/vfs ./log/internal/uncached
+
+unit-short:
+	go test -short $(TESTFLAGS) ./...
 
 # mutex_test.go in the package explains the tag and the linker's flag.
 simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_SEEDS=50 runs other seeds
-	go test -vet=off -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 ./broker/internal/testkit/simulation $(SIMULATION)
+	go test $(TESTFLAGS) -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 \
+		./broker/internal/testkit/simulation $(SIMULATION)
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
-	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
+	go -C compat test -vet=off -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
 # These start no goroutines, and their simulations are slow under the race detector.
 SEQUENTIAL = broker/group broker/metamove broker/txn internal/placement log/batch \
@@ -74,10 +91,11 @@ race-core: race ## The same as race
 
 # Compiles what race links.
 race-build:
-	@go list -race -test -export -deps $(RACE) >/dev/null
+	@go list -race -test -export -deps $(NO_INLINING) $(RACE) >/dev/null
 
+# Nobody runs this binary, so the compiler need not optimize it.
 cross: ## Check that gregor builds for macOS
-	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
+	GOOS=darwin GOARCH=arm64 go build '-gcflags=all=-dwarf=false -N -l' -o /dev/null ./cmd/gregor
 
 # Compares the Go API with each release in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
 # The records list packages that have since moved or gone. These exported nothing: they held only tests, or a command.

@@ -22,7 +22,7 @@ COMPAT_FIRST = ./faults/replication ./kafka/zookeeper ./clients/groups ./clients
 COMPAT_ALL = $(COMPAT_FIRST) $(filter-out $(COMPAT_FIRST),$(patsubst gregor/compat%,.%,$(shell go -C compat list ./...)))
 COMPAT_TEST = go -C compat test -vet=off -count=1
 
-# Runs every package that `make test` does not. GREGOR_RACE=1 builds the broker with the race detector.
+# Runs every package that `make test-all` does not. GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
 	go -C compat vet ./...
 	$(COMPAT_TEST) -timeout 25m $(filter-out $(addprefix ./,product/policy $(E2E)),$(COMPAT_ALL))
@@ -37,6 +37,6 @@ CAMPAIGN ?= -nodes 5 -duration 30m
 compat-long: export GREGOR_COMPAT_LONG = 1
 compat-long: compat-deps ## Run all of compat with the long tests, and 30 minutes of faults in a cluster
 	status=0; \
-	go test -vet=off -timeout 30m ./broker/internal/testkit/filefaults -all || status=$$?; \
+	go test -vet=off -count=1 -timeout 30m ./broker/internal/testkit/filefaults -all || status=$$?; \
 	$(COMPAT_TEST) -timeout 45m $(filter-out ./faults/replication,$(COMPAT_ALL)) || status=$$?; \
 	$(COMPAT_TEST) -timeout 0 -v ./faults/replication $(CAMPAIGN) && exit $$status
