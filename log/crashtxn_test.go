@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -222,7 +223,7 @@ func (m *crashModel) checkAborted(l *Log, h *txnHistory, from, to int64) {
 
 // TestCrashTransactions is TestCrash with hardly anything but transactions.
 func TestCrashTransactions(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seedtest.RangeShort(t, 6, 2) {
 		m := newCrashModel(t, 7000+seed)
 		for range 3 {
 			m.chance = 0.01

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/mirrorlog"
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -241,7 +242,7 @@ func TestNextLeaderFinishesTheStop(t *testing.T) {
 }
 
 func TestMirrorSurvivesAPowerCutAtEveryStep(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range seedtest.RangeShort(t, 24, 6) {
 		disk, random := newFS(t), rng(seed)
 		fsys := faultfs.New(disk)
 		o := options(fsys)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -181,7 +182,7 @@ func TestMoveCutAtEachCall(t *testing.T) {
 		if !op.Kind.Changes() {
 			return
 		}
-		for seed := range uint64(2) {
+		for seed := range seedtest.RangeShort(t, 2, 1) {
 			cuts = append(cuts, cut{mem.CrashClone(rng(seed), crashfs.Random()), high})
 		}
 		cuts = append(cuts, cut{mem.CrashClone(rng(1), crashfs.LoseAll()), high}, cut{mem.CrashClone(rng(1), crashfs.KeepAll()), high})

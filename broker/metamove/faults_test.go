@@ -93,7 +93,7 @@ func TestCutShort(t *testing.T) {
 		for kind, c := range kinds {
 			for _, oneStep := range []bool{true, false} {
 				for _, used := range []bool{true, false} {
-					if !used && c.goOn {
+					if !used && c.goOn || testing.Short() && oneStep {
 						continue
 					}
 					t.Run(fmt.Sprintf("%s, %s, in one step %v, used meanwhile %v", way, kind, oneStep, used), func(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,9 +17,8 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"gregor/internal/schema/schematest"
+	"gregor/internal/seedtest"
 )
-
-var pairs = flag.Int("pairs", 1000, "the number of random pairs of schemas in each format")
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -32,8 +30,9 @@ func must[T any](value T, err error) T {
 // eachCompatiblePair calls check for the random pairs that pass CanRead, and demands that both verdicts are common.
 func eachCompatiblePair(t *testing.T, typ Type, generate func(*schematest.Source) string,
 	check func(reader, writer *Schema, random *schematest.Source) error) {
-	passed := 0
-	for seed := range uint64(*pairs) {
+	pairs, passed := 0, 0
+	for seed := range seedtest.RangeShort(t, 1000, 100) {
+		pairs++
 		a, b := schematest.Pair(seed, generate)
 		reader, writer := parse(t, typ, a), parse(t, typ, b)
 		if problems := must(reader.CanRead(parse(t, typ, reader.Serialized()), Options{})); len(problems) > 0 {
@@ -47,8 +46,8 @@ func eachCompatiblePair(t *testing.T, typ Type, generate func(*schematest.Source
 			t.Fatalf("seed %d: %v\nreader %s\nwriter %s", seed, err, a, b)
 		}
 	}
-	if passed < *pairs/10 || passed > *pairs*9/10 {
-		t.Errorf("%d of %d pairs are compatible", passed, *pairs)
+	if passed < pairs/10 || passed > pairs*9/10 {
+		t.Errorf("%d of %d pairs are compatible", passed, pairs)
 	}
 }
 

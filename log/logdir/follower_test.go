@@ -35,6 +35,7 @@ func followed() TopicPartition { return TopicPartition{"a", 0} }
 func startFollower(t *testing.T, fsys vfs.FS, compacted bool) *follower {
 	o := setOptions(fsys, 2)
 	o.open, o.FileDeleteDelay = nil, -1
+	o.CommitLogBytes = 1 << 20 // it is read after every cut
 	o.Replicated = func(TopicPartition) bool { return true }
 	o.Config = func(string) log.Config { return log.Config{SegmentBytes: 600, Compacted: compacted} }
 	f := &follower{t: t, options: o, set: mustOpenSet(t, o), batches: map[int64][]byte{}}
@@ -86,7 +87,8 @@ func (f *follower) verify(disk *crashfs.FS, end int64) {
 	f.t.Helper()
 	o := f.options
 	o.FS = disk
-	s := mustOpenSet(f.t, o)
+	s, err := OpenSet(o) // the cleanup of mustOpenSet would keep every disk in memory
+	must(f.t, err)
 	defer s.Abandon()
 	p, _ := s.Get(followed())
 	must(f.t, p.Err())
@@ -115,7 +117,7 @@ func (f *follower) verify(disk *crashfs.FS, end int64) {
 
 // The power is cut at every call of a random history of appends, truncations, checkpoints and kills.
 func TestFollowerKeepsWhatItReports(t *testing.T) {
-	for seed := range seedtest.RangeShort(t, 6, 2) {
+	for seed := range seedtest.RangeShort(t, 6, 1) {
 		r, disk := rand.New(rand.NewPCG(seed, 1)), crashfs.New()
 		fsys := faultfs.New(disk)
 		f := startFollower(t, fsys, seed%2 == 0)

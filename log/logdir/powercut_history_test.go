@@ -136,6 +136,9 @@ func (h *history) useDisk(disk *crashfs.FS) {
 // cutsBefore returns the disks after power cuts before a call. h.mu must be held. The disk that loses everything
 // changes only with a sync, so it is taken just before each, when the most has been promised of it.
 func (h *history) cutsBefore(op faultfs.Op, disk *crashfs.FS, promises []promise) (cuts []powerCut) {
+	if testing.Short() && h.dice.IntN(8) > 0 {
+		return nil // a short run samples the calls
+	}
 	if op.Kind.Changes() {
 		cuts = append(cuts, powerCut{disk.CrashClone(h.dice, crashfs.Random()), "before " + op.String(), promises})
 	}

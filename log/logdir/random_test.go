@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"gregor/internal/seedtest"
 	"gregor/log"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -151,7 +152,7 @@ func (c *cut) check(t *testing.T) {
 
 func TestRandomOperationsAndCuts(t *testing.T) {
 	cuts := 0
-	for seed := range uint64(10) {
+	for seed := range seedtest.RangeShort(t, 10, 3) {
 		w := newWorld(t, seed)
 		for range 150 {
 			w.step(t)

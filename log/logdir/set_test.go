@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/seedtest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -299,7 +300,7 @@ func TestSetCommitters(t *testing.T) {
 
 // TestSetRandomFaults opens and fills sets on a disk that fails at random: nothing is left open, and what was made is found again.
 func TestSetRandomFaults(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range seedtest.RangeShort(t, 200, 40) {
 		disk := crashfs.New()
 		fsys := faultfs.New(disk)
 		rng := rand.New(rand.NewPCG(seed, 1))

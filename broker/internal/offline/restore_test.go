@@ -40,7 +40,7 @@ func TestRestoreRecordsAndGroups(t *testing.T) {
 	s.awaitBackup()
 	old.Kill()
 
-	b := s.restore("log.retention.ms", "1")
+	b := s.restore("log.retention.ms", "1", "log.initial.task.delay.ms", "0")
 	s.wantText(&s.report, "empty: not tiered", `first new record: "ahead".`, `the old one is set on: "t".`)
 	s.want("retention", b.Topic("t").Config().RetentionMs, -1)
 	s.want("settings", b.Topic("plain").Overrides(), "map[cleanup.policy:compact]")

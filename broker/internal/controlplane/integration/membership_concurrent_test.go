@@ -16,13 +16,14 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/seedtest"
 	"gregor/log/logdir"
 )
 
 // Clients create, grow, alter and delete a few topics while sessions expire, a broker restarts and the controller
 // moves. The seed fixes the operations, but not how they interleave.
 func TestConcurrentChangesConverge(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			c := &memberCluster{t: t, server: brokertest.NewZooKeeper(t)}

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/replication/isr"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/mirrorlog"
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 )
 
@@ -290,7 +291,7 @@ func (w *world) disturb(random *rand.Rand) {
 }
 
 func TestSeededCopyAndStop(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range seedtest.RangeShort(t, 30, 9) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, 3, func(w *world) {
 				random := rand.New(rand.NewPCG(seed, 0))

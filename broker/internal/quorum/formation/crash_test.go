@@ -12,7 +12,7 @@ import (
 
 // The delays spread the forming over a few seconds, so that the crashes fall between any two of its steps.
 func TestCrashesWhileAClusterForms(t *testing.T) {
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inCluster(t, func(t *testing.T, c *testCluster) {
 				random := rand.New(rand.NewPCG(seed, 0))

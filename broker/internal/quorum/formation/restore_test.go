@@ -167,7 +167,7 @@ func TestNodeWithEntriesThatTheLeaderLacksWaitsForARecovery(t *testing.T) {
 // any order. A seed fixes the faults, but not raft's timers or the order of goroutines.
 func TestRestoresLoseNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inRunningCluster(t, func(t *testing.T, c *testCluster) {
 				s := restoreSimulation{testCluster: c, random: rand.New(rand.NewPCG(seed, 0)), backups: map[*machine][]string{}}

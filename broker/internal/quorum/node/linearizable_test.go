@@ -27,7 +27,7 @@ import (
 // not raft's timers or the order of goroutines.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			var h history

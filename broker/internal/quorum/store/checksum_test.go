@@ -50,6 +50,9 @@ func TestChangedBitIsFoundOrHarmless(t *testing.T) {
 			if b == 0 && at%os.Getpagesize() > 256 {
 				continue // mostly padding
 			}
+			if testing.Short() && at%7 > 0 {
+				continue
+			}
 			_, errChange := f.WriteAt([]byte{b ^ 1<<(at%3)}, int64(at))
 			if got, err := describe(t, dir); got != want && !errors.Is(err, meta.ErrDamaged) {
 				t.Errorf("byte %d of %s: got %s, %v, want %s", at, pattern, got, err, want)

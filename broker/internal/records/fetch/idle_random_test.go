@@ -21,7 +21,7 @@ import (
 // TestIdlePartitionsChangeNothing gives the same random events to a broker that skips idle partitions and to one that
 // does not. They must send the same responses at the same steps, and know the same about their followers.
 func TestIdlePartitionsChangeNothing(t *testing.T) {
-	for seed := range seedtest.Range(t, 10) {
+	for seed := range seedtest.RangeShort(t, 10, 2) {
 		var skipping, visiting *world
 		synctest.Test(t, func(t *testing.T) { skipping = runWorld(t, seed, false) })
 		synctest.Test(t, func(t *testing.T) { visiting = runWorld(t, seed, true) })

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/seedtest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -30,10 +31,10 @@ type twins struct {
 
 func TestTieredTopicReadsLikeItsTwin(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := twins{tieredBroker: startTiered(t), random: rand.New(rand.NewPCG(seed, 0))}
-			shared := []string{"segment.bytes", "150000", "index.interval.bytes", []string{"4096", "0", "1000000"}[seed]}
+			shared := []string{"segment.bytes", "150000", "index.interval.bytes", []string{"4096", "0", "1000000"}[seed%3]}
 			w.c.CreateTopic("local", 1, shared...)
 			w.c.CreateTopic("tiered", 1, append(shared, "remote.storage.enable", "true", "local.retention.bytes", "150000")...)
 			w.fill()

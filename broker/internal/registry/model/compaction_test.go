@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"gregor/internal/seedtest"
 )
 
 // compact leaves the last record of each key below end, at its offset.
@@ -47,7 +49,7 @@ func (j *journal) changeAtRandom(random *rand.Rand) {
 }
 
 func TestCompactionLeavesTheSameState(t *testing.T) {
-	for seed := range uint64(400) {
+	for seed := range seedtest.RangeShort(t, 400, 20) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		start := foreignLogs()[seed%4]
 		j := load(parseLog(start.log))

@@ -40,7 +40,7 @@ type absences struct {
 }
 
 func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.RangeShort(t, 3, 1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			// Small responses make a copy take many rounds, during which the leader compacts. Without heartbeats and
 			// preferred elections, the leader changes only when the test stops it.

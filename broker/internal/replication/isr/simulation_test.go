@@ -45,7 +45,7 @@ const (
 
 func TestSimulation(t *testing.T) {
 	var committed, elections, changes, restores, eligible int
-	for seed := range seedtest.Range(t, 10_000) {
+	for seed := range seedtest.RangeShort(t, 10_000, 500) {
 		w := simulate(seed, "")
 		if w.violation != nil {
 			t.Fatalf("seed %d: %v", seed, w.violation)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/seedtest"
 )
 
 const (
@@ -164,7 +166,7 @@ func (g generator) compare(t *testing.T, s *Set, m model) {
 }
 
 func TestAgainstTheModel(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range seedtest.RangeShort(t, 150, 20) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
 		s, m := new(Set), model(nil)
 		for range 40 {

@@ -152,7 +152,7 @@ func batches(t *testing.T, r *Reader, limit int) (all []seen) {
 }
 
 func TestBothDirectionsYieldWhatAConsumerSees(t *testing.T) {
-	for seed := range seedtest.Range(t, 4) {
+	for seed := range seedtest.RangeShort(t, 4, 1) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		l, records, stable := randomLog(t, r)
 		var reader Reader

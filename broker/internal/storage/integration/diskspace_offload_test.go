@@ -67,7 +67,7 @@ func TestAnActiveSegmentThatFillsTheDiskIsCopied(t *testing.T) {
 func TestABrokerWithoutItsStoreKeepsTheRemoteRecordsInTheLog(t *testing.T) {
 	often := []string{"log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20"}
 	f := startTiered(t, often...)
-	segmented(f.Dial(), "t", []time.Duration{9, 9, 9}, tieredKey, "true", "local.retention.ms", "60000")
+	segmented(f.Dial(), "t", []time.Duration{9, 9, 9}, tieredKey, "true", "local.retention.ms", "1")
 	kafkatest.WaitFor(t, func() bool { return f.localStart("t") == 3 })
 	f.Kill()
 

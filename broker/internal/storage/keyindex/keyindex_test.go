@@ -99,7 +99,7 @@ func (m *model) change(r *rand.Rand, step int) string {
 }
 
 func TestIndexEqualsScan(t *testing.T) {
-	for seed := range seedtest.Range(t, 4) {
+	for seed := range seedtest.RangeShort(t, 4, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))

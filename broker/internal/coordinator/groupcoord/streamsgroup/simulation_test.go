@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 	"gregor/broker/internal/coordinator/groupcoord/task"
+	"gregor/internal/seedtest"
 )
 
 // simulation runs clients against a group, with lost messages, crashes, reloads and changes of topics and settings.
@@ -25,7 +26,7 @@ func TestSimulation(t *testing.T) {
 	seen := rebalancetest.Checker{Seen: make(map[string]int)}
 	const seeds = 200
 	ran := 0
-	for seed := range uint64(seeds) {
+	for seed := range seedtest.RangeShort(t, seeds, 10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &simulation{fixture: newFixture(t, 6), random: rand.New(rand.NewPCG(seed, 0)), checker: seen}
 			s.settings.AssignmentInterval = time.Duration(s.random.IntN(3)) * time.Second
