@@ -106,6 +106,7 @@ func (b *Broker) startISRChanges(fence *controlapi.Fence, active *activecontroll
 		Tree:        b.store.Tree,
 		Peers:       b.newPeerClient(),
 		Local:       active.AlterPartition,
+		Jobs:        b.jobs,
 		BrokerEpoch: fence.BrokerEpoch,
 		Logger:      b.logger,
 	})

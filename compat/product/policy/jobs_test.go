@@ -21,7 +21,8 @@ func unsupervised() map[string][]string {
 			"controlplane/activecontroller:avoidCutLinks", "quorum", "replication/liveness",
 		},
 		"their result is checked: the ISR, the copied offsets, the damage that remains": {
-			"replication/isrchange", "mirror/fetcher", "replication/scrub:runRetries", "replication/scrub:runSuspects",
+			"replication/isrchange:checkFollowers", "mirror/fetcher",
+			"replication/scrub:runRetries", "replication/scrub:runSuspects",
 		},
 		"they serve requests, whose clients get the error": {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",

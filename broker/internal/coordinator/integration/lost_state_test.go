@@ -47,6 +47,7 @@ func TestPartitionWithLossesIsNotLoaded(t *testing.T) {
 		b := startAndLoad(t, dir)
 		kafkatest.WantCode(t, "commit", b.Dial().CommitOffset("g", "t", 9), kerr.NotCoordinator)
 		kafkatest.WantCode(t, "fetch", b.Dial().Fetch("t", 0, 0, 0).ErrorCode, nil)
+		b.AwaitStuck(problem.CoordinatorFailed, systemtopic.Offsets+" partition 0")
 		problems := brokertest.Part[*health.Checks](b).Problems()
 		if !slices.ContainsFunc(problems, func(p problem.Problem) bool { return strings.Contains(p.String(), "holds the groups") }) {
 			t.Errorf("the problems are %v", problems)

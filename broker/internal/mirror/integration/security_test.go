@@ -23,6 +23,7 @@ import (
 	"gregor/internal/clientauth"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/oauthclient"
+	"gregor/internal/problem"
 )
 
 func loginAt(source *side, user string) mirrorapi.LinkRequest {
@@ -92,6 +93,9 @@ func TestCreateNamesTheMissingRight(t *testing.T) {
 	source.allow("copy", api.Describe, api.Group("g"))
 	mirror.must(mirrorapi.Create, r)
 	mirror.awaitOffset("g", 1)
+
+	source.addACL("copy", api.Describe, api.Group("g"), acl.Deny)
+	mirror.broker.AwaitStuck(problem.MirrorStalled, "does not copy all group offsets")
 
 	source.revokeAll() // the topic is then missing from the listing, but not deleted
 	mirror.awaitWarning("the settings of topic t are not copied")

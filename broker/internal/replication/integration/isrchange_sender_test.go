@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/isrchange"
 	"gregor/broker/internal/replication/replica"
@@ -82,6 +83,7 @@ func startLeader(t *testing.T, id [16]byte, members ...int32) *leader {
 		meta.CreateOp(meta.PartitionStatePath("a", 0), meta.PartitionState{LeaderEpoch: 4, ISR: members}.Encode(), meta.Persistent),
 	))
 	t.Cleanup(isrchange.Start(isrchange.Config{
+		Jobs:     jobs.NewSupervisor(slog.New(slog.DiscardHandler)),
 		Replicas: replicas, Cluster: l.cluster, Tree: l.tree, Peers: l, BrokerEpoch: func() int64 { return 70 }, Logger: logger,
 	}).Stop)
 	brokertest.Must(t, replicas.Create([]controller.Topic{{

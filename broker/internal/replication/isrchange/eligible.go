@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
@@ -26,23 +27,19 @@ func (s *Sender) exclude(p *replica.Partition) {
 // storeExclusions has its own goroutine, because producers wait for it and the controller may be slow to respond to
 // proposals. A partition whose exclusion fails asks again at its next check.
 func (s *Sender) storeExclusions(ctx context.Context, tree syncer) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.excludeNow:
-		}
+	job := s.config.Jobs.Job(jobs.Spec{
+		Symptom: "the eligible leader replicas cannot be checked, and producers with acks=all have to wait",
+		Fix:     jobs.FixMetadata,
+	})
+	job.Run(ctx, jobs.Schedule{Wake: s.excludeNow}, func(ctx context.Context) (err error) {
 		for chunk := range slices.Chunk(s.takeExclusions(), partitionsPerWrite) {
-			if err := s.excludeAll(ctx, tree, chunk); err != nil {
-				if ctx.Err() == nil && s.exclusionFailures.Allow() {
-					s.config.Logger.Warn("cannot check the eligible leader replicas, and producers with acks=all have to "+
-						"wait; check the quorum or ZooKeeper", "partitions", len(chunk), "error", err)
-				}
+			if err = s.excludeAll(ctx, tree, chunk); err != nil {
 				break
 			}
 		}
 		_ = ctxtime.Sleep(ctx, minBackoff)
-	}
+		return err
+	})
 }
 
 func (s *Sender) takeExclusions() (visits []visit) {

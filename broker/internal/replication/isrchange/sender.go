@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -41,6 +41,7 @@ type Config struct {
 	Local func(context.Context, *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse
 	// BrokerEpoch returns the epoch of this broker's registration.
 	BrokerEpoch func() int64
+	Jobs        *jobs.Supervisor
 	Logger      *slog.Logger
 }
 
@@ -60,8 +61,6 @@ type Sender struct {
 
 	// unanswered has the proposals that were sent without a result; for the sending goroutine only.
 	unanswered map[*isr.Proposal]bool
-
-	failures, exclusionFailures loglimit.Limiter
 }
 
 // change is a proposal on its way.
@@ -153,6 +152,11 @@ func (s *Sender) topicRemoved(t *replica.Topic, _ bool) {
 }
 
 func (s *Sender) sendProposals(ctx context.Context) {
+	job := s.config.Jobs.Job(jobs.Spec{
+		Symptom: "the ISR cannot be changed, and producers with acks=all may have to wait",
+		Fix:     jobs.FixMetadata,
+		Quiet:   time.Second,
+	})
 	var delay backoff.Backoff
 	var retry <-chan time.Time
 	for {
@@ -163,16 +167,13 @@ func (s *Sender) sendProposals(ctx context.Context) {
 		case <-retry:
 		}
 		changes := s.takeDue()
-		err := s.store(ctx, changes)
-		if err != nil && ctx.Err() == nil && delay.Reached(maxBackoff) && s.failures.Allow() {
-			s.config.Logger.Warn("cannot change the ISR, and producers with acks=all may have to wait; "+
-				"check the controller, and the quorum or ZooKeeper", "partitions", len(changes), "error", err)
-		}
+		_ = job.Do(ctx, func(ctx context.Context) error { return s.store(ctx, changes) })
 		if s.keepPending(changes) {
 			retry = time.After(delay.Next(minBackoff, maxBackoff))
 		} else {
 			retry = nil
 			delay.Reset()
+			job.Forget()
 		}
 	}
 }

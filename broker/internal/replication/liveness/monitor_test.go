@@ -190,7 +190,7 @@ func TestRunningBrokerIsNotSuspected(t *testing.T) {
 			run(t, serving, func(f *fixture) {
 				f.become(b)
 				f.after(time.Minute, Healthy, 0)
-				if n := f.dials.Load() + f.replies.Load(); n > 60*heartbeatsPerTimeout+10 {
+				if n := f.dials.Load() + f.replies.Load(); n > 75*heartbeatsPerTimeout+10 { // jitter shortens the pauses
 					f.t.Errorf("%d connections and heartbeats in a minute", n)
 				}
 			})

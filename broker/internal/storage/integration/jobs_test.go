@@ -34,3 +34,12 @@ func TestUnwritableCheckpointsAreReported(t *testing.T) {
 	b.AwaitUnstuck(problem.RetentionStalled)
 	b.AwaitUnstuck(problem.JobStalled)
 }
+
+func TestSegmentThatCannotBeScrubbedIsReported(t *testing.T) {
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), "gregor.scrub.interval.ms", "10")
+	b.Dial().CreateAgedTopic("a")
+	repair := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: "00000000000000000000.log", Err: syscall.ENOMEM})
+	b.AwaitStuck(problem.JobStalled, "cannot be checked for damage")
+	repair()
+	b.AwaitUnstuck(problem.JobStalled)
+}

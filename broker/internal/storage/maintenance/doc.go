@@ -1,7 +1,7 @@
 // Package maintenance does the background work on logs: timed syncs and producer expiry, retention, and compaction.
 // [Manager.Forecast] tells what that work will do to a partition, by asking the functions that decide it.
 //
-// Locks, all leaves:
+// Locks, below which only the supervisor's is taken:
 //   - policies.mu: whether retention and compaction are paused
 //   - checks.mu: the time of the next retention check, and the failures of the last
 //   - schedules.mu: the latest runs of gregor.retention.schedule

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
@@ -302,4 +303,19 @@ func TestLossOfTheOnlyReplicaIsReported(t *testing.T) {
 	b = restartWithout(b, store, topic+"-0/[^p]*", "*-checkpoint", ".kafka_cleanshutdown", "gregor-manifest")
 	awaitProblem(b, "earlier records up to offset 39")
 	awaitObjects(t, store, 0, 10, 20, 30)
+}
+
+func TestRefusedCopiesAreAProblem(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	store.SetFaults(func(op memstore.Op, key string) (fault memstore.Fault) {
+		if op == memstore.Put && strings.HasSuffix(key, ".log") {
+			return memstore.Fail
+		}
+		return fault
+	})
+	tieredtest.Fill(b, topic, 1)
+	b.AwaitStuck(problem.RemoteCopyFailing, "cannot be copied")
+	store.SetFaults(nil)
+	b.AwaitUnstuck(problem.RemoteCopyFailing)
 }
