@@ -182,7 +182,7 @@ func (j *Job) Report(err error) {
 
 func (j *Job) failed(err error) {
 	_, lasts := errors.AsType[lasting](err)
-	level, log := slog.LevelWarn, false
+	level, logs := slog.LevelWarn, false
 	j.supervisor.update(j, func() {
 		f := &j.failure
 		f.err = err
@@ -191,10 +191,10 @@ func (j *Job) failed(err error) {
 		if f.stuck {
 			level = slog.LevelError
 		}
-		log = (f.stuck || f.age >= j.spec.Quiet || isRefusal(err)) && j.supervisor.mayLog(j.spec)
-		f.logged = f.logged || log
+		logs = (f.stuck || f.age >= j.spec.Quiet || isRefusal(err)) && j.supervisor.mayLog(j.spec)
+		f.logged = f.logged || logs
 	})
-	if log {
+	if logs {
 		j.logger().Log(context.Background(), level, j.spec.Symptom, "error", err, "fix", j.spec.Fix)
 	}
 }

@@ -49,7 +49,7 @@ func (j *Job) problem(broker int32, others int) problem.Problem {
 	if others > 0 {
 		subject = append(subject, fmt.Sprintf("and %d more", others))
 	}
-	detail := cmp.Or(j.hung(), j.failure.err, errNoProgress).Error()
+	detail := describe(cmp.Or(j.hung(), j.failure.err, errNoProgress))
 	if len(j.subject) > 0 {
 		detail = strings.Join(subject, " ") + ": " + detail
 	}
@@ -57,7 +57,16 @@ func (j *Job) problem(broker int32, others int) problem.Problem {
 		Kind:    j.spec.Kind,
 		Subject: problem.Broker(broker),
 		Cause:   fmt.Sprintf("on broker %d, %s (%s)", broker, j.spec.Symptom, history),
-		Detail:  fmt.Sprintf("%.*s", maxDetail, strings.ReplaceAll(detail, "\n", "; ")),
+		Detail:  detail,
 		Fix:     j.spec.Fix,
 	}
+}
+
+// describe returns an error as one line of limited length.
+func describe(err error) string {
+	text := strings.ReplaceAll(err.Error(), "\n", "; ")
+	if len(text) > maxDetail {
+		return strings.ToValidUTF8(text[:maxDetail], "") + "... (the log has the rest)"
+	}
+	return text
 }

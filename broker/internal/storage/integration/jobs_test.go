@@ -36,7 +36,7 @@ func TestUnwritableCheckpointsAreReported(t *testing.T) {
 }
 
 func TestSegmentThatCannotBeScrubbedIsReported(t *testing.T) {
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), "gregor.scrub.interval.ms", "10")
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), "gregor.scrub.interval.ms", "100")
 	b.Dial().CreateAgedTopic("a")
 	repair := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: "00000000000000000000.log", Err: syscall.ENOMEM})
 	b.AwaitStuck(problem.JobStalled, "cannot be checked for damage")
