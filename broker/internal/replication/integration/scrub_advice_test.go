@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
@@ -61,7 +62,7 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 			}
 			named := fmt.Sprintf("offsets %d to %[1]d", test.damaged)
 			start(named)
-			advice := problems(b)
+			advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
 			b.Stop()
 			cutOutAsAdvised(t, advice)
 			start(named + " are missing")
@@ -120,7 +121,7 @@ func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...
 	b = brokertest.Start(t, dir)
 	scrubNow(t, b, "a")
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), "shorten") })
-	advice := problems(b)
+	advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
 	b.Stop()
 	cutOutAsAdvised(t, advice)
 	return brokertest.Start(t, dir)
