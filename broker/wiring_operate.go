@@ -4,10 +4,12 @@ import (
 	"context"
 	"sync/atomic"
 
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/inspect"
+	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/tiered/status"
 )
@@ -17,6 +19,7 @@ type inspectionParts struct {
 	questions     *relay.Registry
 	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
 	tiered        *status.Reporter
+	backlog       *backlog.Watcher
 	searchedBytes atomic.Int64 // read by searches for records
 }
 
@@ -52,6 +55,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	s.inspection.tiered = &status.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
 	b.checks.Add(s.inspection.tiered.Problems)
+	s.inspection.backlog = b.watchBacklog(s, questions)
 	recorder := inspect.Register(questions, inspect.Parts{
 		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),
@@ -78,6 +82,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Delivery:      s.records.delivery,
 		Unfinished:    s.records.unfinished,
 		Losses:        s.records.losses,
+		Backlog:       s.inspection.backlog,
 		KeyIndexes:    s.storage.keyIndexes,
 		SearchedBytes: &s.inspection.searchedBytes,
 		Groups:        s.coordinators.groups,
@@ -98,8 +103,27 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
 	}
 	s.inspection.questions = questions
-	testhook.Visit(ctx, &questions, &recorder)
+	testhook.Visit(ctx, &questions, &recorder, &s.inspection.backlog)
 	return nil
+}
+
+// watchBacklog reports queues in trouble, and unread records that retention deletes. serve starts the watcher.
+func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *backlog.Watcher {
+	watcher := backlog.New(questions, backlog.Config{
+		Catalog:     b.replicas.Catalog(),
+		Groups:      s.coordinators.groups,
+		GroupConfig: s.server.groupConfig,
+		Maintenance: b.maintenance,
+		Meter:       lag.NewMeter(b.newPeerPool(), b.clock.Now),
+		Losses:      s.records.losses,
+		Running:     s.records.shareFetches.Acquired,
+		Relay:       b.newRelay(),
+		HasACLs:     s.acls != nil,
+		Now:         b.clock.Now,
+	})
+	b.maintenance.SetWitness(watcher.BeforeExpiry)
+	b.checks.Add(watcher.Problems)
+	return watcher
 }
 
 // openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be

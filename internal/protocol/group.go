@@ -44,6 +44,7 @@ const (
 	Healthy  Verdict = "healthy"
 	Idle     Verdict = "idle" // a group without members and without lag
 	Unknown  Verdict = "unknown"
+	Affected Verdict = "affected"  // by a problem of the group, such as lost records or failed jobs
 	HeldBack Verdict = "held_back" // by an open transaction
 	Slow     Verdict = "slow"
 	Stuck    Verdict = "stuck"
@@ -55,6 +56,8 @@ func (v Verdict) Label() string {
 	switch v {
 	case Unknown:
 		return "not known yet"
+	case Affected:
+		return "affected by a problem"
 	case HeldBack:
 		return "held back"
 	}

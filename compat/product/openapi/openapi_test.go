@@ -39,6 +39,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useAdministration()
 	s.useCluster()
 	s.useMirrors()
+	s.useQueues()
 	s.useAccess()
 
 	// Each operation is tried again without rights, without a login, with a misspelled parameter if it changes

@@ -28,7 +28,6 @@ func unsupervised() map[string][]string {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",
 		},
 		"they only tend a cache or a chart": {"operate/inspect/history:run", "tiered/reader:maintain"},
-		"they report their own failures":    {"records/unfinished:Start"},
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/accessview"
+	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/clientview"
 	"gregor/broker/internal/operate/inspect/groupexplain"
@@ -67,6 +68,7 @@ type Parts struct {
 	Delivery    *delivery.Engine
 	Unfinished  *unfinished.Tracker
 	Losses      *unfinished.Losses
+	Backlog     *backlog.Watcher
 	KeyIndexes  *keyindex.Indexer
 	// SearchedBytes counts what searches read.
 	SearchedBytes *atomic.Int64
@@ -94,6 +96,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	history.Register(r, recorder, p.Catalog)
 	explainer := groupexplain.Config{
 		Groups: p.Groups, Catalog: p.Catalog, Source: source, Maintenance: p.Maintenance, Losses: p.Losses,
+		Backlog: p.Backlog,
 	}
 	groupview.Register(r, source, recorder, explainer.Judge)
 	groupexplain.Register(r, explainer)

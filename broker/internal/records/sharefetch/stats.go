@@ -33,6 +33,22 @@ func (h *Handler) Stats() Stats {
 	}
 }
 
+// Acquired counts the records that members hold, by group and topic.
+func (h *Handler) Acquired() map[string]map[string]int64 {
+	counts := map[string]map[string]int64{}
+	for _, s := range h.loaded.all() {
+		if counts[s.key.Group] == nil {
+			counts[s.key.Group] = map[string]int64{}
+		}
+		s.mu.Lock()
+		if s.machine != nil {
+			counts[s.key.Group][s.partition.Topic.Name] += s.machine.AcquiredCount()
+		}
+		s.mu.Unlock()
+	}
+	return counts
+}
+
 type counters struct {
 	delivered    atomic.Int64
 	acknowledged [len(acknowledgedCounts{})]atomic.Int64

@@ -81,6 +81,15 @@ func (t *table) ofPartition(p sharesession.Partition) (found []*sharePartition) 
 	return found
 }
 
+func (t *table) all() (all []*sharePartition) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, group := range t.groups {
+		all = slices.AppendSeq(all, maps.Values(group))
+	}
+	return all
+}
+
 func (t *table) len() (n int) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -91,12 +100,9 @@ func (t *table) len() (n int) {
 }
 
 // close makes the table refuse further share partitions, and returns those that it has.
-func (t *table) close() (all []*sharePartition) {
+func (t *table) close() []*sharePartition {
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.closed = true
-	for _, group := range t.groups {
-		all = slices.AppendSeq(all, maps.Values(group))
-	}
-	return all
+	t.mu.Unlock()
+	return t.all()
 }

@@ -82,29 +82,29 @@ func (t *Tracker) Register(r *relay.Registry) { relay.AnswerBrokers(r, offsetsQu
 
 // askWithQueues is ask for the named groups and those with a dead-letter topic. Such a group works on a queue, so its
 // losses count even if no topic names it.
-func (t *Tracker) askWithQueues(ctx context.Context, named []string) map[string]*groupOffsets {
+func (t *Tracker) askWithQueues(ctx context.Context, named []string) (map[string]*groupOffsets, error) {
 	groups := append(t.config.GroupConfig.WithDeadLetters(), named...)
 	if len(groups) == 0 {
-		return nil
+		return nil, nil
 	}
 	slices.Sort(groups)
 	return t.ask(ctx, slices.Compact(groups))
 }
 
 // ask returns the offsets of the groups whose coordinators answer. It sends one request to each broker.
-func (t *Tracker) ask(ctx context.Context, groups []string) map[string]*groupOffsets {
+func (t *Tracker) ask(ctx context.Context, groups []string) (map[string]*groupOffsets, error) {
 	c, caller := &t.config, t.config.Relay.Self()
 	found := map[string]*groupOffsets{}
 	if c.Catalog.ByName(c.Groups.Topic()) == nil { // no group has ever run
 		for _, group := range groups {
 			found[group] = new(groupOffsets)
 		}
-		return found
+		return found, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
 	defer cancel()
-	if c.Groups.EnsureTopic(ctx) != nil { // a broker without a replica of the topic has yet to learn its size
-		return nil
+	if err := c.Groups.EnsureTopic(ctx); err != nil { // a broker without a replica of the topic has yet to learn its size
+		return nil, err
 	}
 	byBroker := map[int32][]string{}
 	for _, group := range groups {
@@ -114,13 +114,10 @@ func (t *Tracker) ask(ctx context.Context, groups []string) map[string]*groupOff
 	}
 	brokers := slices.Sorted(maps.Keys(byBroker))
 	replies, _, err := relay.AskEach(ctx, caller, brokers, offsetsQuestion, func(id int32) []string { return byBroker[id] })
-	if err != nil && ctx.Err() == nil && t.warnings.Allow() {
-		c.Logger.Warn("the offsets of gregor.retention.groups cannot be read, so their topics keep all records", "error", err)
-	}
 	for _, r := range replies {
 		maps.Copy(found, r.Value)
 	}
-	return found
+	return found, err
 }
 
 func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*groupOffsets, error) {

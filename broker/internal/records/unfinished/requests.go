@@ -36,7 +36,7 @@ func (t *Tracker) BeforeTopicsDeleted(ctx context.Context, topics []*replica.Top
 	for _, topic := range topics {
 		named = append(named, topic.Config().RetentionGroups()...)
 	}
-	offsets := t.askWithQueues(ctx, named)
+	offsets, _ := t.askWithQueues(ctx, named) // without an offset, all records count
 	var backlogs []backlog
 	for _, topic := range topics {
 		backlogs = append(backlogs, t.backlogsOf(topic, offsets)...)

@@ -2,6 +2,7 @@ package unfinished
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -13,8 +14,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/ctxtime"
-	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
@@ -43,7 +43,6 @@ type Config struct {
 type Tracker struct {
 	config     Config
 	refreshing chan struct{} // a semaphore, so that an older answer never replaces a newer one
-	warnings   loglimit.Limiter
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
 
@@ -76,14 +75,15 @@ func NewTracker(c Config) *Tracker {
 }
 
 // Start refreshes at intervals.
-func (t *Tracker) Start() {
+func (t *Tracker) Start(supervisor *jobs.Supervisor) {
+	job := supervisor.Job(jobs.Spec{
+		Symptom: "the offsets of queues and of gregor.retention.groups cannot be read, so retention keeps their records",
+		Fix:     jobs.FixPartitions,
+		Quiet:   jobs.ClusterGrace,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	t.cancel = cancel
-	t.running.Go(func() {
-		for ctxtime.Sleep(ctx, refreshInterval) == nil {
-			t.Refresh(ctx)
-		}
-	})
+	t.running.Go(func() { job.Run(ctx, jobs.Every(refreshInterval), t.refresh) })
 }
 
 // Stop ends what Start has begun, and waits for it.
@@ -130,15 +130,20 @@ func (t *Tracker) Watch(p *replica.Partition) {
 
 // Refresh implements maintenance.Groups. It also counts the unfinished records that have been deleted.
 func (t *Tracker) Refresh(ctx context.Context) {
+	_ = t.refresh(ctx) // the job of Start reports a failure that lasts
+}
+
+func (t *Tracker) refresh(ctx context.Context) error {
 	select {
 	case t.refreshing <- struct{}{}:
 		defer func() { <-t.refreshing }()
 	case <-ctx.Done():
-		return
+		return ctx.Err()
 	}
-	offsets := t.askWithQueues(ctx, t.watchAll())
+	named := t.watchAll()
+	offsets, err := t.askWithQueues(ctx, named)
 	if ctx.Err() != nil {
-		return
+		return ctx.Err()
 	}
 	t.updateAll(offsets)
 	for group, g := range offsets {
@@ -146,6 +151,10 @@ func (t *Tracker) Refresh(ctx context.Context) {
 			t.skipDeleted(group, g)
 		}
 	}
+	if i := slices.IndexFunc(named, func(group string) bool { return offsets[group] == nil }); i >= 0 && err == nil {
+		return fmt.Errorf("the coordinator of group %q has not answered", named[i])
+	}
+	return err
 }
 
 // watchAll watches the partitions that need it, and returns the groups that their topics name.

@@ -33,7 +33,7 @@ func (l Log) SearchRemote(timestamp int64, limit log.ReadLimit) (found log.Times
 // MaxRemote finds the first record with the largest timestamp below the local log start, if that is at least floor.
 func (l Log) MaxRemote(floor int64, limit log.ReadLimit) (newest log.TimestampOffset, ok bool, err error) {
 	ceiling := int64(-1)
-	err = l.visitRemote(func(s replica.RemoteSegment) { ceiling = max(ceiling, s.MaxTimestamp) })
+	err = l.VisitRemote(func(s replica.RemoteSegment) { ceiling = max(ceiling, s.MaxTimestamp) })
 	// The first probe finds it, unless the newest record of a segment has been deleted. The others bisect.
 	for probe := ceiling; err == nil && floor <= ceiling; probe = floor + (ceiling-floor)/2 {
 		var found log.TimestampOffset
@@ -71,7 +71,7 @@ func (l Log) addRemoteStarts(offsets []int64, timestamp int64, most int) ([]int6
 	}
 	var starts []int64
 	wanted := 0
-	err := l.visitRemote(func(s replica.RemoteSegment) {
+	err := l.VisitRemote(func(s replica.RemoteSegment) {
 		if starts = append(starts, s.Start); len(offsets) > 0 || s.MaxTimestamp <= timestamp {
 			wanted = len(starts)
 		}
@@ -84,9 +84,9 @@ func (l Log) addRemoteStarts(offsets []int64, timestamp int64, most int) ([]int6
 	return offsets, err
 }
 
-// visitRemote visits the segments below the local log start in order. Each starts where the previous one ends, or at
+// VisitRemote visits the segments below the local log start in order. Each starts where the previous one ends, or at
 // the log start.
-func (l Log) visitRemote(visit func(replica.RemoteSegment)) error {
+func (l Log) VisitRemote(visit func(replica.RemoteSegment)) error {
 	var next int64
 	return l.onRemotePart(func(r replica.RemoteReader, from, to int64) error {
 		for next = max(next, from); next < to; {

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
@@ -57,13 +58,16 @@ func (m *Manager) DeleteEarly(
 	}
 	defer m.sweepDue.notify()
 	m.outsideCheck(func(failures map[*replica.Partition]error) {
+		began := time.Now()
 		var due []expiry
 		for p, offset := range below {
+			done := m.Announce(ctx, Expiry{Partition: p, Began: began, Below: offset})
 			limits, ok := m.earlyLimits(p, keepMs)
 			if !ok {
 				continue
 			}
 			found, err := p.Log.Retain(ctx, limits.Keeping(offset, "enough_space"))
+			done()
 			m.retentionFailed(failures, p, err)
 			if found {
 				due = append(due, expiry{partition: p, due: true, reasons: []string{reason}})

@@ -26,6 +26,7 @@ type Manager struct {
 	policies       *policies
 	keepers        []Keeper
 	groups         Groups
+	witness        Witness
 	copied         func(*replica.Partition) int64 // nil without a remote store
 	confirming     func(*replica.Partition) bool
 	cleaner        *cleaner

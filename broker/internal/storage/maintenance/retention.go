@@ -86,14 +86,22 @@ func (m *Manager) runRetention(ctx context.Context) {
 func (m *Manager) retain(ctx context.Context) error {
 	m.groups.Refresh(ctx)
 	m.retentionBegun.Store(true)
+	checkBegan := time.Now()
 	var due []expiry
 	failures := map[*replica.Partition]error{}
 	defer m.checks.finish(failures)
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
+		announced := p.Topic.Config()
+		done := m.Announce(ctx, Expiry{Partition: p, Began: checkBegan})
 		began := time.Now()
 		limits, err := m.limitsNow(ctx, p)
 		m.retentionFailed(failures, p, err)
+		if p.Topic.Config() != announced { // the witness has not seen what the new limits delete
+			m.CheckRetention()
+			return
+		}
 		e, err := advanceStart(ctx, p, limits)
+		done()
 		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)

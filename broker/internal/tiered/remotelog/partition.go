@@ -146,6 +146,15 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 // MoveStart implements leader.Log. The checkpoint only spares consumers from seeing expired records after a crash, and
 // may fail on a full disk. What protects them is the log start in the metadata, which precedes every deletion.
 func (p *partition) MoveStart(offset int64) error {
+	if p.role.enabled { // a purge is deliberate
+		// The partitions whose segments expire within a second count as one check.
+		expiry := maintenance.Expiry{Partition: p.replica, Began: time.Now().Add(-time.Second), Below: offset}
+		done := p.service.config.Maintenance.Announce(context.Background(), expiry)
+		defer done()
+		if err := p.Err(); err != nil { // the leader may have changed meanwhile
+			return err
+		}
+	}
 	if err := p.replica.Log.MoveStart(offset); err != nil {
 		return err
 	}

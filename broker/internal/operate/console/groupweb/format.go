@@ -40,7 +40,7 @@ func verdictClass(v groupexplain.Verdict) string {
 	switch v {
 	case groupexplain.Healthy:
 		return "ok"
-	case groupexplain.HeldBack, groupexplain.Slow:
+	case groupexplain.Affected, groupexplain.HeldBack, groupexplain.Slow:
 		return "warn"
 	case groupexplain.Stuck, groupexplain.Gone:
 		return "bad"

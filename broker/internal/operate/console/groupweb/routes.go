@@ -32,6 +32,7 @@ func Routes() []web.Route {
 		web.Delete(web.API+"/groups/{group}", deleteGroup),
 		web.Get(web.API+"/groups/{group}/explain", explainGroup),
 		web.Post(web.API+"/groups/{group}/reset", resetGroup),
+		web.Get(web.API+"/queues", listQueues),
 
 		web.Get("/groups", p.list),
 		web.Get("/groups/{group}", p.group),
@@ -39,6 +40,7 @@ func Routes() []web.Route {
 		web.Post("/groups/{group}/reset", p.applyReset),
 		web.Get("/groups/{group}/delete", p.confirmDelete),
 		web.Post("/groups/{group}/delete", p.delete),
+		web.Get("/queues", p.queues),
 	}
 }
 

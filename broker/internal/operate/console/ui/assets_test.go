@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"bytes"
 	"compress/gzip"
 	"io"
 	"io/fs"
@@ -45,23 +46,25 @@ func TestAssetsAreCompressedAndRevalidated(t *testing.T) {
 
 // TestFilesOfAllPages reads the templates and static files of this package and of those beside it.
 func TestFilesOfAllPages(t *testing.T) {
-	const limit = 150_000
+	const maxLines = 400
 	forbidden := regexp.MustCompile(`<style|\sstyle=|\son[a-z]+="|innerHTML|@import|(src|href)="(https?:)?//`)
-	console, total := os.DirFS(".."), 0
+	console := os.DirFS("..")
 	for _, pattern := range []string{"*/static/*", "*/templates/*.html", "*/templates/*/*.html"} {
 		names, _ := fs.Glob(console, pattern)
+		if len(names) == 0 {
+			t.Errorf("no file matches %s", pattern)
+		}
 		for _, name := range names {
 			content, err := fs.ReadFile(console, name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			total += len(content)
+			if lines := bytes.Count(content, []byte("\n")); lines > maxLines {
+				t.Errorf("%s has %d lines; the limit is %d", name, lines, maxLines)
+			}
 			if found := forbidden.Find(content); found != nil {
 				t.Errorf("%s contains %q; pages have no inline code and load nothing from other hosts", name, found)
 			}
 		}
-	}
-	if total == 0 || total > limit {
-		t.Errorf("templates and static files have %d bytes; the limit is %d", total, limit)
 	}
 }

@@ -2,7 +2,6 @@ package groupexplain
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -10,13 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/log"
-	"gregor/log/batch"
 )
 
 // Lag includes aborted records, and some clients do not commit past those until a later record comes. An idle consumer
@@ -26,18 +24,11 @@ import (
 // maxSkipped limits the batch headers that one question reads.
 const maxSkipped = 10_000
 
-const nextRecords = relay.Question[[]position, []nextRecord]("groups.next_records")
+const nextRecords = relay.Question[[]position, []lag.NextRecord]("groups.next_records")
 
 type position struct {
 	group.Partition
 	Offset int64
-}
-
-// nextRecord is the first record after a position that a consumer with read_committed gets.
-type nextRecord struct {
-	Known     bool
-	Exists    bool
-	Timestamp int64
 }
 
 // doubt is a partition of a group whose verdict may be due to aborted records.
@@ -87,54 +78,19 @@ func (c Config) skipAborted(ctx context.Context, caller relay.Caller, groups ...
 }
 
 // answerNextRecords treats a topic that the sender may not describe like one that does not exist.
-func (c Config) answerNextRecords(ctx context.Context, req api.Request, positions []position) ([]nextRecord, error) {
+func (c Config) answerNextRecords(ctx context.Context, req api.Request, positions []position) ([]lag.NextRecord, error) {
 	if len(positions) > maxLookups {
 		return nil, kafkaerr.New(kerr.InvalidRequest, "%d partitions are too many; ask for at most %d",
 			len(positions), maxLookups)
 	}
 	loading, cancel := context.WithTimeout(ctx, time.Second) // for tiered storage
 	defer cancel()
-	answers, budget := make([]nextRecord, len(positions)), maxSkipped
+	answers, budget := make([]lag.NextRecord, len(positions)), maxSkipped
 	for i, at := range positions {
 		p := c.partition(at.Partition)
 		if p != nil && p.Log != nil && p.Leadership().IsLeader && req.May(api.Describe, api.Topic(at.Topic)) {
-			answers[i] = findNextRecord(ctx, wholelog.Waiting(loading, p), at.Offset, &budget)
+			answers[i] = lag.FindNextRecord(ctx, wholelog.Waiting(loading, p), at.Offset, &budget)
 		}
 	}
 	return answers, nil
-}
-
-// findNextRecord reads batch headers from an offset on, and takes each from the budget.
-func findNextRecord(ctx context.Context, l wholelog.Log, offset int64, budget *int) nextRecord {
-	for offset = max(offset, l.StartOffset()); *budget > 0 && ctx.Err() == nil; *budget-- {
-		if offset >= l.LastStable() {
-			return nextRecord{Known: true}
-		}
-		h, aborted, err := readHeader(l, offset)
-		if err != nil {
-			break
-		}
-		if !aborted && !h.Control() && h.Count > 0 {
-			return nextRecord{Known: true, Exists: true, Timestamp: h.MaxTimestamp}
-		}
-		offset = h.LastOffset() + 1
-	}
-	return nextRecord{}
-}
-
-// readHeader returns the header of the first batch at or after an offset, and whether the batch is aborted.
-func readHeader(l wholelog.Log, offset int64) (h batch.Header, aborted bool, err error) {
-	slice, err := l.Read(offset, batch.HeaderSize, log.ToLastStable, false)
-	if err != nil {
-		return h, false, err
-	}
-	raw, err := slice.Detach()
-	h, invalid := batch.ReadHeader(raw)
-	if err = errors.Join(err, invalid); err != nil || !h.Transactional() || h.Control() {
-		return h, false, err
-	}
-	overlapping, err := l.AbortedIn(offset, h.LastOffset()+1)
-	return h, slices.ContainsFunc(overlapping, func(t log.AbortedTxn) bool {
-		return t.ProducerID == h.ProducerID && t.FirstOffset <= h.BaseOffset && h.BaseOffset <= t.LastOffset
-	}), err
 }

@@ -102,6 +102,9 @@ func (f *facts) consumeRate(p *groupview.Partition) (rate float64, ok bool) {
 
 // conclude gives a consumer its verdict and its text.
 func (f *facts) conclude(c *Consumer, name string, o finding) {
+	if problems := f.backlog.Problems; len(problems) > 0 && rank(o.verdict) < rank(Affected) {
+		o = finding{verdict: Affected, reason: problems[0].Cause}
+	}
 	c.Verdict, c.StuckAt, c.Reason = o.verdict, o.stuckAt, paragraph(o.reason+".")
 	if o.verdict != Healthy && o.verdict != Slow {
 		c.CatchUpMillis = nil // the rates of the past do not last

@@ -2,11 +2,15 @@ package groupexplain
 
 import (
 	"context"
+	"errors"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
@@ -33,6 +37,7 @@ type Config struct {
 	Source      *groupview.Source
 	Maintenance *maintenance.Manager
 	Losses      *unfinished.Losses
+	Backlog     *backlog.Watcher
 }
 
 // Register makes this broker answer the questions of this package.
@@ -43,6 +48,11 @@ func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, explainLocal, func(ctx context.Context, req api.Request, id []byte) (Explanation, error) {
 		caller := r.Caller(req)
 		f, err := c.read(ctx, caller, string(id))
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			if e, ok := c.explainUnstarted(ctx, req, string(id)); ok {
+				return e, nil
+			}
+		}
 		if err != nil {
 			return Explanation{}, err
 		}

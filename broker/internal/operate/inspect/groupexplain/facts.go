@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 )
 
 // maxLookups limits the partitions in whose logs one question searches, for a produce rate or for aborted records.
@@ -35,6 +36,7 @@ type facts struct {
 	holdsUnknown bool
 	produceRates map[group.Partition]float64
 	retained     map[string]retained // by topic
+	backlog      protocol.Backlog
 	silent       []relay.Unreachable
 }
 
@@ -84,6 +86,10 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	asking.Go(func() { f.retained = c.askRetention(ctx, caller, f) })
+	asking.Go(func() {
+		// After an error, which the background check reports, the explanation does without.
+		f.backlog, _ = c.Backlog.Describe(ctx, caller.Request(), protocol.Subject{Name: f.view.ID})
+	})
 	if len(f.view.Topics) == 0 {
 		return
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 // NeedAttention lists the verdicts that somebody should look at, for ParseVerdicts.
-const NeedAttention = string(HeldBack + "," + Slow + "," + Stuck + "," + Gone)
+const NeedAttention = string(Affected + "," + HeldBack + "," + Slow + "," + Stuck + "," + Gone)
 
 // ParseVerdicts checks a list of verdicts with commas, for groupview.Query. The error is INVALID_REQUEST.
 func ParseVerdicts(list string) ([]string, error) {
@@ -81,6 +81,7 @@ func (c Config) readAll(ctx context.Context, caller relay.Caller, ids []string) 
 	for i, g := range groups {
 		all[i] = byID[g.ID]
 		all[i].view = g
+		all[i].backlog.Problems = c.Backlog.LastProblems(caller.Request(), g.ID)
 	}
 	c.skipAborted(ctx, caller, all...)
 	return byID

@@ -33,7 +33,8 @@ func (f *facts) explanation() Explanation {
 		Verdict:    consumers[0].Verdict,
 		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
-		Incidents: n.events(f.History.Incidents), Notes: append(n.streamsNotes(), f.retentionNotes()...), Silent: f.silent,
+		Incidents: n.events(f.History.Incidents), Silent: f.silent,
+		Notes: slices.Concat(backlogNotes(f.backlog), n.streamsNotes(), f.retentionNotes(), f.gapNotes()),
 	}
 	slices.Reverse(e.Incidents)
 

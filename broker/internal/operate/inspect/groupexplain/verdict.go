@@ -24,7 +24,9 @@ const (
 )
 
 // Verdicts returns all verdicts, from best to worst.
-func Verdicts() []Verdict { return []Verdict{Healthy, Idle, Unknown, HeldBack, Slow, Stuck, Gone} }
+func Verdicts() []Verdict {
+	return []Verdict{Healthy, Idle, Unknown, Affected, HeldBack, Slow, Stuck, Gone}
+}
 
 func rank(v Verdict) int { return slices.Index(Verdicts(), v) }
 

@@ -155,3 +155,13 @@ func (p *Partition) normalize() {
 	p.spans.dropFinal()
 	p.spans.merge()
 }
+
+// AcquiredCount returns the number of records that members hold.
+func (p *Partition) AcquiredCount() (n int64) {
+	for _, s := range p.spans.list {
+		if s.state == sharestate.Acquired {
+			n += s.size()
+		}
+	}
+	return n
+}

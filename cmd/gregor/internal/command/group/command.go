@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -22,7 +22,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Short:   "Show groups of all kinds and their lag; reset or delete them",
 	}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, listCommand(s), describeCommand(s), resetCommand(s), deleteCommand(s))
+	return usage.Parent(c, listCommand(s), describeCommand(s), resetCommand(s), deleteCommand(s), acceptLossCommand(s))
 }
 
 func listCommand(s *admin.Session) *cobra.Command {
@@ -76,13 +76,8 @@ tasks of each member.`,
 		Example:           "  gregor group describe billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
-		RunE: s.Run(func(ctx context.Context, args []string) error {
-			g, err := kadm.FirstE(load(ctx, s, args))
-			if err != nil {
-				return err
-			}
-			addTimeLag(ctx, s, g.Partitions)
-			return s.Print(g, g.show)
+		RunE: question.Run(s, func(ctx context.Context, args []string) error {
+			return describe(ctx, s, args[0])
 		}),
 	}
 }

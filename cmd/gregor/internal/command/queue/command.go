@@ -25,13 +25,13 @@ const (
 
 // Command returns "gregor queue".
 func Command(streams terminal.Streams) *cobra.Command {
-	c := &cobra.Command{Use: "queue", Aliases: []string{"queues"}, Short: "Create job queues and replay their dead letters"}
+	c := &cobra.Command{Use: "queue", Aliases: []string{"queues"}, Short: "Create and list job queues, and replay their dead letters"}
 	s := admin.NewSession(c, streams)
-	s.ClientOptions = []kgo.Opt{kgo.MetadataMinAge(retryInterval)} // both commands use topics that they have just created
-	return usage.Parent(c, createCommand(s), replayCommand(s))
+	s.ClientOptions = []kgo.Opt{kgo.MetadataMinAge(retryInterval)} // create and replay use topics that they have just created
+	return usage.Parent(c, createCommand(s), listCommand(s), replayCommand(s))
 }
 
-// queue is what both commands work on.
+// queue is what create and replay work on.
 type queue struct {
 	*admin.Session
 	topic, group string

@@ -14,6 +14,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/configs"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -27,7 +28,7 @@ var errUnlistable = fmt.Errorf("%s cannot list a group with a comma or outer spa
 type hold struct{ topic, group string }
 
 // replayGroup is the group whose offsets tell the broker which dead letters of the queue have been replayed.
-func (q *queue) replayGroup() string { return "gregor-replay:" + q.topic + ":" + q.group }
+func (q *queue) replayGroup() string { return protocol.ReplayGroup(q.topic, q.group) }
 
 func listHas(list, item string) bool {
 	return slices.ContainsFunc(strings.Split(list, ","), func(s string) bool { return strings.TrimSpace(s) == item })

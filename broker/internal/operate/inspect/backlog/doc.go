@@ -1,0 +1,16 @@
+// Package backlog watches the records that groups have yet to read. It lists the queues, and reports those without a
+// worker or with failed jobs, and the groups whose unread records retention has deleted or soon will.
+//
+// A coordinator knows the offsets (positions.go). Only a leader can tell retention from a trim and a record from a
+// transaction marker, so it looks at the log just before retention deletes from it (unread.go). A group's coordinator
+// collects what the leaders have found, and reports it once (watcher.go). Nothing is stored.
+//
+// Brokers ask each other with their own rights. The functions in questions.go then apply those of the user.
+//
+// Locks, outermost first:
+//   - Watcher.checking: held during a check
+//   - readerCache.turn: held while the coordinators are asked
+//   - Watcher.mu, ledger.mu: leaves
+//
+// [Watcher.Start] starts one goroutine.
+package backlog

@@ -1,0 +1,32 @@
+package backlog
+
+import (
+	"context"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/internal/protocol"
+)
+
+// Listing is one page of queues.
+type Listing struct {
+	listing.Page[protocol.Queue]
+	Silent []relay.Unreachable `json:"silent_brokers"`
+}
+
+// List returns queues. They are searched by topic and group, and have the columns waiting, failed and oldest_ms.
+func List(ctx context.Context, c relay.Caller, query listing.Query) (Listing, error) {
+	all, err := relay.Ask(ctx, c, c.Cluster().Self, protocol.ListQueues, struct{}{})
+	if err != nil {
+		return Listing{}, err
+	}
+	page, err := listing.Table[protocol.Queue]{
+		Name: func(q *protocol.Queue) string { return q.Topic + " " + q.Group },
+		Columns: map[string]func(*protocol.Queue) listing.Value{
+			"waiting":   func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.Waiting)) },
+			"failed":    func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.Failed)) },
+			"oldest_ms": func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.OldestMillis)) },
+		},
+	}.Page(all.Items, query)
+	return Listing{page, all.Silent}, err
+}

@@ -1,0 +1,142 @@
+package backlog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/internal/problem"
+)
+
+const (
+	// workerGrace is how long the workers of a queue may take to restart.
+	workerGrace = 2 * time.Minute
+	// maxNamedTopics limits the topics in one problem, and maxOfKind the problems of a kind that a broker lists.
+	maxNamedTopics = 3
+	maxOfKind      = 20
+)
+
+// status is all that is known about one group.
+type status struct {
+	findings []finding
+	queues   []queue
+}
+
+// visible returns s without the topics that a user may not describe.
+func (s status) visible(mayDescribe func(topic string) bool) (v status) {
+	for _, f := range s.findings {
+		if mayDescribe(f.Topic) {
+			v.findings = append(v.findings, f)
+		}
+	}
+	for _, q := range s.queues {
+		if q.DeadLetterTopic != "" && !mayDescribe(q.DeadLetterTopic) {
+			q.DeadLetterTopic, q.Failed, q.FailedShared = "", nil, false
+		}
+		if mayDescribe(q.Topic) {
+			v.queues = append(v.queues, q)
+		}
+	}
+	return v
+}
+
+// problems returns the worst first. Only their details and commands name topics.
+func (s status) problems(group string) (problems []problem.Problem) {
+	if records, topics := s.sum(func(f finding) int64 { return f.Deleted }); records > 0 {
+		problems = append(problems, problem.Problem{
+			Kind: problem.UnreadDeleted, Subject: problem.Group(group), Detail: topics,
+			Cause: fmt.Sprintf("retention deleted %s that group %s had not read",
+				prose.Count(records, "record"), prose.Quote(group)),
+			Fix:     "produce them again if they are needed, raise the retention, and then clear this report",
+			Command: prose.Command("gregor group accept-loss", group, ""),
+		})
+	}
+	if records, topics := s.sum(func(f finding) int64 { return f.Expiring }); records > 0 {
+		problems = append(problems, problem.Problem{
+			Kind: problem.UnreadExpiring, Subject: problem.Group(group), Detail: topics,
+			Cause: fmt.Sprintf("retention will soon delete %s that group %s has not read",
+				prose.Count(records, "record"), prose.Quote(group)),
+			Fix: "let its consumers catch up, raise the retention, add the group to the topic's gregor.retention.groups, " +
+				"or delete the group if nobody needs it",
+		})
+	}
+	for _, q := range s.queues {
+		problems = append(problems, q.problems()...)
+	}
+	return problems
+}
+
+// sum adds up one count of the findings, and says in which topics the records are.
+func (s status) sum(count func(finding) int64) (records int64, topics string) {
+	byTopic := map[string]int64{}
+	for _, f := range s.findings {
+		if n := count(f); n > 0 {
+			byTopic[f.Topic] += n
+			records += n
+		}
+	}
+	var parts []string
+	for i, name := range slices.Sorted(maps.Keys(byTopic)) {
+		if i == maxNamedTopics {
+			parts = append(parts, "the rest in "+prose.Count(len(byTopic)-i, "other topic"))
+			break
+		}
+		parts = append(parts, fmt.Sprintf("%d in %s", byTopic[name], name))
+	}
+	return records, strings.Join(parts, ", ")
+}
+
+func (q queue) problems() (problems []problem.Problem) {
+	if q.replayable && valueOf(q.Failed) > 0 {
+		cause := "group %s has given up %s"
+		if q.FailedShared {
+			cause = "group %s and the queues that share its dead-letter topic have given up %s"
+		}
+		problems = append(problems, problem.Problem{
+			Kind: problem.QueueFailed, Subject: problem.Group(q.Group),
+			Cause:   fmt.Sprintf(cause, prose.Quote(q.Group), prose.Count(*q.Failed, "job")),
+			Detail:  "the dead letters are in " + q.DeadLetterTopic,
+			Fix:     "fix the cause and replay them, or add --from end to discard them",
+			Command: prose.Command("gregor queue replay", q.Topic, " --group "+prose.ShellWord(q.Group)),
+		})
+	}
+	if q.configured && valueOf(q.Waiting) > 0 && valueOf(q.Workers) == 0 && (!q.Started || q.unchanged >= workerGrace) {
+		problems = append(problems, problem.Problem{
+			Kind: problem.QueueNoWorker, Subject: problem.Group(q.Group),
+			Cause:  fmt.Sprintf("group %s has no worker for %s", prose.Quote(q.Group), prose.Count(*q.Waiting, "waiting job")),
+			Detail: "the queue is " + q.Topic,
+			Fix:    "start a worker in that share group, or delete the topic if nobody needs it",
+		})
+	}
+	return problems
+}
+
+// listProblems returns the problems of all groups for the broker's health checks.
+func listProblems(groups map[string]status, hideTopics bool) (listed []problem.Problem) {
+	counts := map[problem.Kind]int{}
+	var overflowed []problem.Kind
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		for _, p := range groups[group].problems(group) {
+			if hideTopics {
+				p.Detail, p.Command = "", prose.Command("gregor explain group", group, "")
+				p.Fix = "see the topics and the fix"
+			}
+			counts[p.Kind]++
+			if counts[p.Kind] <= maxOfKind {
+				listed = append(listed, p)
+			} else if counts[p.Kind] == maxOfKind+1 {
+				overflowed = append(overflowed, p.Kind)
+			}
+		}
+	}
+	for _, kind := range overflowed {
+		listed = append(listed, problem.Problem{
+			Kind: kind, Cause: fmt.Sprintf("%s also applies to %s", kind.Name, prose.Count(counts[kind]-maxOfKind, "other group")),
+			Fix: "they are listed as the first ones are put right",
+		})
+	}
+	return listed
+}

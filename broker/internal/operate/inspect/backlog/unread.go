@@ -1,0 +1,202 @@
+package backlog
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/coordinator/groupcoord/lag"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/records/unfinished"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
+	"gregor/broker/internal/storage/maintenance"
+)
+
+const (
+	// maxSkipped limits the markers and aborted batches that one search for an unread record passes.
+	maxSkipped = 10_000
+	// maxCatchUp is how soon a consumer must be past the expiring records to get no warning. Otherwise every consumer
+	// that reads a topic from its start would get one.
+	maxCatchUp = 10 * time.Minute
+)
+
+// reader is the position of a group in a partition that this broker leads.
+type reader struct {
+	position
+	group *groupState
+}
+
+// readers is one answer of the coordinators. It is immutable.
+type readers struct {
+	byPartition map[*replica.Partition][]reader
+	taken       time.Time
+	took        time.Duration
+}
+
+// readerCache lets the partitions of a retention check share an answer.
+type readerCache struct {
+	turn chan struct{} // a semaphore for last
+	last readers
+}
+
+// canExpire leaves mirrors out, because their groups run at the source.
+func canExpire(t *replica.Topic) bool {
+	conf := t.Config()
+	return !t.Internal && conf.CleanupPolicy.Delete && conf.Mirror == ""
+}
+
+func leads(p *replica.Partition) bool { return p != nil && p.Log != nil && p.Leadership().IsLeader }
+
+// readersSince returns an answer from after the given time. It lacks the groups of the coordinators that are silent.
+func (w *Watcher) readersSince(ctx context.Context, since time.Time) (readers, error) {
+	select {
+	case w.readers.turn <- struct{}{}:
+		defer func() { <-w.readers.turn }()
+	case <-ctx.Done():
+		return readers{}, ctx.Err()
+	}
+	if !w.readers.last.taken.Before(since) {
+		return w.readers.last, nil
+	}
+	began, self := time.Now(), w.Relay.Self()
+	replies, _, err := relay.AskAll(ctx, self, askReaders, self.Cluster().Self)
+	found := make(map[*replica.Partition][]reader, len(w.readers.last.byPartition))
+	for _, r := range replies {
+		for _, g := range r.Value {
+			w.addReaders(found, &g)
+		}
+	}
+	w.readers.last = readers{found, time.Now(), time.Since(began)}
+	return w.readers.last, err
+}
+
+func (w *Watcher) addReaders(found map[*replica.Partition][]reader, g *groupState) {
+	for name := range g.Topics {
+		t := w.Catalog.ByName(name)
+		if t == nil {
+			continue
+		}
+		for _, at := range g.in(t).Positions {
+			if p := t.Partition(at.Partition); leads(p) && at.Offset >= 0 && !at.Unknown {
+				found[p] = append(found[p], reader{at, g})
+			}
+		}
+	}
+}
+
+// anyBelow reports whether a group has yet to read an offset of p below the given one.
+func (r readers) anyBelow(p *replica.Partition, offset int64) bool {
+	return p.Log.StartOffset() < offset &&
+		slices.ContainsFunc(r.byPartition[p], func(r reader) bool { return r.Offset < offset })
+}
+
+// unread counts the offsets from first to below. It is not known where the finished offsets of a share group lie, so
+// for one this is an upper bound unless the whole backlog goes.
+func (r reader) unread(p *replica.Partition, first, below int64) int64 {
+	return min(below-first, p.Log.HighWatermark()-r.Offset-r.Finished)
+}
+
+// nextRecord skips what a consumer is never given, and so need not commit past. It waits for tiered storage until
+// loading ends.
+func nextRecord(ctx, loading context.Context, p *replica.Partition, offset int64) lag.NextRecord {
+	l := wholelog.Waiting(loading, p)
+	next := lag.FindNextRecord(ctx, l, offset, new(maxSkipped))
+	if !next.Known && l.IsRemote(next.Offset) {
+		next.Offset++ // it may be the marker of the last transaction
+	}
+	return next
+}
+
+// BeforeExpiry is a maintenance.Witness that counts the unread records among those that retention deletes. Afterwards
+// would be too late: a consumer resets its offset and commits within moments.
+func (w *Watcher) BeforeExpiry(ctx context.Context, e maintenance.Expiry) (done func()) {
+	p := e.Partition
+	behind := w.readersBehind(ctx, e)
+	if len(behind) == 0 {
+		return func() {}
+	}
+	loading, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	firsts := make([]int64, len(behind))
+	for i, r := range behind {
+		firsts[i] = nextRecord(ctx, loading, p, r.Offset).Offset
+	}
+	return func() {
+		for i, r := range behind {
+			records := r.unread(p, firsts[i], p.Log.StartOffset())
+			if records <= 0 {
+				continue
+			}
+			w.ledger.addLoss(subscription{p.Topic, r.group.ID}, records, w.Now())
+			if r.group.Type != shareType && r.group.Type != "" { // a share partition logs and counts for itself
+				w.Losses.Add(r.group.ID, p, unfinished.Deleted, firsts[i], records)
+			}
+		}
+	}
+}
+
+// readersBehind returns the groups that may lose records. No error holds retention up: Check meets and reports those
+// of the coordinators, and retention those of the log.
+func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) []reader {
+	p := e.Partition
+	if !leads(p) || !canExpire(p.Topic) || !w.hasGroups() {
+		return nil
+	}
+	known, _ := w.readersSince(ctx, e.Began)
+	if e.Below == 0 && known.anyBelow(p, p.Log.HighWatermark()) && !wholelog.ForConsumer(p).HasRemote() {
+		e.Below, _ = w.Maintenance.ExpiringBelow(ctx, p)
+	}
+	if !known.anyBelow(p, e.Below) {
+		return nil
+	}
+	// A check can take minutes, in which a consumer reads on. At most a fifth of the time goes into asking again.
+	known, _ = w.readersSince(ctx, time.Now().Add(-max(time.Second, 4*known.took)))
+	return slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool { return r.Offset >= e.Below })
+}
+
+// findExpiring counts the unread records that retention will soon delete. It returns how many offsets it looked at.
+func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
+	known, err := w.readersSince(ctx, time.Now())
+	if err != nil {
+		return 0, err
+	}
+	loading, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	expiring, searches := map[subscription]int64{}, map[lag.Position]lag.NextRecord{}
+	for p, all := range known.byPartition {
+		offsets += len(all)
+		if !known.anyBelow(p, p.Log.HighWatermark()) {
+			continue
+		}
+		below, _ := w.Maintenance.ExpiringBelow(ctx, p) // retention reports a log that cannot be read
+		for _, r := range all {
+			at := lag.Position{Partition: p, Offset: max(r.Offset, p.Log.StartOffset())}
+			if at.Offset >= below || r.passesSoon(p, below) {
+				continue
+			}
+			next := w.searches[at]
+			if !next.Known {
+				next = nextRecord(ctx, loading, p, at.Offset)
+			} else if !next.Exists {
+				next = nextRecord(ctx, loading, p, next.Offset)
+			}
+			searches[at] = next
+			if records := r.unread(p, next.Offset, below); records > 0 {
+				expiring[subscription{p.Topic, r.group.ID}] += records
+			}
+		}
+	}
+	w.searches = searches
+	w.ledger.setExpiring(expiring)
+	return offsets, nil
+}
+
+// passesSoon reports whether r reaches an offset at its present rate, in a small part of the topic's retention.
+func (r reader) passesSoon(p *replica.Partition, offset int64) bool {
+	millis := maxCatchUp.Milliseconds()
+	if retention := p.Topic.Config().RetentionMs; retention >= 0 {
+		millis = min(millis, retention/20)
+	}
+	return float64(r.Rate)*float64(millis)/1000 >= float64(offset-r.Offset)
+}

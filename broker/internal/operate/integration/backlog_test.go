@@ -1,0 +1,185 @@
+package integration_test
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/backlog"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/protocol"
+	"gregor/log/batch"
+)
+
+// wantBacklog checks on all brokers until the causes of their problems are the wanted ones.
+func wantBacklog(t *testing.T, want string, brokers ...*brokertest.Broker) {
+	t.Helper()
+	var causes []string
+	defer func() { t.Logf("got %q, want %q", causes, want) }()
+	kafkatest.WaitFor(t, func() bool {
+		causes = nil
+		for _, b := range brokers {
+			w := brokertest.Part[*backlog.Watcher](b)
+			_, err := w.Check(t.Context())
+			brokertest.Must(t, err)
+			for _, p := range w.Problems() {
+				causes = append(causes, p.Cause)
+			}
+		}
+		return strings.Join(causes, "; ") == want
+	})
+}
+
+// expire sets a limit of a topic to 0, and runs retention until partition 0 is empty.
+func expire(c *kafkatest.Client, leader *brokertest.Broker, topic, limit string) {
+	c.T.Helper()
+	c.MustAlter(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set(limit, "0"))
+	l := leader.Partition(topic, 0).Log
+	kafkatest.WaitFor(c.T, func() bool {
+		brokertest.Part[*maintenance.Manager](leader).CheckRetention()
+		return l.StartOffset() == l.EndOffset()
+	})
+}
+
+func acceptLoss(t *testing.T, b *brokertest.Broker, user api.Principal, group string) error {
+	c := brokertest.Part[*relay.Registry](b).NewCaller(user, netip.AddrPort{})
+	_, err := relay.Ask(t.Context(), c, b.NodeID(), protocol.AcceptLoss, protocol.Subject{Name: group})
+	return err
+}
+
+func TestUnreadRecordsExpire(t *testing.T) {
+	t.Parallel()
+	for _, limit := range []string{"retention.ms", "retention.bytes"} {
+		t.Run(limit, func(t *testing.T) {
+			f := startGroupPages(t)
+			f.kafka.CreateAgedTopic("aged")
+			f.commit("g", "aged", 0)
+			wantBacklog(t, "", f.Broker)
+
+			near, expiring := int64(25*3_600_000), "5 records"
+			if limit == "retention.bytes" {
+				near, expiring = f.Broker.Partition("aged", 0).Log.Size()-10, "1 record"
+			}
+			f.ok(f.kafka.SetTopicConfig("aged", limit, fmt.Sprint(near)))
+			wantBacklog(t, "retention will soon delete "+expiring+` that group "g" has not read`, f.Broker)
+			f.ok(f.kafka.SetTopicConfig("aged", "gregor.retention.groups", "g"))
+			wantBacklog(t, "", f.Broker)
+			f.ok(f.kafka.SetTopicConfig("aged", "gregor.retention.groups", ""))
+
+			f.commit("g", "aged", 2)
+			expire(f.kafka, f.Broker, "aged", limit)
+			f.commit("g", "aged", 5)
+			wantBacklog(t, `retention deleted 3 records that group "g" had not read`, f.Broker)
+			f.Get("/groups/g").Want(200, "3 in aged", "gregor group accept-loss g")
+			f.await(f.verdicts(""), "g=affected")
+			brokertest.Must(t, acceptLoss(t, f.Broker, api.Anonymous(), "g"))
+			wantBacklog(t, "", f.Broker)
+		})
+	}
+}
+
+func TestDeletionsThatAreNoLoss(t *testing.T) {
+	f := startGroupPages(t)
+	for _, topic := range []string{"aged", "trimmed", "again"} {
+		f.kafka.CreateAgedTopic(topic)
+	}
+	f.commit("console-consumer-1", "aged", 0)
+	f.commit("reset", "aged", 0)
+	f.commit("reset", "aged", 5)
+	f.commit("unsubscribed", "aged", 0)
+	f.join("unsubscribed", "t")
+	f.commit("loser", "aged", 4)
+
+	f.kafka.CreateAgedTopic("compacted", "cleanup.policy", "compact", "retention.ms", "0")
+	f.commit("g", "compacted", 0)
+	f.commit("g", "trimmed", 0)
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](f.kafka, 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 5))
+	f.commit("g", "again", 0)
+	expire(f.kafka, f.Broker, "again", "retention.ms")
+	kafkatest.Do[*kmsg.DeleteTopicsResponse](f.kafka, 5, kafkatest.DeleteTopicsRequest("again"))
+	f.kafka.CreateAgedTopic("again")
+
+	f.kafka.CreateTopic("txn", 1)
+	f.kafka.FindTxnCoordinator("p0")
+	f.Broker.AwaitCoordinators()
+	for i, commit := range []bool{true, false} {
+		p := f.kafka.InitTxn(fmt.Sprint("p", i), false)
+		f.ok(p.AddPartitions("txn", 0))
+		f.ok(p.Write(9, "txn", 0, "v"))
+		f.ok(p.End(commit))
+	}
+	kafkatest.WaitFor(t, func() bool { return f.Broker.LastStable("txn", 0) == 4 })
+	f.commit("g", "txn", 1)
+
+	for _, topic := range []string{"txn", "trimmed", "again", "aged"} {
+		expire(f.kafka, f.Broker, topic, "retention.bytes")
+	}
+	wantBacklog(t, `retention deleted 1 record that group "loser" had not read`, f.Broker)
+	f.Get("/groups/g").Want(200, "that retention or a trim has deleted")
+	kafkatest.Do[*kmsg.DeleteGroupsResponse](f.kafka, 2, &kmsg.DeleteGroupsRequest{Groups: []string{"loser"}})
+	wantBacklog(t, "", f.Broker)
+}
+
+// makeQueue gives a group the settings of a queue. The dead-letter topic names the topic of the jobs.
+func makeQueue(c *kafkatest.Client, topic, group string) {
+	c.CreateTopic("dlq."+topic, 1, "errors.deadletterqueue.group.enable", "true",
+		"gregor.retention.groups", protocol.ReplayGroup(topic, group))
+	c.MustAlter(kmsg.ConfigResourceTypeGroupConfig, group,
+		kafkatest.Set("errors.deadletterqueue.topic.name", "dlq."+topic), kafkatest.Set("share.auto.offset.reset", "earliest"))
+}
+
+func TestBacklogWithAnotherLeader(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 2, quick("offsets.topic.num.partitions", "1")...)
+	brokers, admin := c.Running(), c.Controller().Dial()
+	coordinator, leader := brokers[0], brokers[1]
+	if admin.FindCoordinator("g").NodeID == leader.NodeID() {
+		coordinator, leader = leader, coordinator
+	}
+	c.CreateTopic("t", []int32{leader.NodeID()})
+	producer, consumer := leader.Dial(), coordinator.Dial()
+	r := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
+	kafkatest.WaitFor(t, func() bool { return producer.Produce("t", 0, kafkatest.Batch(t, batch.None, r, r, r)).ErrorCode == 0 })
+	kafkatest.WaitFor(t, func() bool { return consumer.CommitOffset("g", "t", 1) == 0 })
+	makeQueue(admin, "t", "q")
+	wantBacklog(t, `group "q" has no worker for 3 waiting jobs`, brokers...)
+
+	expire(admin, leader, "t", "retention.bytes")
+	const ofQueue = `retention deleted 3 records that group "q" had not read`
+	wantBacklog(t, `retention deleted 2 records that group "g" had not read; `+ofQueue, brokers...)
+	brokertest.Must(t, acceptLoss(t, coordinator, api.Anonymous(), "g"))
+	wantBacklog(t, ofQueue, brokers...)
+}
+
+func TestBacklogRights(t *testing.T) {
+	admin := startSecure(t)
+	alice, user := admin.As("alice"), api.Principal{Type: "User", Name: "alice"}
+	makeQueue(admin.kafka, "t", "q")
+	makeQueue(admin.kafka, "secret", "theirs")
+	admin.write("dlq.t", 0, 2)
+	admin.Get("/queues").Want(200, "has given up 2 jobs", "100 waiting jobs")
+	admin.allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "theirs")
+	admin.allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "t")
+	alice.Get("/queues").Want(200, "No queues")
+	admin.allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "q")
+	alice.Get("/api/v1/queues").Want(200, `"waiting":14,"running":0,"failed":null`).Without("dlq.t").Without("secret")
+
+	expire(admin.kafka, admin.Broker, "t", "retention.bytes")
+	if err := acceptLoss(t, admin.Broker, user, "q"); !errors.Is(err, kerr.GroupAuthorizationFailed) {
+		t.Errorf("accepting a loss without READ: %v", err)
+	}
+	w := brokertest.Part[*backlog.Watcher](admin.Broker)
+	_, err := w.Check(t.Context())
+	if text := fmt.Sprint(w.Problems()); err != nil || !strings.Contains(text, "theirs") || strings.Contains(text, "secret") {
+		t.Errorf("the health check has %s, %v", text, err)
+	}
+}

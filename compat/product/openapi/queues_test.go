@@ -1,0 +1,13 @@
+package openapi
+
+import "gregor/compat/harness"
+
+func (s session) useQueues() {
+	args := []string{"queue", "create", "queued", "-F", s.adminFile}
+	if code, output := harness.RunArgs(s.t, harness.Binary(s.t), args, patience); code != 0 {
+		s.t.Fatalf("gregor %q: %s", args, output)
+	}
+	s.get("/queues?sort=-waiting", 200)
+	s.get("/queues?limit=0", 400)
+	s.get("/groups/queued/explain", 200)
+}
