@@ -26,7 +26,6 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/broker/loglevel"
 	"gregor/broker/quota"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -66,7 +65,7 @@ type Broker struct {
 
 	// Built by New. The parts that only requests and other parts need are built by Start, and are in services.
 	life        *lifecycle
-	logLevels   *loglevel.Levels
+	loggers     *loggers
 	logger      *slog.Logger
 	audit       *audit.Log
 	checks      health.Checks
@@ -111,9 +110,9 @@ func New(c Config) (*Broker, error) {
 	if b.now == nil {
 		b.now = time.Now
 	}
-	b.logLevels = newLogLevels(c.Logger)
-	b.logger = b.logLevels.Logger(logOfBroker)
-	b.audit = audit.New(b.logLevels.Logger(logOfAudit), b.now)
+	b.loggers = newLoggers(c.Logger)
+	b.logger = b.loggers.Logger(logOfBroker)
+	b.audit = audit.New(b.loggers.Logger(logOfAudit), b.now)
 	b.jobs = jobs.NewSupervisor(b.logger)
 	b.clock = clustertime.New(b.now, conf.InCluster())
 	b.cluster = new(cluster.Cache)

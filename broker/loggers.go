@@ -3,6 +3,7 @@ package broker
 import (
 	"log/slog"
 
+	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/loglevel"
 )
 
@@ -15,9 +16,18 @@ const (
 	logOfAudit      = "gregor.audit"      // logins, denials, and changes of users and ACLs
 )
 
-func newLogLevels(given *slog.Logger) *loglevel.Levels {
+// loggers are the named loggers, and the warnings that they have written lately.
+type loggers struct {
+	*loglevel.Levels
+	warnings debugview.Warnings
+}
+
+func newLoggers(given *slog.Logger) *loggers {
 	if given == nil {
 		given = slog.New(slog.DiscardHandler)
 	}
-	return loglevel.New(given.Handler(), logOfBroker, logOfWire, logOfStore, logOfController, logOfAudit)
+	l := new(loggers)
+	handler := l.warnings.Handler(given.Handler())
+	l.Levels = loglevel.New(handler, logOfBroker, logOfWire, logOfStore, logOfController, logOfAudit)
+	return l
 }

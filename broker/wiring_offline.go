@@ -21,8 +21,8 @@ func (b *Broker) newStore() *bootstrap.Store {
 		Clock:      b.clock,
 		Jobs:       b.jobs,
 		Logger:     b.logger,
-		DirLogger:  b.logLevels.Logger(logOfStore),
-		TreeLogger: b.logLevels.Logger(logOfController),
+		DirLogger:  b.loggers.Logger(logOfStore),
+		TreeLogger: b.loggers.Logger(logOfController),
 	})
 }
 
@@ -36,7 +36,7 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 		b.checks.Add(func() []problem.Problem { return session.CertificateProblems(b.store.NodeID) })
 	}
 	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
-	testhook.Visit(ctx, &b.logLevels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
+	testhook.Visit(ctx, &b.loggers.Levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
 		&b.maintenance, &b.server, &b.clock, &b.jobs, new(&b.checks),
 		new(testhook.Kill(b.kill)), new(testhook.Halt(b.halt)))
 	return nil

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/inspect"
 	"gregor/broker/internal/operate/inspect/backlog"
+	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/tiered/status"
 )
@@ -28,13 +29,17 @@ func (b *Broker) newMonitor() *monitoring.Server {
 	if b.conf.MetricsListener == "" {
 		return nil
 	}
-	return monitoring.New(monitoring.Config{
+	return monitoring.New(b.monitorConfig())
+}
+
+func (b *Broker) monitorConfig() monitoring.Config {
+	return monitoring.Config{
 		Address:   b.conf.MetricsListener,
 		MaxSeries: int(b.conf.MetricsMaxSeries),
 		Version:   b.version,
 		Logger:    b.logger,
 		Now:       b.clock.Now,
-	})
+	}
 }
 
 // openMonitor binds the listener for metrics and health checks, if there is one.
@@ -93,6 +98,8 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	}
 	s.controlPlane.moves.Register(questions)
 	s.registry.Register(questions)
+	debugview.Register(questions, debugview.Config{Settings: b.settings.Current, Warnings: &b.loggers.warnings,
+		Metrics: func(ctx context.Context) string { return b.metricsText(ctx, s) }})
 	s.records.unfinished.Register(questions)
 	s.tiered.service.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
@@ -143,11 +150,22 @@ func (b *Broker) openHTTP(s *services) error {
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.
 func (b *Broker) attachMonitor(s *services) {
-	if b.monitor == nil {
-		return
+	if b.monitor != nil {
+		b.monitor.Attach(b.metricSources(s))
 	}
+}
+
+// metricsText returns the metrics for a debug bundle, which needs no metrics listener.
+func (b *Broker) metricsText(ctx context.Context, s *services) string {
+	if b.monitor != nil {
+		return b.monitor.Text(ctx)
+	}
+	return monitoring.TextOnce(ctx, b.monitorConfig(), b.metricSources(s))
+}
+
+func (b *Broker) metricSources(s *services) monitoring.Sources {
 	groups, txns := s.coordinators.groups, s.coordinators.txns
-	b.monitor.Attach(monitoring.Sources{
+	return monitoring.Sources{
 		Catalog:       b.replicas.Catalog(),
 		Cluster:       b.cluster,
 		Dirs:          b.store.Dirs,
@@ -187,5 +205,5 @@ func (b *Broker) attachMonitor(s *services) {
 		Groups:        groups.ForEach,
 		ShareOffsets:  groups.ShareOffsets,
 		Loading:       func() int { return groups.Loading() + txns.Loading() },
-	})
+	}
 }

@@ -23,7 +23,7 @@ func (b *Broker) newQuorum() *quorum.Node {
 			Now:       b.now,
 		},
 		FS:           b.fs,
-		Logger:       b.logLevels.Logger(logOfController),
+		Logger:       b.loggers.Logger(logOfController),
 		Progress:     b.reportProgress,
 		CheckSecrets: checkSecretsEncrypted,
 	})

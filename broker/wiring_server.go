@@ -45,7 +45,7 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 	c := wire.Config{
 		Listen:          b.bind,
 		Handler:         b.router,
-		Logger:          b.logLevels.Logger(logOfWire),
+		Logger:          b.loggers.Logger(logOfWire),
 		Supports:        b.router.Supports,
 		NewBody:         listeners.NewBody,
 		Delay:           func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
@@ -150,7 +150,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 		AwaitNoted:    b.store.Ledger.Retention.Await,
 		Groups:        groups,
 		ClientMetrics: s.server.telemetry.Subscriptions,
-		Levels:        b.logLevels,
+		Levels:        b.loggers.Levels,
 		Logger:        b.logger,
 	}
 	b.router.Add(handlers.Routes()...)

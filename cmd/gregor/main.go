@@ -21,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configcheck"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/consume"
+	"gregor/cmd/gregor/internal/command/debug"
 	"gregor/cmd/gregor/internal/command/explain"
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/group"
@@ -105,7 +106,7 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),
-		quota.Command(t), profile.Command(t))
+		quota.Command(t), profile.Command(t), debug.Command(t, versionLine))
 	addGroup(root, "Work with data directories:",
 		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
 		metaCommand(s), restoreCommand(s))

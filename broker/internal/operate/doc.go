@@ -18,6 +18,7 @@
 //	inspect/mirrorview    mirror links and their topics
 //	inspect/clientview    connected clients
 //	inspect/accessview    users, ACLs, denials and quotas
+//	inspect/debugview     profiles, metrics and recent warnings for a bug report
 //	inspect/history       the recent past, for charts
 //	inspect/selector      the partitions that a user names, and their offsets
 //	inspect/listing       sorting and paging of lists
@@ -32,7 +33,7 @@
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
-// schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb.
+// schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb. Package debugweb serves the profiles.
 //
 // Package integration tests all of these in running brokers.
 package operate

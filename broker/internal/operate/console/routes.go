@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/operate/console/accessweb"
 	"gregor/broker/internal/operate/console/clientweb"
+	"gregor/broker/internal/operate/console/debugweb"
 	"gregor/broker/internal/operate/console/groupweb"
 	"gregor/broker/internal/operate/console/mirrorweb"
 	"gregor/broker/internal/operate/console/moveweb"
@@ -23,6 +24,7 @@ func Routes() []web.Route {
 	return slices.Concat(
 		accessweb.Routes(),
 		clientweb.Routes(),
+		debugweb.Routes(),
 		groupweb.Routes(),
 		mirrorweb.Routes(),
 		moveweb.Routes(),

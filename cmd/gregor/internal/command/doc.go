@@ -9,6 +9,7 @@
 //	perf      measures both
 //	queue     creates job queues and replays their dead letters
 //	explain   asks the broker why something is as it is
+//	debug     writes an archive for a bug report
 //	find      looks up records by key
 //	schemas   gregor schema, for any schema registry
 //	profile   saves connections under a name

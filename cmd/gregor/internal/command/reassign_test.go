@@ -30,7 +30,8 @@ import (
 // threeNodes is a cluster with the brokers 1, 2 and 3, and a session with it.
 type threeNodes struct {
 	*admin.Session
-	t *testing.T
+	t     *testing.T
+	nodes []*broker.Broker
 }
 
 func startThreeNodes(t *testing.T) *threeNodes {
@@ -52,6 +53,7 @@ func startThreeNodes(t *testing.T) *threeNodes {
 		}})
 		clitest.Check(t, err)
 		t.Cleanup(func() { _ = node.Shutdown(context.Background()) }) // the last nodes have no quorum to leave
+		c.nodes = append(c.nodes, node)
 		starts.Go(func() { errs[i] = node.Start(t.Context()) })
 	}
 	starts.Wait()

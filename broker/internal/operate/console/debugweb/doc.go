@@ -1,0 +1,2 @@
+// Package debugweb serves this broker's profiles at the paths that go tool pprof expects.
+package debugweb
