@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
@@ -180,7 +181,8 @@ func (f *fixture) readAll(p *partition) (err error) {
 }
 
 func (f *fixture) configure(values map[string]string) {
-	settings, _, err := config.NewServer(config.Layer{Values: values})
+	smallCache := config.Layer{Values: map[string]string{setting.RemoteCacheBytes.Name: "1048576"}}
+	settings, _, err := config.NewServer(config.Layer{Values: values}, smallCache)
 	f.must(err)
 	f.settings = *settings
 }
