@@ -132,6 +132,22 @@ func TestAreasListTheirPackages(t *testing.T) {
 	}
 }
 
+func TestInternalListsItsFolders(t *testing.T) {
+	comment, err := fs.ReadFile(repository(), "internal/doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	entries, err := fs.ReadDir(repository(), "internal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() && !regexp.MustCompile(`\b`+entry.Name()+`\b`).Match(comment) {
+			t.Errorf("internal/doc.go does not name %s\n\tfix: add it where a reader should meet it", entry.Name())
+		}
+	}
+}
+
 // Everything may import core, so packages would gather there if nothing stopped them.
 func TestCoreHoldsOnlySharedPackages(t *testing.T) {
 	const core = brokerAreas + "/core"
