@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/schema"
 )
 
 const (
@@ -35,7 +36,7 @@ func newPages() pages {
 		"formatValue": formatValue,
 		"shownField":  shownField,
 		"subjectURL":  ui.SubjectURL,
-		"schemaType":  ui.SchemaType,
+		"schemaType":  func(t string) string { return ui.SchemaType(schema.Type(t)) },
 	})}
 }
 
