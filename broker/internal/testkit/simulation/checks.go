@@ -49,11 +49,12 @@ func (r *run) checkNode(n *node) error {
 	if err != nil {
 		return err
 	}
-	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || len(m.Topics) != len(r.topics) {
+	topics := len(r.topics) + len(r.processorTopics())
+	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || len(m.Topics) != topics {
 		return fmt.Errorf("%s knows %d brokers, %d topics and the controller %d",
 			n.name(), len(m.Brokers), len(m.Topics), m.ControllerID)
 	}
-	for _, p := range r.partitions() {
+	for _, p := range r.allPartitions() {
 		d := describe(m, p)
 		gone := slices.ContainsFunc(d.Replicas, func(id int32) bool { return r.node(id) == nil })
 		if gone || d.Leader < 0 || len(d.Replicas) != replicationFactor || len(d.ISR) != replicationFactor {
@@ -191,5 +192,6 @@ func (r *run) awaitStored() {
 	for _, p := range r.partitions() {
 		r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkStored(p) })
 	}
+	r.await(ErrNotRepaired, "making the replicas agree", recoveryTime, r.checkReplicasAgree)
 	r.await(ErrNotRepaired, "deleting old replicas", recoveryTime, r.checkNoLeftovers)
 }

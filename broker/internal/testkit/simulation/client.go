@@ -36,8 +36,11 @@ func newClient(network *simnet.Network) *client {
 		ClientID:    "simulation",
 		Timeout:     shortTimeout,
 		DialContext: network.Boot(clientHost).DialContext,
-		// Later versions name topics by id.
-		Highest: map[int16]int16{kmsg.Produce.Int16(): 9, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5},
+		// Later versions name topics by id, or ask for several groups at once.
+		Highest: map[int16]int16{
+			kmsg.Produce.Int16(): 12, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5,
+			kmsg.OffsetCommit.Int16(): 9, kmsg.OffsetFetch.Int16(): 7, kmsg.TxnOffsetCommit.Int16(): 5,
+		},
 	}}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -38,6 +39,7 @@ func allFaults() []fault {
 		{name: "cut-from-peers", inject: func(r *run, n *node) { r.cut(n) }},
 		{name: "cut-link", inject: (*run).cutLink},
 		{name: "silent-dns", inject: (*run).silentDNS},
+		{name: "failing-store", inject: (*run).failingStore},
 		{name: "flipped-bit", inject: (*run).flipBit},
 		{name: "file-after-stop", inject: func(r *run, n *node) { r.damageFile(n, func() { r.shutDown(n) }) }},
 		{name: "file-after-kill", inject: func(r *run, n *node) { r.damageFile(n, func() { r.kill(n) }) }},
@@ -184,9 +186,17 @@ func (r *run) silentDNS(n *node) {
 	r.start(n)
 }
 
+// failingStore lets half of the calls to the remote store fail, hang, or take effect late or twice.
+func (r *run) failingStore(*node) {
+	r.store.SetFaults(memstore.Random(r.random.Uint64(), 0.5))
+	r.hold()
+	r.store.SetFaults(nil)
+	r.store.Repeat()
+}
+
 // flipBit changes one bit of a replica on the disk, in any field of any batch.
 func (r *run) flipBit(*node) {
-	p := pick(r, r.partitions())
+	p := pick(r, r.allPartitions())
 	n := r.node(pick(r, describe(r.layout, p).Replicas))
 	names, err := n.segments(p)
 	if !r.check(err) {

@@ -133,6 +133,7 @@ func (r *run) awaitScrubbed() {
 	for _, p := range r.partitions() {
 		r.await(ErrNotRepaired, "repairing a file", scrubInterval+recoveryTime, func() error { return r.checkStored(p) })
 	}
+	r.await(ErrNotRepaired, "repairing a file", scrubInterval+recoveryTime, r.checkReplicasAgree)
 }
 
 // removeFile removes a file or a directory under a running node, which must heal unless it asks for a restart.

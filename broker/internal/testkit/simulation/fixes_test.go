@@ -3,14 +3,19 @@
 package simulation
 
 import (
+	"bytes"
+	"context"
 	"errors"
+	"io"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/core/network"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/seedtest"
 )
 
@@ -23,6 +28,19 @@ func change[T any](apply func(*T)) func(pointer any) {
 	}
 }
 
+// forgetfulStore stores zeros in place of segments. Brokers would notice a missing object, and keep their own copy.
+type forgetfulStore struct{ objectstore.Store }
+
+func (s forgetfulStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if strings.HasSuffix(key, ".log") {
+		if _, err := io.Copy(io.Discard, body); err != nil {
+			return err
+		}
+		body = bytes.NewReader(make([]byte, size))
+	}
+	return s.Store.Put(ctx, key, body, size)
+}
+
 // A simulation that finds nothing may be blind. Each case takes one protection out of the brokers, and requires that
 // the checks notice. TestClusterSurvivesFaults runs the same faults with the protection.
 func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
@@ -30,6 +48,7 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 		without, fault string
 		settings       map[string]string
 		hook           func(pointer any)
+		processor      bool
 		want           error
 	}{
 		{without: "the watch for hung disks", fault: "hung-writes", want: ErrUnavailable,
@@ -44,13 +63,16 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 			settings: map[string]string{"gregor.auto.replace.after.ms": "-1"}},
 		{without: "syncs", fault: "blackout", want: ErrRecords,
 			settings: map[string]string{"log.flush.interval.messages": strconv.FormatInt(math.MaxInt64, 10)}},
+		{without: "remote copies", fault: "restart", processor: true, want: ErrRecords,
+			hook: change(func(store *objectstore.Store) { *store = forgetfulStore{*store} })},
 	}
 	for _, test := range tests {
 		t.Run(test.without, func(t *testing.T) {
 			// Not every victim leads a partition. The run ends with the first violation.
 			faults := slices.Repeat([]string{test.fault}, 20)
 			result := simulate(t, Options{
-				Seed: seedtest.One(t), Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook,
+				Seed: seedtest.One(t), Faults: faults, LongFaults: true,
+				Processor: test.processor, Settings: test.settings, Hook: test.hook,
 			})
 			if !errors.Is(result.Violation, test.want) {
 				t.Fatalf("got the violation %v, want %v", result.Violation, test.want)

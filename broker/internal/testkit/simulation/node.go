@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/simnet"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/vfs/crashfs"
 )
 
@@ -96,6 +97,17 @@ func (r *run) settings(n *node) map[string]string {
 		"gregor.scrub.interval.ms":     fmt.Sprint(scrubInterval.Milliseconds()),
 		"gregor.auto.replace.after.ms": fmt.Sprint(replaceAfter.Milliseconds()),
 	}
+	if r.options.Processor {
+		maps.Copy(settings, map[string]string{
+			"offsets.topic.num.partitions":         "1",
+			"transaction.state.log.num.partitions": "1",
+			"group.initial.rebalance.delay.ms":     "0",
+			"log.retention.check.interval.ms":      "20000",
+
+			"gregor.remote.url": "file://" + filepath.Join(r.options.Dir, "store"), // start puts r.store in its place
+			"rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+		})
+	}
 	maps.Copy(settings, r.options.Settings)
 	return settings
 }
@@ -111,6 +123,9 @@ func (r *run) start(n *node) {
 	n.process = p
 	hook := func(pointer any) {
 		p.visit(pointer)
+		if store, ok := pointer.(*objectstore.Store); ok && r.options.Processor {
+			*store = r.store
+		}
 		if r.options.Hook != nil {
 			r.options.Hook(pointer)
 		}

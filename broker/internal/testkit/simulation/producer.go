@@ -33,16 +33,21 @@ type producer struct {
 // produce writes until stop ends and the last batch is acknowledged, or until the run fails.
 func (w *producer) produce(stop context.Context) {
 	defer w.session.close()
+	repeat(stop, w.random, w.partition.rush, func() { w.deliver(w.nextBatch()) })
+}
+
+// repeat calls write until stop ends. It pauses between the calls, except for a moment after a signal on rush.
+func repeat(stop context.Context, random *rand.Rand, rush <-chan struct{}, write func()) {
 	var rushUntil time.Time
 	for stop.Err() == nil {
-		w.deliver(w.nextBatch())
+		write()
 		if time.Now().Before(rushUntil) {
 			continue
 		}
 		select {
 		case <-stop.Done():
-		case <-time.After(time.Duration(w.random.Int64N(int64(maxPause)))):
-		case <-w.partition.rush:
+		case <-time.After(time.Duration(random.Int64N(int64(maxPause)))):
+		case <-rush:
 			rushUntil = time.Now().Add(rushTime)
 		}
 	}

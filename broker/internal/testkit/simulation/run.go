@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
 )
 
@@ -29,6 +30,8 @@ type Options struct {
 	Faults []string
 	// LongFaults makes every fault last for longer than a producer may wait.
 	LongFaults bool
+	// Processor adds a group, transactions, a compacted topic and a tiered one to the plain producers.
+	Processor bool
 	// Settings override those of every broker.
 	Settings map[string]string
 	// Hook, if set, can replace the parts of every broker, as described in package testhook.
@@ -43,6 +46,10 @@ type Result struct {
 	Lifetime time.Duration
 	// Faults are those that the cluster has survived, in their order.
 	Faults []Survived
+	// Committed counts the processor's transactions, and Compacted those whose record compaction has removed.
+	Committed, Compacted int
+	// Offloaded reports whether the first records of the tiered topic are only in the remote store.
+	Offloaded bool
 	// Log has the faults and the logs of all brokers, up to the violation.
 	Log string
 }
@@ -64,9 +71,12 @@ type run struct {
 	random       *rand.Rand
 	journal      *journal
 	network      *simnet.Network
+	store        *memstore.Store
 	client       *client
 	admin        *session
 	availability availability
+	processor    *processor // nil without Options.Processor
+	compacted    int        // records that the last check found removed
 	nodes        []*node
 	nextID       int32
 	layout       *kmsg.MetadataResponse // as it was when the cluster was last seen whole
@@ -81,6 +91,7 @@ func Run(o Options) (result Result) {
 	r := &run{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), journal: &journal{began: time.Now()}}
 	r.ctx, r.fail = context.WithCancelCause(context.Background())
 	r.network = simnet.New(o.Seed)
+	r.store = memstore.New()
 	r.client = newClient(r.network)
 	r.admin = r.client.newSession(0)
 	var watcher sync.WaitGroup
@@ -98,6 +109,11 @@ func Run(o Options) (result Result) {
 	}
 	for _, t := range r.topics {
 		t.stopProducers()
+	}
+	if p := r.processor; p != nil {
+		p.stop()
+		p.running.Wait()
+		result.Committed, result.Compacted, result.Offloaded = len(p.committed), r.compacted, r.offloaded()
 	}
 	r.awaitStored() // nothing is in flight, so the replicas are now equal
 	result.Violation, result.Lifetime, result.Log = context.Cause(r.ctx), time.Since(r.journal.began), r.journal.String()
@@ -140,6 +156,9 @@ func (r *run) startCluster() {
 	r.availability.begin(fault{})
 	r.createTopic("first", int32(len(r.nodes))) // so that every node leads a partition
 	r.createTopic("second", 1+r.random.Int32N(2))
+	if r.options.Processor {
+		r.startProcessor()
+	}
 	r.awaitWhole(recoveryTime)
 }
 
@@ -154,6 +173,9 @@ func (r *run) survive(f fault) Survived {
 	r.journal.printf("%s ends", f.name)
 	r.awaitWhole(recoveryTime)
 	r.checkServed()
+	if r.processor != nil {
+		r.processor.check()
+	}
 	r.awaitWrites()
 	r.awaitStored()
 	return Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()}

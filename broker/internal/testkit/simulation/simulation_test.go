@@ -63,14 +63,17 @@ func TestClusterSurvivesFaults(t *testing.T) {
 	count, longest := 0, map[string]time.Duration{}
 	for seed := range seedtest.Range(t, 3) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed}
+			o := Options{Seed: seed, Processor: true}
 			if *faults != "" {
 				o.Faults = strings.Split(*faults, ",")
 			}
 			result := simulate(t, o)
 			if result.Violation != nil {
 				report(t, seed, result)
+			} else if *faults == "" && (result.Compacted == 0 || !result.Offloaded) {
+				t.Error("the run has not exercised both compaction and the remote store")
 			}
+			t.Logf("%d transactions, %d compacted records", result.Committed, result.Compacted)
 			lifetime += result.Lifetime
 			count += len(result.Faults)
 			for _, f := range result.Faults {

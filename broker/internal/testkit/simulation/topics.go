@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/kafkatest"
 )
 
@@ -53,12 +54,32 @@ func administer[R kmsg.Response](r *run, what string, req kmsg.Request, code fun
 	})
 }
 
+// processorTopics returns the topics that exist for the processor. Each has one partition, and no producer.
+func (r *run) processorTopics() []string {
+	if r.processor == nil {
+		return nil
+	}
+	return []string{tieredTopic, compactedTopic, systemtopic.Offsets, systemtopic.Transactions, systemtopic.RemoteMetadata}
+}
+
+// allPartitions returns the partitions of the producers and of the processor.
+func (r *run) allPartitions() []*partition {
+	all := r.partitions()
+	for _, name := range r.processorTopics() {
+		all = append(all, &partition{topic: name})
+	}
+	return all
+}
+
+func (r *run) create(t kmsg.CreateTopicsRequestTopic) {
+	r.journal.printf("create %s with %d partitions", t.Topic, t.NumPartitions)
+	administer(r, "creating "+t.Topic, kafkatest.CreateTopicsRequest(t),
+		func(resp *kmsg.CreateTopicsResponse) int16 { return resp.Topics[0].ErrorCode }, kerr.TopicAlreadyExists)
+}
+
 // createTopic creates a topic and starts to write to it.
 func (r *run) createTopic(name string, partitions int32) {
-	r.journal.printf("create %s with %d partitions", name, partitions)
-	req := kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, partitions, replicationFactor))
-	administer(r, "creating "+name, req, func(resp *kmsg.CreateTopicsResponse) int16 { return resp.Topics[0].ErrorCode },
-		kerr.TopicAlreadyExists)
+	r.create(kafkatest.NewTopic(name, partitions, replicationFactor))
 	var producerID int64
 	administer(r, "getting a producer id", kmsg.NewPtrInitProducerIDRequest(), func(resp *kmsg.InitProducerIDResponse) int16 {
 		producerID = resp.ProducerID
@@ -91,10 +112,17 @@ func (r *run) deleteTopic(t *topic) {
 // rush makes the producers write without a pause, and returns in the middle of that.
 func (r *run) rush() {
 	for _, p := range r.partitions() {
-		select {
-		case p.rush <- struct{}{}:
-		default:
-		}
+		wake(p.rush)
+	}
+	if r.processor != nil {
+		wake(r.processor.rush)
 	}
 	r.sleep(r.between(0, rushTime))
+}
+
+func wake(writer chan<- struct{}) {
+	select {
+	case writer <- struct{}{}:
+	default:
+	}
 }
