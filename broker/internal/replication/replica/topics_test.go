@@ -68,6 +68,21 @@ func TestObservers(t *testing.T) {
 	})
 }
 
+// A transaction coordinator that missed this would keep its failed shard, and reject the transactional writes to all
+// partitions that its broker leads.
+func TestObserversLearnThatAnOfflineReplicaStopsLeading(t *testing.T) {
+	inCluster(t, func(t *testing.T, n *node) {
+		n.Suspend(n.leaderAndISR(state(self, 1, 1, 2)).ID(), syscall.EIO)
+		n.Observe(replica.Observer{
+			LeadershipChanged: func(p *replica.Partition) { n.record("leads %v", p.Leadership().IsLeader) },
+		})
+		n.apply(replica.UpdateOf(new(topic("t", 1, state(self, 1, 1, 2)))))
+		n.wantEvents("leads true")
+		n.apply(replica.UpdateOf(new(topic("t", 1, state(2, 2, 2)))))
+		n.wantEvents("leads false")
+	})
+}
+
 func TestCreateAndGrowAddAllOrNothing(t *testing.T) {
 	onSingleBroker(t, func(t *testing.T, n *node) {
 		repair := n.failCreation("b-1")

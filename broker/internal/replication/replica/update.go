@@ -77,6 +77,9 @@ func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error)
 	local := localPartitions(changes)
 	m.logUncreated(m.openEach(local))
 	for _, p := range local {
+		if old := p.Topic.Partition(p.Index); old != nil && old.Leadership().IsLeader {
+			m.Deactivate(old) // the observers know even an offline replica as the leader
+		}
 		if l := p.Leadership(); p.Err == nil {
 			l.AppliedEpoch = l.Epoch // p is not published yet
 		} else {
