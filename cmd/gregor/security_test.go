@@ -245,6 +245,7 @@ func TestUser(t *testing.T) {
 	sh.expect(1, "user list"+stopped, "go through the running broker")
 	sh.expect(1, "user list"+stopped+running, "give either")
 	sh.expect(1, "user list --config=", "--config is empty")
+	sh.expect(0, "user delete admin --dry-run"+running, "this locks you out")
 	sh.expect(1, "user add User:bob"+running, "is a principal")
 	sh.expect(1, "user add bob"+running, "standard input has no password")
 

@@ -20,7 +20,7 @@
 //	inspect/accessview    users, ACLs, denials and quotas
 //	inspect/debugview     profiles, metrics and recent warnings for a bug report
 //	inspect/history       the recent past, for charts
-//	inspect/selector      the partitions that a user names, and their offsets
+//	inspect/adminrelay    lets the views make the changes of gregor/internal/admin, which the commands share
 //	inspect/listing       sorting and paging of lists
 //
 // The console gets its data only from the views and from package relay:

@@ -15,6 +15,9 @@ func mayImport() map[string][]string {
 		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/openfile", "internal/recordhook", "internal/syserr",
 			"internal/atomicfile", "internal/pacing", "internal/tierlog"},
 
+		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
+			"internal/txnabort"},
+
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
 		"internal/clientauth":  {"internal/oauthclient"},

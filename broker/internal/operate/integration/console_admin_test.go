@@ -93,6 +93,7 @@ func TestTrimDeletesOnlyWhatWasPreviewed(t *testing.T) {
 	}
 	f.Post(route+"?dry_run", `{"before":2,"partitions":"0"}`).Want(200, `"records":2`)
 	f.want(f.starts("t"), "[0 0]")
+	f.Get("/topics/t/trim?before=2001-01-02+09:00+09:00").Want(200, "read as", "2001-01-02T00:00:00Z")
 	f.Post(route, `{"before":"1h"}`).Want(200, `"records":1`)
 
 	plan := planOf(f.Get(page).Want(200, "2 records to delete"))
@@ -257,9 +258,21 @@ func TestAdminChangesOnAnotherNode(t *testing.T) {
 	replicas(from)
 
 	throttle("null")
-	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2}`).Want(200)
+	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1GB"}`).Want(200, "throttle stays")
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(f.Get("/api/v1/moves").Body, `"total":0`) })
 	replicas(from, to)
+	awaitThrottle := func(list string, limited bool) {
+		kafkatest.WaitFor(t, func() bool {
+			rate := f.setting(fmt.Sprint("/brokers/", from), "leader.replication.throttled.rate")
+			return f.setting("/topics/a", "follower.replication.throttled.replicas") == list &&
+				(rate == "1000000000 dynamic_broker") == limited
+		})
+	}
+	awaitThrottle(fmt.Sprintf("0:%d topic", to), true)
+	f.Get("/moves/new?topics=a&to=replication_factor&value=1&throttle=1MiB").Want(200, "at most 1")
+	f.Form("/moves/cancel", "plan", planOf(f.Get("/moves")), "confirm", "cancel").Follow().Want(200, "Removed any throttle")
+	awaitThrottle(" default", false)
+	f.want(f.setting("/topics/a", "leader.replication.throttled.replicas"), "* topic")
 	f.kafka.MustAlter(kmsg.ConfigResourceTypeTopic, "a", kafkatest.Set("min.insync.replicas", "2"))
 	kafkatest.WaitFor(t, func() bool { return f.setting("/topics/a", "min.insync.replicas") == "2 topic" })
 	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":1}`).Want(400, "min.insync.replicas=2")

@@ -11,7 +11,7 @@
 //
 //	fetch      reads records without a consumer
 //	inventory  lists topics
-//	position   resolves positions such as 10m to offsets
+//	position   the flag for positions such as 10m
 //	question   the private request for what only gregor can answer
 //	registry   the connection to a schema registry
 //	rejection  the reasons for which brokers reject records

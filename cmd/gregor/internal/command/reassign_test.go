@@ -24,6 +24,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -122,7 +123,7 @@ func TestReassignOnThreeNodes(t *testing.T) {
 		t.Errorf("got the broker %+v", b)
 	}
 	c.await("all records on both replicas, and none on the old broker", func(cluster *topology.Cluster) bool {
-		logs, sizes := cluster.Logs(ctx, c.Session, cluster.Partitions)[id], cluster.Sizes(ctx, c.Session, nil)
+		logs, sizes := cluster.Logs(ctx, c.Session, cluster.Partitions)[id], cluster.Usage(ctx, c.Session, nil).Sizes
 		short := func(l topology.Log) bool { return l.End == nil || *l.End != records }
 		return len(logs) == 2 && !slices.ContainsFunc(logs, short) &&
 			len(sizes) == 3 && len(sizes[first]) == 0 && sizes[second][id] > 0 && sizes[second][id] == sizes[third][id]
@@ -157,7 +158,7 @@ func (c *threeNodes) cancelStuckMove(moves []placement.Move) {
 	result := make(chan error, 1)
 	go func() { result <- reassign.Run(running, c.Session, 1000, moves) }()
 	c.await("the move", func(*topology.Cluster) bool {
-		listed, err := topology.Reassignments(ctx, c.Session)
+		listed, err := changes.MovesInProgress(ctx, c.Transport())
 		return err == nil && len(listed) == 1 && slices.Equal(listed[0].Added(), moves[0].Added())
 	})
 	interrupt()
@@ -174,13 +175,13 @@ func (c *threeNodes) cancelStuckMove(moves []placement.Move) {
 	}
 	c.await("the end of the throttle", func(cluster *topology.Cluster) bool {
 		settings, err := cluster.Settings(ctx, c.Session)
-		return err == nil && len(settings) == 1 && len(reassign.Throttled(settings)) == 0
+		return err == nil && len(settings) == 1 && len(changes.Throttled(settings)) == 0
 	})
 }
 
 // awaitThrottle waits until every broker has applied the throttle of a move.
 func (c *threeNodes) awaitThrottle(m placement.Move) {
-	keys := []string{topology.FollowerThrottledKey, "follower.replication.throttled.rate"}
+	keys := []string{"follower.replication.throttled.replicas", "follower.replication.throttled.rate"}
 	c.await("the throttle on every broker", func(*topology.Cluster) bool {
 		for id := 1; id <= 3; id++ {
 			req := kmsg.NewPtrDescribeConfigsRequest()

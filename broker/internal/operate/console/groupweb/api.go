@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"strings"
-	"time"
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/ui"
@@ -13,6 +12,7 @@ import (
 	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/history"
+	"gregor/internal/admin"
 )
 
 // listedGroup has the path of a group, since JSON cannot carry an id that is not UTF-8.
@@ -80,14 +80,14 @@ func deleteGroup(w http.ResponseWriter, r *web.Request) error {
 
 // resetBody has either a target or the plan of an earlier dry run.
 type resetBody struct {
-	To     groupview.Target `json:"to"`
-	Time   json.RawMessage  `json:"time"` // text, or milliseconds as a number
-	Offset *web.Int64       `json:"offset"`
-	Shift  *web.Int64       `json:"shift"`
-	Topics []string         `json:"topics"`
-	Share  bool             `json:"share"`
-	DryRun bool             `json:"dry_run"`
-	Plan   string           `json:"plan"`
+	To     string          `json:"to"`
+	Time   json.RawMessage `json:"time"` // text, or milliseconds as a number
+	Offset *web.Int64      `json:"offset"`
+	Shift  *web.Int64      `json:"shift"`
+	Topics []string        `json:"topics"`
+	Share  bool            `json:"share"`
+	DryRun bool            `json:"dry_run"`
+	Plan   string          `json:"plan"`
 }
 
 func resetGroup(w http.ResponseWriter, r *web.Request) error {
@@ -135,30 +135,32 @@ func (b resetBody) run(r *web.Request) (groupview.Plan, error) {
 func (b resetBody) values() string {
 	var names []string
 	if b.Time != nil {
-		names = append(names, string(groupview.ToTime))
+		names = append(names, "time")
 	}
 	if b.Offset != nil {
-		names = append(names, string(groupview.ToOffset))
+		names = append(names, "offset")
 	}
 	if b.Shift != nil {
-		names = append(names, string(groupview.ToShift))
+		names = append(names, "shift")
 	}
 	return strings.Join(names, " and ")
 }
 
-func (b resetBody) reset() (reset groupview.Reset, err error) {
-	reset = groupview.Reset{To: cmp.Or(b.To, groupview.Target(b.values())), Topics: b.Topics, Share: b.Share}
-	switch values := b.values(); {
+func (b resetBody) reset() (reset admin.Reset, err error) {
+	reset = admin.Reset{Topics: b.Topics, Share: b.Share}
+	values := b.values()
+	switch to := cmp.Or(b.To, values); {
 	case b.Topics != nil && len(b.Topics) == 0:
 		// A script whose selection came out empty must not reset everything.
 		err = web.BadRequest(`"topics" is empty; name some, or leave it out to reset all topics of the group`)
-	case values == "" && (reset.To == groupview.ToEarliest || reset.To == groupview.ToLatest):
-	case values == string(reset.To) && reset.To == groupview.ToTime:
-		reset.Time, err = web.ParseTime("time", strings.Trim(string(b.Time), `"`), time.Now())
-	case values == string(reset.To) && reset.To == groupview.ToOffset:
-		reset.Offset = int64(*b.Offset)
-	case values == string(reset.To) && reset.To == groupview.ToShift:
-		reset.Shift = int64(*b.Shift)
+	case values == "" && (to == "earliest" || to == "latest"):
+		err = setTarget(&reset, to, "")
+	case values == to && to == "time":
+		err = setTarget(&reset, to, strings.Trim(string(b.Time), `"`))
+	case values == to && to == "offset":
+		reset.To = admin.AtOffset(int64(*b.Offset))
+	case values == to && to == "shift":
+		reset.Shift = new(int64(*b.Shift))
 	default:
 		err = web.BadRequest(`the body has to=%.40q and %s; send one target: {"to":"earliest"}, {"to":"latest"}, `+
 			`{"time":"2h"}, {"offset":100} or {"shift":-10}`, b.To, cmp.Or(values, "no time, offset or shift"))

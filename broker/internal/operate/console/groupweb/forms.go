@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/internal/admin"
 )
 
 // formData is for the pages that change a group.
@@ -68,8 +69,8 @@ func (p pages) previewReset(w http.ResponseWriter, r *web.Request) error {
 }
 
 func (p pages) preview(w http.ResponseWriter, r *web.Request, refusal error) error {
-	reset, err := resetOf(r)
-	if err != nil {
+	reset := admin.Reset{Topics: strings.Fields(r.Param("topics"))}
+	if err := setTarget(&reset, r.Param("to"), strings.TrimSpace(r.Param("value"))); err != nil {
 		return p.form(w, r, "reset", nil, err)
 	}
 	plan, err := groupview.Preview(r.Context(), r.Caller, r.Name("group"), reset)
@@ -79,22 +80,30 @@ func (p pages) preview(w http.ResponseWriter, r *web.Request, refusal error) err
 	return p.form(w, r, "reset", &plan, refusal)
 }
 
-func resetOf(r *web.Request) (reset groupview.Reset, err error) {
-	reset = groupview.Reset{To: groupview.Target(r.Param("to")), Topics: strings.Fields(r.Param("topics"))}
-	switch value := strings.TrimSpace(r.Param("value")); reset.To {
-	case groupview.ToTime:
-		reset.Time, err = web.ParseTime("time", value, time.Now())
-	case groupview.ToOffset:
-		reset.Offset, err = wholeNumber("offset", value)
-	case groupview.ToShift:
-		reset.Shift, err = wholeNumber("shift", value)
-	case groupview.ToEarliest, groupview.ToLatest:
-		if value != "" {
-			err = web.BadRequest("the %s offset takes no value; clear %.40q, or choose a time, an offset or a shift",
-				reset.To, value)
-		}
+func setTarget(reset *admin.Reset, to, value string) error {
+	switch to {
+	case "time":
+		t, err := web.ParseTime(to, value, time.Now())
+		reset.To = admin.AtTime(t)
+		return err
+	case "offset":
+		offset, err := wholeNumber(to, value)
+		reset.To = admin.AtOffset(offset)
+		return err
+	case "shift":
+		shift, err := wholeNumber(to, value)
+		reset.Shift = &shift
+		return err
+	case "latest":
+		reset.To = admin.End()
+	case "earliest":
+	default:
+		return web.BadRequest("to=%.40q: must be earliest, latest, time, offset or shift", to)
 	}
-	return reset, err
+	if value != "" {
+		return web.BadRequest("the %s offset takes no value; clear %.40q, or choose a time, an offset or a shift", to, value)
+	}
+	return nil
 }
 
 func wholeNumber(name, text string) (int64, error) {

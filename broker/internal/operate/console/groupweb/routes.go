@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/internal/admin"
 )
 
 // maxResetBody has room for the plan of groupview.MaxMoves partitions in as many topics.
@@ -72,7 +73,7 @@ func describe(r *web.Request) (groupview.Detail, error) {
 // apply applies a plan to the group of r.
 func apply(r *web.Request, token string) (groupview.Plan, error) {
 	plan, err := groupview.Apply(r.Context(), r.Caller, r.Name("group"), token)
-	if errors.Is(err, groupview.ErrOutdated) {
+	if errors.Is(err, admin.ErrOutdated) {
 		err = web.Errorf(http.StatusConflict, "%v", err)
 	}
 	return plan, r.Audit("reset offsets", err, "group", r.Name("group"), "offsets", len(plan.Moves))

@@ -17,6 +17,8 @@ type pages struct{ templates *ui.Templates }
 type listData struct {
 	moveview.Moves
 	Clustered bool
+	// Unthrottle is the plan that cancels no moves, which only removes the throttle. It is empty without the right.
+	Unthrottle string
 }
 
 func (p pages) list(w http.ResponseWriter, r *web.Request) error {
@@ -25,7 +27,11 @@ func (p pages) list(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	page := ui.BrokersPage(ui.MovesTab)
-	page.Silent, page.Refresh, page.Data = moves.Silent, true, listData{moves, len(r.Caller.Cluster().Brokers) > 1}
+	d := listData{Moves: moves, Clustered: len(r.Caller.Cluster().Brokers) > 1}
+	if d.Clustered && moveview.MayThrottle(r.Caller) {
+		d.Unthrottle = fingerprint(cancelChange, moveview.Plan{})
+	}
+	page.Silent, page.Refresh, page.Data = moves.Silent, true, d
 	return p.templates.Render(w, r, "list.html", page)
 }
 
@@ -54,7 +60,7 @@ func planMoves(r *web.Request) (moveview.Plan, error) {
 		}
 		numbers = append(numbers, int32(n))
 	}
-	t := moveview.Target{Topics: strings.Fields(r.Param("topics"))}
+	t := moveview.Target{Topics: strings.Fields(r.Param("topics")), Throttle: strings.TrimSpace(r.Param("throttle"))}
 	switch to := r.Param("to"); {
 	case to == "replicas":
 		t.Replicas = numbers
@@ -104,6 +110,9 @@ func (p pages) submit(f form) web.Handler {
 		plan, err := f.plan(r)
 		if err = apply(r, f.change, plan, err); err != nil {
 			return p.render(w, r, f, err)
+		}
+		if f.change == cancelChange && len(plan.Moves) == 0 {
+			return web.Redirect(w, r, "/moves", "Removed any throttle that moves had left.")
 		}
 		return web.Redirect(w, r, "/moves", f.done+prose.Count(len(plan.Moves), "move")+".")
 	}

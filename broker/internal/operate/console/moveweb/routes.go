@@ -49,6 +49,9 @@ func planCancel(r *web.Request) (moveview.Plan, error) {
 }
 
 func fingerprint(change string, plan moveview.Plan) string {
+	if plan.Throttle > 0 {
+		return web.Fingerprint(change, plan.Assignments(), plan.Throttle)
+	}
 	return web.Fingerprint(change, plan.Assignments())
 }
 
@@ -64,7 +67,7 @@ func apply(r *web.Request, change string, plan moveview.Plan, err error) error {
 	for i, m := range plan.Moves {
 		moves[i] = fmt.Sprintf("%v %v to %v", m.ID, m.From, m.To)
 	}
-	return r.Audit(change, err, "partitions", len(moves), "moves", strings.Join(moves, ", "))
+	return r.Audit(change, err, "partitions", len(moves), "moves", strings.Join(moves, ", "), "throttle", plan.Throttle)
 }
 
 func listMoves(w http.ResponseWriter, r *web.Request) error {

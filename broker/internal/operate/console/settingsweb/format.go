@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/inspect/configview"
+	"gregor/internal/admin"
 )
 
 // table is the argument of the template "settings table".
@@ -32,9 +33,9 @@ func valueHint(name string, value *string) string {
 	case err != nil:
 	case n == math.MaxInt64, n == -1 && (millis || bytes):
 		return "no limit"
-	case millis && n >= 1000, millis && n > 0 && configview.MayDeleteRecords(name):
+	case millis && n >= 1000, millis && n > 0 && admin.MayDeleteRecords(name):
 		return ui.Millis(float64(n))
-	case bytes && n >= 1024, bytes && n > 0 && configview.MayDeleteRecords(name):
+	case bytes && n >= 1024, bytes && n > 0 && admin.MayDeleteRecords(name):
 		return ui.Bytes(float64(n))
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/configview"
+	"gregor/internal/admin"
 )
 
 // maxOpenDefaults is the number of defaults above which their list starts closed.
@@ -134,7 +135,7 @@ func (s subject) carryOut(r *web.Request) (planned *preview, message string, err
 	default:
 		changes[name], message = new(strings.TrimSpace(value)), fmt.Sprintf("Changed %s.", name)
 	}
-	if configview.MayDeleteRecords(name) && !now.Sensitive {
+	if admin.MayDeleteRecords(name) && !now.Sensitive {
 		if err := s.change(r, changes, true); err != nil {
 			return nil, "", err
 		}

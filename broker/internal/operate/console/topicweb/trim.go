@@ -1,6 +1,7 @@
 package topicweb
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -8,54 +9,57 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/admin"
 )
 
-// parseTrim reads the first record to keep, as `gregor topic trim --before` does.
-func parseTrim(topic, before, partitions string, now time.Time) (t topicview.Trim, err error) {
-	t = topicview.Trim{Topic: topic, Partitions: strings.TrimSpace(partitions), Asked: strings.TrimSpace(before)}
-	if t.Asked == "end" {
-		return t, nil
+// parseBefore reads the first record to keep. Unlike the command it takes no negative number, which a script may have
+// been given for an unknown offset.
+func parseBefore(text string) (admin.Position, error) {
+	position, err := admin.ParsePosition(web.RestoreZoneSign(text), time.Now().UTC())
+	if _, numberErr := strconv.ParseFloat(text, 64); err != nil || numberErr == nil && text[0] == '-' {
+		return position, web.BadRequest("before=%.100q: must be an offset, an age such as 7d, a time such as "+
+			"2026-01-31T08:00:00Z, or end", text)
 	}
-	if offset, err := strconv.ParseUint(t.Asked, 10, 63); err == nil {
-		t.Offset = new(int64(offset))
-		return t, nil
+	return position, nil
+}
+
+func planTrim(r *web.Request, before, partitions, token string) (_ admin.TrimPlan, err error) {
+	topic := r.Name("topic")
+	t := admin.Trim{Token: token, Input: fmt.Sprintf("%q %q %q", topic, partitions, before)}
+	if t.Before, err = parseBefore(before); err != nil {
+		return admin.TrimPlan{}, err
 	}
-	_, numberErr := strconv.ParseFloat(t.Asked, 64) // ParseTime would take +5 for a time, and -0 for an age
-	if t.Time, err = web.ParseTime("before", t.Asked, now); err != nil || numberErr == nil {
-		return t, web.BadRequest("before=%.100q: must be an offset, an age such as 7d, a time such as "+
-			"2026-01-31T08:00:00Z, or end", t.Asked)
+	selection := admin.Selection{topic: {cmp.Or(partitions, "all")}}
+	if t.Partitions, err = adminrelay.Select(r.Context(), r.Caller, api.Delete, selection); err != nil {
+		return admin.TrimPlan{}, err
 	}
-	if t.Time.After(now) { // a mistyped year or time zone must not empty the topic
-		return t, web.BadRequest("before=%.100q is in the future; to delete everything, write end", t.Asked)
-	}
-	return t, nil
+	return admin.PlanTrim(r.Context(), adminrelay.Cluster(r.Caller), t)
 }
 
 // trim plans a trim of the request's topic, and unless dryRun is set carries it out. With the token of a preview, it
 // deletes up to the offsets of that preview.
-func trim(r *web.Request, before, partitions, token string, dryRun bool) (plan topicview.TrimPlan, err error) {
-	t, err := parseTrim(r.Name("topic"), before, partitions, time.Now())
-	if err != nil {
-		return plan, err
-	}
-	if plan, err = topicview.PlanTrim(r.Context(), r.Caller, t, token); err == nil {
+func trim(r *web.Request, before, partitions, token string, dryRun bool) (plan admin.TrimPlan, err error) {
+	if plan, err = planTrim(r, strings.TrimSpace(before), strings.TrimSpace(partitions), token); err == nil {
 		err = web.CheckPlan(token, plan.Token)
 	}
 	if dryRun {
 		return plan, err
 	}
 	if err == nil {
-		err = plan.Apply(r.Context(), r.Caller)
+		err = plan.Apply(r.Context(), adminrelay.Cluster(r.Caller))
 	}
 	var starts []string
 	for _, cut := range plan.Cuts {
 		starts = append(starts, fmt.Sprintf("%d:%d", cut.Partition, cut.NewStart))
 	}
-	return plan, r.Audit("trim topic", err, "topic", t.Topic, "records", plan.Records, "starts", strings.Join(starts, ","))
+	return plan, r.Audit("trim topic", err, "topic", r.Name("topic"), "records", plan.Records,
+		"starts", strings.Join(starts, ","))
 }
 
 // position is a string, or an offset as a number.
@@ -82,13 +86,13 @@ func trimTopic(w http.ResponseWriter, r *web.Request) error {
 	plan, err := trim(r, string(body.Before), body.Partitions, r.Param("plan"), dryRun)
 	return respond(w, struct {
 		DryRun bool `json:"dry_run"`
-		topicview.TrimPlan
+		admin.TrimPlan
 	}{dryRun, plan}, err)
 }
 
 type trimData struct {
 	Topic, Word string
-	Plan        *topicview.TrimPlan
+	Plan        *admin.TrimPlan
 }
 
 func (h *handlers) trimPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/internal/admin"
 )
 
 // Param returns a wildcard of the path, or else a field of the form after ReadForm, or else a parameter of the query.
@@ -88,24 +89,15 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.UnixMilli(ms), ms >= 0
 	}
-	age := strings.TrimPrefix(strings.TrimSuffix(text, " ago"), "-")
-	if digits, ok := strings.CutSuffix(age, "d"); ok {
-		days, err := strconv.ParseUint(digits, 10, 16)
-		return now.Add(-time.Duration(days) * 24 * time.Hour), err == nil
+	return admin.ParseTime(RestoreZoneSign(text), now.UTC())
+}
+
+// RestoreZoneSign puts back the + of a time's zone, which a query turns into a space.
+func RestoreZoneSign(text string) string {
+	if i := strings.LastIndex(text, " "); i > len(time.DateOnly) && !strings.HasSuffix(text, " ago") {
+		return text[:i] + "+" + text[i+1:]
 	}
-	if d, err := time.ParseDuration(age); err == nil {
-		return now.Add(-d), d >= 0 && age[0] != '+'
-	}
-	if n := len(time.DateOnly); len(text) > n && text[n] == ' ' {
-		text = text[:n] + "T" + text[n+1:]
-	}
-	text = strings.Replace(text, " ", "+", 1) // a query turns the + of a zone into a space
-	for _, clock := range []string{"T15:04:05Z07:00", "T15:04:05Z0700", "T15:04:05", "T15:04Z07:00", "T15:04", ""} {
-		if t, err := time.Parse(time.DateOnly+clock, text); err == nil {
-			return t, true
-		}
-	}
-	return time.Time{}, false
+	return text
 }
 
 // List returns the parameters q, sort, limit and after.

@@ -1,6 +1,7 @@
 package accessview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl"
+	"gregor/internal/protocol"
 )
 
 // edit adds or removes one rule.
@@ -29,16 +31,67 @@ func (c Config) judgeEdit(_ context.Context, req api.Request, e edit) (Change, e
 		return Change{}, err
 	}
 	policy, rules := c.ACLs.InForce()
-	user := acl.Principal{Type: req.Principal.Type, Name: req.Principal.Name}
-	return e.judge(policy, rules, acl.Question{Principal: user, Host: req.Host()})
+	return e.judge(policy, rules, questionFrom(req))
 }
 
-// judge compares the decisions before and after the edit. Of user, only the principal and the host are set.
-func (e edit) judge(policy *acl.Policy, before *acl.Set, user acl.Question) (Change, error) {
-	r, change := e.rule, Change{Warnings: []string{}}
-	if err := r.Check(); e.add && err != nil {
-		return change, kafkaerr.New(kerr.InvalidRequest, "%v", err)
+// questionFrom returns a question that has only the principal and the host of a request.
+func questionFrom(req api.Request) acl.Question {
+	return acl.Question{Principal: acl.Principal{Type: req.Principal.Type, Name: req.Principal.Name}, Host: req.Host()}
+}
+
+// preview gives a command the warnings of the console. Its ACLs are judged together, since one may make up for another.
+func (c Config) preview(ctx context.Context, req api.Request, in protocol.AccessChange) (out protocol.AccessPreview, err error) {
+	if !req.May(api.Alter, api.Cluster()) { // the change itself is denied and logged
+		return out, nil
 	}
+	if slices.ContainsFunc(in.RemoveUsers, func(name string) bool { return isSender(req, name) }) {
+		out = protocol.AccessPreview{Warnings: []string{ownUserWarning}, LocksOut: true}
+	}
+	if c.ACLs == nil {
+		return out, nil
+	}
+	policy, before := c.ACLs.InForce()
+	after := before
+	var edits []edit
+	for i, a := range slices.Concat(in.AddACLs, in.RemoveACLs) {
+		rule, err := ACL(a).rule()
+		if err != nil || ctx.Err() != nil {
+			return out, cmp.Or(err, ctx.Err())
+		}
+		e := edit{rule, i < len(in.AddACLs)}
+		if next, changed := e.applyTo(after); changed {
+			after = next
+			edits = append(edits, e)
+		}
+	}
+	for _, e := range edits {
+		change := e.compare(policy, before, after, questionFrom(req))
+		out.Warnings = append(out.Warnings, change.Warnings...)
+		out.LocksOut = out.LocksOut || change.LocksOut
+	}
+	out.Warnings = api.Distinct(out.Warnings)
+	return out, nil
+}
+
+// judge returns the warnings of a single edit.
+func (e edit) judge(policy *acl.Policy, before *acl.Set, user acl.Question) (Change, error) {
+	if err := e.rule.Check(); e.add && err != nil {
+		return Change{}, kafkaerr.New(kerr.InvalidRequest, "%v", err)
+	}
+	after, changed := e.applyTo(before)
+	if !changed && e.add {
+		return Change{Warnings: []string{"This ACL exists already."}}, nil
+	}
+	if !changed {
+		return Change{}, errNoSuchACL(e.rule)
+	}
+	change := e.compare(policy, before, after, user)
+	change.Warnings = append(change.Warnings, e.warningsOfForm()...)
+	return change, nil
+}
+
+func (e edit) applyTo(before *acl.Set) (after *acl.Set, changed bool) {
+	r := e.rule
 	var entries []acl.Entry
 	for _, other := range before.Select(acl.Filter{
 		Type: r.Type, Kind: r.Kind, Name: &r.Name, Operation: kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
@@ -46,18 +99,17 @@ func (e edit) judge(policy *acl.Policy, before *acl.Set, user acl.Question) (Cha
 		entries = append(entries, other.Entry)
 	}
 	switch at := slices.Index(entries, r.Entry); {
-	case e.add && at >= 0:
-		change.Warnings = append(change.Warnings, "This ACL exists already.")
-		return change, nil
-	case e.add:
-		entries = append(entries, r.Entry)
-	case at < 0:
-		return change, errNoSuchACL(r)
-	default:
-		entries = slices.Delete(entries, at, at+1)
+	case e.add && at < 0:
+		return before.With(r.Pattern, append(entries, r.Entry)), true
+	case !e.add && at >= 0:
+		return before.With(r.Pattern, slices.Delete(entries, at, at+1)), true
 	}
-	after := before.With(r.Pattern, entries)
+	return before, false
+}
 
+// compare warns of how the decisions about the resource of the edit differ between two sets of rules.
+func (e edit) compare(policy *acl.Policy, before, after *acl.Set, user acl.Question) Change {
+	r, change := e.rule, Change{Warnings: []string{}}
 	user.Type, user.Name = r.Type, r.Name
 	lost := lostOperations(policy, before, after, user)
 	if change.LocksOut = r.Type == kmsg.ACLResourceTypeCluster && slices.Contains(lost, api.Alter); change.LocksOut {
@@ -71,8 +123,7 @@ func (e edit) judge(policy *acl.Policy, before *acl.Set, user acl.Question) (Cha
 		change.Warnings = append(change.Warnings, fmt.Sprintf("You lose %s on %s.", strings.Join(names, ", "), r.Pattern))
 	}
 	change.Warnings = append(change.Warnings, e.warningsForOthers(policy, before, after)...)
-	change.Warnings = append(change.Warnings, e.warningsOfForm()...)
-	return change, nil
+	return change
 }
 
 // lostOperations returns what is allowed on the resource of q before, and not after.

@@ -14,18 +14,11 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/security/acl"
+	"gregor/internal/protocol"
 )
 
-// ACL is one rule, with Kafka's names for its codes. It is never a filter: what is left out has one default value.
-type ACL struct {
-	Permission   string `json:"permission"` // ALLOW by default
-	Principal    string `json:"principal"`
-	Operation    string `json:"operation"`
-	ResourceType string `json:"resource_type"`
-	ResourceName string `json:"resource_name"` // may be left out for the cluster
-	PatternType  string `json:"pattern_type"`  // LITERAL by default
-	Host         string `json:"host"`          // * by default
-}
+// ACL is one rule, as the console and the commands write it.
+type ACL protocol.ACL
 
 // StoredACL is an ACL in the list.
 type StoredACL struct {

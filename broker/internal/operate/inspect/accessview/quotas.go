@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/quota"
+	"gregor/internal/admin"
 )
 
 // Entity is whom quotas are for: a user, a client id, both, or an address. A name may be quota.Default.
@@ -142,6 +143,9 @@ func checkQuotas(e Entity, values map[string]*float64) error {
 		kind, known := quota.KindOf(key)
 		if !known {
 			return kafkaerr.New(kerr.InvalidRequest, "%.100q is not a quota; use one of %v", key, QuotaKeys())
+		}
+		if err := admin.CheckNotPrincipal(e.User); values[key] != nil && err != nil {
+			return err
 		}
 		if values[key] != nil && quota.Entity(e).CheckKind(kind) != nil {
 			return kafkaerr.New(kerr.InvalidRequest, "%s cannot be set for %.300s; %s is for IP addresses, and the "+

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
+	"gregor/internal/protocol"
 )
 
 // Config is what the answers need.
@@ -22,6 +23,7 @@ type Config struct {
 // Register makes the registry answer the questions of this package.
 func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, denialsQuestion, c.denials)
+	relay.Answer(r, protocol.PreviewAccess, c.preview)
 	relay.AnswerLocally(r, editQuestion, c.judgeEdit)
 }
 

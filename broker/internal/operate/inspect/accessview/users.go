@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,7 +18,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/quota"
+	"gregor/internal/admin"
 )
 
 // The longest name and password of a user, in bytes. Even percent-encoded, they fit into the console's login form.
@@ -98,20 +97,10 @@ func AddUser(ctx context.Context, c relay.Caller, name, password string) (Change
 }
 
 func checkUserName(name string) error {
-	var problem string
-	switch {
-	case name == "" || len(name) > maxUserName:
-		problem = fmt.Sprintf("must have from 1 to %d bytes", maxUserName)
-	case strings.HasPrefix(name, "User:"):
-		problem = "is a principal; give the name that the client logs in with, without User:"
-	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || strings.TrimSpace(name) != name:
-		problem = "has a control character, invalid UTF-8 or a space around it; remove that"
-	case slices.Contains([]string{api.Anonymous().Name, "*", quota.Default, ".", ".."}, name):
-		problem = "has a meaning of its own in ACLs, quotas or the metadata; choose another"
-	default:
-		return nil
+	if name == "" || len(name) > maxUserName {
+		return kafkaerr.New(kerr.InvalidRequest, "the name %.100q must have from 1 to %d bytes", name, maxUserName)
 	}
-	return kafkaerr.New(kerr.InvalidRequest, "the name %.100q %s", name, problem)
+	return admin.CheckUserName(name)
 }
 
 // CheckPassword returns an error for a password that cannot be set. The error does not repeat it.
@@ -133,7 +122,7 @@ func ChangePassword(ctx context.Context, c relay.Caller, name, password string) 
 	change := newChange("Changed the password of "+prose.Quote(name)+".", apply,
 		fmt.Sprintf("Replaces the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
 		"Its console sessions end. Its Kafka clients need the new password when they next log in.")
-	if isCaller(c, name) {
+	if isSender(c.Request(), name) {
 		change.Warnings = append(change.Warnings, "This is your own user. You will have to log in again.")
 	}
 	return change, nil
@@ -154,14 +143,15 @@ func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error
 	change := newChange("Removed user "+prose.Quote(name)+".", apply,
 		fmt.Sprintf("Removes the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
 		"Its console sessions end. Its ACLs, quotas, delegation tokens and open Kafka connections stay.")
-	if change.LocksOut = isCaller(c, name); change.LocksOut {
-		change.Warnings = append(change.Warnings, "This locks you out: you are logged in as this user.")
+	if change.LocksOut = isSender(c.Request(), name); change.LocksOut {
+		change.Warnings = append(change.Warnings, ownUserWarning)
 	}
 	return change, nil
 }
 
-func isCaller(c relay.Caller, name string) bool {
-	req := c.Request()
+const ownUserWarning = "This locks you out: you are logged in as this user."
+
+func isSender(req api.Request, name string) bool {
 	return req.Authenticated && req.Principal.Name == name
 }
 

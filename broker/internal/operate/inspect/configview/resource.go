@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/admin"
 )
 
 // Resource is something that has settings.
@@ -151,16 +151,8 @@ func (r Resource) Change(ctx context.Context, c relay.Caller, changes map[string
 	if err != nil {
 		return err
 	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: r.kind, ResourceName: r.name}
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: changes[name]}
-		if change.Op = kmsg.IncrementalAlterConfigOpSet; change.Value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{resource}, dryRun
+	req := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: dryRun}
+	req.Resources = append(req.Resources, admin.NewSettingsChange(r.kind, r.name, changes))
 	resp, err := relay.Send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, broker, req)
 	if err != nil {
 		return err
@@ -181,9 +173,4 @@ func (r Resource) Lookup(all Settings, key string) Setting {
 		}
 	}
 	return s
-}
-
-// MayDeleteRecords reports whether a change of a topic or broker key can make the brokers delete records.
-func MayDeleteRecords(key string) bool {
-	return strings.Contains(key, "retention") || strings.HasSuffix(key, "cleanup.policy")
 }

@@ -17,7 +17,7 @@ func Delete(ctx context.Context, c relay.Caller, id string) error {
 	if err := c.Request().Check(api.Delete, api.Group(id)); err != nil {
 		return err
 	}
-	g, err := AskCoordinator(ctx, c, id, askOffsets, rawID(id), relay.GatherTimeout)
+	g, err := askStatus(ctx, c, id)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func Delete(ctx context.Context, c relay.Caller, id string) error {
 	case nil:
 		return nil
 	case kerr.NonEmptyGroup:
-		return hasMembers(id, "deleted", g)
+		return g.NotEmptyError()
 	case kerr.GroupIDNotFound:
 		return notFound(id)
 	default:

@@ -10,26 +10,20 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/internal/admin"
 )
 
 // groupStatus is what a change has to know about a group.
 type groupStatus struct {
-	Type        string
+	admin.Group
 	Coordinator int32
-	Members     int
-	Example     string // names one of the members
-	// Offsets has noOffset for a partition that a share group has yet to fetch from.
-	Offsets map[string]map[int32]int64
-	// Repartitions are the topics that a streams application fills from its sources. A reset moves them only by name.
-	Repartitions map[string]bool
-	Stateful     bool
 }
 
-func (g groupStatus) offset(topic string, partition int32) int64 {
-	if offset, ok := g.Offsets[topic][partition]; ok {
-		return offset
-	}
-	return noOffset
+func askStatus(ctx context.Context, c relay.Caller, id string) (groupStatus, error) {
+	g, err := AskCoordinator(ctx, c, id, askOffsets, rawID(id), relay.GatherTimeout)
+	g.ID = id
+	return g, err
 }
 
 func (s *Source) groupStatus(ctx context.Context, req api.Request, id rawID) (groupStatus, error) {
@@ -64,16 +58,4 @@ func (s *Source) groupStatus(ctx context.Context, req api.Request, id rawID) (gr
 	}
 	g.addTopology(streams)
 	return g, nil
-}
-
-// hasMembers is the refusal of a change. g may be from before the members joined.
-func hasMembers(id, change string, g groupStatus) error {
-	who := "members"
-	if g.Members == 1 {
-		who = "1 member, " + g.Example
-	} else if g.Members > 1 {
-		who = fmt.Sprintf("%d members, such as %s", g.Members, g.Example)
-	}
-	return kafkaerr.New(kerr.NonEmptyGroup, "group %s cannot be %s while it has %s; stop its consumers first. "+
-		"One that was killed stays a member until its session times out", prose.Quote(id), change, who)
 }

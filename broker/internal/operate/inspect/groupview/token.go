@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+
+	"gregor/internal/admin"
 )
 
 // A plan travels to the user and back as a token, so any broker can apply it and none has to remember it. The token
@@ -15,7 +17,7 @@ import (
 // of the move before), its partition, and its old and new offset. The checksum also covers the group id. It catches a
 // token that was cut short or meant for another group.
 
-func encodePlan(id string, share bool, moves []Move) string {
+func encodePlan(id string, share bool, moves []admin.OffsetMove) string {
 	b := kbin.AppendBool(make([]byte, crc32.Size), share)
 	for i, m := range moves {
 		topic, old := m.Topic, int64(noOffset)
@@ -33,16 +35,16 @@ func encodePlan(id string, share bool, moves []Move) string {
 }
 
 // decodePlan returns from 1 to MaxMoves moves in ascending order, with only their partitions and offsets set.
-func decodePlan(id, token string) (share bool, moves []Move, ok bool) {
+func decodePlan(id, token string) (share bool, moves []admin.OffsetMove, ok bool) {
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	r := kbin.Reader{Src: b}
 	if sum := r.Uint32(); err != nil || sum != planChecksum(id, r.Src) {
 		return false, nil, false
 	}
 	share = r.Bool()
-	var last Move
+	var last admin.OffsetMove
 	for len(r.Src) > 0 {
-		m := Move{Topic: r.CompactString(), Partition: r.Varint(), Old: known(r.Varlong()), New: r.Varlong()}
+		m := admin.OffsetMove{Topic: r.CompactString(), Partition: r.Varint(), Old: known(r.Varlong()), New: r.Varlong()}
 		if m.Topic == "" {
 			m.Topic = last.Topic
 		}

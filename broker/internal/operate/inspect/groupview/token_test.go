@@ -6,10 +6,12 @@ import (
 	"math"
 	"reflect"
 	"testing"
+
+	"gregor/internal/admin"
 )
 
-func exampleMoves() []Move {
-	return []Move{
+func exampleMoves() []admin.OffsetMove {
+	return []admin.OffsetMove{
 		{Topic: "a", Partition: 0, New: 5},
 		{Topic: "a", Partition: 7, Old: new(int64(0)), New: math.MaxInt64},
 		{Topic: "b", Partition: 1, Old: new(int64(9))},
@@ -26,9 +28,9 @@ func TestOnlyAWholePlanIsAccepted(t *testing.T) {
 			t.Errorf("the first %d characters give %+v", n, moves)
 		}
 	}
-	many := make([]Move, MaxMoves+1)
+	many := make([]admin.OffsetMove, MaxMoves+1)
 	for i := range many {
-		many[i] = Move{Topic: "a", Partition: int32(i)}
+		many[i] = admin.OffsetMove{Topic: "a", Partition: int32(i)}
 	}
 	for n, want := range map[int]bool{0: false, MaxMoves: true, MaxMoves + 1: false} {
 		if _, _, ok := decodePlan("g", encodePlan("g", false, many[:n])); ok != want {

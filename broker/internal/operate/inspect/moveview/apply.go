@@ -1,31 +1,30 @@
 package moveview
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/operate/inspect/brokerview"
-	"gregor/broker/internal/operate/inspect/selector"
+	"gregor/internal/admin"
 	"gregor/internal/placement"
 )
-
-// partitionsPerRequest keeps each request short: the controller writes to its metadata for each partition.
-const partitionsPerRequest = 200
 
 // Plan is a set of moves to start or to cancel.
 type Plan struct {
 	Moves    []Move              `json:"moves"`
 	Warnings []string            `json:"warnings"`
 	Silent   []relay.Unreachable `json:"silent_brokers"`
+	Throttle int64               `json:"throttle,omitempty"` // bytes per second
 
-	cancel bool
+	cancel    bool
+	throttled []placement.Move
 }
 
 // Assignments returns the moves without what changes while they run.
@@ -50,11 +49,11 @@ func PlanCancel(ctx context.Context, c relay.Caller, selectors []string) (Plan, 
 	if err := c.Request().Check(api.Alter, api.Cluster()); err != nil {
 		return Plan{}, err
 	}
-	selected, err := selector.Select(ctx, c, api.Describe, selectors)
+	selected, err := adminrelay.Select(ctx, c, api.Describe, admin.ParseSelection(selectors))
 	if err != nil {
 		return Plan{}, err
 	}
-	running, err := inProgress(ctx, c)
+	running, err := admin.MovesInProgress(ctx, adminrelay.Cluster(c))
 	if err != nil {
 		return Plan{}, err
 	}
@@ -73,50 +72,40 @@ func PlanCancel(ctx context.Context, c relay.Caller, selectors []string) (Plan, 
 
 // Apply starts or cancels the moves, and does not wait for them. After an error, some may have been changed.
 func (p Plan) Apply(ctx context.Context, c relay.Caller) error {
-	accepted := 0
-	for moves := range slices.Chunk(p.Moves, partitionsPerRequest) {
-		n, err := p.submit(ctx, c, moves)
-		if accepted += n; err != nil && accepted > 0 {
-			return kafkaerr.New(kafkaerr.Of(err), "%v (the controller has accepted %d of the %d partitions)",
-				err, accepted, len(p.Moves))
-		} else if err != nil {
-			return err
+	if p.cancel {
+		return p.cancelMoves(ctx, c)
+	}
+	if err := admin.Throttle(ctx, adminrelay.Cluster(c), p.Throttle, p.throttled, c.Cluster().IDs()); err != nil {
+		return kafkaerr.New(kafkaerr.Of(err), "no move was started, because setting the throttle failed: %v", err)
+	}
+	return p.withProgress(admin.StartMoves(ctx, adminrelay.Cluster(c), p.Assignments()))
+}
+
+// cancelMoves also removes the throttle if no move is left and the user may do that.
+func (p Plan) cancelMoves(ctx context.Context, c relay.Caller) error {
+	cancelled, err := admin.CancelMoves(ctx, adminrelay.Cluster(c), p.Assignments())
+	if err != nil {
+		return p.withProgress(cancelled, err)
+	}
+	if MayThrottle(c) {
+		if _, err := admin.Unthrottle(ctx, adminrelay.Cluster(c), c.Cluster().IDs()); err != nil {
+			return kafkaerr.New(kafkaerr.Of(err), "the moves have ended, but removing their throttle failed: %v", err)
 		}
+	}
+	if finished := len(p.Moves) - cancelled; finished > 0 {
+		return kafkaerr.New(kerr.NoReassignmentInProgress, "%s had just finished, so only %d could be cancelled",
+			prose.Count(finished, "move"), cancelled)
 	}
 	return nil
 }
 
-func (p Plan) submit(ctx context.Context, c relay.Caller, moves []Move) (accepted int, err error) {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	for _, m := range moves {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != m.Topic {
-			req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: m.Topic})
-		}
-		one := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition}
-		if !p.cancel {
-			one.Replicas = m.To
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, one)
+// MayThrottle reports whether the user may set and remove the rates of the brokers.
+func MayThrottle(c relay.Caller) bool { return c.Request().May(api.AlterConfigs, api.Cluster()) }
+
+func (p Plan) withProgress(accepted int, err error) error {
+	if err == nil || accepted == 0 {
+		return err
 	}
-	resp, err := relay.SendToController[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, req)
-	if err != nil {
-		return 0, err
-	}
-	err = relay.ErrorOf(resp.ErrorCode, resp.ErrorMessage)
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			switch code := kerr.TypedErrorForCode(result.ErrorCode); {
-			case code == nil:
-				accepted++
-			case err != nil:
-			case code == kerr.NoReassignmentInProgress:
-				err = kafkaerr.New(code, "the move of %s-%d has just finished", t.Topic, result.Partition)
-			default:
-				err = kafkaerr.New(code, "%s-%d: %s", t.Topic, result.Partition,
-					*cmp.Or(result.ErrorMessage, &code.Description))
-			}
-		}
-	}
-	return accepted, err
+	return kafkaerr.New(kafkaerr.Of(err), "%v (the controller has accepted %d of the %d partitions)",
+		err, accepted, len(p.Moves))
 }

@@ -2,15 +2,15 @@ package moveview
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -35,7 +35,7 @@ type Moves struct {
 
 // List returns a page of the moves in progress, whoever has started them.
 func List(ctx context.Context, c relay.Caller, q listing.Query) (list Moves, err error) {
-	running, err := inProgress(ctx, c)
+	running, err := admin.MovesInProgress(ctx, adminrelay.Cluster(c))
 	if err != nil {
 		return Moves{}, err
 	}
@@ -51,15 +51,6 @@ func List(ctx context.Context, c relay.Caller, q listing.Query) (list Moves, err
 	return list, nil
 }
 
-func inProgress(ctx context.Context, c relay.Caller) ([]placement.Move, error) {
-	resp, err := relay.SendToController[*kmsg.ListPartitionReassignmentsResponse](ctx, c,
-		kmsg.NewPtrListPartitionReassignmentsRequest())
-	if err != nil {
-		return nil, err
-	}
-	return placement.InProgress(resp), relay.ErrorOf(resp.ErrorCode, resp.ErrorMessage)
-}
-
 // describe adds the progress to moves that are running.
 func describe(
 	ctx context.Context, c relay.Caller, running []placement.Move, automatic *brokerview.Moves,
@@ -70,58 +61,28 @@ func describe(
 			reasons[m.ID] = m.Reason
 		}
 	}
-	ids := make([]placement.ID, len(running))
-	for i, m := range running {
-		ids[i] = m.ID
-	}
-	used, moves := measure(ctx, c, ids), make([]Move, len(running))
+	used, silent := measure(ctx, c, running)
+	moves := make([]Move, len(running))
 	for i, m := range running {
 		moves[i] = Move{Move: m, Reason: reasons[m.ID], WaitsFor: slices.DeleteFunc(slices.Clone(m.To), c.Cluster().IsLive)}
-		moves[i].Copied, moves[i].Total = used.sizes.Progress(m)
+		moves[i].Copied, moves[i].Total = used.Sizes.Progress(m)
 	}
-	return moves, used.silent
+	return moves, silent
 }
 
-// usage is what the brokers say of their disks.
-type usage struct {
-	sizes  placement.Sizes
-	disks  map[int32]placement.Disk
-	silent []relay.Unreachable
-}
-
-// measure asks all running brokers for the sizes of some partitions.
-func measure(ctx context.Context, c relay.Caller, ids []placement.ID) usage {
-	u := usage{placement.Sizes{}, map[int32]placement.Disk{}, []relay.Unreachable{}}
-	if len(ids) == 0 {
-		return u
-	}
-	byTopic := make(map[string][]int32)
-	for _, id := range ids {
-		byTopic[id.Topic] = append(byTopic[id.Topic], id.Partition)
-	}
-	var topics []kmsg.DescribeLogDirsRequestTopic
-	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		topics = append(topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: byTopic[topic]})
+// measure asks all running brokers for the sizes of the moving partitions.
+func measure(ctx context.Context, c relay.Caller, moves []placement.Move) (admin.Usage, []relay.Unreachable) {
+	silent := []relay.Unreachable{}
+	if len(moves) == 0 {
+		return admin.Usage{}, silent
 	}
 	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
 	defer cancel()
-	brokers := c.Cluster().IDs()
-	responses, errs := make([]*kmsg.DescribeLogDirsResponse, len(brokers)), make([]error, len(brokers))
-	var calls []func() error
-	for i, broker := range brokers {
-		calls = append(calls, func() error {
-			responses[i], errs[i] = relay.Send[*kmsg.DescribeLogDirsResponse](ctx, c, broker,
-				&kmsg.DescribeLogDirsRequest{Topics: topics})
-			return nil
-		})
-	}
-	_ = relay.Together(calls...) // each has its own error
-	for i, broker := range brokers {
-		if s, ok := errs[i].(relay.Unreachable); ok {
-			u.silent = append(u.silent, s)
-		} else if errs[i] == nil {
-			u.sizes[broker], u.disks[broker] = placement.Usage(responses[i])
+	used := admin.Measure(ctx, adminrelay.Cluster(c), c.Cluster().IDs(), moves)
+	for _, err := range used.Failures {
+		if broker, ok := errors.AsType[relay.Unreachable](err); ok {
+			silent = append(silent, broker)
 		}
 	}
-	return u
+	return used, silent
 }

@@ -2,23 +2,19 @@ package moveview
 
 import (
 	"context"
-	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/selector"
-	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/broker/internal/operate/inspect/adminrelay"
+	"gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
-// Target says where the replicas of some partitions should be. Exactly one field after Topics is set.
+// Target says where the replicas of some partitions should be. Exactly one of Replicas, Factor and AwayFrom is set.
 type Target struct {
 	// Topics are names, or some partitions as in "orders:0-3,7".
 	Topics []string `json:"topics"`
@@ -28,6 +24,8 @@ type Target struct {
 	Factor *int16 `json:"replication_factor"`
 	// AwayFrom are the brokers whose replicas move to others.
 	AwayFrom []int32 `json:"away_from"`
+	// Throttle limits the copying of each broker, as in "50MB" per second. It may be empty.
+	Throttle string `json:"throttle"`
 }
 
 func invalid(format string, args ...any) error {
@@ -42,15 +40,15 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 	if err := t.check(); err != nil {
 		return Plan{}, err
 	}
-	selected, err := selector.Select(ctx, c, api.Describe, t.Topics)
+	selected, err := adminrelay.Select(ctx, c, api.Describe, admin.ParseSelection(t.Topics))
 	if err != nil {
 		return Plan{}, err
 	}
-	running, err := inProgress(ctx, c)
+	running, err := admin.MovesInProgress(ctx, adminrelay.Cluster(c))
 	if err != nil {
 		return Plan{}, err
 	}
-	byID, partitions := make(map[placement.ID]selector.Partition), make([]placement.Partition, len(selected))
+	byID, partitions := make(map[placement.ID]admin.Partition), make([]placement.Partition, len(selected))
 	for i, p := range selected {
 		// Without the ISR and the sizes, which change by the second, the plan is still the same when it is confirmed.
 		byID[p.ID], partitions[i] = p, placement.Partition{ID: p.ID, Replicas: p.Replicas, ISR: p.Replicas}
@@ -68,10 +66,14 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 	if err != nil {
 		return Plan{}, kafkaerr.New(kerr.InvalidReplicaAssignment, "%v; start more brokers, or ask for fewer replicas", err)
 	}
-	if err := checkMoves(ctx, c, moves, byID); err != nil {
+	if err := admin.CheckMoves(ctx, adminrelay.Cluster(c), moves, byID, c.Cluster().IDs()); err != nil {
 		return Plan{}, err
 	}
-	return newPlan(ctx, c, moves), nil
+	plan := newPlan(ctx, c, moves)
+	if t.Throttle != "" {
+		err = plan.addThrottle(c.Request(), t.Throttle, running)
+	}
+	return plan, err
 }
 
 func (t Target) check() error {
@@ -80,8 +82,8 @@ func (t Target) check() error {
 		given++
 	}
 	switch {
-	case len(t.Topics) == 0 || len(t.Topics) > selector.MaxPartitions:
-		return invalid("name from 1 to %d topics, or their partitions as in orders:0-3,7", selector.MaxPartitions)
+	case len(t.Topics) == 0 || len(t.Topics) > adminrelay.MaxPartitions:
+		return invalid("name from 1 to %d topics, or their partitions as in orders:0-3,7", adminrelay.MaxPartitions)
 	case given != 1:
 		return invalid("give exactly one of replicas, replication_factor and away_from")
 	case t.Factor != nil && *t.Factor < 1:
@@ -117,62 +119,33 @@ func (t Target) moves(c relay.Caller, partitions []placement.Partition) (moves [
 	return moves, nil
 }
 
-// checkMoves refuses what the commands refuse. A move needs a leader to copy from, and all its new brokers.
-func checkMoves(
-	ctx context.Context, c relay.Caller, moves []placement.Move, partitions map[placement.ID]selector.Partition,
-) error {
-	live, lowered := c.Cluster(), make(map[string]int)
-	for _, m := range moves {
-		if !live.IsLive(partitions[m.ID].Leader) {
-			return kafkaerr.New(kerr.LeaderNotAvailable, "%v has no leader to copy from; start a broker of its ISR %v",
-				m.ID, partitions[m.ID].ISR)
-		}
-		if down := slices.DeleteFunc(slices.Clone(m.To), live.IsLive); len(down) > 0 {
-			return kafkaerr.New(kerr.InvalidReplicaAssignment,
-				"the move of %v could not finish, because broker %d is not running; the running brokers are %v",
-				m.ID, down[0], live.IDs())
-		}
-		if len(m.To) < len(m.From) {
-			lowered[m.Topic] = len(m.To) // the same for all partitions
-		}
-	}
-	for _, topic := range slices.Sorted(maps.Keys(lowered)) {
-		if value := topicview.SettingsIfAllowed(ctx, c, topic).Find("min.insync.replicas").Value; value != nil {
-			if least, _ := strconv.Atoi(*value); least > lowered[topic] {
-				return kafkaerr.New(kerr.InvalidReplicationFactor, "topic %s has min.insync.replicas=%d, which is more "+
-					"than %s; lower that setting first", topic, least, prose.Count(lowered[topic], "replica"))
-			}
-		}
-	}
-	return nil
-}
-
 func newPlan(ctx context.Context, c relay.Caller, moves []placement.Move) Plan {
-	ids := make([]placement.ID, len(moves))
-	for i, m := range moves {
-		ids[i] = m.ID
-	}
-	used := measure(ctx, c, ids)
-	plan := Plan{Moves: make([]Move, len(moves)), Warnings: []string{}, Silent: used.silent}
-	incoming, fewer := make(map[int32]int64), 0
+	used, silent := measure(ctx, c, moves)
+	plan := Plan{Moves: make([]Move, len(moves)), Warnings: used.Warnings(moves), Silent: silent}
 	for i, m := range moves {
 		plan.Moves[i].Move = m
-		_, plan.Moves[i].Total = used.sizes.Progress(m)
-		for _, id := range m.Added() {
-			incoming[id] += used.sizes.Largest(m.ID, m.From)
-		}
-		if len(m.To) < len(m.From) {
-			fewer++
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(incoming)) {
-		if disk := used.disks[id]; !disk.Takes(incoming[id]) {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("Broker %d gets %s, and has only %s free.",
-				id, prose.Bytes(incoming[id]), prose.Bytes(disk.Free)))
-		}
-	}
-	if fewer > 0 {
-		plan.Warnings = append(plan.Warnings, prose.Count(fewer, "partition")+" will have fewer replicas than now.")
+		_, plan.Moves[i].Total = used.Sizes.Progress(m)
 	}
 	return plan
+}
+
+// addThrottle includes the running moves of the plan's topics, because a throttle replaces the lists of a topic.
+func (p *Plan) addThrottle(user api.Request, rate string, running []placement.Move) (err error) {
+	if p.Throttle, err = admin.ParseRate(rate); err != nil {
+		return invalid("throttle=%.40q: %v", rate, err)
+	}
+	topics := make(map[string]bool)
+	for _, m := range p.Moves {
+		topics[m.Topic] = true
+	}
+	for topic := range topics {
+		if err := user.Check(api.AlterConfigs, api.Topic(topic)); err != nil {
+			return err
+		}
+	}
+	running = slices.DeleteFunc(running, func(m placement.Move) bool { return !topics[m.Topic] })
+	p.throttled = append(running, p.Assignments()...)
+	p.Warnings = append(p.Warnings, "The throttle stays after the moves, and then slows replicas that have to catch up. "+
+		"Remove it on the page of the moves, or with gregor cluster wait.")
+	return user.Check(api.AlterConfigs, api.Cluster())
 }

@@ -17,14 +17,6 @@ func GetSettings(ctx context.Context, c relay.Caller, topic string) (configview.
 	return relay.Ask(ctx, c, c.Cluster().Self, settingsQuestion, topic)
 }
 
-// SettingsIfAllowed is GetSettings for a change that needs no right to read them. It returns none if it cannot.
-func SettingsIfAllowed(ctx context.Context, c relay.Caller, topic string) (settings configview.Settings) {
-	if c.Request().May(api.DescribeConfigs, api.Topic(topic)) {
-		settings, _ = GetSettings(ctx, c, topic)
-	}
-	return settings
-}
-
 func (l *local) settings(_ context.Context, req api.Request, name string) (configview.Settings, error) {
 	t, err := l.find(req, api.DescribeConfigs, name)
 	if err != nil {

@@ -2,8 +2,6 @@ package txnview
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,14 +9,13 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/txn"
+	"gregor/internal/admin"
+	"gregor/internal/placement"
 	"gregor/internal/txnabort"
 )
-
-// initVersion is the last version of InitProducerId that keeps the tagged field of package txnabort.
-const initVersion = 5
 
 // Abort is a transaction that can be aborted.
 type Abort struct {
@@ -45,15 +42,14 @@ func PlanAbort(ctx context.Context, c relay.Caller, id string) (Abort, error) {
 		return Abort{}, err
 	}
 	t := report.Transactions[0]
-	if t.State != txn.Ongoing.String() {
-		return Abort{}, notAbortable("%s has no open transaction; its state is %s", prose.Quote(id), t.State)
+	warnings, err := abortable(t).CheckAbort()
+	return Abort{Transaction: t, Warnings: warnings, Identity: []int64{t.ProducerID, t.Since.UnixMilli()}}, err
+}
+
+func abortable(t Transaction) admin.Transaction {
+	return admin.Transaction{
+		ID: t.ID, State: t.State, Started: t.Since.UnixMilli(), TwoPhase: t.Status == TwoPhase, Coordinator: t.Coordinator,
 	}
-	a := Abort{Transaction: t, Warnings: []string{}, Identity: []int64{t.ProducerID, t.Since.UnixMilli()}}
-	if t.Status == TwoPhase {
-		a.Warnings = append(a.Warnings,
-			"This is part of a two-phase commit. Abort it only if the other participants have not committed.")
-	}
-	return a, nil
 }
 
 // PlanAbortHanging returns the hanging transaction that holds back a partition. It refuses one that a coordinator
@@ -113,43 +109,19 @@ func describeProducer(ctx context.Context, c relay.Caller, t Transaction) (activ
 func (a Abort) Apply(ctx context.Context, c relay.Caller) error {
 	t := a.Transaction
 	if t.Status == Hanging {
-		return a.writeMarker(ctx, c)
+		at := t.Partitions[0]
+		return admin.HangingTransaction{
+			ID: placement.ID{Topic: at.Topic, Partition: at.Partition}, Leader: at.Leader,
+			ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: a.hanging.CoordinatorEpoch,
+			Hanging: txnabort.Hanging{StartOffset: a.hanging.CurrentTxnStartOffset, LastSequence: a.hanging.LastSequence},
+		}.Abort(ctx, adminrelay.Cluster(c))
 	}
-	req := txnabort.Request(t.ID, t.Since.UnixMilli())
-	req.Version = initVersion
-	resp, err := relay.Send[*kmsg.InitProducerIDResponse](ctx, c, t.Coordinator, req)
-	if err != nil {
+	if _, err := abortable(t).Abort(ctx, adminrelay.Cluster(c), relay.GatherTimeout); err != nil {
 		return err
-	}
-	switch err := kerr.ErrorForCode(resp.ErrorCode); {
-	case errors.Is(err, kerr.InvalidTxnState):
-		return notAbortable("the transaction of %s has just ended", prose.Quote(t.ID))
-	case errors.Is(err, kerr.ConcurrentTransactions):
-		return notAbortable("the transaction of %s is changing or ending; look at it again", prose.Quote(t.ID))
-	case err != nil:
-		return fmt.Errorf("the coordinator has not confirmed the abort: %w", err)
 	}
 	relay.Settle(ctx, func(ctx context.Context) bool {
 		now, err := relay.Ask(ctx, c, t.Coordinator, askCoordinator, coordinatorQuery{ID: []byte(t.ID)})
 		return err != nil || len(now.Found) == 0 || now.Found[0].State != txn.PrepareAbort
 	})
 	return nil
-}
-
-func (a Abort) writeMarker(ctx context.Context, c relay.Caller) error {
-	t, req := a.Transaction, kmsg.NewPtrWriteTxnMarkersRequest()
-	at := t.Partitions[0]
-	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{
-		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(a.hanging.CoordinatorEpoch, 0),
-		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: at.Topic, Partitions: []int32{at.Partition}}},
-	}}
-	txnabort.Hanging{StartOffset: a.hanging.CurrentTxnStartOffset, LastSequence: a.hanging.LastSequence}.Restrict(req)
-	resp, err := relay.Send[*kmsg.WriteTxnMarkersResponse](ctx, c, at.Leader, req)
-	if err != nil {
-		return err
-	}
-	if err = kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); errors.Is(err, kerr.InvalidTxnState) {
-		return notAbortable("the transaction in %s-%d has just ended or got more records", at.Topic, at.Partition)
-	}
-	return err
 }

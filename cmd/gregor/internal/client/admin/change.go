@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +16,11 @@ type Change struct {
 	// Plan is the list of what changes, for JSON, and Show prints it as text.
 	Plan any
 	Show func(*terminal.Page)
+	// Time is what a time or an age was understood as, if there was one. Like Warnings, it goes to standard error.
+	Time     time.Time
+	Warnings []string // whole sentences
+	// Recheck, if set, runs after the user has answered Question, because the cluster may have changed meanwhile.
+	Recheck func(context.Context) error
 	// Question is asked on a terminal. It is empty for a change that destroys nothing.
 	Question string
 	Apply    func(context.Context) error
@@ -37,15 +44,13 @@ func (s *Session) Destructive(c *cobra.Command) *cobra.Command {
 
 // Execute makes a change and reports it. If standard input is a terminal, it shows the plan and asks first.
 func (s *Session) Execute(ctx context.Context, change Change) error {
-	ask := change.Question != "" && s.InIsTerminal && !s.yes && !s.dryRun
+	ask := change.Question != "" && s.Previews() && !s.dryRun
 	if change.Question != "" {
 		s.AnnounceCluster(ask)
 	}
+	s.printNotes(change)
 	if ask {
-		if err := terminal.WritePage(s.Err, change.Show); err != nil {
-			return err
-		}
-		if err := s.Confirm(change.Question); err != nil {
+		if err := s.confirm(ctx, change); err != nil {
 			return err
 		}
 	}
@@ -66,6 +71,31 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 		}
 		p.Advicef("%s", outcome)
 	})
+}
+
+// Previews reports whether the user sees a change with a question before it is made.
+func (s *Session) Previews() bool { return s.dryRun || s.InIsTerminal && !s.yes }
+
+func (s *Session) printNotes(change Change) {
+	if t := change.Time; !t.IsZero() {
+		fmt.Fprintf(s.Err, "Time: %s\n", t.Local().Format("2006-01-02 15:04:05 -07:00"))
+	}
+	for _, sentence := range change.Warnings {
+		first, rest, _ := strings.Cut(strings.TrimSuffix(sentence, "."), " ")
+		s.Warnf("%s %s", strings.ToLower(first), rest)
+	}
+}
+
+func (s *Session) confirm(ctx context.Context, change Change) error {
+	if err := terminal.WritePage(s.Err, change.Show); err != nil {
+		return err
+	}
+	if err := s.Confirm(change.Question); err != nil || change.Recheck == nil {
+		return err
+	}
+	ctx, cancel := s.RenewTimeout(ctx)
+	defer cancel()
+	return change.Recheck(ctx)
 }
 
 // AnnounceCluster says which cluster a destructive change is for: before a question, and whenever a profile or a

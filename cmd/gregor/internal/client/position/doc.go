@@ -1,3 +1,2 @@
-// Package position parses a place in a topic, such as "start", "1200" or "10m", and finds its offset in each partition.
-// It also resolves lists of partitions, such as "0-3,7".
+// Package position makes a flag of a position of gregor/internal/admin, such as "start", "1200" or "10m".
 package position

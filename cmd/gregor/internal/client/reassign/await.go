@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/backoff"
 	"gregor/internal/placement"
 )
@@ -73,7 +74,7 @@ func await(ctx context.Context, s *admin.Session, moves []placement.Move) error 
 }
 
 func (w *watcher) check(ctx context.Context) (done bool, err error) {
-	running, err := topology.Reassignments(ctx, w.Session)
+	running, err := changes.MovesInProgress(ctx, w.Transport())
 	if err != nil {
 		return false, err
 	}
@@ -86,7 +87,7 @@ func (w *watcher) check(ctx context.Context) (done bool, err error) {
 	}
 	w.warn(obstacle(c, running))
 	if w.ErrIsTerminal {
-		copied, total := c.Sizes(ctx, w.Session, running).Progress(running...)
+		copied, total := c.Usage(ctx, w.Session, running).Sizes.Progress(running...)
 		w.draw(len(running), total-copied, total)
 	}
 	return false, nil

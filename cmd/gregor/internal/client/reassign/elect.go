@@ -11,6 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -21,7 +22,7 @@ const electionAttempts = 3
 // Elect asks for an election in each partition, and returns an error if one of them does not get the leader.
 func Elect(ctx context.Context, s *admin.Session, how kadm.ElectLeadersHow, partitions []placement.ID) error {
 	var failures []error
-	for chunk := range slices.Chunk(partitions, partitionsPerRequest) {
+	for chunk := range slices.Chunk(partitions, changes.ChangesPerRequest) {
 		for attempt := 1; len(chunk) > 0; attempt++ {
 			results, err := electOnce(ctx, s, how, chunk)
 			if err != nil {

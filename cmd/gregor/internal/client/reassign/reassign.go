@@ -4,18 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
-
-// partitionsPerRequest keeps each request well within --timeout: a controller writes to its metadata for each of them.
-const partitionsPerRequest = 200
 
 // Run carries out the stages of a plan one after the other, and returns when the last has finished. If rate is not 0,
 // it throttles them. The error says what goes on in the cluster, also when ctx ends.
@@ -45,7 +39,7 @@ func runStage(ctx context.Context, s *admin.Session, rate Rate, moves []placemen
 	if err := Throttle(ctx, s, rate, moves); err != nil {
 		return 0, err
 	}
-	if started, err = submit(ctx, s, moves, func(m placement.Move) []int32 { return m.To }); err != nil {
+	if started, err = changes.StartMoves(ctx, s.Transport(), moves); err != nil {
 		return started, err
 	}
 	if err := await(ctx, s, moves); err != nil {
@@ -64,7 +58,10 @@ func Wait(ctx context.Context, s *admin.Session, moves []placement.Move) error {
 
 // Cancel returns the partitions to the replicas that they had before their moves, unless they have just finished.
 func Cancel(ctx context.Context, s *admin.Session, moves []placement.Move) error {
-	_, err := submit(ctx, s, moves, func(placement.Move) []int32 { return nil })
+	cancelled, err := changes.CancelMoves(ctx, s.Transport(), moves)
+	if err == nil && cancelled < len(moves) {
+		s.Warnf("%s had just finished, and could not be cancelled", terminal.Count(len(moves)-cancelled, "move"))
+	}
 	return err
 }
 
@@ -82,30 +79,4 @@ func unfinished(ctx context.Context, s *admin.Session, err error, rate Rate, uns
 		advice += fmt.Sprintf("\n%s did not start; run this command again afterwards", terminal.Count(unstarted, "move"))
 	}
 	return fmt.Errorf("%w\n%s", s.Connection.Explain(err), advice)
-}
-
-// submit sends the target of each move, or nil to cancel it, and returns how many the controller has accepted.
-func submit(
-	ctx context.Context, s *admin.Session, moves []placement.Move, target func(placement.Move) []int32,
-) (accepted int, err error) {
-	for chunk := range slices.Chunk(moves, partitionsPerRequest) {
-		var req kadm.AlterPartitionAssignmentsReq
-		for _, m := range chunk {
-			req.Assign(m.Topic, m.Partition, target(m))
-		}
-		responses, err := admin.Within(ctx, s, func(ctx context.Context) (kadm.AlterPartitionAssignmentsResponses, error) {
-			return s.Admin.AlterPartitionAssignments(ctx, req)
-		})
-		for _, r := range responses.Sorted() {
-			if r.Err == nil || errors.Is(r.Err, kerr.NoReassignmentInProgress) {
-				accepted++
-			} else if err == nil {
-				err = fmt.Errorf("partition %s-%d: %w", r.Topic, r.Partition, admin.BrokerError(r.Err, r.ErrMessage))
-			}
-		}
-		if err != nil {
-			return accepted, err
-		}
-	}
-	return accepted, nil
 }

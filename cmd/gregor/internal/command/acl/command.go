@@ -12,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 // Command returns "gregor acl".
@@ -40,18 +42,24 @@ denies overrides every ACL that allows.`,
 	}
 	var sel selection
 	sel.addFlags(c, "deny the operations instead of allowing them")
-	s.AddDryRunFlag(c)
+	s.Destructive(c)
 	var rules []rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
 		rules, err = sel.rules()
 		return err
 	}
-	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		warnOfHostNames(s, rules)
-		return s.Execute(ctx, admin.Change{
-			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
+		count := terminal.Count(len(rules), "ACL")
+		preview := question.PreviewAccess(ctx, s, protocol.AccessChange{AddACLs: named(rules)})
+		change := admin.Change{
+			Plan: rules, Show: table(rules), Warnings: preview.Warnings, Done: "Added " + count + ".",
 			Apply: func(ctx context.Context) error { return create(ctx, s, rules) },
-		})
+		}
+		if preview.LocksOut {
+			change.Question = "Add " + count + "?"
+		}
+		return s.Execute(ctx, change)
 	})
 	return c
 }
@@ -124,7 +132,7 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 		filters, err = sel.filters(kmsg.ACLResourcePatternTypeLiteral)
 		return err
 	}
-	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		rules, err := describe(ctx, s, filters)
 		if err != nil {
 			return err
@@ -135,7 +143,8 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 		count := terminal.Count(len(rules), "ACL")
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Apply: func(ctx context.Context) error { return remove(ctx, s, rules) },
+			Warnings: question.PreviewAccess(ctx, s, protocol.AccessChange{RemoveACLs: named(rules)}).Warnings,
+			Apply:    func(ctx context.Context) error { return remove(ctx, s, rules) },
 		})
 	})
 	return c

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
 )
 
 // operation is a kmsg.ACLOperation that also knows the name of twoPhaseCommit.
@@ -92,4 +93,15 @@ func table(rules []rule) func(*terminal.Page) {
 			p.Row(r.Principal, r.Permission, r.Operation, r.Type, r.Pattern, r.Name, r.Host)
 		}
 	}
+}
+
+// named returns the rules with Kafka's names in place of its codes.
+func named(rules []rule) (acls []protocol.ACL) {
+	for _, r := range rules {
+		acls = append(acls, protocol.ACL{
+			Permission: r.Permission.String(), Principal: r.Principal, Operation: r.Operation.String(), Host: r.Host,
+			ResourceType: r.Type.String(), ResourceName: r.Name, PatternType: r.Pattern.String(),
+		})
+	}
+	return acls
 }

@@ -7,12 +7,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/broker"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 )
 
 // Command returns `gregor archive`.
@@ -63,14 +62,10 @@ func (sel *selection) find(topic string, dirs []string) (found broker.Archives, 
 	if found.Partitions, err = sel.oneTopic(topic, found.Partitions); err != nil {
 		return found, 0, errors.Join(append(found.Problems, err)...)
 	}
-	detail := kadm.TopicDetail{Topic: topic, Partitions: kadm.PartitionDetails{}}
 	for _, p := range found.Partitions {
 		count = max(count, p.Partitions)
 	}
-	for n := range int32(count) {
-		detail.Partitions[n] = kadm.PartitionDetail{Partition: n}
-	}
-	wanted, err := position.Partitions(detail, sel.partitions...)
+	wanted, err := changes.PartitionNumbers(topic, count, sel.partitions...)
 	found.Partitions = slices.DeleteFunc(found.Partitions, func(p *broker.ArchivePartition) bool {
 		r := sel.within(p)
 		return r.From >= r.Next || !slices.Contains(wanted, p.Partition)

@@ -45,7 +45,7 @@ func (m *mover) balance(ctx context.Context, _ []string) error {
 		elections := preferredElections(m.cluster.Partitions)
 		return m.Execute(ctx, electionChange(m.Session, kadm.ElectPreferredReplica, elections))
 	}
-	change, err := m.change(moves, "The cluster is balanced.")
+	change, err := m.change(ctx, moves, "The cluster is balanced.")
 	if err != nil {
 		return err
 	}

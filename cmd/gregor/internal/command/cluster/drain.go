@@ -87,7 +87,7 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 		return err
 	}
 	quorum, _ := m.cluster.ReadQuorum(ctx, m.Session) // only for advice
-	change, err := m.change(moves, drained(m.cluster, quorum, ids))
+	change, err := m.change(ctx, moves, drained(m.cluster, quorum, ids))
 	if err != nil {
 		return err
 	}

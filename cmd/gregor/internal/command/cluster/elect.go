@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -81,7 +81,7 @@ func (e *elector) run(ctx context.Context, names []string) error {
 		return !selected(p.Topic)
 	})
 	if len(e.partitions) > 0 {
-		numbers, err := inventory.Select(ctx, e.Session, names[0], e.partitions...)
+		numbers, err := changes.PartitionNumbers(names[0], len(partitions), e.partitions...)
 		if err != nil {
 			return err
 		}

@@ -2,16 +2,19 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -29,7 +32,7 @@ type mover struct {
 	cluster    *topology.Cluster
 	brokers    []placement.Broker // those that may be given replicas
 	partitions []placement.Partition
-	sizes      placement.Sizes
+	usage      changes.Usage
 }
 
 // newMover adds the flags and the help that such a command has to c.
@@ -51,7 +54,7 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 	if m.cluster, err = topology.LoadForPlan(ctx, m.Session); err != nil {
 		return err
 	}
-	running, err := topology.Reassignments(ctx, m.Session)
+	running, err := changes.MovesInProgress(ctx, m.Transport())
 	if err != nil {
 		return err
 	}
@@ -60,8 +63,8 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 			"after gregor cluster pause if the moves are automatic",
 			terminal.Count(len(running), "move"))
 	}
-	var disks map[int32]placement.Disk
-	m.sizes, disks = m.cluster.Usage(ctx, m.Session, nil)
+	m.usage = m.cluster.Usage(ctx, m.Session, nil)
+	disks := m.usage.Disks
 	var rackless []int32
 	for _, b := range m.cluster.Brokers {
 		switch {
@@ -77,7 +80,7 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 			rackless[0])
 	}
 	for _, p := range m.cluster.Partitions {
-		p.Bytes = m.sizes.Largest(p.ID, p.Replicas)
+		p.Bytes = m.usage.Sizes.Largest(p.ID, p.Replicas)
 		m.partitions = append(m.partitions, p.Partition)
 	}
 	return nil
@@ -93,19 +96,16 @@ func (m *mover) requireAllUp() error {
 	return nil
 }
 
-// check rejects moves that could not finish: that takes a leader to copy from, and every new replica in the ISR.
-func (m *mover) check(moves []placement.Move, partitions map[placement.ID]topology.Partition) error {
-	for _, move := range moves {
-		if p := partitions[move.ID]; !m.cluster.IsUp(p.Leader) {
-			return fmt.Errorf("%v has no leader to copy from; start a broker of its ISR %v, "+
-				"or see gregor cluster elect --help", p.ID, p.ISR)
-		}
-		if i := slices.IndexFunc(move.To, func(id int32) bool { return !m.cluster.IsUp(id) }); i >= 0 {
-			b, _ := m.cluster.Broker(move.To[i])
-			return fmt.Errorf("the move of %v could not finish: %w", move.ID, notUpError(m.cluster, b))
-		}
+func (m *mover) check(ctx context.Context, moves []placement.Move) error {
+	partitions := make(map[placement.ID]changes.Partition)
+	for _, p := range m.cluster.Partitions {
+		partitions[p.ID] = changes.Partition{Leader: p.Leader, ISR: p.ISR}
 	}
-	return nil
+	err := changes.CheckMoves(ctx, m.Transport(), moves, partitions, m.cluster.Running())
+	if errors.Is(err, kerr.LeaderNotAvailable) {
+		return errors.New(err.Error()) // the session would replace the message by a general one
+	}
+	return err
 }
 
 // plannedMove is a move with the bytes that it will copy.
@@ -116,18 +116,18 @@ type plannedMove struct {
 
 // change returns the Change that carries out the moves. The internal topics finish before the others start, because
 // every group and transaction depends on them.
-func (m *mover) change(moves []placement.Move, done string) (admin.Change, error) {
+func (m *mover) change(ctx context.Context, moves []placement.Move, done string) (admin.Change, error) {
 	if len(moves) == 0 {
 		return admin.NothingToChange(), nil
 	}
 	partitions := m.cluster.ByID()
-	if err := m.check(moves, partitions); err != nil {
+	if err := m.check(ctx, moves); err != nil {
 		return admin.Change{}, err
 	}
 	var plan []plannedMove
 	var internal, others []placement.Move
 	for _, move := range moves {
-		_, bytes := m.sizes.Progress(move)
+		_, bytes := m.usage.Sizes.Progress(move)
 		if plan = append(plan, plannedMove{move, inventory.Size(bytes)}); partitions[move.ID].Internal {
 			internal = append(internal, move)
 		} else {
@@ -137,6 +137,7 @@ func (m *mover) change(moves []placement.Move, done string) (admin.Change, error
 	return admin.Change{
 		Plan:     plan,
 		Show:     func(p *terminal.Page) { m.show(p, plan) },
+		Warnings: m.usage.Warnings(moves),
 		Question: "Reassign " + terminal.Count(len(moves), "partition") + "?",
 		Apply:    func(ctx context.Context) error { return reassign.Run(ctx, m.Session, m.rate, internal, others) },
 		Long:     true,
@@ -162,7 +163,7 @@ func (m *mover) show(p *terminal.Page, plan []plannedMove) {
 		copies, bytes = copies+len(move.Added()), bytes+move.Bytes
 		newPreferred[move.From[0]]--
 		newPreferred[move.To[0]]++
-		each := inventory.Size(m.sizes.Largest(move.ID, move.From))
+		each := inventory.Size(m.usage.Sizes.Largest(move.ID, move.From))
 		for _, id := range move.From {
 			newReplicas[id]--
 			newSize[id] -= each

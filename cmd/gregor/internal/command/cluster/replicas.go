@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -67,19 +67,12 @@ func (m *mover) resize(ctx context.Context, n int, names []string) error {
 		return err
 	}
 	topics := slices.DeleteFunc(m.cluster.Topics(), func(topic string) bool { return !selected(topic) })
-	settings, err := topology.ReadSettings(ctx, m.Session, topics)
+	settings, err := changes.ReadReplication(ctx, m.Transport(), changes.Target{}, topics)
 	if err != nil {
 		return err
 	}
-	for _, move := range moves {
-		// Kafka before 3.7 would reject every write with acks=all; later brokers would promise less than the setting.
-		if s := settings[move.Topic]; len(move.From) > n && s.MinISR > n {
-			return fmt.Errorf("topic %q has %s=%d, which is more than %s; lower it first: %s",
-				move.Topic, topology.MinISRKey, s.MinISR, terminal.Count(n, "replica"), setMinISR(n, move.Topic))
-		}
-	}
 	done := fmt.Sprintf("Every partition of %s has %s.", terminal.Count(len(topics), "topic"), terminal.Count(n, "replica"))
-	change, err := m.change(moves, done)
+	change, err := m.change(ctx, moves, done)
 	if err != nil {
 		return err
 	}
@@ -91,7 +84,7 @@ func (m *mover) resize(ctx context.Context, n int, names []string) error {
 }
 
 // warnOfMinISR names the topics whose writes can still be acknowledged by one broker alone.
-func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]topology.Settings, all bool) {
+func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]changes.Replication, all bool) {
 	var low, own []string
 	for _, topic := range topics {
 		if settings[topic].MinISR != 1 {
@@ -105,21 +98,21 @@ func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]topolog
 		return
 	}
 	m.Warnf("%s is 1 for %s (%s), so one broker alone can acknowledge a write with acks=all",
-		topology.MinISRKey, terminal.Count(len(low), "topic"), list(low))
+		changes.MinISRKey, terminal.Count(len(low), "topic"), list(low))
 	if n == 2 {
 		m.Warnf("with 2 replicas, raising it stops writes whenever a broker is down; 3 replicas avoid that")
 	}
 	if len(own) < len(low) {
-		m.Warnf("to raise it: gregor config set %s=2", topology.MinISRKey)
+		m.Warnf("to raise it: gregor config set %s=2", changes.MinISRKey)
 	}
 	switch {
 	case len(own) == 1:
-		m.Warnf("to raise it for %s: %s", own[0], setMinISR(2, own[0]))
+		m.Warnf("to raise it for %s: %s", own[0], raiseMinISR(own[0]))
 	case len(own) > 1:
-		m.Warnf("to raise it for each of %s: %s", list(own), setMinISR(2, "TOPIC"))
+		m.Warnf("to raise it for each of %s: %s", list(own), raiseMinISR("TOPIC"))
 	}
 }
 
-func setMinISR(n int, topic string) string {
-	return fmt.Sprintf("gregor config set %s=%d --topic %s", topology.MinISRKey, n, topic)
+func raiseMinISR(topic string) string {
+	return fmt.Sprintf("gregor config set %s=2 --topic %s", changes.MinISRKey, topic)
 }

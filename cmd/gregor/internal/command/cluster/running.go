@@ -11,6 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -34,7 +35,7 @@ sets a new rate.`,
 }
 
 func wait(ctx context.Context, s *admin.Session, rate reassign.Rate) error {
-	moves, err := topology.Reassignments(ctx, s)
+	moves, err := changes.MovesInProgress(ctx, s.Transport())
 	if err != nil {
 		return err
 	}
@@ -90,7 +91,7 @@ func cancel(ctx context.Context, s *admin.Session, names []string) error {
 	if err != nil {
 		return err
 	}
-	moves, err := topology.Reassignments(ctx, s)
+	moves, err := changes.MovesInProgress(ctx, s.Transport())
 	if err != nil {
 		return err
 	}

@@ -13,10 +13,10 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -102,9 +102,9 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		sizes    placement.Sizes
 		reported []question.Problem
 	)
-	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
+	requests.Go(func() { sizes = c.Usage(ctx, s, nil).Sizes })
 	requests.Go(func() { reported = askProblems(ctx, s, c) })
-	settings := bestEffort(ctx, s, topology.MinISRKey+" is", func(ctx context.Context) (map[string]topology.Settings, error) {
+	settings := bestEffort(ctx, s, changes.MinISRKey+" is", func(ctx context.Context) (map[string]changes.Replication, error) {
 		return c.Settings(ctx, s)
 	})
 	requests.Wait()
@@ -118,7 +118,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	var auto *automatic
 	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
 		moves = bestEffort(ctx, s, "the moves in progress are", func(ctx context.Context) ([]placement.Move, error) {
-			return topology.Reassignments(ctx, s)
+			return changes.MovesInProgress(ctx, s.Transport())
 		})
 		auto = readAutomatic(ctx, s, c.Controller)
 	}
@@ -140,13 +140,13 @@ func bestEffort[T any](ctx context.Context, s *admin.Session, subject string, re
 }
 
 func assess(
-	c *topology.Cluster, quorum *topology.Quorum, moves []placement.Move, settings map[string]topology.Settings,
+	c *topology.Cluster, quorum *topology.Quorum, moves []placement.Move, settings map[string]changes.Replication,
 	sizes placement.Sizes,
 ) *status {
 	none := []topology.Partition{}
 	st := &status{
 		ClusterID: c.ID, Partitions: len(c.Partitions), Offline: none, UnderMinISR: none, UnderReplicated: none,
-		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, reassign.Throttled(settings)...), Quorum: quorum,
+		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, changes.Throttled(settings)...), Quorum: quorum,
 	}
 	if c.Controller >= 0 {
 		st.Controller = &c.Controller
@@ -234,7 +234,7 @@ func (st *status) judge(c *topology.Cluster) {
 	}
 	if n := len(st.UnderMinISR); n > 0 {
 		problem("writes with acks=all fail on %s with fewer in-sync replicas than %s; bring the other replicas back",
-			terminal.Count(n, "partition"), topology.MinISRKey)
+			terminal.Count(n, "partition"), changes.MinISRKey)
 	}
 	if n := len(st.UnderReplicated); n > 0 {
 		problem("replicas of %s are not in sync; stop no other broker until they are", terminal.Count(n, "partition"))

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/units"
 )
 
@@ -37,8 +38,8 @@ type Update struct {
 	// Differences are for display: secrets are hidden.
 	Differences []Difference
 
-	resource   Resource
-	operations []kmsg.IncrementalAlterConfigsRequestResourceConfig
+	resource Resource
+	values   map[string]*string
 }
 
 // Values turns KEY=VALUE arguments, and keys to unset, into new values by key. A key to unset has the value nil,
@@ -66,7 +67,7 @@ func Values(set, unset []string) (map[string]*string, error) {
 
 // Prepare compares new values with those in force and has the broker validate them.
 func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[string]*string) (Update, error) {
-	update := Update{resource: r}
+	update := Update{resource: r, values: values}
 	if len(values) == 0 {
 		return update, nil
 	}
@@ -92,6 +93,9 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		case r == allBrokers() && old.Source == "broker":
 			warnings = append(warnings, key+" is also set for a single broker, which takes precedence; see --broker")
 		}
+		if s.Previews() && changes.MayDeleteRecords(key) {
+			warnings = append(warnings, "records that the new value of "+key+" does not keep are deleted at once")
+		}
 		update.add(key, old.Value, values[key], old.secret || !known && r.isBroker())
 	}
 	if err := update.send(ctx, s, true); err != nil {
@@ -109,40 +113,28 @@ func isTopicSetting(key string, value *string) bool {
 }
 
 func (u *Update) add(key string, old, value *string, maybeSecret bool) {
-	operation := kmsg.IncrementalAlterConfigsRequestResourceConfig{
-		Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value,
-	}
-	if value == nil {
-		operation.Op = kmsg.IncrementalAlterConfigOpDelete
-	} else if maybeSecret {
+	if value != nil && maybeSecret {
 		value = new(hidden)
 	}
-	u.operations = append(u.operations, operation)
 	u.Differences = append(u.Differences, Difference{key, old, value})
 }
 
 // Apply changes the settings. Keys that the update does not name keep their values.
 func (u *Update) Apply(ctx context.Context, s *admin.Session) error {
-	if len(u.operations) == 0 {
+	if len(u.values) == 0 {
 		return nil
 	}
 	if err := u.send(ctx, s, false); err != nil || u.resource.kind != kmsg.ConfigResourceTypeTopic {
 		return err
 	}
-	var keys []string
-	for _, operation := range u.operations {
-		keys = append(keys, operation.Name)
-	}
-	s.AwaitTopicSettings(ctx, u.resource.name, keys)
+	s.AwaitTopicSettings(ctx, u.resource.name, slices.Collect(maps.Keys(u.values)))
 	return nil
 }
 
 func (u *Update) send(ctx context.Context, s *admin.Session, validateOnly bool) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly = validateOnly
-	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
-		{ResourceType: u.resource.kind, ResourceName: u.resource.name, Configs: u.operations},
-	}
+	req.Resources = append(req.Resources, changes.NewSettingsChange(u.resource.kind, u.resource.name, u.values))
 	resp, err := req.RequestWith(ctx, s.Client)
 	if err != nil {
 		return err

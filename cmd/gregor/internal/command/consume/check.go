@@ -79,11 +79,10 @@ func (r *Reader) refresh(ctx context.Context, findEnds bool) error {
 		return nil
 	}
 	known, added := r.cursors.snapshot(), map[partitionID]int64{}
-	for topic, partitions := range bounds {
-		for index, b := range partitions {
-			if _, ok := known[partitionID{topic, index}]; !ok {
-				added[partitionID{topic, index}] = b.Start
-			}
+	for _, b := range bounds {
+		id := partitionID{b.Topic, b.Partition}
+		if _, ok := known[id]; !ok {
+			added[id] = b.Start
 		}
 	}
 	r.addPartitions(added)

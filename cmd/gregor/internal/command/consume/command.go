@@ -22,6 +22,7 @@ import (
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 )
 
 // writeGrace is how long a write may go on after an interrupt. A pager may never take the rest.
@@ -53,7 +54,7 @@ func Command(s terminal.Streams) *cobra.Command {
 ` + recordio.TemplateHelp + `
 
 --from and --to apply to each partition. A position is
-` + position.Forms + `.
+` + changes.PositionForms + `.
 
 A group resumes at its committed offsets; --from applies where it has none.
 
@@ -71,7 +72,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 		ValidArgsFunction: o.cluster.CompleteTopics,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.exit {
-				o.selection.To = position.End()
+				o.selection.To = changes.End()
 			}
 			if err := cmp.Or(o.readTopics(c, args), o.checkGroupFlags(c.Flags()), o.checkFlags(c.Flags())); err != nil {
 				return err
@@ -85,8 +86,8 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	o.cluster.AddFlags(c)
 	o.format.AddFlag(c)
 	o.decoding.AddFlags(c)
-	o.selection.From.AddFlag(c, "from", "o", "where to begin (default start)")
-	o.selection.To.AddFlag(c, "to", "", "stop before this position, at the latest at the present end")
+	position.AddFlag(c, &o.selection.From, "from", "o", "where to begin (default start)")
+	position.AddFlag(c, &o.selection.To, "to", "", "stop before this position, at the latest at the present end")
 	f := c.Flags()
 	f.StringVarP(&o.selection.Group, "group", "g", "", "join this consumer group and commit what was printed")
 	f.StringVar(&o.protocol, "group-protocol", "classic", "the `PROTOCOL` of --group: classic or consumer")

@@ -14,10 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 )
 
 const (
@@ -33,9 +34,9 @@ type Selection struct {
 	Patterns    []*regexp.Regexp
 	Partitions  []string // of each topic: lists such as 0-3,7; nil for all
 	Group       string
-	From, To    position.Position // without To, the Reader follows the topics
-	Count       int64             // 0 for no limit
-	Uncommitted bool              // include open and aborted transactions
+	From, To    changes.Position // without To, the Reader follows the topics
+	Count       int64            // 0 for no limit
+	Uncommitted bool             // include open and aborted transactions
 
 	// ConsumerProtocol lets the broker assign the partitions of Group (KIP-848). It excludes To.
 	ConsumerProtocol bool
@@ -114,28 +115,24 @@ func (r *Reader) resolve(ctx context.Context) error {
 	return err
 }
 
-func (r *Reader) offsetsAt(ctx context.Context, p position.Position, bounds topicBounds) (map[partitionID]int64, error) {
-	offsets := map[partitionID]int64{}
-	for topic, partitions := range bounds {
-		resolved, err := p.Resolve(ctx, r.admin, topic, partitions)
-		if err != nil {
-			return nil, err
-		}
-		for index, offset := range resolved {
-			offsets[partitionID{topic, index}] = offset
-		}
+func (r *Reader) offsetsAt(ctx context.Context, p changes.Position, bounds []changes.Partition) (map[partitionID]int64, error) {
+	resolved, err := p.Resolve(ctx, admin.Transport{Client: r.control}, bounds)
+	if err != nil {
+		return nil, err
+	}
+	offsets := make(map[partitionID]int64, len(bounds))
+	for i, b := range bounds {
+		offsets[partitionID{b.Topic, b.Partition}] = resolved[i]
 	}
 	return offsets, nil
 }
 
 // warnOfOffsetBeyond explains why --from selects none of the present records. Partitions differ in length, so it is
 // normal for an offset to lie beyond some of them.
-func (r *Reader) warnOfOffsetBeyond(bounds topicBounds) {
+func (r *Reader) warnOfOffsetBeyond(bounds []changes.Partition) {
 	var end int64
-	for _, partitions := range bounds {
-		for _, b := range partitions {
-			end = max(end, b.End)
-		}
+	for _, b := range bounds {
+		end = max(end, b.End)
 	}
 	if offset, ok := r.From.Offset(); ok && offset > end {
 		r.warn(fmt.Errorf("--from %d is beyond the end of every selected partition, the longest of which ends at %d; "+

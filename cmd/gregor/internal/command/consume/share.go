@@ -15,6 +15,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
+	changes "gregor/internal/admin"
 )
 
 // maxShareRecords limits the records that are locked for this member while the output is blocked.
@@ -126,19 +127,18 @@ func (r *Reader) leaveShareGroup(ctx context.Context) {
 
 // warnOfSkippedRecords explains why a new share group prints none of the records that are there, unlike every other
 // use of the command. It says nothing to a user who may not describe the group.
-func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds topicBounds) {
-	withRecords := slices.DeleteFunc(r.topics.Names(), func(topic string) bool {
-		var present int64
-		for _, b := range bounds[topic] {
-			present += b.End - b.Start
+func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds []changes.Partition) {
+	var withRecords []string
+	for _, b := range bounds {
+		if b.End > b.Start {
+			withRecords = append(withRecords, b.Topic)
 		}
-		return present == 0
-	})
+	}
 	if len(withRecords) == 0 || !r.startsAtEnd(ctx) {
 		return
 	}
 	described, err := r.admin.DescribeShareGroupOffsets(ctx, r.Share)
-	for _, topic := range withRecords {
+	for _, topic := range admin.Unique(withRecords) {
 		if err == nil && len(described[r.Share].Offsets[topic]) == 0 {
 			r.warn(fmt.Errorf("share group %q is new to topic %q and starts at its end; "+
 				"gregor group reset can move it to the earlier records", r.Share, topic))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/cmd/gregor/internal/client/fetch"
+	changes "gregor/internal/admin"
 )
 
 // probeBytes is small because one record settles the question. A broker returns the first batch whatever its size.
@@ -15,12 +16,16 @@ const probeBytes = 64 << 10
 // skipEmptyTails finishes partitions whose remaining offsets hold nothing to print, because the records there were
 // compacted, deleted or aborted. kgo passes over such offsets without saying so, and silence alone proves nothing:
 // the broker may just be slow. So the remaining range is fetched directly.
-func (r *Reader) skipEmptyTails(ctx context.Context, bounds topicBounds) error {
+func (r *Reader) skipEmptyTails(ctx context.Context, bounds []changes.Partition) error {
+	starts := make(map[partitionID]int64, len(bounds))
+	for _, b := range bounds {
+		starts[partitionID{b.Topic, b.Partition}] = b.Start
+	}
 	for partition, next := range r.cursors.snapshot() {
 		if next == unknownOffset {
 			continue
 		}
-		start := bounds[partition.topic][partition.index].Start
+		start := starts[partition]
 		r.skipDeleted(partition, start)
 		if empty, err := r.isEmptyFrom(ctx, partition, max(next, start)); !empty {
 			return err // or a record is on its way, and there is no hurry for the other partitions

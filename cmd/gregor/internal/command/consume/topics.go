@@ -10,30 +10,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
+	changes "gregor/internal/admin"
+	"gregor/internal/placement"
 )
 
-// topicBounds holds the bounds of partitions by topic and index.
-type topicBounds = map[string]map[int32]position.Bounds
-
-// listBounds returns the present bounds of the selected partitions. If it succeeds, it has updated r.topics.
-func (r *Reader) listBounds(ctx context.Context) (topicBounds, error) {
+// listBounds returns the selected partitions with their present bounds. If it succeeds, it has updated r.topics.
+func (r *Reader) listBounds(ctx context.Context) ([]changes.Partition, error) {
 	topics, err := r.listTopics(ctx)
 	if err != nil {
 		return nil, err
 	}
-	partitions := map[string][]int32{}
+	var partitions []changes.Partition
 	for name, topic := range topics {
-		if partitions[name], err = position.Partitions(topic, r.Partitions...); err != nil {
+		numbers, err := changes.PartitionNumbers(name, len(topic.Partitions), r.Partitions...)
+		if err != nil {
 			return nil, err
 		}
+		for _, n := range numbers {
+			id := placement.ID{Topic: name, Partition: n}
+			partitions = append(partitions, changes.Partition{ID: id, Leader: topic.Partitions[n].Leader})
+		}
 	}
-	bounds, err := position.ListTopicBounds(ctx, r.admin, partitions, !r.Uncommitted)
-	if err == nil {
-		r.topics = topics
+	if err := changes.ReadBounds(ctx, admin.Transport{Client: r.control}, partitions, !r.Uncommitted); err != nil {
+		return nil, err
 	}
-	return bounds, err
+	r.topics = topics
+	return partitions, nil
 }
 
 // listTopics returns the selected topics. Those of a selection with an end are chosen only once.

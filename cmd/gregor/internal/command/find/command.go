@@ -15,12 +15,12 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/protocol"
 )
 
@@ -122,7 +122,7 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 	}
 	if f.Changed("since") {
 		var ok bool
-		if q.Since, ok = position.ParseTime(o.since, time.Now()); !ok {
+		if q.Since, ok = changes.ParseTime(o.since, time.Now()); !ok {
 			return q, fmt.Errorf("--since %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", o.since)
 		}
 	}

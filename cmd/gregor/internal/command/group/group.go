@@ -13,7 +13,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
-	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
@@ -210,7 +209,5 @@ func (g *group) requireEmpty() error {
 	if len(g.Members) == 0 {
 		return nil
 	}
-	m := g.Members[0]
-	return fmt.Errorf("group %q has %s, such as client %q on %s; stop its consumers first",
-		g.Name, terminal.Count(len(g.Members), "member"), m.ClientID, strings.TrimPrefix(m.Host, "/"))
+	return g.status().NotEmptyError()
 }

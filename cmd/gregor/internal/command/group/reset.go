@@ -8,22 +8,19 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 )
 
 type reset struct {
 	*admin.Session
-	to     position.Position
-	shift  int64
-	topics []string
-	share  bool
+	changes.Reset
+	shift int64
 }
 
 // move is the change of one committed offset.
@@ -42,7 +39,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		SuggestFor: []string{"seek", "skip", "reset-offsets"},
 		Short:      "Move a group's offsets, to read records again or skip them",
 		Long: "Moves the offsets of a group that has no members, in all partitions of the\n" +
-			"topics that it has read, or of those of --topic. A position is\n" + position.Forms + ".\n\n" +
+			"topics that it has read, or of those of --topic. A position is\n" + changes.PositionForms + ".\n\n" +
 			"A share group forgets which of the records from there on it has finished.\n" +
 			"A streams group keeps its state, and its offsets in repartition topics unless\n--topic names them.",
 		Example: `  gregor group reset billing --to start --dry-run
@@ -53,11 +50,11 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
 		RunE:              s.Run(o.run),
 	}
-	o.to.AddFlag(c, "to", "", "the next record to read")
+	position.AddFlag(c, &o.To, "to", "", "the next record to read")
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")
-	c.Flags().StringArrayVarP(&o.topics, "topic", "t", nil,
+	c.Flags().StringArrayVarP(&o.Topics, "topic", "t", nil,
 		"`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")
-	c.Flags().BoolVar(&o.share, "share", false, "if the group does not exist, create it as a share group")
+	c.Flags().BoolVar(&o.Share, "share", false, "if the group does not exist, create it as a share group")
 	usage.RequireOne(c, "give --to POSITION or --shift N", "to", "shift")
 	c.MarkFlagsMutuallyExclusive("to", "shift")
 	s.Connection.CompleteTopicFlag(c)
@@ -65,31 +62,26 @@ func resetCommand(s *admin.Session) *cobra.Command {
 }
 
 func (o *reset) run(ctx context.Context, args []string) error {
-	g, err := kadm.FirstE(load(ctx, o.Session, args))
-	if errors.Is(err, errNoGroup) && len(o.topics) > 0 && o.to.IsSet() {
-		o.Warnf("group %q does not exist; the reset creates it", args[0])
-		g, err = &group{summary: summary{Name: args[0]}}, nil
-		if o.share {
-			g.Type = shareType
-		}
+	if !o.To.IsSet() {
+		o.Shift = &o.shift
 	}
+	g, err := o.readGroup(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	if o.share && g.Type != shareType {
-		return fmt.Errorf("group %q is a %s group, not a share group; omit --share, or use another name", g.Name, g.Type)
-	}
-	if err := g.requireEmpty(); err != nil {
-		return err
-	}
-	moves, err := o.plan(ctx, g)
+	partitions, err := o.Select(ctx, o.Selection(g))
 	if err != nil {
 		return err
 	}
-	if g.hasState() {
-		o.Warnf("the application keeps its state, so records that it reads again count twice")
+	plan, err := changes.PlanReset(ctx, o.Transport(), g, o.Reset, partitions)
+	if err != nil {
+		return err
 	}
-	subject := fmt.Sprintf("%s of group %q", terminal.Count(len(moves), "offset"), g.Name)
+	var moves []move
+	for _, m := range plan.Moves {
+		moves = append(moves, move{m.Topic, m.Partition, m.Old, m.New, m.NewLag})
+	}
+	subject := fmt.Sprintf("%s of group %q", terminal.Count(len(moves), "offset"), g.ID)
 	return o.Execute(ctx, admin.Change{
 		Plan: moves,
 		Show: func(p *terminal.Page) {
@@ -98,95 +90,52 @@ func (o *reset) run(ctx context.Context, args []string) error {
 				p.Row(m.Topic, m.Partition, m.Old, m.New, m.Lag)
 			}
 		},
+		Time:     plan.Time,
+		Warnings: plan.Warnings,
 		Question: "Reset " + subject + "?",
-		Apply:    func(ctx context.Context) error { return o.commit(ctx, g, moves) },
-		Done:     "Reset " + subject + ".",
+		Recheck: func(ctx context.Context) error {
+			current, err := o.readGroup(ctx, g.ID)
+			if err != nil {
+				return err
+			}
+			return plan.Refresh(ctx, o.Transport(), current)
+		},
+		Apply: func(ctx context.Context) error { return plan.Apply(ctx, o.Transport(), o.Connection.Timeout) },
+		Done:  "Reset " + subject + ".",
 	})
 }
 
-func (o *reset) plan(ctx context.Context, g *group) ([]move, error) {
-	selectors := o.topics
-	if len(selectors) == 0 {
-		selectors = g.withoutRepartitionTopics(g.Topics)
+func (o *reset) readGroup(ctx context.Context, name string) (changes.Group, error) {
+	g, err := kadm.FirstE(load(ctx, o.Session, []string{name}))
+	if errors.Is(err, errNoGroup) && o.CanCreate() {
+		return changes.Group{ID: name}, nil
 	}
-	var selected kadm.TopicsSet
-	for _, selector := range selectors {
-		topic, ranges, found := strings.Cut(selector, ":")
-		if !found {
-			ranges = "all"
-		}
-		partitions, err := inventory.Select(ctx, o.Session, topic, ranges)
-		if err != nil {
-			return nil, err
-		}
-		selected.Add(topic, partitions...)
-	}
-	var moves []move
-	for _, t := range selected.Sorted() {
-		more, err := o.planTopic(ctx, g, t.Topic, t.Partitions)
-		if err != nil {
-			return nil, err
-		}
-		moves = append(moves, more...)
-	}
-	if len(moves) == 0 {
-		return nil, fmt.Errorf("group %q has no committed offsets to move; set some with --topic and --to", g.Name)
-	}
-	return moves, nil
-}
-
-// planTopic keeps every offset between the start and the end of its partition, as Kafka's own tool does.
-func (o *reset) planTopic(ctx context.Context, g *group, topic string, partitions []int32) ([]move, error) {
-	bounds, err := position.ListBounds(ctx, o.Admin, topic, partitions, false)
 	if err != nil {
-		return nil, err
+		return changes.Group{}, err
 	}
-	targets, err := o.to.Resolve(ctx, o.Admin, topic, bounds)
-	if err != nil {
-		return nil, err
-	}
-	var moves []move
-	for _, p := range partitions {
-		old, target, b := g.committed(topic, p), targets[p], bounds[p]
-		if !o.to.IsSet() {
-			if old == nil {
-				continue
-			}
-			target = *old + min(max(o.shift, b.Start-*old), b.End-*old)
-		}
-		if asked, ok := o.to.Offset(); ok && asked != target {
-			o.Warnf("offset %d is outside %s-%d; using %d", asked, topic, p, target)
-		}
-		moves = append(moves, move{topic, p, old, target, b.End - target})
-	}
-	return moves, nil
+	return g.status(), nil
 }
 
-func (o *reset) commit(ctx context.Context, g *group, moves []move) error {
-	var offsets kadm.Offsets
-	for _, m := range moves {
-		offsets.AddOffset(m.Topic, m.Partition, m.New, -1)
+// status returns what a change has to know about the group.
+func (g *group) status() changes.Group {
+	s := changes.Group{
+		ID: g.Name, Type: g.Type, Members: len(g.Members),
+		Offsets: map[string]map[int32]int64{}, Repartitions: map[string]bool{},
 	}
-	if g.Type == shareType {
-		return alterStartOffsets(ctx, o.Admin, g.Name, offsets)
+	if s.Members > 0 {
+		s.Example = fmt.Sprintf("client %q on %s", g.Members[0].ClientID, strings.TrimPrefix(g.Members[0].Host, "/"))
 	}
-	responses, err := o.Admin.CommitOffsets(ctx, g.Name, offsets)
-	if errors.Is(responses.Error(), kerr.UnknownMemberID) {
-		return hasMembers(g.Name)
-	}
-	errs := []error{err}
-	for _, r := range responses.Sorted() {
-		if r.Err != nil {
-			errs = append(errs, notReset(r.Offset, r.Err))
+	for _, topic := range g.Topics {
+		s.Offsets[topic] = map[int32]int64{}
+		for partition, commit := range g.commits[topic] {
+			s.Offsets[topic][partition] = commit.At
 		}
 	}
-	return errors.Join(errs...)
-}
-
-func notReset(o kadm.Offset, err error) error {
-	return fmt.Errorf("%s-%d was not reset: %w", o.Topic, o.Partition, err)
-}
-
-func hasMembers(group string) error {
-	return fmt.Errorf("group %q has members; stop its consumers first", group)
+	for _, sub := range g.Subtopologies {
+		s.Stateful = s.Stateful || len(sub.Changelogs) > 0
+		for _, topic := range sub.Repartitions {
+			s.Repartitions[topic] = true
+		}
+	}
+	return s
 }

@@ -3,11 +3,8 @@ package group
 import (
 	"cmp"
 	"context"
-	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func describeShare(ctx context.Context, client *kadm.Client, groups groupsByName) {
@@ -51,28 +48,4 @@ func fetchStartOffsets(ctx context.Context, client *kadm.Client, groups groupsBy
 			g.commits.Add(kadm.OffsetResponse{Offset: offset, Err: o.Err})
 		})
 	}
-}
-
-func alterStartOffsets(ctx context.Context, client *kadm.Client, group string, offsets kadm.Offsets) error {
-	responses, err := client.AlterShareGroupOffsets(ctx, group, offsets)
-	// Kafka fails the request while it creates or loads __share_group_state, and the client does not retry.
-	for isCoordinatorMissing(cmp.Or(err, responses.Error())) && ctx.Err() == nil {
-		<-time.After(100 * time.Millisecond)
-		responses, err = client.AlterShareGroupOffsets(ctx, group, offsets)
-	}
-	if errors.Is(err, kerr.NonEmptyGroup) {
-		return hasMembers(group)
-	}
-	errs := []error{err}
-	for _, o := range offsets.Sorted() {
-		if err, _ := responses.Lookup(o.Topic, o.Partition); err != nil {
-			errs = append(errs, notReset(o, err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func isCoordinatorMissing(err error) bool {
-	return errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.NotCoordinator) ||
-		errors.Is(err, kerr.CoordinatorNotAvailable)
 }

@@ -147,19 +147,3 @@ func (g *group) showTopology(page *terminal.Page) {
 	}
 	page.Linef("")
 }
-
-func (g *group) hasState() bool {
-	return slices.ContainsFunc(g.Subtopologies, func(s subtopology) bool { return len(s.Changelogs) > 0 })
-}
-
-// withoutRepartitionTopics leaves out the topics that the application fills from its sources. Moving back in both
-// would process records twice more, and moving forward would lose those that are half processed.
-func (g *group) withoutRepartitionTopics(topics []string) []string {
-	internal := map[string]bool{}
-	for _, s := range g.Subtopologies {
-		for _, name := range s.Repartitions {
-			internal[name] = true
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return internal[name] })
-}

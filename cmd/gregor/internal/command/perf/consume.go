@@ -14,10 +14,11 @@ import (
 	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 )
 
 func consumeCommand(o *options) *cobra.Command {
-	selection := consume.Selection{To: position.End()}
+	selection := consume.Selection{To: changes.End()}
 	c := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Read a topic to its end and report throughput",
@@ -36,7 +37,7 @@ func consumeCommand(o *options) *cobra.Command {
 			return o.measureReading(ctx, selection)
 		},
 	}
-	selection.From.AddFlag(c, "from", "o", "where to begin, as for consume (default start)")
+	position.AddFlag(c, &selection.From, "from", "o", "where to begin, as for consume (default start)")
 	c.Flags().Int64VarP(&selection.Count, "count", "c", 0, "stop after this many records")
 	return c
 }

@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/fetch"
-	"gregor/cmd/gregor/internal/client/position"
+	changes "gregor/internal/admin"
+	"gregor/internal/placement"
 )
 
 // originalBytes is the size of a fetch for one job. The jobs after it are often needed next.
@@ -81,6 +83,13 @@ func (o *originals) fetch(ctx context.Context, partition int32, offset int64) er
 // endsBefore reports whether a partition is known to end before offset. The high watermark in a fetch does not tell,
 // because that of a new leader can be too low.
 func (o *originals) endsBefore(ctx context.Context, partition int32, offset int64) bool {
-	bounds, err := position.ListBounds(ctx, kadm.NewClient(o.client), o.topic.Topic, []int32{partition}, false)
-	return err == nil && bounds[partition].End <= offset
+	end, err := endOffset(ctx, o.client, placement.ID{Topic: o.topic.Topic, Partition: partition}, false)
+	return err == nil && end <= offset
+}
+
+// endOffset returns the high watermark of a partition, or with committed its last stable offset.
+func endOffset(ctx context.Context, client *kgo.Client, id placement.ID, committed bool) (int64, error) {
+	partitions := []changes.Partition{{ID: id, Leader: -1}}
+	err := changes.ReadBounds(ctx, admin.Transport{Client: client}, partitions, committed)
+	return partitions[0].End, err
 }

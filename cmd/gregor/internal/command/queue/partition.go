@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/command/consume"
+	changes "gregor/internal/admin"
 )
 
 // These limit a transaction, and with it the memory and the time for which the workers wait for it.
@@ -47,7 +47,7 @@ func (r *replay) replayPartition(ctx context.Context, index int32, stored map[st
 	if p.next.Next < bounds.End {
 		selection := consume.Selection{
 			Topics: []string{r.letters.Topic}, Partitions: []string{strconv.Itoa(int(index))},
-			From: position.At(p.next.Began), To: position.At(bounds.End),
+			From: changes.AtOffset(p.next.Began), To: changes.AtOffset(bounds.End),
 		}
 		if err := r.read(ctx, selection, func(records []*kgo.Record) error { return p.handle(ctx, records) }); err != nil {
 			return err

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/command/consume"
+	changes "gregor/internal/admin"
+	"gregor/internal/placement"
 )
 
 func progressTopic(deadLetterTopic string) string { return deadLetterTopic + ".replayed" }
@@ -62,10 +63,10 @@ func (r *replay) ensureProgressTopic(ctx context.Context) error {
 func (r *replay) awaitProgress(ctx context.Context) error {
 	topic := progressTopic(r.letters.Topic)
 	for {
-		written, writtenErr := position.ListBounds(ctx, r.Admin, topic, []int32{0}, false)
-		stable, stableErr := position.ListBounds(ctx, r.Admin, topic, []int32{0}, true)
+		written, writtenErr := endOffset(ctx, r.Client, placement.ID{Topic: topic}, false)
+		stable, stableErr := endOffset(ctx, r.Client, placement.ID{Topic: topic}, true)
 		err := cmp.Or(writtenErr, stableErr)
-		if err == nil && stable[0].End >= written[0].End {
+		if err == nil && stable >= written {
 			return nil
 		}
 		select {
@@ -91,7 +92,7 @@ func (r *replay) checkProgressTopic(ctx context.Context, topic string) error {
 // readProgress returns the stored progress by its key.
 func (r *replay) readProgress(ctx context.Context) (map[string]progress, error) {
 	stored := map[string]progress{}
-	selection := consume.Selection{Topics: []string{progressTopic(r.letters.Topic)}, To: position.End()}
+	selection := consume.Selection{Topics: []string{progressTopic(r.letters.Topic)}, To: changes.End()}
 	err := r.read(ctx, selection, func(records []*kgo.Record) error {
 		for _, record := range records {
 			var p progress

@@ -3,8 +3,6 @@ package queue
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,16 +12,17 @@ import (
 	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 )
 
 type replay struct {
 	queue
-	from                                 position.Position
+	from                                 changes.Position
 	dryRun, skipMissing, allowDuplicates bool
 
 	letters   kadm.TopicDetail
-	bounds    map[int32]position.Bounds // of the dead-letter topic when the replay began
-	starts    map[int32]int64           // where --from is
+	bounds    []changes.Partition // of the dead-letter topic when the replay began
+	starts    []int64             // where --from is
 	originals originals
 	writer    *writer // nil in a dry run
 	outcome   outcome
@@ -57,7 +56,7 @@ to run again, also after it was interrupted.`,
 		RunE:              s.Run(r.run),
 	}
 	r.addFlags(c)
-	r.from.AddFlag(c, "from", "", "pass over the dead letters before this position for good")
+	position.AddFlag(c, &r.from, "from", "", "pass over the dead letters before this position for good")
 	f := c.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "count the dead letters, and change nothing")
 	f.BoolVar(&r.skipMissing, "skip-missing", false, "pass over dead letters that are no copies, and whose job is gone")
@@ -89,7 +88,7 @@ func (r *replay) run(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, partition := range slices.Sorted(maps.Keys(r.bounds)) {
+	for partition := range int32(len(r.bounds)) {
 		if err := r.replayPartition(ctx, partition, stored); err != nil {
 			// The cause is not wrapped, because the session would replace the whole message of a timeout.
 			return fmt.Errorf("%v (%s replayed; run the command again for the rest)",
@@ -122,10 +121,13 @@ func (r *replay) findTopics(ctx context.Context, topic string) (err error) {
 	if r.letters, err = connect.Topic(ctx, r.Admin, name); err != nil {
 		return err
 	}
-	if r.bounds, err = position.ListBounds(ctx, r.Admin, name, r.letters.Partitions.Numbers(), true); err != nil {
+	if r.bounds, err = r.Select(ctx, changes.Selection{name: nil}); err != nil {
 		return err
 	}
-	r.starts, err = r.from.Resolve(ctx, r.Admin, name, r.bounds)
+	if err := changes.ReadBounds(ctx, r.Transport(), r.bounds, true); err != nil {
+		return err
+	}
+	r.starts, err = r.from.Resolve(ctx, r.Transport(), r.bounds)
 	return err
 }
 

@@ -140,8 +140,8 @@ func (r *replay) releaseReplayed(ctx context.Context) {
 		return
 	}
 	var offsets kadm.Offsets
-	for partition, bounds := range r.bounds {
-		offsets.AddOffset(r.letters.Topic, partition, bounds.End, -1)
+	for _, p := range r.bounds {
+		offsets.AddOffset(p.Topic, p.Partition, p.End, -1)
 	}
 	if err := r.Admin.CommitAllOffsets(ctx, r.replayGroup(), offsets); err != nil {
 		r.Warnf("the replayed dead letters may not expire until a replay can commit the offsets of group %q: %v",

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/quota"
+	changes "gregor/internal/admin"
 )
 
 // entityTypes are Kafka's names, which are also those of the flags.
@@ -40,6 +40,9 @@ func (s *selection) entity() (entity kadm.ClientQuotaEntity, err error) {
 	if s.flags.Changed("default") && len(s.defaults) == 0 {
 		return nil, errors.New("--default is empty; give user, client-id or ip")
 	}
+	if err := changes.CheckNotPrincipal(s.flags.Lookup("user").Value.String()); err != nil {
+		return nil, err
+	}
 	for _, kind := range s.defaults {
 		if !slices.Contains(entityTypes(), kind) {
 			return nil, fmt.Errorf("--default %q: must be user, client-id or ip", kind)
@@ -52,8 +55,6 @@ func (s *selection) entity() (entity kadm.ClientQuotaEntity, err error) {
 			return nil, fmt.Errorf("--%s and --default %[1]s exclude each other; give one", kind)
 		case named && (name == "" || name == quota.Default):
 			return nil, fmt.Errorf("--%s %q: give a name, or --default %[1]s for the default", kind, name)
-		case kind == "user" && strings.HasPrefix(name, "User:"):
-			return nil, fmt.Errorf("%q is a principal; a quota takes the name alone: %s", name, name[len("User:"):])
 		case named:
 			entity = append(entity, kadm.ClientQuotaEntityComponent{Type: kind, Name: &name})
 		case isDefault:

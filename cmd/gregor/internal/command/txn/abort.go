@@ -5,21 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"math"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/txnabort"
+	changes "gregor/internal/admin"
 )
-
-// abortPollInterval is the pause while the coordinator writes the abort markers.
-const abortPollInterval = 50 * time.Millisecond
 
 func abortCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
@@ -52,7 +46,12 @@ start offset that txn list --hanging shows.`,
 }
 
 func abortOpen(ctx context.Context, s *admin.Session, id string) error {
-	shown, err := describeOngoing(ctx, s.Admin, id)
+	shown, err := describeOne(ctx, s.Admin, id)
+	if err != nil {
+		return err
+	}
+	t := abortable(shown)
+	warnings, err := t.CheckAbort()
 	if err != nil {
 		return err
 	}
@@ -60,22 +59,30 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 	return s.Execute(ctx, admin.Change{
 		Plan:     plan,
 		Show:     table(plan),
+		Warnings: warnings,
 		Question: "Abort this transaction and fence its producer?",
 		Apply: func(ctx context.Context) error {
-			current, err := describeOngoing(ctx, s.Admin, id)
+			// Apache Kafka does not check this itself.
+			current, err := describeOne(ctx, s.Admin, id)
 			if err != nil {
+				return err
+			}
+			if _, err := abortable(current).CheckAbort(); err != nil {
 				return err
 			}
 			if current.StartTimestamp != shown.StartTimestamp {
 				return fmt.Errorf("%q has meanwhile begun another transaction; nothing was aborted", id)
 			}
-			return fence(ctx, s.Client, id, shown.StartTimestamp)
+			if fenced, err := t.Abort(ctx, s.Transport(), s.Connection.Timeout); fenced || err != nil {
+				return err
+			}
+			return t.Fence(ctx, s.Transport(), s.Connection.Timeout)
 		},
 		Done: fmt.Sprintf("Aborted the transaction of %q.", id),
 	})
 }
 
-func describeOngoing(ctx context.Context, client *kadm.Client, id string) (kadm.DescribedTransaction, error) {
+func describeOne(ctx context.Context, client *kadm.Client, id string) (kadm.DescribedTransaction, error) {
 	// Listing first avoids a search for the coordinator, which would create the transaction log on a new cluster.
 	listed, err := listInStates(ctx, client, nil)
 	if _, ok := listed[id]; !ok {
@@ -86,33 +93,12 @@ func describeOngoing(ctx context.Context, client *kadm.Client, id string) (kadm.
 	if err = cmp.Or(err, d.Err); err != nil {
 		return d, fmt.Errorf("transactional ID %q: %w", id, err)
 	}
-	if d.State != ongoing {
-		return d, fmt.Errorf("%q has no transaction that can be aborted: its state is %s", id, d.State)
-	}
 	return d, nil
 }
 
-// fence initializes the transactional ID as a new producer would, which makes the coordinator abort in all partitions.
-// gregor first aborts the transaction that began at started, and refuses if that one has ended.
-func fence(ctx context.Context, client *kgo.Client, id string, started int64) error {
-	req := txnabort.Request(id, started)
-	for {
-		resp, err := req.RequestWith(ctx, client)
-		switch {
-		case err != nil:
-			return err
-		case resp.ErrorCode == kerr.InvalidTxnState.Code:
-			return fmt.Errorf("the transaction of %q has meanwhile ended; nothing was aborted", id)
-		case resp.ErrorCode == 0 && resp.ProducerID < 0:
-			req.UnknownTags = kmsg.Tags{}
-			continue
-		case resp.ErrorCode != kerr.ConcurrentTransactions.Code:
-			return kerr.ErrorForCode(resp.ErrorCode)
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(abortPollInterval):
-		}
+func abortable(d kadm.DescribedTransaction) changes.Transaction {
+	return changes.Transaction{
+		ID: d.TxnID, State: d.State, Started: d.StartTimestamp, Coordinator: d.Coordinator,
+		TwoPhase: d.TimeoutMillis == math.MaxInt32, // as KIP-939 marks them
 	}
 }

@@ -1,17 +1,17 @@
 package txn
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
+	"gregor/internal/placement"
+	"gregor/internal/txnabort"
 )
 
 // location identifies a transaction within a partition.
@@ -28,7 +28,7 @@ type openInLog struct {
 	ProducerEpoch int16             `json:"producer_epoch"`
 	Idle          *terminal.Seconds `json:"idle_seconds"`
 
-	coordinatorEpoch int32
+	described kadm.DescribedProducer
 }
 
 func hangingTable(transactions []openInLog) func(*terminal.Page) {
@@ -81,9 +81,7 @@ func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSe
 		for _, p := range partition.ActiveProducers.Sorted() {
 			if p.CurrentTxnStartOffset >= 0 {
 				at := location{p.Topic, p.Partition, p.CurrentTxnStartOffset}
-				open = append(open, openInLog{
-					at, p.ProducerID, p.ProducerEpoch, terminal.Age(p.LastTimestamp), p.CoordinatorEpoch,
-				})
+				open = append(open, openInLog{at, p.ProducerID, p.ProducerEpoch, terminal.Age(p.LastTimestamp), p})
 			}
 		}
 	}
@@ -106,7 +104,7 @@ func hangingAt(ctx context.Context, client *kadm.Client, at location) (openInLog
 }
 
 func abortHanging(ctx context.Context, s *admin.Session, at location) error {
-	if _, err := inventory.Select(ctx, s, at.Topic, strconv.Itoa(int(at.Partition))); err != nil {
+	if _, err := s.Select(ctx, changes.Selection{at.Topic: {fmt.Sprint(at.Partition)}}); err != nil {
 		return err
 	}
 	shown, err := hangingAt(ctx, s.Admin, at)
@@ -123,12 +121,11 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 			if err != nil {
 				return err
 			}
-			responses, err := s.Admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
-				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(t.coordinatorEpoch, 0),
-				Topics: kadm.TopicsSet{at.Topic: {at.Partition: {}}},
-			})
-			response, err := kadm.FirstE(responses.SortedPartitions(), err)
-			return cmp.Or(err, response.Err)
+			return changes.HangingTransaction{
+				ID: placement.ID{Topic: at.Topic, Partition: at.Partition}, Leader: t.described.Leader,
+				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: t.described.CoordinatorEpoch,
+				Hanging: txnabort.Hanging{StartOffset: at.StartOffset, LastSequence: shown.described.LastSequence},
+			}.Abort(ctx, s.Transport())
 		},
 		Done: "Aborted the hanging transaction.",
 	})

@@ -8,16 +8,18 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/password"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
 // Offline are the flags that name a broker's own settings.
@@ -58,7 +60,9 @@ login. A broker without ZooKeeper must be stopped for that.`,
 
 // run returns a RunE function that calls do with the store that the flags name.
 func (s session) run(do func(context.Context, store, []string) error) func(*cobra.Command, []string) error {
-	online := s.Run(func(ctx context.Context, args []string) error { return do(ctx, cluster{s.Admin}, args) })
+	online := question.Run(s.Session, func(ctx context.Context, args []string) error {
+		return do(ctx, cluster{s.Admin}, args)
+	})
 	return func(c *cobra.Command, args []string) error {
 		if !s.offline.Given() {
 			return online(c, args)
@@ -128,14 +132,8 @@ standard input. If the broker has an authorizer, grant access with gregor acl ad
 }
 
 func newAccount(name string, wanted []string) (account, error) {
-	if bare, ok := strings.CutPrefix(name, "User:"); ok {
-		return account{}, fmt.Errorf("%q is a principal; give the name that the client logs in with: %s", name, bare)
-	}
-	if strings.ContainsFunc(name, unicode.IsControl) || strings.TrimSpace(name) != name {
-		return account{}, fmt.Errorf("the name %q has a control character or a space around it; remove that", name)
-	}
-	if name == "ANONYMOUS" || name == "*" {
-		return account{}, fmt.Errorf("the name %s has a meaning of its own in ACLs; choose another", name)
+	if err := changes.CheckUserName(name); err != nil {
+		return account{}, err
 	}
 	wanted = admin.Unique(strings.Split(strings.ToUpper(strings.Join(wanted, ",")), ","))
 	for _, m := range wanted {
@@ -244,13 +242,15 @@ do their open connections until they have to log in again.`,
 			return fmt.Errorf("the user %s does not exist%s", names[i],
 				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor user list shows the users"))
 		}
-		toDelete := accounts(existing, slices.DeleteFunc(names, missing))
+		names = slices.DeleteFunc(names, missing)
+		toDelete := accounts(existing, names)
 		if len(toDelete) == 0 {
 			return s.Execute(ctx, admin.NothingToChange())
 		}
 		count := terminal.Count(len(toDelete), "user")
 		return s.Execute(ctx, admin.Change{
 			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
+			Warnings: question.PreviewAccess(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}).Warnings,
 			Apply: func(ctx context.Context) error {
 				for _, a := range toDelete {
 					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {

@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	changes "gregor/internal/admin"
+)
+
+// Transport sends the requests of gregor/internal/admin with a Kafka client.
+type Transport struct {
+	Client  *kgo.Client
+	Timeout time.Duration // of each request; 0 for none
+}
+
+// Transport returns the Transport with the session's client and --timeout.
+func (s *Session) Transport() Transport { return Transport{s.Client, s.Connection.Timeout} }
+
+// Request lets the client find the broker where it can, so that it follows a change of leader or coordinator.
+func (t Transport) Request(ctx context.Context, to changes.Target, req kmsg.Request) (kmsg.Response, error) {
+	if t.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, t.Timeout)
+		defer cancel()
+		// The broker must give up first, because only its response names the partitions that failed.
+		if limited, ok := req.(kmsg.SetTimeoutRequest); ok {
+			limited.SetTimeout(int32(min(t.Timeout.Milliseconds()*3/4, math.MaxInt32)))
+		}
+	}
+	var receiver kmsg.Requestor = t.Client
+	if to.Role == changes.ExactBroker {
+		receiver = t.Client.Broker(int(to.Broker))
+	}
+	resp, err := receiver.Request(ctx, req)
+	if IsUnsupported(err) {
+		err = fmt.Errorf("the broker does not support %s; this command needs a newer Kafka", kmsg.NameForKey(req.Key()))
+	}
+	return resp, err
+}
+
+// Select returns the partitions of a selection. The error for a topic that does not exist suggests a similar name.
+func (s *Session) Select(ctx context.Context, selection changes.Selection) ([]changes.Partition, error) {
+	partitions, err := changes.Select(ctx, s.Transport(), selection)
+	if unknown, ok := errors.AsType[changes.UnknownTopicError](err); ok {
+		_, explained := connect.Topic(ctx, s.Admin, unknown.Topic)
+		return nil, cmp.Or(explained, err)
+	}
+	return partitions, err
+}

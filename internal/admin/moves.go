@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/placement"
+)
+
+// ChangesPerRequest keeps each request short: a controller writes to its metadata for each partition or topic in it.
+const ChangesPerRequest = 200
+
+// MovesInProgress asks the controller for its moves, and returns them sorted by name.
+func MovesInProgress(ctx context.Context, c Cluster) ([]placement.Move, error) {
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	resp, err := request[*kmsg.ListPartitionReassignmentsResponse](ctx, c, Target{Role: Controller}, req)
+	if err != nil {
+		return nil, err
+	}
+	return placement.InProgress(resp), responseError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// CheckMoves refuses moves that could not finish, which takes a leader to copy from and every new replica in the ISR.
+// It also refuses to go below min.insync.replicas: Kafka before 3.7 would then reject every write with acks=all, and
+// later brokers would promise less than the setting.
+func CheckMoves(
+	ctx context.Context, c Cluster, moves []placement.Move, partitions map[placement.ID]Partition, running []int32,
+) error {
+	isDown := func(id int32) bool { return !slices.Contains(running, id) }
+	lowered := make(map[string]int)
+	for _, m := range moves {
+		if p := partitions[m.ID]; isDown(p.Leader) {
+			return errorf(kerr.LeaderNotAvailable, "%v has no leader to copy from; start a broker of its ISR %v, "+
+				"or see gregor cluster elect --help", m.ID, p.ISR)
+		}
+		if i := slices.IndexFunc(m.To, isDown); i >= 0 {
+			return errorf(kerr.InvalidReplicaAssignment, "the move of %v could not finish: broker %d is not running; "+
+				"start it, or move the replicas to the running brokers %v", m.ID, m.To[i], running)
+		}
+		if len(m.To) < len(m.From) {
+			lowered[m.Topic] = len(m.To) // the same for all partitions
+		}
+	}
+	topics := slices.Sorted(maps.Keys(lowered))
+	settings, err := ReadReplication(ctx, c, Target{}, topics)
+	for _, topic := range topics {
+		if n, least := lowered[topic], settings[topic].MinISR; least > n {
+			return errorf(kerr.InvalidReplicationFactor, "topic %q has %s=%d, which is more than %s; lower it first: "+
+				"gregor config set %[2]s=%[5]d --topic %[1]s", topic, MinISRKey, least, english.Plural(n, "replica", ""), n)
+		}
+	}
+	return err
+}
+
+// Usage is what the brokers say of their disks.
+type Usage struct {
+	Sizes placement.Sizes
+	Disks map[int32]placement.Disk
+	// Failures are those of the brokers that did not respond. A plan can do without their sizes.
+	Failures []error
+}
+
+// Measure asks brokers for the sizes of the moving partitions, or of all if there are no moves.
+func Measure(ctx context.Context, c Cluster, brokers []int32, moves []placement.Move) Usage {
+	var topics []kmsg.DescribeLogDirsRequestTopic
+	for topic, ofTopic := range groupBy(moves, topicOfMove) {
+		t := kmsg.DescribeLogDirsRequestTopic{Topic: topic}
+		for _, m := range ofTopic {
+			t.Partitions = append(t.Partitions, m.Partition)
+		}
+		topics = append(topics, t)
+	}
+	requests := make(map[int32]kmsg.Request)
+	for _, id := range brokers {
+		requests[id] = &kmsg.DescribeLogDirsRequest{Topics: topics}
+	}
+	u := Usage{Sizes: placement.Sizes{}, Disks: map[int32]placement.Disk{}}
+	for _, r := range requestEach[*kmsg.DescribeLogDirsResponse](ctx, c, ExactBroker, requests) {
+		if r.err != nil {
+			u.Failures = append(u.Failures, r.err)
+		} else if r.resp.ErrorCode == 0 { // many users lack the right on the cluster
+			u.Sizes[r.broker], u.Disks[r.broker] = placement.Usage(r.resp)
+		}
+	}
+	return u
+}
+
+func topicOfMove(m placement.Move) string { return m.Topic }
+
+// Warnings names the disks that the moves would fill, and the loss of redundancy.
+func (u Usage) Warnings(moves []placement.Move) []string {
+	incoming, fewer := make(map[int32]int64), 0
+	for _, m := range moves {
+		for _, id := range m.Added() {
+			incoming[id] += u.Sizes.Largest(m.ID, m.From)
+		}
+		if len(m.To) < len(m.From) {
+			fewer++
+		}
+	}
+	warnings := []string{}
+	for _, id := range slices.Sorted(maps.Keys(incoming)) {
+		if disk := u.Disks[id]; !disk.Takes(incoming[id]) {
+			warnings = append(warnings, fmt.Sprintf("Broker %d gets %s, and has only %s free.",
+				id, humanize.IBytes(uint64(incoming[id])), humanize.IBytes(uint64(disk.Free))))
+		}
+	}
+	if fewer > 0 {
+		warnings = append(warnings, english.Plural(fewer, "partition", "")+" will have fewer replicas than now.")
+	}
+	return warnings
+}
+
+// StartMoves submits moves and does not wait for them. It returns how many the controller has accepted.
+func StartMoves(ctx context.Context, c Cluster, moves []placement.Move) (started int, err error) {
+	return reassign(ctx, c, moves, func(m placement.Move) []int32 { return m.To })
+}
+
+// CancelMoves returns partitions to the replicas that they had before their moves. A move that has just finished is no
+// error, and is not counted.
+func CancelMoves(ctx context.Context, c Cluster, moves []placement.Move) (cancelled int, err error) {
+	return reassign(ctx, c, moves, func(placement.Move) []int32 { return nil })
+}
+
+func reassign(
+	ctx context.Context, c Cluster, moves []placement.Move, replicas func(placement.Move) []int32,
+) (accepted int, err error) {
+	for chunk := range slices.Chunk(moves, ChangesPerRequest) {
+		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		for topic, ofTopic := range groupBy(chunk, topicOfMove) {
+			t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+			for _, m := range ofTopic {
+				t.Partitions = append(t.Partitions,
+					kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: replicas(m)})
+			}
+			req.Topics = append(req.Topics, t)
+		}
+		resp, err := request[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, Target{Role: Controller}, req)
+		if err != nil {
+			return accepted, err
+		}
+		err = responseError(resp.ErrorCode, resp.ErrorMessage)
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 {
+					accepted++
+				} else if err == nil && p.ErrorCode != kerr.NoReassignmentInProgress.Code {
+					err = fmt.Errorf("partition %s-%d: %w", t.Topic, p.Partition, responseError(p.ErrorCode, p.ErrorMessage))
+				}
+			}
+		}
+		if err != nil {
+			return accepted, err
+		}
+	}
+	return accepted, nil
+}
