@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/setting"
@@ -89,7 +90,9 @@ func (s *site) config(dir string, more ...string) restore.Config {
 func (s *site) restore(more ...string) *brokertest.Broker {
 	s.Helper()
 	dir := s.TempDir()
-	s.must(restore.Run(s.Context(), s.config(dir, more...)))
+	c := s.config(dir, more...)
+	tools := broker.MetadataTools{Layers: []config.Layer{c.Settings.Static()}}
+	s.must(tools.Restore(s.Context(), c.Options, c.Out, c.Confirm))
 	return s.start(dir, more...)
 }
 
