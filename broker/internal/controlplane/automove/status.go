@@ -86,7 +86,9 @@ func (r *run) publish(v *view) {
 	}
 	for _, m := range r.state.Moves {
 		pr := r.progressOf(v, m.ID)
-		s.Moves = append(s.Moves, MoveStatus{Move: m.Move, Kind: m.Kind, Reason: m.Reason, Copied: pr.copied, Total: pr.total})
+		s.Moves = append(s.Moves, MoveStatus{
+			Move: m.Move, Kind: m.Kind, Reason: m.Reason, Copied: pr.copied, Total: pr.total,
+		})
 	}
 	r.report.Store(&report{r.controller, v.now, s, r.problems(v)})
 }

@@ -42,24 +42,25 @@ func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) erro
 // checkTiering checks the next configuration of a topic against its stored keys, which may be ahead of the catalog.
 func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string]string, next *config.Topic) error {
 	before, err := replica.EffectiveConfig(a.settings(), stored)
+	wasTiered, isTiered := setting.RemoteStorageEnable.Of(&before), setting.RemoteStorageEnable.Of(next)
 	switch {
 	case err != nil:
 		return err
-	case setting.RemoteStorageEnable.Of(&before) && !setting.RemoteStorageEnable.Of(next) && !setting.RemoteDeleteOnDisable.Of(next):
+	case wasTiered && !isTiered && !setting.RemoteDeleteOnDisable.Of(next):
 		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
-	case !setting.RemoteStorageEnable.Of(next):
+	case !isTiered:
 		return nil
-	case !setting.RemoteStorageEnable.Of(&before) && !setting.Tiering.Of(a.settings()):
+	case !wasTiered && !setting.Tiering.Of(a.settings()):
 		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
 	}
 	if why := whyNotTiered(name, next); why != "" {
 		return invalidTiering("topic %s cannot have remote.storage.enable=true, because %s", name, why)
 	}
-	if err := checkLocalRetention(next); err != nil || setting.RemoteStorageEnable.Of(&before) {
+	if err := checkLocalRetention(next); err != nil || wasTiered {
 		return err
 	}
 	return a.checkClusterTiers(ctx, name)

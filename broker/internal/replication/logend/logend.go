@@ -115,7 +115,8 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 			continue
 		}
 		routes[i].Handle = func(ctx context.Context, req api.Request) wire.Reply {
-			if r := req.Body.(*kmsg.ListOffsetsRequest); r.ReplicaID == debuggerID && len(protocol.Tagged(&r.UnknownTags, protocol.LogEndTag)) > 0 {
+			r := req.Body.(*kmsg.ListOffsetsRequest)
+			if r.ReplicaID == debuggerID && len(protocol.Tagged(&r.UnknownTags, protocol.LogEndTag)) > 0 {
 				return wire.Reply{Body: wire.Message(respond(catalog, req, r))}
 			}
 			return route.Handle(ctx, req)

@@ -178,7 +178,8 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		// One record can stop a consumer in all its partitions. The oldest is the most likely one, so age is the weight.
 		o := found(Stuck, age, "its offset in %s has stayed at %d for %s, and the next record is %s old",
 			name, *p.Offset, prose.Duration(still), prose.Duration(age))
-		o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: max(*p.Offset, *p.Start)} // retention may have deleted the record
+		// Retention may have deleted the record.
+		o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: max(*p.Offset, *p.Start)}
 		return o
 	case age-still >= slowAfter: // the time since the commit says nothing, because the consumer has read on
 		return found(Slow, age, "its next record in %s is %s old", name, prose.Duration(age))

@@ -73,7 +73,8 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 	out.Gaps = Gaps{Unavailable: []Unavailable{}, Silent: silent}
 	for _, p := range out.partitions {
 		if k := kerr.TypedErrorForCode(p.Code); k != nil {
-			out.Unavailable = append(out.Unavailable, Unavailable{Partition: p.Partition, Error: k.Message, Detail: p.Message})
+			out.Unavailable = append(out.Unavailable,
+				Unavailable{Partition: p.Partition, Error: k.Message, Detail: p.Message})
 		}
 	}
 	return out, nil

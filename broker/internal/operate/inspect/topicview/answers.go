@@ -51,9 +51,10 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, tieringQuestion, func(ctx context.Context, req api.Request, q Query) (*Tiering, error) {
 		return GetTiering(ctx, registry.Caller(req), q.Name)
 	})
-	relay.AnswerWaiting(registry, protocol.ExplainTopic, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
-		return Explain(ctx, registry.Caller(req), q)
-	})
+	relay.AnswerWaiting(registry, protocol.ExplainTopic,
+		func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+			return Explain(ctx, registry.Caller(req), q)
+		})
 }
 
 // find returns a topic on which the sender has a right.
