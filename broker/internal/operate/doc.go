@@ -12,6 +12,7 @@
 //	inspect/schemaview    subjects of the schema registry, and the schemas of records
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
+//	inspect/backlog       queues, and unread records that retention deletes
 //	inspect/txnview       transactions
 //	inspect/configview    settings of topics, groups and brokers
 //	inspect/moveview      moves of replicas
