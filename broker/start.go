@@ -108,6 +108,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.onStop(b.replicas.RetryFailures(b.jobs, membership.LogFailureReporter(b.store.Events)))
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
 	b.onStop(s.storage.files.Start())
+	b.onStop(s.inspection.problems.Start(b.jobs))
 	b.attachMonitor(s)
 	b.server.Serve()
 	b.http.Serve()

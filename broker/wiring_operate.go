@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/inspect"
 	"gregor/broker/internal/operate/inspect/backlog"
+	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/tiered/status"
@@ -19,6 +20,7 @@ import (
 type inspectionParts struct {
 	questions     *relay.Registry
 	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
+	problems      *brokerview.Reporter
 	tiered        *status.Reporter
 	backlog       *backlog.Watcher
 	searchedBytes atomic.Int64 // read by searches for records
@@ -61,7 +63,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
 	b.checks.Add(s.inspection.tiered.Problems)
 	s.inspection.backlog = b.watchBacklog(s, questions)
-	recorder := inspect.Register(questions, inspect.Parts{
+	recorder, reporter := inspect.Register(questions, inspect.Parts{
 		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),
 		Version:       b.version,
@@ -109,8 +111,9 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	if b.monitor != nil {
 		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
 	}
+	s.inspection.problems = reporter
 	s.inspection.questions = questions
-	testhook.Visit(ctx, &questions, &recorder, &s.inspection.backlog)
+	testhook.Visit(ctx, &questions, &recorder, &reporter, &s.inspection.backlog)
 	return nil
 }
 
@@ -199,7 +202,8 @@ func (b *Broker) metricSources(s *services) monitoring.Sources {
 		ACLs:          s.acls.Len,
 		Denials:       b.audit.DenialCounts,
 		Clocks:        b.clock.Offsets,
-		Problems:      b.checks.Problems,
+		Checks:        b.checks.Problems,
+		Problems:      s.inspection.problems.Problems,
 		Replicas:      s.inspection.replicas,
 		Liveness:      s.replication.heartbeats,
 		Groups:        groups.ForEach,

@@ -3,24 +3,34 @@ package problem
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 )
+
+// Scope is the parameter of the questions that a broker answers with a List.
+type Scope struct {
+	// Local leaves the other brokers out.
+	Local bool `json:"local"`
+	// All says that the asker understands kinds that it does not know. Older releases do not send it.
+	All bool `json:"all"`
+}
 
 // encoded is the JSON form of a Problem. It has the whole kind, so that the reader need not know it. Older releases
 // send and read only kind, fails and text.
 type encoded struct {
 	Kind
-	Fails   bool    `json:"fails"`
-	Text    string  `json:"text"`
-	Subject Subject `json:"subject,omitzero"`
-	Cause   string  `json:"cause,omitempty"`
-	Detail  string  `json:"detail,omitempty"`
-	Fix     string  `json:"fix,omitempty"`
-	Command string  `json:"command,omitempty"`
+	Fails    bool    `json:"fails"`
+	Text     string  `json:"text"`
+	Subject  Subject `json:"subject,omitzero"`
+	Cause    string  `json:"cause,omitempty"`
+	Detail   string  `json:"detail,omitempty"`
+	Fix      string  `json:"fix,omitempty"`
+	Command  string  `json:"command,omitempty"`
+	Imminent bool    `json:"imminent,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (p Problem) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encoded{p.Kind, p.Fails, p.String(), p.Subject, p.Cause, p.Detail, p.Fix, p.Command})
+	return json.Marshal(encoded{p.Kind, p.Fails, p.String(), p.Subject, p.Cause, p.Detail, p.Fix, p.Command, p.Imminent})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -32,7 +42,7 @@ func (p *Problem) UnmarshalJSON(data []byte) error {
 	if e.Impact == "" {
 		e.Kind = olderKind(e.Name)
 	}
-	*p = Problem{e.Kind, e.Subject, cmp.Or(e.Cause, e.Text), e.Detail, e.Fix, e.Command, e.Fails}
+	*p = Problem{e.Kind, e.Subject, cmp.Or(e.Cause, e.Text), e.Detail, e.Fix, e.Command, e.Fails, e.Imminent}
 	return nil
 }
 
@@ -46,6 +56,10 @@ var olderKinds = []Kind{
 	RemoteCopyLate, RemoteObjectDamaged, RemoteBackup, MirrorFailed, MirrorSource, MirrorBroker, MirrorLeftBehind,
 	DeadLettersWaiting,
 }
+
+// KnownToOlder reports whether older releases have the kind of p. Their gregor health --strict fails for any problem that
+// it is told of.
+func (p Problem) KnownToOlder() bool { return slices.Contains(olderKinds, p.Kind) }
 
 func olderKind(name string) Kind {
 	for _, k := range olderKinds {

@@ -2,6 +2,15 @@ package problem
 
 // Nodes and the network.
 var (
+	NoQuorumLeader    = Kind{Name: "no_quorum_leader", Impact: ClientsFail, Page: "operations/cluster-recovery.md"}
+	VoterAway         = Kind{Name: "voter_away", Impact: AtRisk, Page: "operations/cluster-operations.md", Strict: true}
+	NoController      = Kind{Name: "no_controller", Impact: ClientsFail, Page: "operations/clusters.md"}
+	SilentBroker      = Kind{Name: "silent_broker", Impact: AtRisk, Page: "operations/network-faults.md"}
+	OfflinePartitions = Kind{Name: "offline_partitions", Impact: ClientsFail, Page: "operations/cluster-operations.md"}
+	UnderReplicated   = Kind{
+		Name: "under_replicated_partitions", Impact: AtRisk, Page: "operations/cluster-operations.md", Strict: true,
+	}
+	FewReplicas        = Kind{Name: "few_replicas", Impact: AtRisk, Page: "operations/clusters.md"}
 	CutOff             = Kind{Name: "cut_off", Impact: ClientsFail, Page: "operations/network-faults.md", Strict: true}
 	DNSOutage          = Kind{Name: "dns_outage", Impact: AtRisk, Page: "operations/network-faults.md", Strict: true}
 	ClockDifference    = Kind{Name: "clock_difference", Impact: AtRisk, Page: "operations/clusters.md", Strict: true}

@@ -66,6 +66,8 @@ type Problem struct {
 	// Fails makes gregor health fail and, if a broker's own check sets it, the readiness route. That takes the broker
 	// out of service, so it is only for faults that make the whole broker useless.
 	Fails bool
+	// Imminent says that a risk will soon make clients fail.
+	Imminent bool
 }
 
 // String returns the problem as "cause: detail; fix: command". It omits a command that the fix already contains.

@@ -14,6 +14,8 @@ type Question[In, Out any] string
 type Unreachable struct {
 	Broker int32  `json:"broker"`
 	Reason string `json:"reason"`
+	// Unsupported says that the broker runs, but does not know the question.
+	Unsupported bool `json:"-"`
 }
 
 func (s Unreachable) Error() string {

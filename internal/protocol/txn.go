@@ -59,11 +59,11 @@ type Transaction struct {
 // Age returns how long ago Since was when the broker answered.
 func (t Transaction) Age() time.Duration { return time.Duration(t.AgeMillis) * time.Millisecond }
 
-// overdueAfter is the default transaction.timeout.ms of producers, within which ordinary transactions end.
-const overdueAfter = time.Minute
+// OverdueAfter is the default transaction.timeout.ms of producers, within which ordinary transactions end.
+const OverdueAfter = time.Minute
 
 // Overdue reports whether the transaction deserves a warning. Every transaction holds consumers back for a moment.
-func (t Transaction) Overdue() bool { return t.Status == TxnHanging || t.Age() >= overdueAfter }
+func (t Transaction) Overdue() bool { return t.Status == TxnHanging || t.Age() >= OverdueAfter }
 
 // HeldPartition is a partition whose last stable offset is below its high watermark.
 type HeldPartition struct {

@@ -29,8 +29,8 @@ func TestIncident(t *testing.T) {
 	b := startBrowser(t, "http://"+console)
 	b.step("overview", func(_ *testing.T, b *browser) {
 		b.open("/")
-		b.see("2 of 3", "gregor cluster drain ", " -b "+nodes[0].Addr(), "A consumer is slow.")
-		b.waitUpTo(3*patience, `document.body.innerText.includes("A consumer has stopped making progress.")`)
+		b.see("2 of 3", "gregor cluster drain ", " -b "+nodes[0].Addr(), "has a slow consumer.")
+		b.waitUpTo(3*patience, `document.body.innerText.includes("has stopped making progress.")`)
 		b.miss("No measurements yet")
 		b.audit("incident-overview")
 	})

@@ -43,7 +43,6 @@ func exceptions() map[string]string {
 		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
-		"variable compat/deps/deps.go:pythonPackages":   "a list that nothing assigns",
 
 		// No condition tells these tests when to go on.
 		"sleep broker/internal/coordinator/integration/txncoord_crash_test.go": "lets a premature response arrive",
@@ -75,6 +74,7 @@ func TestPolicy(t *testing.T) {
 		{"functions", checkFunctions, "take steps out into functions with names of their own, or parameters into a struct"},
 		{"no init", checkInit, "do it where the value is made, or in sync.OnceValue"},
 		{"no package variables", checkVariables, "use a constant, a function that returns the value, a field, or sync.OnceValue"},
+		{"tables are constant", findTables(files).checkAssignments, "change a copy"},
 		{"no sleeping tests", checkSleep, "wait for a channel, or use testing/synctest"},
 		{"skips have reasons", checkSkips, "give Skip the reason"},
 		{"no exit", checkExit, "return an error; only main of a command may exit"},
@@ -216,7 +216,7 @@ func checkVariables(f *source) []violation {
 		}
 		for _, s := range decl.Specs {
 			spec, ok := s.(*ast.ValueSpec)
-			if !ok || embedded(decl) || constant(spec) {
+			if !ok || embedded(decl) || constant(spec) || isTable(spec) {
 				continue
 			}
 			for _, name := range spec.Names {

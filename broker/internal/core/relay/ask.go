@@ -34,7 +34,7 @@ func unreachable(broker int32, err error) error {
 	case errors.Is(err, peers.ErrLeft):
 		return Unreachable{Broker: broker, Reason: "it is not registered in the cluster"}
 	case errors.Is(err, peers.ErrUnsupported):
-		return unsupportedError{Unreachable{Broker: broker, Reason: "it runs Apache Kafka or an older gregor"}}
+		return unsupportedError{Unreachable{Broker: broker, Reason: "it runs Apache Kafka or an older gregor", Unsupported: true}}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Unreachable{Broker: broker, Reason: "the request timed out"}
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -89,7 +89,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 	case nil:
 		return resp.Body, nil
 	case kerr.UnsupportedVersion, kerr.PrincipalDeserializationFailure: // no verdict on the user's question
-		return nil, Unreachable{Broker: broker, Reason: resp.ErrorMessage}
+		return nil, Unreachable{Broker: broker, Reason: resp.ErrorMessage, Unsupported: code == kerr.UnsupportedVersion}
 	default:
 		return nil, kafkaerr.New(code, "%s", resp.ErrorMessage)
 	}

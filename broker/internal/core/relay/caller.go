@@ -17,9 +17,10 @@ const ConsoleClientID = "gregor-http"
 
 // Caller acts as one user from one address. It is immutable and safe for concurrent use.
 type Caller struct {
-	registry *Registry
-	clientID string
-	conn     *wire.ConnInfo // its Session is an identity
+	registry     *Registry
+	clientID     string
+	conn         *wire.ConnInfo // its Session is an identity
+	unrestricted bool
 }
 
 // NewCaller returns the Caller for a user of the console. Without a login, the principal is api.Anonymous.
@@ -30,20 +31,34 @@ func (r *Registry) NewCaller(principal api.Principal, from netip.AddrPort) Calle
 // Self returns the Caller for this broker. A question without a principal is from the user that it logs in as.
 func (r *Registry) Self() Caller { return r.NewCaller(api.Principal{}, netip.AddrPort{}) }
 
+// Unrestricted is like Self, but this broker's own answers to it are not subject to ACLs.
+func (r *Registry) Unrestricted() Caller {
+	c := r.Self()
+	c.unrestricted = true
+	return c
+}
+
 // Caller returns the Caller for the sender of a question, so that the answer can ask other brokers in turn.
 func (r *Registry) Caller(req api.Request) Caller {
-	return r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
+	c := r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
+	c.unrestricted = req.Unrestricted() && req.Principal == api.Principal{}
+	return c
 }
 
 func (r *Registry) newCaller(principal api.Principal, from net.Addr, clientID string) Caller {
 	// Metadata and FindCoordinator hide the brokers that lack the client's listener. Every broker has this one.
 	listener, local := r.config.Listener()
-	return Caller{r, clientID, &wire.ConnInfo{Listener: listener, Local: local, Remote: from, Session: identity{principal}}}
+	conn := &wire.ConnInfo{Listener: listener, Local: local, Remote: from, Session: identity{principal}}
+	return Caller{registry: r, clientID: clientID, conn: conn}
 }
 
 // Request returns an empty request from the user, for checking rights on this broker.
 func (c Caller) Request() api.Request {
-	return c.registry.config.Router.Identify(&wire.Request{Key: int16(questionKey), ClientID: c.clientID, Conn: c.conn})
+	req := &wire.Request{Key: int16(questionKey), ClientID: c.clientID, Conn: c.conn}
+	if c.unrestricted {
+		return api.Request{Request: req}
+	}
+	return c.registry.config.Router.Identify(req)
 }
 
 // Cluster returns the live brokers, the controller and the id of this broker.

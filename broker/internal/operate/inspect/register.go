@@ -79,8 +79,8 @@ type Parts struct {
 
 // Register makes the registry answer the questions of all views. It does so also without an HTTP listener, since a
 // command or the console of another broker may ask. Only with one does it record a history, which it returns and which
-// the caller must stop.
-func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
+// the caller must stop. The caller also runs the reporter.
+func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter *brokerview.Reporter) {
 	conf := p.Settings()
 	source := groupview.NewSource(groupview.Config{
 		Groups: p.Groups, Catalog: p.Catalog, Cluster: p.Cluster, Peers: p.Leaders, Now: p.Now,
@@ -100,10 +100,10 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	}
 	groupview.Register(r, source, recorder, explainer.Judge)
 	groupexplain.Register(r, explainer)
-	brokerview.Register(r, brokerview.Config{
+	reporter = brokerview.Register(r, brokerview.Config{
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.MachineNow,
-		Problems: p.Problems,
+		NodeID: p.NodeID, Settings: p.Settings, Checks: p.Problems,
 	})
 	topicview.Register(r, topicview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,
@@ -118,5 +118,5 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	}
 	txnview.Register(r, txnview.Config{Catalog: p.Catalog, Coordinator: p.Transactions, Now: p.Now})
 	clientview.Register(r, clientview.Config{NodeID: p.NodeID, Connections: p.Connections})
-	return recorder
+	return recorder, reporter
 }

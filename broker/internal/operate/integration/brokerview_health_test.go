@@ -6,20 +6,38 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/problem"
 )
 
+func clusterProblems(c *kafkatest.Client, scope problem.Scope) (problems problem.List) {
+	body, err := json.Marshal(scope)
+	brokertest.Must(c.T, err)
+	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: "brokers.health", Body: body})
+	brokertest.Must(c.T, json.Unmarshal(resp.Body, &problems))
+	return problems
+}
+
+// sampledKinds is like kinds, for the list that a broker has after its next sample.
+func sampledKinds(b *brokertest.Broker) string {
+	reporter := brokertest.Part[*brokerview.Reporter](b)
+	brokertest.Must(b.T, reporter.Sample(b.T.Context()))
+	var s brokerview.Summary
+	for _, p := range reporter.Problems() {
+		s.Warnings = append(s.Warnings, brokerview.Warning{Kind: p.Kind.Name})
+	}
+	return kinds(s)
+}
+
 // awaitProblem waits until b reports a problem of the cluster, as gregor health asks for them.
 func awaitProblem(t *testing.T, b *brokertest.Broker, kind string, fails bool) {
 	t.Helper()
 	c := b.Dial()
 	kafkatest.WaitFor(t, func() bool {
-		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")})
-		var problems []problem.Problem
-		brokertest.Must(t, json.Unmarshal(resp.Body, &problems))
+		problems := clusterProblems(c, problem.Scope{All: true})
 		return slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Kind.Name == kind && p.Fails == fails })
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/log/batch"
 )
 
@@ -181,6 +182,7 @@ func TestSeriesLimit(t *testing.T) {
 func TestDocsMatchMetrics(t *testing.T) {
 	b, c := startBusy(t, broker.Config{})
 	c.Fetch("a", 0, 99, 0)
+	raise(b).Set([]problem.Problem{{Kind: problem.Maintenance}})
 	text := b.Scrape()
 	leader := brokertest.StartReplicated(t, broker.Config{}, listenerKey, anyPort)
 	leader.Claim(0, 1)

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -158,6 +159,9 @@ func TestWarningsOfOneBroker(t *testing.T) {
 	if got := kinds(stats(c)); got != "failed_replicas old_transaction" {
 		t.Errorf("the warnings are %s", got)
 	}
+	if got := sampledKinds(b); got != "failed_replicas old_transaction" {
+		t.Errorf("the broker's own list has %s", got)
+	}
 	c.Get("/").Want(200, "cannot use 1 replica: broken-0.", "input/output error", "gregor txn abort").Without("<tx>")
 }
 
@@ -189,7 +193,8 @@ func TestWarningsOfGroups(t *testing.T) {
 
 	clock.elapsed.Add(int64(3 * time.Minute))
 	await("group_stuck group_gone")
-	c.Get("/").Want(200, "A consumer is gone.", "no members", `href="/groups/left"`)
+	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "group_stuck group_gone" })
+	c.Get("/").Want(200, "has a consumer that is gone.", "no members", `href="/groups/left"`)
 	c.Get("/").Want(200, "has stayed at 1", `href="/groups/%3Cstuck%3E"`).Without("<stuck>", "/groups/done")
 
 	for i := range 4 {
@@ -226,7 +231,7 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	brokers.Brokers[2].Kill()
 	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions"
 	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
-	c.Get("/").Want(200, "1 partition is offline: on2-0.", "Broker 2 has 2 replicas but is not registered.",
+	c.Get("/").Want(200, "No running leader for 1 partition: on2-0.", "Broker 2 is down and has 2 replicas.",
 		">2 of 3<", "gregor cluster drain 2 -b "+measuring[0].Addr())
 	var list struct{ Items []brokerview.Broker }
 	c.Get("/api/v1/brokers").Want(200).JSON(&list)
@@ -259,7 +264,7 @@ func TestSilentBrokerIsNamed(t *testing.T) {
 	for _, path := range []string{"stats", "stats/history", "brokers"} {
 		c.Get("/api/v1/"+path).Want(200, `"silent_brokers":[{"broker":7,"reason":"it has closed the connection"}]`)
 	}
-	c.Get("/").Want(200, "This page is incomplete", "Broker 7 did not answer, so its figures are missing.")
+	c.Get("/").Want(200, "This page is incomplete", "Broker 7 does not answer (it has closed the connection).")
 	c.Get("/brokers").Want(200, "No answer", hangsUp.Addr().String())
 }
 
@@ -290,7 +295,7 @@ func TestUsersSeeWhatTheyMayDescribe(t *testing.T) {
 	alice.Get("/").Want(200, "no topics that you may describe", "-b "+b.Addr()+" -F client.properties",
 		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", html.EscapeString(`username="alice"`))
 	allow("alice", kmsg.ACLResourceTypeTopic, "open")
-	alice.Get("/").Want(200, "need DESCRIBE on the cluster", "1 partition<").Without("secret", "offline", b.LogDirs()[0])
+	alice.Get("/").Want(200, "need DESCRIBE on the cluster", "1 partition<").Without("secret", "running leader", b.LogDirs()[0])
 	if s := stats(alice); s.Totals != nil || s.Topics != 1 {
 		t.Errorf("alice sees %+v", s)
 	}
@@ -302,6 +307,17 @@ func TestUsersSeeWhatTheyMayDescribe(t *testing.T) {
 	alice.Get("/api/v1/stats/history?group=of-secret").Want(200, `"values":[]`)
 
 	allow("ops", kmsg.ACLResourceTypeCluster, "kafka-cluster")
-	c.As("ops").Get("/").Want(200, "1 partition is offline.").Without("secret")
-	c.As("admin").Get("/").Want(200, "1 partition is offline: secret-0.")
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(sampledKinds(b), "group_slow") })
+	for _, user := range []string{"alice", "ops"} {
+		got := fmt.Sprintf("%#v", clusterProblems(b.DialAs(user), problem.Scope{All: true}))
+		if strings.Contains(got, "secret-0") || strings.Contains(got, "of-open") != (user == "alice") {
+			t.Errorf("%s sees %s", user, got)
+		}
+	}
+	public := fmt.Sprint(brokertest.Part[*brokerview.Reporter](b).Problems())
+	if strings.Contains(public, "secret") || strings.Contains(public, "open") {
+		t.Errorf("the routes without a login show %s", public)
+	}
+	c.As("ops").Get("/").Want(200, "No running leader for 1 partition.").Without("secret")
+	c.As("admin").Get("/").Want(200, "No running leader for 1 partition: secret-0.")
 }

@@ -29,11 +29,11 @@ func TestRolesInTheQuorum(t *testing.T) {
 
 	q.Brokers[2].Kill()
 	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == "unregistered_broker" })
-	c.Get("/").Want(200, "Broker 2 is a member of the quorum but is not registered.",
+	c.Get("/").Want(200, "Node 2 is down",
 		"gregor cluster remove 2 -b "+q.Brokers[0].Addr())
 
 	q.Brokers[1].Kill()
 	kafkatest.WaitFor(t, func() bool { return strings.HasPrefix(kinds(stats(c)), "no_quorum_leader") })
-	c.Get("/").Want(200, "It needs 2 of its 3 voters")
+	c.Get("/").Want(200, "fewer than 2 of its 3 voters")
 	q.Brokers[0].Kill()
 }

@@ -54,7 +54,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	}
 	writeReplication(p, topics, src)
 	writeClocks(p, src.Clocks())
-	writeNetworkFaults(p, src.Problems())
+	writeProblems(p, src.Problems())
 	writeFollowing(p, src.Following())
 	writeAuthorization(p, src)
 	followers := readReplicaLags(topics)

@@ -41,6 +41,7 @@ func (s *Server) pageIfHung() *page {
 	}
 	p := s.newPage(st)
 	writeDiskState(p, diskwatch.Stalled)
+	writeProblems(p, st.sources.Problems())
 	writeProcess(p)
 	return p
 }

@@ -86,7 +86,9 @@ type Sources struct {
 	Disks        func() []diskspace.Stats
 	Storage      func() diskwatch.Report
 	Clocks       func() []clustertime.Offset
-	Problems     func() []problem.Problem
+	// Checks decide whether the broker is ready. Problems has theirs and all others, in their public form.
+	Checks   func() []problem.Problem
+	Problems func() problem.List
 	// Replicas is nil for a single broker.
 	Replicas *Replicas
 	// Quorum is nil unless the broker is a node of the built-in quorum.
@@ -227,7 +229,7 @@ func (st *state) notReady() string {
 	if n := st.sources.Loading(); n > 0 {
 		return fmt.Sprintf("loading groups and transactions (partitions left: %d)", n)
 	}
-	for _, p := range st.sources.Problems() {
+	for _, p := range st.sources.Checks() {
 		if p.Fails {
 			return p.Public().String()
 		}
@@ -263,8 +265,8 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	fmt.Fprintln(w, "ready")
-	for _, p := range sources.Problems() {
-		fmt.Fprintln(w, "warning:", p.Public().String())
+	for _, p := range problem.Join(sources.Problems()) {
+		fmt.Fprintln(w, "warning:", p)
 	}
 }
 

@@ -28,8 +28,8 @@ type disk struct {
 	guard *Guard
 	dirs  []string // as in log.dirs
 
-	budget  atomic.Int64 // the bytes that may be written before the next measurement
-	stopped atomic.Bool  // level is not open
+	budget  atomic.Int64         // the bytes that may be written before the next measurement
+	stopped atomic.Pointer[Stop] // stop, for readers without the lock
 
 	rejected, deletedSegments, deletedBytes atomic.Int64
 
@@ -45,7 +45,7 @@ type disk struct {
 
 // admit returns nil if size bytes may be written by one who must stop at the given level.
 func (d *disk) admit(size int, stopsAt level) *Stop {
-	if !d.stopped.Load() && d.budget.Add(-int64(size)) >= 0 {
+	if d.stopped.Load() == nil && d.budget.Add(-int64(size)) >= 0 {
 		return nil
 	}
 	d.mu.Lock()
@@ -89,9 +89,9 @@ func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
 	}
 	was := d.level
 	d.conf, d.level, d.measured = conf, m.levelAt(usage.Free, current), time.Now()
-	d.budget.Store(m.step)
-	d.stopped.Store(d.level != open)
 	d.describeStop(usage, m)
+	d.stopped.Store(d.stop)
+	d.budget.Store(m.step)
 	if d.level != was {
 		d.reportLevel()
 		d.logLevel(was, usage)

@@ -138,6 +138,9 @@ func (g *Guard) Stopped(dir string) *Stop {
 	return d.stop
 }
 
+// LastStop is like Stopped as of the last measurement. It never waits for the disk.
+func (g *Guard) LastStop(dir string) *Stop { return g.byDir[filepath.Clean(dir)].stopped.Load() }
+
 // diskOf looks the directory up every time, because a log can be moved.
 func (g *Guard) diskOf(p *replica.Partition) *disk {
 	if len(g.disks) == 1 {
@@ -191,7 +194,7 @@ func (d *disk) round(ctx context.Context) (alert bool) {
 		}
 	}
 	d.makeRoom(ctx, usage, m)
-	return alert || d.stopped.Load() || usage.Free < m.delete
+	return alert || d.stopped.Load() != nil || usage.Free < m.delete
 }
 
 // After each round, the goroutine sleeps for restFactor times the round's duration.

@@ -17,7 +17,7 @@ func (d *disk) offload(ctx context.Context, needed int64) (more bool) {
 		manager.DeleteCopied(p, below)
 		more = more || manager.Confirming(p)
 	}
-	if len(all) == 0 && !more && d.stopped.Load() {
+	if len(all) == 0 && !more && d.stopped.Load() != nil {
 		for _, p := range d.partitions() {
 			manager.RollForCopy(ctx, p)
 		}

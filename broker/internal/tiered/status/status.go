@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gregor/broker/internal/core/prose"
@@ -157,13 +158,16 @@ func (r *Reporter) Problems() (problems []problem.Problem) {
 }
 
 func (r *Reporter) missingOffsets() (problems []problem.Problem) {
-	for _, t := range r.Catalog.All() {
+	for _, t := range r.Catalog.Unsorted() {
 		for _, p := range t.Partitions() {
-			if missing := r.Service.Status(p).Missing; missing != nil && len(problems) < maxNamed {
+			if missing := r.Service.Status(p).Missing; missing != nil {
 				text := fmt.Sprintf("partition %s on broker %d: %v", p.ID(), r.NodeID, missing)
-				problems = append(problems, problem.Problem{Kind: problem.MissingOffsets, Cause: text})
+				problems = append(problems, problem.Problem{
+					Kind: problem.MissingOffsets, Subject: problem.Broker(r.NodeID), Cause: text,
+				})
 			}
 		}
 	}
-	return problems
+	slices.SortFunc(problems, func(a, b problem.Problem) int { return cmp.Compare(a.Cause, b.Cause) })
+	return problems[:min(len(problems), maxNamed)]
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func getStats(w http.ResponseWriter, r *web.Request) error {
-	summary, err := readSummary(r.Context(), r.Caller)
+	summary, err := brokerview.Summarize(r.Context(), r.Caller)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 		}
 	}
 	if err := relay.Together(
-		func() (err error) { data.Summary, err = readSummary(ctx, r.Caller); return err },
+		func() (err error) { data.Summary, err = brokerview.Summarize(ctx, r.Caller); return err },
 		topTopics(&data.Busiest, "-traffic"),
 		topTopics(&data.Largest, "-size"),
 		func() (err error) {

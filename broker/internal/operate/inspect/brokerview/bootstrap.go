@@ -21,7 +21,7 @@ func ClientBootstrap(ctx context.Context, c relay.Caller) (Bootstrap, error) {
 }
 
 // bootstrap needs no right: every user of the console has to be told where to connect.
-func (a *answers) bootstrap(_ context.Context, _ api.Request, _ struct{}) (Bootstrap, error) {
+func (a *Reporter) bootstrap(_ context.Context, _ api.Request, _ struct{}) (Bootstrap, error) {
 	all := endpointsOf(a.Listeners.Registered())
 	i := max(slices.IndexFunc(all, func(e Endpoint) bool { return e.Listener != a.InterBrokerListener }), 0)
 	b := Bootstrap{Endpoint: all[i]}

@@ -4,5 +4,9 @@
 // broker that does not answer, or that holds replicas without being registered, is reported as such. Brokers and their
 // figures need DESCRIBE on the cluster. Partitions are named only to a user who may describe their topic.
 //
-// The package has no locks and no goroutines.
+// The list of problems has three sources: the checks of core/health, the metadata, and measurements of disks, groups and
+// transactions. Measurements can wait for a disk or another broker, so probes and commands get those of the last
+// [Reporter.Sample]. The console makes its own, with the user's rights.
+//
+// The package has no locks. Its one goroutine is that of [Reporter.Start].
 package brokerview

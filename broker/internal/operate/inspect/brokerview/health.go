@@ -2,14 +2,10 @@ package brokerview
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/problem"
 )
@@ -17,81 +13,92 @@ import (
 // formingTime is how long after its start a broker without topics expects the other nodes to register.
 const formingTime = 30 * time.Second
 
-// healthScope is the parameter of askHealth.
-type healthScope struct {
-	// Local leaves the other brokers out.
-	Local bool `json:"local"`
+// Problems returns all that this broker knows without asking another, for the routes without a login. It does not wait.
+func (a *Reporter) Problems() problem.List {
+	req := a.registry.Unrestricted().Request()
+	p := a.placement(req)
+	p.Cluster.HideNames()
+	p.fewReplicas = problem.Partitions{Count: p.fewReplicas.Count}
+	all := problem.Join(a.Checks(), a.measured(req), p.Cluster.Problems(), p.fewReplicasProblems())
+	for i := range all {
+		all[i] = all[i].Public()
+	}
+	return all
 }
 
-// problems returns what the checks of this broker have found.
-func (a *answers) problems(_ context.Context, req api.Request, _ struct{}) ([]problem.Problem, error) {
-	return visibleTo(req, a.Problems()), nil
+// ownProblems answers a command that asks every broker, and judges the metadata itself.
+func (a *Reporter) ownProblems(_ context.Context, req api.Request, scope problem.Scope) (problem.List, error) {
+	all := a.Checks()
+	if scope.All {
+		p := a.placement(req)
+		failed := p.Cluster.Problems().Where(func(p problem.Problem) bool { return p.Kind == problem.FailedReplicas })
+		all = problem.Join(all, a.measured(req), failed, clusterWide(req, p.fewReplicasProblems()))
+	}
+	return visibleTo(req, all), nil
 }
 
-// health returns the problems of the whole cluster, for a command that can reach only this broker. The trouble of
-// another broker is a warning here, unless it keeps producers from writing.
-func (a *answers) health(ctx context.Context, req api.Request, scope healthScope) ([]problem.Problem, error) {
-	c := a.registry.Caller(req)
+func (a *Reporter) answerFindings(_ context.Context, req api.Request, _ struct{}) (findings, error) {
+	f := a.findings(a.placement(req))
+	f.Problems = visibleTo(req, append(f.Problems, a.measured(req)...))
+	if !req.May(api.Describe, api.Cluster()) {
+		some := func(s problem.Partitions) problem.Partitions { return problem.Partitions{Count: min(s.Count, 1)} }
+		f = findings{UnderMinISR: some(f.UnderMinISR), Failed: some(f.Failed), Problems: f.Problems}
+	}
+	return f, nil
+}
+
+// health returns the problems of the whole cluster, for a command that can reach only this broker.
+func (a *Reporter) health(ctx context.Context, req api.Request, scope problem.Scope) (problem.List, error) {
+	p := a.placement(req)
+	var others []problem.Problem
+	if !scope.Local {
+		var err error
+		if others, err = askOthers(ctx, a.registry.Caller(req), p.Cluster); err != nil {
+			return nil, err
+		}
+	}
+	forming := a.Now().Sub(a.started) < formingTime && len(a.Catalog.Unsorted()) == 0
+	derived := p.Cluster.Problems().Where(func(p problem.Problem) bool {
+		return !scope.Local || p.Kind == problem.UnderMinISR
+	})
+	for i, d := range derived {
+		derived[i].Fails = d.Kind == problem.UnderMinISR || forming && d.Kind == problem.UnregisteredBroker
+	}
+	all := slices.Concat(visibleTo(req, append(a.Checks(), a.measured(req)...)), others,
+		clusterWide(req, append(derived, p.fewReplicasProblems()...)))
+	if !scope.All {
+		all = problem.List(all).Where(func(p problem.Problem) bool { return p.Fails || p.KnownToOlder() })
+	}
+	return problem.Join(all), nil
+}
+
+// askOthers adds the findings of the other brokers to view, and returns their problems. The trouble of another broker
+// fails no probe here, unless it keeps producers from writing.
+func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all []problem.Problem, err error) {
 	live := c.Cluster()
-	all := visibleTo(req, append(a.Problems(), a.underMinISR(req)...))
-	if scope.Local {
-		return all, nil
-	}
-	all = append(all, visibleTo(req, a.unregistered(live))...)
 	others := slices.DeleteFunc(live.IDs(), func(id int32) bool { return id == live.Self })
-	// A broker that is silent may run Apache Kafka. If it has failed, its replicas fall out of sync, which shows.
-	replies, _, _ := relay.AskEach(ctx, c, others, askHealth, func(int32) healthScope { return healthScope{Local: true} })
+	replies, silent, err := relay.AskEach(ctx, c, others, askFindings, func(int32) struct{} { return struct{}{} })
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range replies {
-		for _, p := range r.Value {
-			p.Fails = p.Kind == problem.UnderMinISR
-			if !slices.ContainsFunc(all, func(known problem.Problem) bool { return known.String() == p.String() }) {
-				all = append(all, p)
-			}
+		r.Value.addTo(view, r.Broker)
+		all = append(all, r.Value.Problems...)
+	}
+	var older []int32
+	for _, s := range silent {
+		if s.Unsupported {
+			older = append(older, s.Broker)
 		}
 	}
-	return all, nil
-}
-
-// visibleTo tells every user whether there is a problem, but the details only to those who may describe the cluster.
-func visibleTo(req api.Request, problems []problem.Problem) []problem.Problem {
-	if len(problems) > 0 && !req.May(api.Describe, api.Cluster()) {
-		for i, p := range problems {
-			problems[i] = p.Redacted("the details need DESCRIBE on the cluster")
-		}
+	local := func(int32) problem.Scope { return problem.Scope{Local: true} }
+	lists, silentOlder, err := relay.AskEach(ctx, c, older, askHealth, local)
+	for _, r := range lists {
+		all = append(all, r.Value...)
 	}
-	return problems
-}
-
-// underMinISR reports the partitions that this broker leads and that reject writes.
-func (a *answers) underMinISR(req api.Request) []problem.Problem {
-	var set partitionSet
-	for _, t := range a.Catalog.All() {
-		for _, p := range t.Partitions() {
-			if p.UnderMinISR() {
-				set.add(req, p)
-			}
-		}
+	addSilent(view, append(silent, silentOlder...))
+	for i, p := range all {
+		all[i].Fails = p.Kind == problem.UnderMinISR
 	}
-	if set.Count == 0 {
-		return nil
-	}
-	return []problem.Problem{{Kind: problem.UnderMinISR, Fails: true, Cause: fmt.Sprintf(
-		"writes with acks=all fail on %s with fewer in-sync replicas than min.insync.replicas%s; bring the other "+
-			"replicas back", prose.Count(set.Count, "partition"), strings.TrimSuffix(set.examples(), "."))}}
-}
-
-// unregistered reports the members of the quorum that do not serve as brokers.
-func (a *answers) unregistered(live *cluster.Snapshot) (problems []problem.Problem) {
-	if a.Quorum == nil {
-		return nil
-	}
-	forming := len(a.Catalog.All()) == 0 && a.Now().Sub(a.started) < formingTime
-	for _, m := range a.Quorum().Members {
-		if !live.IsLive(m.Node) {
-			problems = append(problems, problem.Problem{Kind: problem.UnregisteredBroker, Fails: forming, Cause: fmt.Sprintf(
-				"node %d is down, still starting, or cut off from the leader of the quorum; see gregor cluster status",
-				m.Node)})
-		}
-	}
-	return problems
+	return all, err
 }

@@ -87,9 +87,9 @@ func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.U
 		}
 		return byID[id]
 	}
-	for id, l := range p.Loads {
-		broker(id).Replicas, broker(id).Leaders = l.Replicas, l.Leaders
-		broker(id).irreplaceable = l.Widest > len(live.Brokers)
+	for _, id := range p.Cluster.IDs() {
+		b, n := broker(id), p.Cluster.Node(id)
+		b.Replicas, b.Leaders, b.irreplaceable = n.Replicas, n.Leaders, p.Cluster.Irreplaceable(id)
 	}
 	for id, role := range p.Roles {
 		broker(id).QuorumRole = role

@@ -3,113 +3,89 @@ package brokerview
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 )
 
-// placement is what every broker knows of the partitions of the cluster.
+// enoughReplicas is the replication factor from which a topic is never reported for having too few.
+const enoughReplicas = 3
+
+// placement is what one pass over this broker's metadata finds. It counts all partitions, and names only those that the
+// user may describe.
 type placement struct {
 	ClusterID string
 	// Topics and Partitions count what the user may describe, without internal topics.
 	Topics, Partitions int
-	// Leaderless counts all partitions for a user who may describe the cluster, and otherwise the visible ones.
-	Leaderless partitionSet
-	// Loads is nil unless the user may describe the cluster.
-	Loads map[int32]load
-	Roles roles
+	// Cluster judges only the ISRs of the partitions that this broker leads, since it may not know of moves of others.
+	Cluster *problem.Cluster
+	Roles   roles
+	// fewReplicas has the partitions with fewer replicas than a new topic would get, and wanted the most that one should have.
+	fewReplicas problem.Partitions
+	wanted      int
 }
 
-// load is the share of one broker.
-type load struct {
-	Replicas, Leaders int
-	Widest            int // the highest replication factor among its partitions
-}
-
-func (a *answers) placement(_ context.Context, req api.Request, _ struct{}) (placement, error) {
-	live, all := a.registry.Caller(req).Cluster(), req.May(api.Describe, api.Cluster())
-	out := placement{ClusterID: a.ClusterID}
-	if all {
-		out.Loads = make(map[int32]load)
+func (a *Reporter) placement(req api.Request) placement {
+	live, settings := a.registry.Self().Cluster(), a.Settings()
+	c := &problem.Cluster{NoController: live.Controller < 0}
+	out := placement{ClusterID: a.ClusterID, Cluster: c}
+	for _, b := range live.Brokers {
+		c.Node(b.ID).Registered = true
 	}
-	if all && a.Quorum != nil {
-		out.Roles = rolesOf(a.Quorum())
+	if a.Quorum != nil {
+		quorum := a.Quorum()
+		out.Roles = rolesOf(quorum)
+		addQuorum(c, quorum, live.Self)
 	}
+	self, seesAll := c.Node(live.Self), req.May(api.Describe, api.Cluster())
 	for _, t := range a.Catalog.All() {
-		partitions, visible := t.Announced(), req.May(api.Describe, api.Topic(t.Name))
-		if visible && !t.Internal && len(partitions) > 0 {
-			out.Topics, out.Partitions = out.Topics+1, out.Partitions+len(partitions)
+		partitions, hidden := t.Announced(), !req.May(api.Describe, api.Topic(t.Name))
+		if !hidden && !t.Internal && len(partitions) > 0 {
+			out.Topics++
+			out.Partitions += len(partitions)
 		}
-		if !visible && !all {
-			continue
+		factor := int(settings.DefaultReplicationFactor)
+		if system := systemtopic.Protected(settings, t.Name); system != nil {
+			factor = int(system.Layout(settings).Replication)
 		}
+		wanted := min(factor, len(live.Brokers), enoughReplicas)
 		for _, p := range partitions {
-			m := p.Metadata(live)
-			if m.Leader == replica.NoLeader && !p.Leadership().Deleting {
-				out.Leaderless.add(req, p)
+			l, m := p.Leadership(), p.Metadata(live)
+			if l.Deleting || m.Leader == replica.NoLeader && hidden && !seesAll {
+				continue
 			}
-			if all {
-				out.count(m)
+			described := problem.Partition{Topic: t.Name, Index: p.Index, Hidden: hidden, Leader: m.Leader, Replicas: m.Replicas}
+			if l.IsLeader && l.Replicated() {
+				described.ISR, described.Factor, described.MinISR = l.ISR, len(l.Replicas)-len(l.Adding), p.MinISR()
+			}
+			c.Add(described)
+			if err := failure(p); err != nil && self.Failed.Add(t.Name, p.Index, hidden) && self.Failure == "" {
+				self.Failure = err.Error()
+			}
+			if n := len(m.Replicas); n > 0 && n < wanted {
+				out.fewReplicas.Add(t.Name, p.Index, hidden)
+				out.wanted = max(out.wanted, wanted)
 			}
 		}
 	}
-	return out, nil
+	return out
 }
 
-func (p *placement) count(m replica.PartitionMetadata) {
-	for _, id := range m.Replicas {
-		l := p.Loads[id]
-		l.Replicas, l.Widest = l.Replicas+1, max(l.Widest, len(m.Replicas))
-		if id == m.Leader {
-			l.Leaders++
-		}
-		p.Loads[id] = l
+func failure(p *replica.Partition) error {
+	if p.Log != nil {
+		return p.Log.Err()
 	}
+	return p.Err
+}
+
+func (p placement) fewReplicasProblems() []problem.Problem {
+	return p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
+		fmt.Sprintf("unless that is intended, add more with gregor replicas %d TOPIC", p.wanted))
 }
 
 func ownPlacement(ctx context.Context, c relay.Caller) (placement, error) {
 	return relay.Ask(ctx, c, c.Cluster().Self, askPlacement, struct{}{})
-}
-
-// maxNamed is how many partitions a warning names.
-const maxNamed = 3
-
-// partitionSet counts partitions, and names the first few that the user may describe.
-type partitionSet struct {
-	Count int
-	Named []string
-	Topic string // of the first that is named
-}
-
-// add reports whether it has named p.
-func (s *partitionSet) add(req api.Request, p *replica.Partition) bool {
-	s.Count++
-	if len(s.Named) == maxNamed || !req.May(api.Describe, api.Topic(p.Topic.Name)) {
-		return false
-	}
-	if s.Named = append(s.Named, p.ID().String()); len(s.Named) == 1 {
-		s.Topic = p.Topic.Name
-	}
-	return true
-}
-
-func (s *partitionSet) merge(o partitionSet) {
-	if len(s.Named) == 0 {
-		s.Topic = o.Topic
-	}
-	s.Count += o.Count
-	s.Named = append(s.Named, o.Named[:min(len(o.Named), maxNamed-len(s.Named))]...)
-}
-
-// examples returns the names as the end of a sentence.
-func (s partitionSet) examples() string {
-	switch more := s.Count - len(s.Named); {
-	case len(s.Named) == 0:
-		return "."
-	case more > 0:
-		return fmt.Sprintf(": %s and %d more.", strings.Join(s.Named, ", "), more)
-	}
-	return ": " + strings.Join(s.Named, ", ") + "."
 }

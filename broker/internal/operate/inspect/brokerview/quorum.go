@@ -1,9 +1,8 @@
 package brokerview
 
 import (
-	"fmt"
-
 	"gregor/broker/internal/quorum/roster"
+	"gregor/internal/problem"
 )
 
 // Role is what a node does in the built-in quorum.
@@ -34,21 +33,17 @@ func rolesOf(s roster.Status) roles {
 	return all
 }
 
-// quorumWarning reports a quorum without a leader.
-func quorumWarning(brokers []Broker) (Warning, bool) {
-	var voters int
-	for _, b := range brokers {
-		switch b.QuorumRole {
-		case Leader:
-			return Warning{}, false
-		case Voter:
-			voters++
+// addQuorum adds the quorum as the node self knows it.
+func addQuorum(c *problem.Cluster, s roster.Status, self int32) {
+	c.Quorum = &problem.Quorum{HasLeader: s.Leader >= 0}
+	for _, m := range s.Members {
+		c.Node(m.Node)
+		if !m.Voter {
+			continue
+		}
+		c.Quorum.Voters = append(c.Quorum.Voters, m.Node)
+		if s.Leader == self && m.Node != self && (m.Silence < 0 || m.Silence > problem.AwayAfter) {
+			c.Quorum.Away = append(c.Quorum.Away, m.Node)
 		}
 	}
-	return Warning{
-		Kind: "no_quorum_leader", Severity: Critical,
-		Problem: "The quorum has no leader, so topics, partition leaders and ISRs cannot change.",
-		Reason:  fmt.Sprintf("It needs %d of its %d voters to run and reach each other.", voters/2+1, voters),
-		Fix:     "Start the voters that are down. If too many are gone for good, see gregor cluster recover --help.",
-	}, voters > 0
 }

@@ -3,10 +3,11 @@ package brokerview
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/quorum/roster"
@@ -14,11 +15,14 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log/logdir"
 )
 
 // Config is what the answers read.
 type Config struct {
+	NodeID    int32
+	Settings  func() *config.Server
 	ClusterID string
 	Version   string
 	Catalog   *replica.Catalog
@@ -30,31 +34,38 @@ type Config struct {
 	History             *history.Recorder    // nil without a console
 	Quorum              func() roster.Status // nil without the built-in quorum
 	Now                 func() time.Time
-	Problems            func() []problem.Problem
+	Checks              func() []problem.Problem
 }
 
 const (
 	askStatus    = relay.Question[struct{}, status]("brokers.status")
-	askProblems  = relay.Question[struct{}, []problem.Problem]("brokers.problems")
-	askHealth    = relay.Question[healthScope, []problem.Problem]("brokers.health")
+	askProblems  = protocol.BrokerProblems
+	askHealth    = protocol.ClusterProblems
+	askFindings  = relay.Question[struct{}, findings]("brokers.findings")
 	askPlacement = relay.Question[struct{}, placement]("brokers.placement")
 	askBootstrap = relay.Question[struct{}, Bootstrap]("brokers.bootstrap")
 )
 
 // Register answers the questions of this package. The broker's uptime counts from this call.
-func Register(registry *relay.Registry, c Config) {
-	a := &answers{c, registry, c.Now()}
+func Register(registry *relay.Registry, c Config) *Reporter {
+	a := &Reporter{Config: c, registry: registry, started: c.Now()}
 	relay.Answer(registry, askStatus, a.status)
-	relay.Answer(registry, askProblems, a.problems)
+	relay.Answer(registry, askProblems, a.ownProblems)
+	relay.Answer(registry, askFindings, a.answerFindings)
 	relay.Answer(registry, askHealth, a.health)
-	relay.AnswerLocally(registry, askPlacement, a.placement)
+	relay.AnswerLocally(registry, askPlacement, func(_ context.Context, req api.Request, _ struct{}) (placement, error) {
+		return a.placement(req), nil
+	})
 	relay.AnswerLocally(registry, askBootstrap, a.bootstrap)
+	return a
 }
 
-type answers struct {
+// Reporter answers for one broker.
+type Reporter struct {
 	Config
 	registry *relay.Registry
 	started  time.Time
+	sampled  health.Latest
 }
 
 // status is what only a broker itself knows.
@@ -62,11 +73,7 @@ type status struct {
 	Process
 	Endpoints []Endpoint
 	Sample    history.Current
-	// Only its leader counts a partition that lacks replicas, so that these add up to the figures of the cluster.
-	UnderReplicated, UnderMinISR partitionSet
-	Failed                       partitionSet // replicas here that cannot be used
-	FailureCause                 string       // of the first that is named
-	Problems                     []problem.Problem
+	findings
 }
 
 // Process is what a broker that answers says about itself.
@@ -110,47 +117,27 @@ func (d LogDir) Used() float64 {
 	return 1 - float64(d.FreeBytes)/float64(d.TotalBytes)
 }
 
-func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status, error) {
+func (a *Reporter) status(_ context.Context, req api.Request, _ struct{}) (status, error) {
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
 		return status{}, err
 	}
 	s := status{Sample: a.History.Current(), Endpoints: endpointsOf(a.Listeners.Registered())}
-	s.Problems = a.Problems()
+	s.findings = a.findings(a.placement(req))
+	s.Problems = visibleTo(req, s.Problems)
 	s.Process = Process{
 		Version: cmp.Or(a.Version, "unknown"), LogDirs: []LogDir{},
 		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
 	}
-	if !slices.ContainsFunc(s.Problems, func(p problem.Problem) bool { return p.Kind == problem.DiskStalled }) {
+	if !s.Problems.Has(problem.DiskStalled) { // the locks of logs may then be held
 		s.LogDirs = a.logDirs(req)
 	}
 	if a.History != nil {
 		s.Traffic = new(s.Sample.Rates)
 	}
-	for _, t := range a.Catalog.All() {
-		for _, p := range t.Partitions() {
-			s.inspect(req, p)
-		}
-	}
 	return s, nil
 }
 
-func (s *status) inspect(req api.Request, p *replica.Partition) {
-	err := p.Err
-	if p.Log != nil {
-		err = p.Log.Err()
-	}
-	if err != nil && s.Failed.add(req, p) && s.FailureCause == "" {
-		s.FailureCause = err.Error()
-	}
-	if p.UnderReplicated() {
-		s.UnderReplicated.add(req, p)
-	}
-	if p.UnderMinISR() {
-		s.UnderMinISR.add(req, p)
-	}
-}
-
-func (a *answers) logDirs(req api.Request) []LogDir {
+func (a *Reporter) logDirs(req api.Request) []LogDir {
 	var dirs []LogDir
 	for _, st := range a.Dirs.Status() {
 		if st.Err != nil {

@@ -2,10 +2,14 @@ package brokerview
 
 import (
 	"context"
+	"slices"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/history"
+	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/internal/problem"
 )
 
 // Summary is the state of the cluster as far as a user may see it.
@@ -53,7 +57,7 @@ type Disk struct {
 // MayDescribe reports whether the user may see the brokers and the figures of the whole cluster.
 func MayDescribe(c relay.Caller) bool { return c.Request().May(api.Describe, api.Cluster()) }
 
-// Summarize returns the state of the cluster, with the warnings about brokers, disks and partitions.
+// Summarize returns the state of the cluster, with its problems.
 func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {
 	p, err := ownPlacement(ctx, c)
 	if err != nil {
@@ -62,18 +66,57 @@ func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {
 	live := c.Cluster()
 	s := Summary{
 		ClusterID: p.ClusterID, Broker: live.Self, Brokers: len(live.Brokers), Topics: p.Topics, Partitions: p.Partitions,
-		Silent: []relay.Unreachable{},
+		Warnings: []Warning{},
+	}
+	var (
+		found        problem.List
+		troubled     []groupexplain.Trouble
+		silent       []relay.Unreachable
+		transactions txnview.Report
+	)
+	if err := relay.Together(
+		func() (err error) { found, err = s.addBrokers(ctx, c, p); return err },
+		func() (err error) { troubled, silent, err = groupexplain.Troubled(ctx, c); return err },
+		func() (err error) { transactions, err = txnview.Holding(ctx, c, txnview.Scope{}); return err },
+	); err != nil {
+		return Summary{}, err
+	}
+	s.Silent = relay.JoinUnreachable(s.Silent, silent, transactions.Silent)
+	for _, p := range problem.Join(found, transactionProblems(transactions.Transactions), groupProblems(troubled)) {
+		s.Warnings = append(s.Warnings, warningOf(p))
+	}
+	return s, nil
+}
+
+// addBrokers adds the figures of all brokers, and returns their problems.
+func (s *Summary) addBrokers(ctx context.Context, c relay.Caller, p placement) (found problem.List, err error) {
+	if !MayDescribe(c) {
+		return problemsOfUser(ctx, c, p)
 	}
 	var brokers []Broker
-	if p.Loads != nil {
-		if brokers, s.Silent, err = list(ctx, c, p); err != nil {
-			return Summary{}, err
-		}
-		s.Totals = totalsOf(brokers)
-		s.Totals.OfflinePartitions = p.Leaderless.Count
+	if brokers, s.Silent, err = list(ctx, c, p); err != nil {
+		return nil, err
 	}
-	s.Warnings = warningsOf(brokers, p.Leaderless)
-	return s, nil
+	s.Totals = totalsOf(brokers)
+	s.Totals.OfflinePartitions = p.Cluster.Offline.Count
+	for _, b := range brokers {
+		if b.ID != s.Broker {
+			b.status.addTo(p.Cluster, b.ID)
+		}
+		found = slices.Concat(found, b.status.Problems, diskProblems(b.ID, b.status.LogDirs))
+	}
+	addSilent(p.Cluster, s.Silent)
+	return slices.Concat(p.Cluster.Problems(), found, p.fewReplicasProblems()), nil
+}
+
+// problemsOfUser returns the problems of the topics and groups of a user who may not describe the cluster.
+func problemsOfUser(ctx context.Context, c relay.Caller, p placement) (problem.List, error) {
+	found := p.Cluster.Problems().Where(func(p problem.Problem) bool { return p.Kind == problem.OfflinePartitions })
+	replies, _, err := relay.AskAll(ctx, c, askProblems, problem.Scope{})
+	for _, r := range replies {
+		found = append(found, r.Value.Where(func(p problem.Problem) bool { return p.Subject.Type != "" })...)
+	}
+	return found, err
 }
 
 func totalsOf(brokers []Broker) *Totals {

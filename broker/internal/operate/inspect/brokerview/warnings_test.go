@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/operate/inspect/history"
+	"gregor/internal/problem"
 )
 
 func running(id int32, s status) Broker {
@@ -28,34 +29,26 @@ func TestDiskWarnings(t *testing.T) {
 		{free: 75, severity: Attention, text: "is 92% full. It has 75 B left."},
 		{free: 0, severity: Critical, text: "is 100% full."},
 	} {
-		w, ok := LogDir{Path: "data", TotalBytes: 1000, FreeBytes: c.free, FullInMs: c.fullIn}.warning(1)
+		p, ok := LogDir{Path: "data", TotalBytes: 1000, FreeBytes: c.free, FullInMs: c.fullIn}.problem(1)
+		w := warningOf(p)
 		if ok != (c.severity != "") || ok && (w.Severity != c.severity || !strings.Contains(w.Problem+" "+w.Reason, c.text)) {
 			t.Errorf("%+v: got %t, %+v", c, ok, w)
 		}
 	}
-	if w, ok := (LogDir{Path: "size unknown"}).warning(1); ok {
+	if w, ok := (LogDir{Path: "size unknown"}).problem(1); ok {
 		t.Errorf("a file system without a size has the warning %+v", w)
 	}
 }
 
-func TestWarningsAddUpAndPutTheCriticalFirst(t *testing.T) {
-	var got []string
-	for _, w := range warningsOf([]Broker{
-		running(0, status{UnderReplicated: partitionSet{Count: 4}}), // of topics that the user may not describe
-		running(1, status{
-			UnderReplicated: partitionSet{Count: 2, Named: []string{"a-0", "b-1"}, Topic: "a"},
-			Process:         Process{LogDirs: []LogDir{{Path: "/d", Error: "input/output error"}}},
-		}),
-		{ID: 2, State: Unregistered, Replicas: 1},
-	}, partitionSet{Count: 1, Named: []string{"c-0"}, Topic: "c"}) {
-		got = append(got, fmt.Sprintf("%s [%s]", w.Problem, w.Topic))
+func TestFindingsAddUp(t *testing.T) {
+	var c problem.Cluster
+	for id, set := range []problem.Partitions{{Count: 4}, {Count: 2, Named: []string{"a-0", "b-1"}, Topic: "a"}} {
+		c.Node(int32(id)).Registered = true
+		findings{UnderReplicated: set}.addTo(&c, int32(id))
 	}
-	want := `The log directory /d of broker 1 is offline. []
-1 partition is offline: c-0. [c]
-Broker 2 has 1 replica but is not registered. []
-6 partitions are under-replicated: a-0, b-1 and 4 more. [a]`
-	if strings.Join(got, "\n") != want {
-		t.Errorf("got:\n%s\nwant:\n%s", strings.Join(got, "\n"), want)
+	w := warningOf(c.Problems()[0])
+	if w.Problem != "Replicas of 6 partitions are not in sync: a-0, b-1 and 4 more." || w.Topic != "a" {
+		t.Errorf("got %+v", w)
 	}
 }
 

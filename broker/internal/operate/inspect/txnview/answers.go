@@ -205,8 +205,9 @@ func visiblePart(req api.Request, s txncoord.Snapshot) (coordinated, bool) {
 			one.Address = s.Client.Addr.String()
 		}
 	}
+	isBroker := req.May(api.ClusterAction, api.Cluster())
 	for _, p := range s.Partitions {
-		if req.May(onTopic, api.Topic(p.Topic)) {
+		if isBroker || req.May(onTopic, api.Topic(p.Topic)) {
 			one.Partitions = append(one.Partitions, TopicPartition{p.Topic, p.Number})
 		}
 	}

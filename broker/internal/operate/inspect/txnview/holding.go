@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/txn"
+	"gregor/internal/protocol"
 )
 
 // Scope selects partitions. The zero Scope selects all.
@@ -29,11 +30,21 @@ func Holding(ctx context.Context, c relay.Caller, scope Scope) (Report, error) {
 	return r, nil
 }
 
+// HoldingHere returns the transactions that have held back partitions of this broker for too long. It asks other
+// brokers only if a transaction is open.
+func HoldingHere(ctx context.Context, c relay.Caller) ([]Transaction, error) {
+	s := newSearch(c)
+	s.ledHere = true
+	held, err := s.holding(ctx, Scope{})
+	return slices.DeleteFunc(held, func(t Transaction) bool { return t.Age() < protocol.OverdueAfter }), err
+}
+
 // search gathers the answers for one report.
 type search struct {
 	caller    relay.Caller
 	silent    map[int32]relay.Unreachable
 	truncated bool
+	ledHere   bool // leaves out the partitions of other leaders
 }
 
 func newSearch(c relay.Caller) *search {
@@ -44,7 +55,7 @@ func newSearch(c relay.Caller) *search {
 func ask[In, Out any](ctx context.Context, s *search, q relay.Question[In, Out], in In) ([]relay.Reply[Out], error) {
 	brokers := slices.DeleteFunc(s.caller.Cluster().IDs(), func(id int32) bool {
 		_, silent := s.silent[id]
-		return silent
+		return silent || s.ledHere && string(q) == string(askLeader) && id != s.caller.Cluster().Self
 	})
 	replies, silent, err := relay.AskEach(ctx, s.caller, brokers, q, func(int32) In { return in })
 	for _, one := range silent {

@@ -3,51 +3,46 @@ package question
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/peers"
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
-// Problem is something that a broker has noticed and that an operator has to put right.
-type Problem struct {
-	Kind  string `json:"kind"`
-	Fails bool   `json:"fails"` // otherwise it is a warning
-	Text  string `json:"text"`
+// Problems asks one broker for the problems that metadata does not show, with a client that has ClientOptions. Apache
+// Kafka has none. A broker that fails to answer has the problem silent_broker, which calls it by name.
+func Problems(ctx context.Context, broker kmsg.Requestor, name string) problem.List {
+	return askProblems(ctx, broker, name, string(protocol.BrokerProblems))
 }
 
-// DataMissing reports whether records or settings are missing. Such a problem does not fail a probe, because a
-// restart would not help, but nothing that has it may be called healthy.
-func (p Problem) DataMissing() bool {
-	switch p.Kind {
-	case "missing_offsets", "damaged_segment", "files_vanished", "records_set_aside", "unserved_logs", "settings_lost":
-		return true
+// ClusterProblems is like Problems, but the broker adds what its metadata shows and what the others tell it.
+func ClusterProblems(ctx context.Context, broker kmsg.Requestor) problem.List {
+	return askProblems(ctx, broker, "the broker", string(protocol.ClusterProblems))
+}
+
+func askProblems(ctx context.Context, broker kmsg.Requestor, name, question string) (problems problem.List) {
+	scope, _ := json.Marshal(problem.Scope{All: true}) // cannot fail
+	resp, err := broker.Request(ctx, &peers.QuestionRequest{Name: question, Body: scope})
+	if err == nil {
+		err = decode(resp.(*peers.QuestionResponse), &problems)
 	}
-	return false
-}
-
-// Problems asks one broker for its problems, with a client that has ClientOptions. Apache Kafka, an older gregor and a
-// broker that does not respond have none.
-func Problems(ctx context.Context, broker kmsg.Requestor) []Problem {
-	return askProblems(ctx, broker, "brokers.problems")
-}
-
-// ClusterProblems is like Problems, but the broker adds what it knows of the others and what they tell it.
-func ClusterProblems(ctx context.Context, broker kmsg.Requestor) []Problem {
-	return askProblems(ctx, broker, "brokers.health")
-}
-
-func askProblems(ctx context.Context, broker kmsg.Requestor, question string) (problems []Problem) {
-	resp, err := broker.Request(ctx, &peers.QuestionRequest{Name: question, Body: []byte("{}")})
-	if err != nil {
-		return nil
+	if err != nil && !admin.IsUnsupported(err) && !errors.Is(err, kerr.UnsupportedVersion) {
+		problems = problem.List{{
+			Kind: problem.SilentBroker, Cause: name + " did not report its problems", Detail: err.Error(),
+			Fix: "check its load and its log",
+		}}
 	}
-	if answer := resp.(*peers.QuestionResponse); answer.ErrorCode != 0 || json.Unmarshal(answer.Body, &problems) != nil {
-		return nil
-	}
-	for i, p := range problems {
-		problems[i].Text = terminal.Escape(p.Text)
+	for i := range problems {
+		p := &problems[i]
+		for _, text := range []*string{&p.Cause, &p.Detail, &p.Fix, &p.Command} {
+			*text = terminal.Escape(*text)
+		}
 	}
 	return problems
 }

@@ -4,21 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/internal/problem"
 )
-
-// awayAfter is how long the leader may have had no contact with a member that is up. It is the default of gregor's
-// session timeout and of Kafka's controller.quorum.fetch.timeout.ms.
-const awayAfter = 2 * time.Second
 
 // Role is what a member does in a quorum.
 type Role string
@@ -123,7 +117,7 @@ func (m *Member) compare(own, leader replicaState) {
 		m.Away = true
 	default:
 		m.LastContactMs = new(max(leader.LastFetchTimestamp-own.LastFetchTimestamp, 0))
-		m.Away = *m.LastContactMs > awayAfter.Milliseconds()
+		m.Away = *m.LastContactMs > problem.AwayAfter.Milliseconds()
 	}
 }
 
@@ -196,29 +190,13 @@ func (q *Quorum) CheckLeader() error {
 	if q == nil || q.Leader != nil {
 		return nil
 	}
-	if len(q.Members) == 0 {
-		return errors.New("no leader of the quorum has answered in time; check that a majority of its voters runs")
-	}
-	return fmt.Errorf("the quorum has no leader, so topics, partition leaders and ISRs cannot change; %d of the voters %s "+
-		"must run and reach each other; if they never will, see gregor cluster recover --help",
-		q.Majority(), joinIDs(q.Voters()))
+	return errors.New(q.State(true).NoLeader().String())
 }
 
-// CheckVoters returns an error if a voter is away. A nil quorum has no problem.
-func (q *Quorum) CheckVoters() error {
+// State returns what problems are derived from, or nil for a nil quorum. surveyed says that q is from ReadQuorum.
+func (q *Quorum) State(surveyed bool) *problem.Quorum {
 	if q == nil {
 		return nil
 	}
-	switch away := q.AwayVoters(); len(away) {
-	case 0:
-		return nil
-	case 1:
-		return fmt.Errorf("voter %d of the quorum is away; stop no other voter until it is back", away[0])
-	default:
-		return fmt.Errorf("voters %s of the quorum are away; stop no other voter until they are back", joinIDs(away))
-	}
-}
-
-func joinIDs(ids []int32) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
+	return &problem.Quorum{HasLeader: q.Leader != nil, Voters: q.Voters(), Away: q.AwayVoters(), Surveyed: surveyed}
 }

@@ -10,7 +10,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/placement"
@@ -105,22 +104,17 @@ func readAutomatic(ctx context.Context, s *admin.Session, controller int32) *aut
 	return (*automatic)(&moves)
 }
 
-// addAutomatic adds the controller's moves to a status that has been judged. It withdraws the advice to drain a broker
-// that is being replaced, because the drain would be refused.
-func (st *status) addAutomatic(c *topology.Cluster, a *automatic) {
-	if st.Automatic = a; !a.isMoving() {
+// addAutomatic adds the controller's moves, and marks the brokers that they take replicas from.
+func (st *status) addAutomatic(a *automatic) {
+	st.Automatic = a
+	if !a.isMoving() {
 		return
 	}
-	for _, b := range c.Brokers {
+	for _, b := range st.Brokers {
 		leaves := func(m protocol.AutomaticMove) bool {
 			return slices.Contains(m.From, b.ID) && !slices.Contains(m.To, b.ID)
 		}
-		if b.State != topology.Down || !slices.ContainsFunc(a.Moves, leaves) {
-			continue
-		}
-		if i := slices.Index(st.Problems, notUpError(c, b).Error()); i >= 0 {
-			st.Problems[i] = fmt.Sprintf("broker %d is down, and its replicas are being rebuilt on the others", b.ID)
-		}
+		st.view.Node(b.ID).Replacing = slices.ContainsFunc(a.Moves, leaves)
 	}
 }
 

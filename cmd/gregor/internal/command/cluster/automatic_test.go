@@ -19,7 +19,8 @@ func TestStatusOfAReplacement(t *testing.T) {
 		{ID: 1, State: topology.Up}, {ID: 2, State: topology.Up}, {ID: 3, State: topology.Down},
 	}}
 	st := assess(c, nil, []placement.Move{auto.Moves[0].Move}, nil, nil)
-	st.addAutomatic(c, auto)
+	st.addAutomatic(auto)
+	st.judge(nil)
 	var page strings.Builder
 	clitest.Check(t, terminal.WritePage(&page, st.show))
 	contains(t, &page, "t-0 1,3 1,2 0B 0B broker 3 is gone", "1 in progress, 7 queued", "rebuilt in 1m30s")

@@ -18,11 +18,13 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/problem"
 )
 
 // The verdicts.
 const (
 	healthy     = "healthy"
+	impaired    = "impaired"
 	degraded    = "degraded"
 	unavailable = "unavailable"
 )
@@ -45,6 +47,9 @@ type status struct {
 	Reassignments   []moveStatus         `json:"reassignments"`
 	ThrottledTopics []string             `json:"throttled_topics"`
 	Automatic       *automatic           `json:"automatic_moves,omitempty"`
+	List            problem.List         `json:"problem_list"`
+
+	view *problem.Cluster
 }
 
 type brokerStatus struct {
@@ -63,11 +68,13 @@ func statusCommand(s *admin.Session) *cobra.Command {
 		Use:        "status",
 		SuggestFor: []string{"show", "describe", "list", "info", "health"},
 		Short:      "Show brokers, the quorum, replication problems and moves in progress",
-		Long: `Ends with a verdict, and exits with 0 only for the first of these:
+		Long: `Ends with a verdict, and exits with 0 only for the first two of these:
 
   healthy      every broker and voter is up and every replica is in sync
+  impaired     the same, but a warning names stalled work or another fault
+               that need not hold up a rolling restart
   degraded     a broker, a voter, the controller, a replica or records are
-               missing, but every partition takes writes
+               missing, or a disk takes no writes
   unavailable  a partition has no running leader or too few replicas for
                acks=all, or the quorum has no leader
 
@@ -82,7 +89,7 @@ Replicas that a move is still adding do not count as missing.`,
 			if err != nil {
 				return err
 			}
-			if err := s.Print(st, st.show); err != nil || st.Verdict == healthy {
+			if err := s.Print(st, st.show); err != nil || len(st.Problems) == 0 {
 				return err
 			}
 			return fmt.Errorf("the cluster is %s\n%s", st.Verdict, strings.Join(st.Problems, "\n"))
@@ -100,7 +107,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	var (
 		requests sync.WaitGroup
 		sizes    placement.Sizes
-		reported []question.Problem
+		reported []problem.Problem
 	)
 	requests.Go(func() { sizes = c.Usage(ctx, s, nil).Sizes })
 	requests.Go(func() { reported = askProblems(ctx, s, c) })
@@ -123,8 +130,8 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		auto = readAutomatic(ctx, s, c.Controller)
 	}
 	st := assess(c, quorum, moves, settings, sizes)
-	st.addAutomatic(c, auto)
-	st.addReported(reported)
+	st.addAutomatic(auto)
+	st.judge(reported)
 	return st, nil
 }
 
@@ -148,6 +155,8 @@ func assess(
 		ClusterID: c.ID, Partitions: len(c.Partitions), Offline: none, UnderMinISR: none, UnderReplicated: none,
 		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, changes.Throttled(settings)...), Quorum: quorum,
 	}
+	st.view = viewOf(c)
+	st.view.Quorum = quorum.State(true)
 	if c.Controller >= 0 {
 		st.Controller = &c.Controller
 	}
@@ -161,12 +170,16 @@ func assess(
 		before[m.ID] = len(m.From)
 	}
 	for _, p := range c.Partitions {
-		switch factor := cmp.Or(before[p.ID], len(p.Replicas)); {
-		case !c.IsUp(p.Leader):
+		switch st.view.Add(problem.Partition{
+			Topic: p.Topic, Index: p.ID.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+			Electable: slices.Concat(p.ISR, p.ELR),
+			Factor:    cmp.Or(before[p.ID], len(p.Replicas)), MinISR: settings[p.Topic].MinISR,
+		}) {
+		case problem.OfflinePartitions:
 			st.Offline = append(st.Offline, p)
-		case len(p.ISR) < min(settings[p.Topic].MinISR, factor):
+		case problem.UnderMinISR:
 			st.UnderMinISR = append(st.UnderMinISR, p)
-		case len(p.ISR) < factor:
+		case problem.UnderReplicated:
 			st.UnderReplicated = append(st.UnderReplicated, p)
 		}
 		if len(p.Replicas) == 1 {
@@ -176,7 +189,6 @@ func assess(
 			st.NotPreferred++
 		}
 	}
-	st.judge(c)
 	return st
 }
 
@@ -189,85 +201,6 @@ func totalSize(replicas map[placement.ID]int64) *inventory.Size {
 		total += inventory.Size(size)
 	}
 	return &total
-}
-
-func (st *status) judge(c *topology.Cluster) {
-	st.Problems = []string{}
-	problem := func(format string, args ...any) { st.Problems = append(st.Problems, fmt.Sprintf(format, args...)) }
-	if err := st.Quorum.CheckLeader(); err != nil { // the other problems are out of date, and their fixes need a leader
-		problem("%v", err)
-		st.Verdict = unavailable
-		return
-	}
-	if err := st.Quorum.CheckVoters(); err != nil {
-		problem("%v", err)
-	}
-	switch {
-	case st.Controller != nil:
-	case st.Quorum != nil:
-		problem("there is no controller, although the quorum has a leader; if this lasts, see the logs of the brokers")
-	default:
-		problem("there is no controller; check ZooKeeper or the quorum")
-	}
-	for _, b := range c.Brokers {
-		if b.State != topology.Up {
-			problem("%v", notUpError(c, b))
-		}
-	}
-	if n := len(st.Offline); n > 0 {
-		problem("no running leader for %s; start a broker that was in the ISR or ELR, or see gregor cluster elect --help",
-			terminal.Count(n, "partition"))
-	}
-	for _, p := range st.Offline {
-		members := slices.Concat(p.ISR, p.ELR)
-		if len(members) == 1 && c.IsUp(members[0]) && p.Leader < 0 {
-			problem("broker %d runs but does not lead %v, of which it is the only in-sync replica; if it names missing "+
-				"offsets, follow that advice first; if its log says that the replica is damaged or an old copy, "+
-				"run gregor cluster elect --unclean for each offline topic", members[0], p.ID)
-			break
-		}
-		if i := slices.IndexFunc(members, c.IsUp); i >= 0 && p.Leader < 0 && len(members) > 1 {
-			problem("broker %d runs but does not lead %v; if it did not stop cleanly, its log must first be compared "+
-				"with that of another of the brokers %v", members[i], p.ID, members)
-			break
-		}
-	}
-	if n := len(st.UnderMinISR); n > 0 {
-		problem("writes with acks=all fail on %s with fewer in-sync replicas than %s; bring the other replicas back",
-			terminal.Count(n, "partition"), changes.MinISRKey)
-	}
-	if n := len(st.UnderReplicated); n > 0 {
-		problem("replicas of %s are not in sync; stop no other broker until they are", terminal.Count(n, "partition"))
-	}
-	switch {
-	case len(st.Offline)+len(st.UnderMinISR) > 0:
-		st.Verdict = unavailable
-	case len(st.Problems) > 0:
-		st.Verdict = degraded
-	default:
-		st.Verdict = healthy
-	}
-}
-
-// notUpError says what to do about a broker that is down or unreachable.
-func notUpError(c *topology.Cluster, b topology.Broker) error {
-	if b.State == topology.Unreachable {
-		return fmt.Errorf("broker %d does not answer at %s; check that it runs and its advertised.listeners",
-			b.ID, *b.Address)
-	}
-	var running int
-	for _, other := range c.Brokers {
-		if other.State != topology.Down {
-			running++
-		}
-	}
-	tooWide := func(p topology.Partition) bool { return len(p.Replicas) > running && slices.Contains(p.Replicas, b.ID) }
-	if slices.ContainsFunc(c.Partitions, tooWide) {
-		return fmt.Errorf("broker %d is down and has %s; start it, on an empty disk if its data is lost, or add a node "+
-			"and then run gregor cluster drain %[1]d", b.ID, terminal.Count(b.Replicas, "replica"))
-	}
-	return fmt.Errorf("broker %d is down and has %s; start it or, if it is gone for good, run gregor cluster drain %[1]d",
-		b.ID, terminal.Count(b.Replicas, "replica"))
 }
 
 func (st *status) show(p *terminal.Page) {
@@ -293,8 +226,11 @@ func (st *status) show(p *terminal.Page) {
 	for _, w := range st.Warnings {
 		p.Advicef("Warning: %s.", w)
 	}
-	if st.Verdict == healthy {
+	switch st.Verdict {
+	case healthy:
 		p.Linef("The cluster is healthy.")
+	case impaired:
+		p.Linef("The cluster is up, but %s.", st.List.Impairment())
 	}
 }
 
@@ -347,7 +283,8 @@ func showMoves(p *terminal.Page, moves []moveStatus, auto *automatic) {
 // showAdvice mentions what does not count against the verdict, but is rarely intended.
 func (st *status) showAdvice(p *terminal.Page) {
 	isMissing := func(b brokerStatus) bool { return b.State != topology.Up }
-	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) {
+	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) &&
+		!st.List.Has(problem.FewReplicas) {
 		p.Advicef("Only one replica: %s. Add more with gregor replicas %d.",
 			terminal.Count(st.Unreplicated, "partition"), min(len(st.Brokers), 3))
 	}

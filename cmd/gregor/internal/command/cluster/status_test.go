@@ -1,10 +1,15 @@
 package cluster
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem"
+	"gregor/internal/problem/problemtest"
 )
 
 // Starting a broker does not help a partition whose electable replicas run already.
@@ -13,8 +18,9 @@ func TestStatusSaysWhyARunningBrokerDoesNotLead(t *testing.T) {
 	for want, elr := range map[string][]int32{"elect --unclean": nil, "must first be compared": {2}} {
 		p := topology.Partition{Leader: -1, ELR: elr}
 		p.ISR = []int32{1}
-		st := status{Offline: []topology.Partition{p}}
-		st.judge(c)
+		c.Partitions = []topology.Partition{p}
+		st := assess(c, nil, nil, nil, nil)
+		st.judge(nil)
 		if got := strings.Join(st.Problems, "\n"); !strings.Contains(got, "broker 1 runs") || !strings.Contains(got, want) {
 			t.Errorf("with the ELR %v the problems are %q, want %q", elr, got, want)
 		}
@@ -32,6 +38,23 @@ func TestDrainIsAdvisedOnlyWhereItCanWork(t *testing.T) {
 		}
 		if got := notUpError(c, down).Error(); !strings.Contains(got, want) {
 			t.Errorf("with %d replicas: %s", factor, got)
+		}
+	}
+}
+
+func TestStatusPrintsEachKindOnce(t *testing.T) {
+	for _, p := range problemtest.OneOfEach(t) {
+		st := assess(&topology.Cluster{}, nil, nil, nil, nil)
+		st.judge([]problem.Problem{p, p})
+		var page strings.Builder
+		clitest.Check(t, terminal.WritePage(&page, st.show))
+		output := fmt.Sprint(&page, st.Problems)
+		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker
+		if strings.Count(output, p.String()) != 1 || strings.Contains(output, "healthy") != onlyRisk {
+			t.Errorf("%s: %s", p.Kind.Name, output)
+		}
+		if p.Kind.Impact == problem.WorkStalled && len(st.Problems) > 0 {
+			t.Errorf("%s holds up a rolling restart", p.Kind.Name)
 		}
 	}
 }

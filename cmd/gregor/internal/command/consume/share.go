@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem"
 )
 
 // maxShareRecords limits the records that are locked for this member while the output is blocked.
@@ -162,6 +162,6 @@ func (r *Reader) startsAtEnd(ctx context.Context) bool {
 		return false
 	}
 	// A broker that has lost its settings takes earliest as the default, and does not describe that.
-	settingsLost := func(p question.Problem) bool { return p.Kind == "settings_lost" }
-	return reset.Source == kmsg.ConfigSourceGroupConfig || !slices.ContainsFunc(question.Problems(ctx, r.control), settingsLost)
+	return reset.Source == kmsg.ConfigSourceGroupConfig ||
+		!question.Problems(ctx, r.control, "the broker").Has(problem.SettingsLost)
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem"
 )
 
 var errUnhealthy = errors.New("unhealthy")
@@ -30,43 +31,32 @@ type report struct {
 	Failed          []string `json:"failed_partitions,omitempty"`
 	UnderReplicated []string `json:"under_replicated_partitions,omitempty"`
 	Warnings        []string `json:"warnings,omitempty"`
+	// Impairment says what is wrong although the check may have passed.
+	Impairment string       `json:"impairment,omitempty"`
+	List       problem.List `json:"problem_list,omitempty"`
+
+	failure problem.Problem
 }
 
 func (r report) show(p *terminal.Page) {
-	if !r.Healthy {
-		if r.DataMissing || len(r.Offline) > 0 || len(r.Failed) > 0 {
-			r.showWarnings(p) // they may name the files that these partitions lack
+	if r.Healthy {
+		verdict := "healthy"
+		if r.Impairment != "" {
+			verdict = "ready, but " + r.Impairment
 		}
-		return
+		p.Linef("%s: %s, %s", verdict, terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
 	}
-	verdict := "healthy"
-	if r.DataMissing {
-		verdict = "ready, but data is missing"
-	}
-	p.Linef("%s: %s, %s", verdict, terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
-	if len(r.UnderReplicated) > 0 {
-		p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
-	}
-	r.showWarnings(p)
-}
-
-func (r report) showWarnings(p *terminal.Page) {
-	for _, w := range r.Warnings {
-		p.Linef("warning: %s", w)
-	}
-}
-
-// add adds the warnings among a broker's problems, and returns the first problem that makes it unhealthy.
-func (r *report) add(problems []question.Problem) (failure error) {
-	for _, p := range problems {
-		r.DataMissing = r.DataMissing || p.DataMissing()
-		if p.Fails {
-			failure = cmp.Or(failure, errors.New(p.Text))
-		} else {
-			r.Warnings = append(r.Warnings, p.Text)
+	for _, found := range r.List {
+		switch {
+		case found == r.failure: // it is printed as the error
+		case found.Kind == problem.UnderReplicated && len(r.UnderReplicated) > 0:
+			p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
+		case found.Fails:
+			p.Linef("problem: %s", found)
+		default:
+			p.Linef("warning: %s", found)
 		}
 	}
-	return failure
 }
 
 // check asks the first bootstrap server that responds. It avoids advertised addresses, which are often unreachable
@@ -98,20 +88,15 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 func examine(
 	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, strict bool, quorumLimit time.Duration,
 ) (r report, err error) {
-	if r, err = assess(metadata, strict); err == nil {
-		err = checkGroupsLoaded(ctx, seed)
+	r, view := assess(metadata)
+	loading := checkGroupsLoaded(ctx, seed)
+	reported := question.ClusterProblems(ctx, seed)
+	view.Quorum = askQuorum(ctx, seed, quorumLimit).State(false)
+	err = r.judge(merge(reported, view.Problems()), strict)
+	if r.Brokers == 0 && (err == nil || r.failure.Kind == problem.NoController) {
+		err = errors.New("the broker has not joined its cluster yet")
 	}
-	// The broker's own problems may be the cause of all others, and what the metadata says is out of date while
-	// the quorum has no leader, so these come first.
-	own := r.add(question.ClusterProblems(ctx, seed))
-	quorum := askQuorum(ctx, seed, quorumLimit)
-	if err = cmp.Or(own, checkQuorumLeader(quorum), err); err == nil && strict {
-		err = quorum.CheckVoters()
-	}
-	if err == nil && strict && len(r.Warnings) > 0 {
-		err = errors.New(r.Warnings[0])
-	}
-	return r, cmp.Or(err, ctx.Err()) // a question that was cut short has found no problem, which proves nothing
+	return r, cmp.Or(err, loading, ctx.Err()) // a question that was cut short has found no problem, which proves nothing
 }
 
 // askQuorum returns nil if the broker has no quorum or does not describe it.
@@ -125,28 +110,26 @@ func askQuorum(ctx context.Context, broker kmsg.Requestor, limit time.Duration) 
 	return quorum
 }
 
-// checkQuorumLeader allows for the limits of one broker's view: it cannot tell a lost majority from a broken link.
-func checkQuorumLeader(quorum *topology.Quorum) error {
-	if quorum.CheckLeader() == nil || len(quorum.Members) == 0 {
-		return quorum.CheckLeader()
-	}
-	return fmt.Errorf("the quorum has no leader that this broker can reach; either fewer than %d of its %d voters run, "+
-		"or the network is cut; gregor cluster status asks all brokers, and says what to do",
-		quorum.Majority(), len(quorum.Voters()))
-}
-
-func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
+func assess(metadata *kmsg.MetadataResponse) (report, *problem.Cluster) {
 	r := report{Brokers: len(metadata.Brokers)}
+	view := &problem.Cluster{NoController: metadata.Version > 0 && metadata.ControllerID < 0}
+	for _, b := range metadata.Brokers {
+		view.Node(b.NodeID).Registered = true
+	}
 	for _, t := range metadata.Topics {
+		topic := *cmp.Or(t.Topic, new(""))
 		r.Partitions += len(t.Partitions)
 		for _, p := range t.Partitions {
-			name := fmt.Sprintf("%s-%d", *cmp.Or(t.Topic, new("")), p.Partition)
-			switch {
-			case p.Leader < 0:
+			name := fmt.Sprintf("%s-%d", topic, p.Partition)
+			switch worst := view.Add(problem.Partition{
+				Topic: topic, Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Factor: len(p.Replicas),
+			}); {
+			case worst == problem.OfflinePartitions:
 				r.Offline = append(r.Offline, name)
 			case slices.Contains(p.OfflineReplicas, p.Leader):
+				view.Node(p.Leader).Failed.Add(topic, p.Partition, false)
 				r.Failed = append(r.Failed, name)
-			case len(p.ISR) < len(p.Replicas):
+			case worst == problem.UnderReplicated:
 				r.UnderReplicated = append(r.UnderReplicated, name)
 			}
 		}
@@ -154,22 +137,48 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 	slices.Sort(r.Offline)
 	slices.Sort(r.Failed)
 	slices.Sort(r.UnderReplicated)
-	switch {
-	case r.Brokers == 0:
-		return r, errors.New("the broker has not joined its cluster yet")
-	case metadata.Version > 0 && metadata.ControllerID < 0:
-		return r, errors.New("the cluster has no controller; check ZooKeeper or the quorum")
-	case len(r.Offline) > 0:
-		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas",
-			abridge(r.Offline))
-	case len(r.Failed) > 0:
-		return r, fmt.Errorf("writes to %s fail after a storage failure; fix the cause that the broker logged, "+
-			"and restart it unless it recovers by itself", abridge(r.Failed))
-	case strict && len(r.UnderReplicated) > 0:
-		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which",
-			abridge(r.UnderReplicated))
+	return r, view
+}
+
+// merge joins what the broker reports with what its metadata shows, which is all that Apache Kafka tells. The broker's
+// own problems come first, because they may be the cause of the others.
+func merge(reported, derived problem.List) problem.List {
+	for i := range derived {
+		d := &derived[i]
+		d.Fails = d.Kind.Impact == problem.ClientsFail
+		same := func(p problem.Problem) bool {
+			return p.Kind.Name == d.Kind.Name && (p.Subject.Type != problem.BrokerType || p.Subject == d.Subject)
+		}
+		for _, p := range reported.Where(same) {
+			d.Fails = d.Fails || p.Fails
+			d.Detail = cmp.Or(d.Detail, p.Detail)
+		}
+		reported = slices.DeleteFunc(reported, same)
 	}
-	return r, nil
+	// Metadata does not name a voter without replicas, which the broker knows to be down.
+	derived = slices.DeleteFunc(derived, func(d problem.Problem) bool {
+		return d.Kind == problem.VoterAway && slices.ContainsFunc(reported, func(p problem.Problem) bool {
+			return p.Kind == problem.UnregisteredBroker && p.Subject == d.Subject
+		})
+	})
+	return problem.Join(reported, derived)
+}
+
+// judge adds the problems to the report, and returns the first that fails the check.
+func (r *report) judge(all problem.List, strict bool) error {
+	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), all.Impairment()
+	failing := all.Where(func(p problem.Problem) bool { return p.Fails })
+	for _, p := range all.Where(func(p problem.Problem) bool { return !p.Fails }) {
+		r.Warnings = append(r.Warnings, p.String())
+		if strict && p.Kind.Strict {
+			failing = append(failing, p)
+		}
+	}
+	if len(failing) == 0 {
+		return nil
+	}
+	r.failure = failing[0]
+	return errors.New(r.failure.String())
 }
 
 func checkGroupsLoaded(ctx context.Context, broker kmsg.Requestor) error {

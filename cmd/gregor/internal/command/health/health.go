@@ -26,10 +26,13 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Use:        "health",
 		SuggestFor: []string{"ping", "status"},
 		Short:      "Check that a broker is ready for clients",
-		Long: `Exits with 0 if the broker responds and has loaded its groups, there is a
-controller, the quorum (if any) has a leader, and every partition takes writes.
-Otherwise it says why not and exits with 1. A problem of another broker is a
-warning. It connects only to the bootstrap address.`,
+		Long: `Lists the problems of the cluster, each with its cause and its fix.
+
+Exits with 0 if the broker is ready and has loaded its groups, there is a
+controller, the quorum (if any) has a leader, and every partition has a leader
+and enough in-sync replicas. Other problems, such as a full disk, missing data
+or stalled work, are warnings: the first line then says "ready, but ..." unless
+they are only risks. It connects only to the bootstrap address.`,
 		Example: `  gregor health
   gregor health --wait 30s && gregor topic create orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -37,7 +40,8 @@ warning. It connects only to the bootstrap address.`,
 	s := admin.NewSession(c, streams)
 	wait := c.Flags().Duration("wait", 0, "keep trying for this long")
 	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
-	strict := c.Flags().Bool("strict", false, "also fail for an under-replicated partition, a node that is away, or a warning")
+	strict := c.Flags().Bool("strict", false,
+		"also fail for an under-replicated partition, a node that is away, or a warning that should hold up a restart")
 	c.Args = func(c *cobra.Command, args []string) error {
 		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
 		if len(args) == 1 && c.Flags().Changed("wait") {

@@ -3,6 +3,8 @@ package health
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,7 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem"
+	"gregor/internal/problem/problemtest"
 )
 
 func TestAdvertisedAddressIsNotUsed(t *testing.T) {
@@ -39,6 +45,11 @@ func TestWait(t *testing.T) {
 	clitest.Check(t, <-result)
 }
 
+func judgeMetadata(metadata *kmsg.MetadataResponse, strict bool) error {
+	r, view := assess(metadata)
+	return r.judge(merge(nil, view.Problems()), strict)
+}
+
 func TestAssessUnderReplicatedCluster(t *testing.T) {
 	for _, tc := range []struct {
 		controller, leader int32
@@ -46,15 +57,15 @@ func TestAssessUnderReplicatedCluster(t *testing.T) {
 		want               string
 	}{
 		{1, 1, false, "<nil>"},
-		{1, 1, true, "orders-0 are not in sync"},
-		{1, -1, false, "no leader for orders-0"},
+		{1, 1, true, "not in sync: orders-0"},
+		{1, -1, false, "no running leader for 1 partition: orders-0"},
 		{-1, 1, false, "no controller"},
 	} {
 		partitions := []kmsg.MetadataResponseTopicPartition{
 			{Leader: tc.leader, Replicas: []int32{1, 2}, ISR: []int32{1}},
 		}
-		_, err := assess(&kmsg.MetadataResponse{
-			Version: 1, ControllerID: tc.controller, Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}},
+		err := judgeMetadata(&kmsg.MetadataResponse{
+			Version: 1, ControllerID: tc.controller, Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}, {NodeID: 2}},
 			Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: partitions}},
 		}, tc.strict)
 		if !strings.Contains(fmt.Sprint(err), tc.want) {
@@ -64,8 +75,8 @@ func TestAssessUnderReplicatedCluster(t *testing.T) {
 }
 
 func TestAssessOfflineReplica(t *testing.T) {
-	for offline, want := range map[int32]string{1: "writes to orders-0 fail", 2: "<nil>"} {
-		_, err := assess(&kmsg.MetadataResponse{
+	for offline, want := range map[int32]string{1: "cannot use 1 replica: orders-0", 2: "<nil>"} {
+		err := judgeMetadata(&kmsg.MetadataResponse{
 			Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}},
 			Topics: []kmsg.MetadataResponseTopic{{
 				Topic:      new("orders"),
@@ -92,5 +103,47 @@ func TestCheckThatIsCutShortDoesNotPass(t *testing.T) {
 	stale := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
 	if _, err := examine(ctx, expiring{cancel}, stale, true, time.Hour); err == nil {
 		t.Error("the check passed without having asked the quorum")
+	}
+}
+
+// reporting is a broker with the given problems. Without any, it fails to answer for them.
+type reporting []problem.Problem
+
+func (b reporting) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if req.Key() != peers.QuestionKey {
+		return req.ResponseKind(), nil
+	}
+	if b == nil {
+		return nil, errors.New("connection reset")
+	}
+	body, err := json.Marshal(b)
+	return &peers.QuestionResponse{Body: body}, err
+}
+
+func (b reporting) check(t *testing.T, strict bool) (output string, passed bool) {
+	metadata := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
+	r, err := examine(t.Context(), b, metadata, strict, time.Hour)
+	r.Healthy = err == nil
+	var page strings.Builder
+	clitest.Check(t, terminal.WritePage(&page, r.show))
+	return fmt.Sprint(&page, err), r.Healthy
+}
+
+func TestEachKindIsPrintedOnce(t *testing.T) {
+	for _, p := range problemtest.OneOfEach(t) {
+		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker
+		for _, strict := range []bool{false, true} {
+			output, passed := reporting{p, p}.check(t, strict)
+			if strings.Count(output, p.String()) != 1 || passed == (strict && p.Kind.Strict) ||
+				strings.HasPrefix(output, "healthy") != (passed && onlyRisk) {
+				t.Errorf("%s, strict %t: passed %t with %s", p.Kind.Name, strict, passed, output)
+			}
+		}
+	}
+}
+
+func TestSilenceIsNotHealth(t *testing.T) {
+	if output, passed := reporting(nil).check(t, true); !passed || !strings.HasPrefix(output, "ready, but a broker did not") {
+		t.Errorf("passed %t with %s", passed, output)
 	}
 }

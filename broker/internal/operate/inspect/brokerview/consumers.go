@@ -1,0 +1,68 @@
+package brokerview
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/internal/problem"
+)
+
+// maxListed is how many groups, and how many transactions, get a problem of their own.
+const maxListed = 5
+
+func groupProblems(troubled []groupexplain.Trouble) (all []problem.Problem) {
+	for _, t := range troubled[:min(len(troubled), maxListed)] {
+		kind, symptom, fix := problem.GroupRebalancing, "has trouble rebalancing", "check its members"
+		switch t.Problem {
+		case "gone":
+			kind, symptom = problem.GroupGone, "has a consumer that is gone"
+			fix = "start it again, or delete the group if it is no longer needed"
+		case "stuck":
+			kind, symptom = problem.GroupStuck, "has a consumer that has stopped making progress"
+			fix = "look in its log for a record that it cannot process"
+		case "not_ready":
+			kind, symptom = problem.GroupNotReady, "of a Kafka Streams application gets no tasks"
+			fix = "correct its topics"
+		case "slow":
+			kind, symptom = problem.GroupSlow, "has a slow consumer"
+			fix = "unless it is catching up, make it faster or add consumers, up to one for each partition"
+		}
+		all = append(all, problem.Problem{
+			Kind: kind, Subject: problem.Group(t.Group), Cause: fmt.Sprintf("group %.200q %s", t.Group, symptom),
+			Detail: t.Text, Fix: fix + "; gregor explain group has the details",
+		})
+	}
+	if len(troubled) > maxListed {
+		all = append(all, problem.Problem{
+			Kind: problem.MoreGroups, Cause: fmt.Sprintf("at least %d groups need attention", len(troubled)),
+			Fix: "the console's list of groups has the others",
+		})
+	}
+	return all
+}
+
+func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
+	overdue := slices.DeleteFunc(held, func(t txnview.Transaction) bool { return !t.Overdue() })
+	for _, t := range overdue[:min(len(overdue), maxListed)] {
+		p := problem.Problem{
+			Kind: problem.OldTransaction, Detail: t.Text, Command: t.Command,
+			Cause: "an old transaction holds back read_committed consumers",
+			Fix:   "have the producer that gregor explain txn names end it, or abort it, which discards its records",
+		}
+		if t.Status == txnview.Hanging {
+			p.Kind = problem.HangingTransaction
+			p.Cause = "a hanging transaction holds back read_committed consumers"
+			p.Fix = "abort it as gregor explain txn says"
+		}
+		all = append(all, p)
+	}
+	if len(overdue) > maxListed {
+		all = append(all, problem.Problem{
+			Kind: problem.MoreTransactions, Cause: fmt.Sprintf("%d transactions need attention in all", len(overdue)),
+			Fix: "gregor explain txn lists the others",
+		})
+	}
+	return all
+}

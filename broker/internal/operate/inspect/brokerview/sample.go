@@ -1,0 +1,55 @@
+package brokerview
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/internal/problem"
+)
+
+// When Sample runs.
+const firstSample, sampleInterval = 15 * time.Second, time.Minute
+
+// Start calls Sample regularly, until stop is called.
+func (a *Reporter) Start(supervisor *jobs.Supervisor) (stop func()) {
+	job := supervisor.Job(jobs.Spec{Symptom: "disks, groups and transactions cannot be checked", Fix: jobs.FixDisk})
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval}, a.Sample) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// Sample looks for the problems that are too costly for a probe: those of free space, groups and transactions.
+func (a *Reporter) Sample(ctx context.Context) error {
+	if problem.List(a.Checks()).Has(problem.DiskStalled) {
+		return nil // the locks of logs may be held until the disk responds
+	}
+	self := a.registry.Unrestricted()
+	troubled, groupErr := groupexplain.TroubledHere(ctx, self)
+	held, txnErr := txnview.HoldingHere(ctx, self)
+	found := append(transactionProblems(held), groupProblems(troubled)...)
+	for i := range found {
+		found[i].Detail, found[i].Command = "", "" // they name topics and clients, whatever the reader's rights
+	}
+	dirs := slices.DeleteFunc(a.logDirs(self.Request()), func(d LogDir) bool { return d.Stopped != nil })
+	a.sampled.Set(append(diskProblems(a.NodeID, dirs), found...))
+	return errors.Join(groupErr, txnErr)
+}
+
+// measured returns the problems that the console measures afresh for each page, as they were last seen.
+func (a *Reporter) measured(req api.Request) []problem.Problem {
+	stops := diskProblems(a.NodeID, a.stoppedDirs(req))
+	return append(stops, problem.List(a.sampled.Problems()).Where(func(p problem.Problem) bool {
+		return p.Kind != problem.DiskSpace || len(stops) == 0
+	})...)
+}

@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/internal/problem"
+)
+
+// askProblems returns what the running brokers report about themselves.
+func askProblems(ctx context.Context, s *admin.Session, c *topology.Cluster) []problem.Problem {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	var requests sync.WaitGroup
+	answers := make([][]problem.Problem, len(c.Brokers))
+	for i, b := range c.Brokers {
+		if b.State == topology.Up {
+			requests.Go(func() { answers[i] = question.Problems(ctx, s.Client.Broker(int(b.ID)), fmt.Sprint("broker ", b.ID)) })
+		}
+	}
+	requests.Wait()
+	return slices.Concat(answers...)
+}
+
+// viewOf returns the brokers of c, without its partitions.
+func viewOf(c *topology.Cluster) *problem.Cluster {
+	view := &problem.Cluster{NoController: c.Controller < 0}
+	for _, b := range c.Brokers {
+		n := view.Node(b.ID)
+		n.Registered = b.State != topology.Down
+		if b.State == topology.Unreachable {
+			n.Silence = "at " + *b.Address
+		}
+	}
+	return view
+}
+
+// notUpError says what to do about a broker that is down or unreachable.
+func notUpError(c *topology.Cluster, b topology.Broker) error {
+	view := viewOf(c)
+	for _, p := range c.Partitions {
+		view.Add(problem.Partition{Replicas: p.Replicas, Leader: p.Leader})
+	}
+	return errors.New(view.Absence(b.ID).String())
+}
+
+// judge sets the verdict. A rolling restart waits for the exit status, so of the problems that brokers report, only
+// those that should hold it up count against it. The others are warnings.
+func (st *status) judge(reported []problem.Problem) {
+	derived, own := st.view.Problems(), problem.Join(reported)
+	st.List = problem.Join(derived, own)
+	st.Problems = []string{}
+	for _, p := range derived {
+		st.Problems = append(st.Problems, p.String())
+	}
+	for _, p := range own {
+		if p.Fails || p.Kind.Strict && (p.Kind.DataMissing || p.Kind.Impact == problem.ClientsFail) {
+			st.Problems = append(st.Problems, p.String())
+		} else {
+			st.Warnings = append(st.Warnings, p.String())
+		}
+	}
+	switch {
+	case derived.Has(problem.NoQuorumLeader, problem.OfflinePartitions, problem.UnderMinISR):
+		st.Verdict = unavailable
+	case len(st.Problems) > 0:
+		st.Verdict = degraded
+	case st.List.Impairment() != "":
+		st.Verdict = impaired
+	default:
+		st.Verdict = healthy
+	}
+}

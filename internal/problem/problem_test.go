@@ -1,0 +1,112 @@
+package problem_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gregor/internal/problem"
+	"gregor/internal/problem/problemtest"
+)
+
+func readPage(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/" + name)
+	if err != nil {
+		t.Error(err)
+	}
+	return string(text)
+}
+
+func TestEachKindHasAnEntryAndAnAlert(t *testing.T) {
+	row := regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]\\(([^#)]+).*?\\) \\| `(\\w+)` \\|")
+	entries := map[string]string{}
+	for _, m := range row.FindAllStringSubmatch(readPage(t, "operations/troubleshooting.md"), -1) {
+		entries[m[1]] += path.Join("operations", m[2]) + " " + m[3]
+	}
+	alerts := readPage(t, "operations/monitoring/alerts.yml")
+	for _, p := range problemtest.OneOfEach(t) {
+		k := p.Kind
+		page, _, _ := strings.Cut(k.Page, "#")
+		readPage(t, page)
+		if want := page + " " + string(k.Impact); entries[k.Name] != want {
+			t.Errorf("troubleshooting.md has %q for %s, want %q", entries[k.Name], k.Name, want)
+		}
+		delete(entries, k.Name)
+		if n := strings.Count(alerts, fmt.Sprintf("gregor_problem{impact=%q}", k.Impact)); n != 1 {
+			t.Errorf("%s has %d alerts", k.Name, n)
+		}
+	}
+	if len(entries) > 0 {
+		t.Errorf("troubleshooting.md has unknown kinds: %v", entries)
+	}
+}
+
+func TestJSONAcrossReleases(t *testing.T) {
+	type older struct {
+		Kind  string `json:"kind"`
+		Fails bool   `json:"fails"`
+		Text  string `json:"text"`
+	}
+	convert := func(from, to any) {
+		data, err := json.Marshal(from)
+		if err = errors.Join(err, json.Unmarshal(data, to)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	future := problem.Problem{
+		Kind: problem.Kind{Name: "future", Impact: problem.WorkStalled, DataMissing: true}, Subject: problem.Broker(1),
+		Cause: "a", Detail: "b", Fix: "c", Command: "d", Fails: true,
+	}
+	var old older
+	if convert(future, &old); old != (older{"future", true, "a: b; c: d"}) {
+		t.Errorf("an older release reads %+v", old)
+	}
+	var got problem.Problem
+	if convert(future, &got); got != future {
+		t.Errorf("got %#v", got)
+	}
+	if convert(old, &got); got.String() != old.Text || !got.Fails || got.Kind.Name != "future" {
+		t.Errorf("through an older broker: %#v", got)
+	}
+	if convert(older{Kind: "missing_offsets"}, &got); got.Kind != problem.MissingOffsets {
+		t.Errorf("from an older broker: %#v", got)
+	}
+}
+
+func TestCluster(t *testing.T) {
+	three := []int32{1, 2, 3}
+	for name, tc := range map[string]struct {
+		registered, isr, away []int32
+		leaderless            bool
+		kinds, advice         string
+	}{
+		"sound":       {registered: three, isr: three},
+		"voter lags":  {registered: three, isr: three, away: three[2:], kinds: "voter_away"},
+		"one down":    {registered: three[:2], isr: three[:2], away: three[2:], kinds: "unregistered_broker under_replicated_partitions"},
+		"two behind":  {registered: three, isr: three[:1], kinds: "under_min_isr_partitions under_replicated_partitions"},
+		"leader down": {registered: three[1:], isr: three[:1], kinds: "unregistered_broker offline_partitions"},
+		"overloaded":  {registered: three, isr: three, leaderless: true, kinds: "no_quorum_leader", advice: "CPU"},
+		"no majority": {registered: three, isr: three, away: three[1:], leaderless: true, kinds: "no_quorum_leader", advice: "recover"},
+	} {
+		c := problem.Cluster{Quorum: &problem.Quorum{HasLeader: !tc.leaderless, Voters: three, Away: tc.away, Surveyed: true}}
+		for _, id := range tc.registered {
+			c.Node(id).Registered = true
+		}
+		c.Add(problem.Partition{Topic: "secret", Hidden: true, Leader: 1, Replicas: three, ISR: tc.isr, Factor: 3, MinISR: 2})
+		var kinds []string
+		for _, p := range c.Problems() {
+			kinds = append(kinds, p.Kind.Name)
+		}
+		text := fmt.Sprint(c.Problems())
+		if strings.Join(kinds, " ") != tc.kinds || !strings.Contains(text, tc.advice) || strings.Contains(text, "secret") ||
+			strings.Contains(text, "recover") != (tc.advice == "recover") {
+			t.Errorf("%s: got %v: %s", name, kinds, text)
+		}
+	}
+}
