@@ -145,7 +145,7 @@ func TestWrongInternalTopicsOpenAndAreReported(t *testing.T) {
 		t.Fatalf("got %v, want one for each topic", problems)
 	}
 	for _, problem := range problems {
-		_, advice, _ := strings.Cut(problem.Text, "gregor config set ")
+		_, advice, _ := strings.Cut(problem.String(), "gregor config set ")
 		settings, name, _ := strings.Cut(advice, " --topic ")
 		f, err := brokertest.Part[*maintenance.Manager](b).Forecast(t.Context(), b.Partition(name, 0))
 		brokertest.Must(t, err)
