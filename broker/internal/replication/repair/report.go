@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
+	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/prose"
@@ -16,9 +18,20 @@ import (
 // maxProblems bounds the report. The broker's log names every partition.
 const maxProblems = 100
 
+// A broker with more than manyLogs logs reuses the result of a scan for rescanAfter, so that probes stay cheap.
+const manyLogs, rescanAfter = 1000, 10 * time.Second
+
 // MissingOffsets returns the health check that names what the logs of a broker have lost, in a cluster or not.
 func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) func() []problem.Problem {
+	type scan struct {
+		at       time.Time
+		problems []problem.Problem
+	}
+	var last atomic.Pointer[scan]
 	return func() (problems []problem.Problem) {
+		if s := last.Load(); s != nil && time.Since(s.at) < rescanAfter {
+			return s.problems
+		}
 		add := func(cause, fix string) {
 			problems = append(problems, problem.Problem{
 				Kind: problem.MissingOffsets, Subject: problem.Broker(nodeID), Cause: cause, Fix: fix,
@@ -41,10 +54,14 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 		if more := len(all) - maxProblems; more > 0 {
 			add(fmt.Sprintf("%d more partitions on broker %d lack offsets", more, nodeID), "its log names them")
 		}
-		for _, p := range dirs.Unsorted() {
+		logs := dirs.Unsorted()
+		for _, p := range logs {
 			if damage, ok := errors.AsType[*log.CorruptError](p.Err()); ok && len(problems) < maxProblems {
 				add(fmt.Sprintf("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage), "")
 			}
+		}
+		if len(logs) > manyLogs {
+			last.Store(&scan{time.Now(), problems})
 		}
 		return problems
 	}
