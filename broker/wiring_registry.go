@@ -3,12 +3,13 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/registry/store"
 )
 
 // startRegistry starts the schema registry, if it has a listener.
-func (b *Broker) startRegistry(_ context.Context, s *services) error {
+func (b *Broker) startRegistry(ctx context.Context, s *services) error {
 	if b.conf.Registry.Address == "" {
 		return nil
 	}
@@ -20,5 +21,9 @@ func (b *Broker) startRegistry(_ context.Context, s *services) error {
 	s.registry = registry.New(registry.Config{
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
 	})
+	ambiguities := registry.NewAmbiguities(s.registry)
+	b.checks.Add(ambiguities.Problems)
+	b.onStop(ambiguities.Start(b.jobs))
+	testhook.Visit(ctx, &ambiguities)
 	return nil
 }

@@ -37,6 +37,10 @@ type Request struct {
 	Body []byte `json:"body,omitempty"`
 }
 
+// FromJavaScript is a parameter that the listener adds to the requests of Confluent's JavaScript client, which numbers
+// Protobuf messages in its own way. As part of the path, it reaches the leader and keeps cached responses apart.
+const FromJavaScript = "fromJavaScript"
+
 // Response is a REST response. Unless the status is 200, the body is {"error_code":N,"message":"..."}.
 type Response struct {
 	Status int    `json:"status"`

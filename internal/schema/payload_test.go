@@ -116,7 +116,7 @@ func TestAvroInputKeepsItsMeaning(t *testing.T) {
 
 func TestMessages(t *testing.T) {
 	s := parse(t, Protobuf, proto3+`package p; message A {} message B { map<int32, A> m = 1; message C { int32 c = 1; } }`)
-	for name, want := range map[string][]int{"": {0}, "B": {1}, "p.B.C": {1, 1}, ".p.A": {0}, "C": nil, "B.MEntry": nil} {
+	for name, want := range map[string][]int{"": {0}, "B": {1}, "p.B.C": {1, 0}, ".p.A": {0}, "C": nil, "B.MEntry": nil} {
 		if got, err := s.Message(name); !slices.Equal(got, want) || (err != nil) != (want == nil) {
 			t.Errorf("%q has the indexes %v, want %v: %v", name, got, want, err)
 		}

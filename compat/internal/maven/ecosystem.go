@@ -39,3 +39,12 @@ func Flink() Set {
 		logger,
 	}}
 }
+
+// Protobuf is the two libraries with which Confluent's Java serializers parse and build Protobuf schemas.
+func Protobuf() Set {
+	const protobuf, wire = "4.33.0", "6.4.5"
+	return Set{"protobuf-" + protobuf + "-wire-" + wire, []string{
+		"com.google.protobuf:protobuf-java:" + protobuf,
+		"com.squareup.wire:wire-schema-jvm:" + wire,
+	}}
+}

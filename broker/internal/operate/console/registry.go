@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path"
 	"strconv"
+	"strings"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/relay"
@@ -39,7 +40,11 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 	if err := r.Reserve(reserved); err != nil {
 		return err
 	}
-	in := registryapi.Request{Method: r.Method, Path: r.URL.RequestURI(), Body: body}
+	target := *r.URL
+	if strings.HasPrefix(r.Header.Get("Confluent-Client-Version"), "javascript/") {
+		target.RawQuery += "&" + registryapi.FromJavaScript + "=true"
+	}
+	in := registryapi.Request{Method: r.Method, Path: target.RequestURI(), Body: body}
 	if r.Method == http.MethodHead {
 		in.Method = http.MethodGet
 	}

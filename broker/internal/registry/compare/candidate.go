@@ -26,6 +26,8 @@ type Candidate struct {
 	ctx      context.Context
 	comparer *Comparer
 	state    *model.State
+	// placesMaps says that the author of a .proto file has chosen where its maps are.
+	placesMaps bool
 
 	// These are set by Parse.
 	parsed       *schema.Schema
@@ -116,6 +118,9 @@ func (c *Candidate) means(s *model.Schema) bool {
 	}) != nil {
 		return false
 	}
+	if c.corrects(s.Fingerprints.Load()) {
+		return false
+	}
 	// Karapace sorts the keys of a JSON schema before it stores it, and its clients go on sending their own order.
 	stored := s.Fingerprints.Load()
 	if c.Normalize || c.Type == string(schema.JSON) && stored.Plain == stored.Normalized {
@@ -125,7 +130,7 @@ func (c *Candidate) means(s *model.Schema) bool {
 }
 
 func fingerprintsOf(s *schema.Schema) *model.Fingerprints {
-	return &model.Fingerprints{Plain: s.Fingerprint(false), Normalized: s.Fingerprint(true)}
+	return &model.Fingerprints{Plain: s.Fingerprint(false), Normalized: s.Fingerprint(true), Indexes: s.Indexes()}
 }
 
 // ImportsUnchanged reports whether the referenced versions are as Parse has found them.

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 	"sync/atomic"
+
+	"gregor/internal/schema"
 )
 
 // DefaultType is the type of a schema that names none.
@@ -89,7 +91,10 @@ type Schema struct {
 }
 
 // Fingerprints identify the meaning of a schema's text.
-type Fingerprints struct{ Plain, Normalized [32]byte }
+type Fingerprints struct {
+	Plain, Normalized [32]byte
+	Indexes           schema.Indexes
+}
 
 // VersionKey names a version.
 type VersionKey struct {

@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/compare"
 	"gregor/broker/internal/registry/model"
+	"gregor/internal/registryapi"
 )
 
 // proposal is the schema in a request, and the subject as it was when the request was read.
@@ -36,6 +37,9 @@ func (c *call) propose() (*proposal, error) {
 		Content: body.Content, Context: model.ContextOf(c.subject), Normalize: p.rules.Normalize || c.flag("normalize"),
 		MayImport: func(subject string) error { return c.check(api.Describe, subject) },
 	})
+	if err == nil && p.id == 0 { // the records of an imported id exist already
+		err = p.Suit(compare.Writer{JavaScript: c.flag(registryapi.FromJavaScript), Normalizes: c.flag("normalize")})
+	}
 	return p, err
 }
 
@@ -71,6 +75,9 @@ func (c *call) findVersion() (*model.Version, error) {
 	if v == nil && err == nil && !p.Normalize { // whoever registered it may have asked for normalization
 		p.Normalize = true
 		v, err = p.find(versions)
+	}
+	if v == nil && err == nil {
+		v = p.Substitute(versions, p.rules.Normalize || c.flag("normalize"))
 	}
 	if v == nil && err == nil {
 		err = model.SchemaNotFound.Errorf("Schema not found")

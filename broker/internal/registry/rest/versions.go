@@ -3,10 +3,13 @@ package rest
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
+	"gregor/internal/registryapi"
+	"gregor/internal/schema"
 )
 
 // versionBody is a version in a response.
@@ -27,6 +30,10 @@ func (c *call) show(v *model.Version, err error) (body versionBody, _ error) {
 	if err == nil {
 		body = bodyOf(v)
 		body.Text, err = c.comparer.Format(c.ctx, c.state, v.Schema, c.query.Get("format"))
+	}
+	if err == nil && c.flag(registryapi.FromJavaScript) && body.Type == string(schema.Protobuf) &&
+		strings.EqualFold(c.query.Get("format"), "serialized") {
+		body.Text, err = c.comparer.Padded(c.ctx, c.state, v.Schema)
 	}
 	return body, err
 }

@@ -100,6 +100,14 @@ func (s *Store) View(ctx context.Context) (View, error) {
 	return nil, moving()
 }
 
+// Loaded returns the state without waiting. It is empty unless this broker has loaded it.
+func (s *Store) Loaded() *model.State {
+	if shard, code := s.runtime.Find(""); code == nil {
+		return shard.state
+	}
+	return s.absent.State()
+}
+
 // Stats returns the sizes of the state. It reports false unless this broker has loaded it.
 func (s *Store) Stats() (model.Stats, bool) {
 	if shard, code := s.runtime.Find(""); code == nil {

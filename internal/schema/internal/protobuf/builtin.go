@@ -7,7 +7,7 @@ import "strings"
 func builtIn(path string) string {
 	const syntax = `syntax = "proto3"; `
 	switch path {
-	case "confluent/meta.proto":
+	case metaFile:
 		return syntax + `package confluent; import "google/protobuf/descriptor.proto";
 			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
 			message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }

@@ -2,6 +2,7 @@ package protobuf
 
 import (
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -119,13 +120,21 @@ func (c *comparison) field(r, w protoreflect.FieldDescriptor) {
 	switch {
 	case r.IsMap() && w.IsMap():
 		c.enqueue(r.Message(), w.Message())
-	case encoding(r) != encoding(w), r.Message() != nil && r.Message().FullName() != w.Message().FullName():
+	case encoding(r) != encoding(w), r.Message() != nil && !sameName(r.Message(), w.Message()):
 		c.report(r, "the reader's type %s cannot read the writer's type %s; use a new number", typeName(r), typeName(w))
 	case r.Message() != nil:
 		c.enqueue(r.Message(), w.Message())
 	case r.IsList() != w.IsList() && encoding(r) != protoreflect.BytesKind:
 		c.report(r, "it is %s for the reader, but %s for the writer; use a new number", r.Cardinality(), w.Cardinality())
 	}
+}
+
+// sameName lets an imported message move to another package, as Confluent does.
+func sameName(a, b protoreflect.MessageDescriptor) bool {
+	local := func(m protoreflect.MessageDescriptor) string {
+		return strings.TrimPrefix(string(m.FullName()), string(m.ParentFile().Package())+".")
+	}
+	return a.FullName() == b.FullName() || local(a) == local(b)
 }
 
 // encoding returns the same kind for all types that can read each other.

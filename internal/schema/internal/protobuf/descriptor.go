@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
-	"github.com/bufbuild/protocompile/linker"
 	"github.com/jhump/protoreflect/v2/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -42,8 +43,14 @@ func parseDescriptor(name string, raw []byte) (*descriptorpb.FileDescriptorProto
 	if err != nil {
 		return nil, err
 	}
-	addJSONNames(file.Extension)
-	eachMessage(file.MessageType, func(m *descriptorpb.DescriptorProto) { addJSONNames(slices.Concat(m.Field, m.Extension)) })
+	eachField(file, func(f *field) {
+		if f.JsonName == nil { // the linker expects it, and Python's generated code omits it
+			f.JsonName = proto.String(jsonName(f.GetName()))
+		}
+	})
+	restoreMetaImport(file)
+	eachMessage(file.MessageType, nameEntries)
+	eachMessage(file.MessageType, addPlaceholders)
 	var order layout
 	for i, m := range file.MessageType {
 		order.message(m, order.place(nil, fileMessages, i))
@@ -52,20 +59,15 @@ func parseDescriptor(name string, raw []byte) (*descriptorpb.FileDescriptorProto
 	return file, nil
 }
 
-// addJSONNames fills in the default names, which the linker expects and Python's generated code omits.
-func addJSONNames(fields []*descriptorpb.FieldDescriptorProto) {
-	for _, field := range fields {
-		if field.JsonName != nil {
-			continue
+// jsonName returns the default name of a field in JSON.
+func jsonName(name string) string {
+	words := strings.Split(name, "_")
+	for i, word := range words {
+		if i > 0 && word != "" {
+			words[i] = strings.ToUpper(word[:1]) + word[1:]
 		}
-		words := strings.Split(field.GetName(), "_")
-		for i, word := range words {
-			if i > 0 && word != "" {
-				words[i] = strings.ToUpper(word[:1]) + word[1:]
-			}
-		}
-		field.JsonName = proto.String(strings.Join(words, ""))
 	}
+	return strings.Join(words, "")
 }
 
 // measureDescriptor returns the length of the longest qualified name in a declaration, and the number of its parts.
@@ -105,8 +107,7 @@ func (l *layout) message(m *descriptorpb.DescriptorProto, path []int32) {
 		}
 	}
 	for i, field := range m.Field {
-		typeName := field.GetTypeName()
-		position, nested := positions[typeName[strings.LastIndexByte(typeName, '.')+1:]]
+		position, nested := positions[shortTypeName(field)]
 		isGroup := field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
 		if nested && (isGroup || m.NestedType[position].GetOptions().GetMapEntry()) {
 			placeNested(position + 1)
@@ -120,11 +121,15 @@ func (l *layout) message(m *descriptorpb.DescriptorProto, path []int32) {
 }
 
 // reprint prints a descriptor and compiles the text, which proves that the text can be stored in its place.
-func reprint(file linker.File, refs map[string]string) (linker.File, string, error) {
+func reprint(file *compiled, refs map[string]string) (*compiled, string, error) {
 	var text boundedText
 	printer := protoprint.Printer{Compact: true, ForceFullyQualifiedNames: true}
-	if err := printer.PrintProtoFile(file, &text); err != nil {
+	if err := printer.PrintProtoFile(file.File, &text); err != nil {
 		return nil, "", err
+	}
+	text = respell(text)
+	if file.marked {
+		text = boundedText(unmark(string(text)))
 	}
 	printed, err := compile(string(text), refs)
 	if err != nil {
@@ -134,6 +139,29 @@ func reprint(file linker.File, refs map[string]string) (linker.File, string, err
 		return nil, "", errors.New("the descriptor's messages cannot be printed in their order; send the .proto file")
 	}
 	return printed, string(text), nil
+}
+
+// respell avoids two things that Java's parser lacks: Unicode escapes, and a plus sign in an exponent.
+func respell(text []byte) []byte {
+	var result []byte
+	quoted := false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\' && text[i+1]|0x20 == 'u':
+			escape := string(text[i:min(i+len(`\U00000000`), len(text))])
+			char, _, rest, _ := strconv.UnquoteChar(escape, '"')
+			result = utf8.AppendRune(result, char)
+			i += len(escape) - len(rest) - 1
+		case c == '\\':
+			result = append(result, c, text[i+1])
+			i++
+		case c == '"':
+			result, quoted = append(result, c), !quoted
+		case c != '+' || quoted:
+			result = append(result, c)
+		}
+	}
+	return result
 }
 
 type boundedText []byte
@@ -146,15 +174,27 @@ func (t *boundedText) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func samePositions(a, b protoreflect.MessageDescriptors) bool {
-	if a.Len() != b.Len() {
-		return false
-	}
-	for i := range a.Len() {
-		x, y := a.Get(i), b.Get(i)
-		if !x.IsMapEntry() && (x.Name() != y.Name() || !samePositions(x.Messages(), y.Messages())) {
+// samePositions reports whether the messages of a descriptor have kept their indexes in its text.
+func samePositions(given, printed protoreflect.MessageDescriptors) bool {
+	for i := range given.Len() {
+		m := given.Get(i)
+		if m.IsMapEntry() || strings.HasSuffix(string(m.Name()), placeholderSuffix) {
+			continue
+		}
+		kept := printed.ByName(m.Name())
+		if kept == nil || kept.Index() != i && !isGroup(m) || !samePositions(m.Messages(), kept.Messages()) {
 			return false
 		}
 	}
 	return true
+}
+
+func isGroup(m protoreflect.MessageDescriptor) bool {
+	parent, nested := m.Parent().(protoreflect.MessageDescriptor)
+	if !nested {
+		return false
+	}
+	name := protoreflect.Name(strings.ToLower(string(m.Name())))
+	f := cmp.Or(parent.Fields().ByName(name), parent.Extensions().ByName(name))
+	return f != nil && f.Kind() == protoreflect.GroupKind
 }

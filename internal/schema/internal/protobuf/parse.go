@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
 	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/protoutil"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
@@ -37,6 +39,9 @@ type Schema struct {
 	types             resolver
 	serialized        string
 	plain, normalized [32]byte
+	indexes           Indexes
+	sentPlaceholders  bool // they were not added here
+	arrangement
 }
 
 // Parse parses a .proto file or a descriptor in base64, and also returns the schema as a .proto file.
@@ -48,32 +53,41 @@ func Parse(text string, refs map[string]string) (*Schema, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	if _, ok := decodeBase64(text); ok {
+	raw, printed := decodeBase64(text)
+	s := &Schema{sentPlaceholders: file.placeholders || bytes.Contains(raw, []byte("Entry"+placeholderSuffix))}
+	if printed {
 		if file, text, err = reprint(file, refs); err != nil {
 			return nil, "", err
 		}
 	}
 	var files protoregistry.Files
-	s := &Schema{}
-	if s.file, err = register(&files, file); err != nil {
+	if s.file, err = register(&files, file.File, file.marked); err != nil {
 		return nil, "", err
 	}
-	s.types = resolver{dynamicpb.NewTypes(&files)}
-	return s, text, s.serialize(file)
+	s.types, s.arrangement = resolver{dynamicpb.NewTypes(&files)}, file.arrangement
+	descriptor := proto.CloneOf(protoutil.ProtoFromFileDescriptor(file.File))
+	if file.marked {
+		unmarkFile(descriptor)
+	}
+	s.findShifts(descriptor)
+	return s, text, s.serialize(descriptor, printed)
 }
 
 // register rebuilds a file and its imports as the runtime's descriptors. Those have an index of their fields, whereas
 // the linker's search a list.
-func register(files *protoregistry.Files, file protoreflect.FileDescriptor) (protoreflect.FileDescriptor, error) {
+func register(files *protoregistry.Files, file protoreflect.FileDescriptor, marked bool) (protoreflect.FileDescriptor, error) {
 	if known, err := files.FindFileByPath(file.Path()); err == nil {
 		return known, nil
 	}
 	for i := range file.Imports().Len() {
-		if _, err := register(files, file.Imports().Get(i).FileDescriptor); err != nil {
+		if _, err := register(files, file.Imports().Get(i).FileDescriptor, marked); err != nil {
 			return nil, err
 		}
 	}
 	if linked, ok := file.(linker.Result); ok {
+		if marked {
+			return registerMarked(files, linked.FileDescriptorProto())
+		}
 		var err error
 		if file, err = protodesc.NewFile(linked.FileDescriptorProto(), files); err != nil {
 			return nil, err
@@ -88,8 +102,32 @@ func decodeBase64(text string) ([]byte, bool) {
 	return raw, err == nil
 }
 
-func compile(text string, refs map[string]string) (linker.File, error) {
-	l := loader{refs: refs, files: map[string]protocompile.SearchResult{}, publicPaths: map[string]int{}}
+func encodeBase64(file *descriptorpb.FileDescriptorProto) (string, error) {
+	raw, err := proto.MarshalOptions{Deterministic: true}.Marshal(file)
+	return base64.StdEncoding.EncodeToString(raw), err
+}
+
+type compiled struct {
+	linker.File
+	arrangement
+	marked bool // see markPrefix
+}
+
+// compile tries the rules of protoc, and then those of Java.
+func compile(text string, refs map[string]string) (*compiled, error) {
+	file, err := link(text, refs, false)
+	if err != nil && !errors.Is(err, limit.ErrTooLarge) {
+		file, err = link(text, refs, true)
+	}
+	if err != nil && strings.Contains(err.Error(), markPrefix) {
+		err = errors.New(unmark(err.Error()))
+	}
+	return file, err
+}
+
+func link(text string, refs map[string]string, lenient bool) (*compiled, error) {
+	l := loader{refs: refs, lenient: lenient, files: map[string]protocompile.SearchResult{}, publicPaths: map[string]int{}}
+	l.root.declared = map[protoreflect.FullName][]string{}
 	if err := l.load(rootName, text); err != nil {
 		return nil, err
 	}
@@ -101,7 +139,7 @@ func compile(text string, refs map[string]string) (linker.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return files[0], nil
+	return &compiled{files[0], l.root, lenient}, nil
 }
 
 // loader parses a file and its imports, so that all limits are checked before the linker runs.
@@ -109,6 +147,8 @@ type loader struct {
 	refs        map[string]string
 	files       map[string]protocompile.SearchResult
 	publicPaths map[string]int
+	lenient     bool
+	root        arrangement
 }
 
 // FindFileByPath implements protocompile.Resolver.
@@ -121,7 +161,7 @@ func (l *loader) FindFileByPath(name string) (protocompile.SearchResult, error) 
 }
 
 func (l *loader) load(name, text string) error {
-	file, err := parseFile(name, text)
+	file, err := l.parseFile(name, text)
 	if err != nil {
 		return err
 	}
@@ -129,6 +169,9 @@ func (l *loader) load(name, text string) error {
 	descriptor := file.Proto
 	if descriptor == nil {
 		descriptor = file.ParseResult.FileDescriptorProto()
+	}
+	if l.lenient {
+		adapt(descriptor)
 	}
 	paths := 0
 	for i, path := range descriptor.Dependency {
@@ -160,10 +203,13 @@ func (l *loader) source(path string) string {
 	return builtIn(path)
 }
 
-func parseFile(name, text string) (file protocompile.SearchResult, err error) {
+func (l *loader) parseFile(name, text string) (file protocompile.SearchResult, err error) {
 	if raw, ok := decodeBase64(text); ok {
 		file.Proto, err = parseDescriptor(name, raw)
 		return file, err
+	}
+	if l.lenient {
+		text = markPackages(text)
 	}
 	if err := checkNesting(text); err != nil {
 		return file, err
@@ -172,49 +218,27 @@ func parseFile(name, text string) (file protocompile.SearchResult, err error) {
 	if err != nil {
 		return file, err
 	}
-	// Confluent prints a map as a repeated message with the option map_entry. protocompile, like protoc, accepts that
-	// only in a descriptor.
-	tolerant := reporter.NewReporter(func(err reporter.ErrorWithPos) error {
-		if strings.Contains(err.Error(), "map_entry option should not be set explicitly") {
-			return nil
-		}
-		return err
-	}, nil)
-	file.ParseResult, err = parser.ResultFromAST(tree, true, reporter.NewHandler(tolerant))
-	if !errors.Is(err, reporter.ErrInvalidSource) {
+	file.ParseResult, err = parser.ResultFromAST(tree, true, reporter.NewHandler(reporter.NewReporter(l.tolerate, nil)))
+	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
 		return file, err
 	}
 	descriptor := file.ParseResult.FileDescriptorProto()
-	err = nil
-	eachMessage(descriptor.MessageType, func(m *descriptorpb.DescriptorProto) {
-		if markMapEntry(m) && (len(m.Field) != 2 || m.Field[0].GetNumber() != 1 || m.Field[1].GetNumber() != 2) {
-			err = fmt.Errorf("the map entry %s must have the fields key = 1 and value = 2", m.GetName())
-		}
-	})
-	return protocompile.SearchResult{Proto: descriptor}, err
+	written, err := writtenEntries(descriptor)
+	if len(written) > 0 { // protocompile, like protoc, accepts them only in a descriptor
+		eachMessage(descriptor.MessageType, nameEntries)
+		file = protocompile.SearchResult{Proto: descriptor}
+	}
+	if name == rootName {
+		l.root.arrange(protoreflect.FullName(unmark(descriptor.GetPackage())), descriptor.MessageType, written)
+	}
+	return file, err
 }
 
-func markMapEntry(m *descriptorpb.DescriptorProto) bool {
-	for i, option := range m.GetOptions().GetUninterpretedOption() {
-		if len(option.Name) == 1 && !option.Name[0].GetIsExtension() && option.Name[0].GetNamePart() == "map_entry" {
-			m.Options.MapEntry = proto.Bool(option.GetIdentifierValue() == "true")
-			m.Options.UninterpretedOption = slices.Delete(m.Options.UninterpretedOption, i, i+1)
-			break
-		}
+// tolerate drops the parser's errors about what is put right before the linker runs.
+func (l *loader) tolerate(err reporter.ErrorWithPos) error {
+	if strings.Contains(err.Error(), "map_entry option should not be set explicitly") ||
+		l.lenient && strings.Contains(err.Error(), "requires that first value of enum") {
+		return nil
 	}
-	if !m.GetOptions().GetMapEntry() {
-		return false
-	}
-	m.OneofDecl = nil // the fields may be declared optional, which means nothing in a map
-	for _, field := range m.Field {
-		field.OneofIndex, field.Proto3Optional = nil, nil
-	}
-	return true
-}
-
-func eachMessage(messages []*descriptorpb.DescriptorProto, visit func(*descriptorpb.DescriptorProto)) {
-	for _, m := range messages {
-		visit(m)
-		eachMessage(m.NestedType, visit)
-	}
+	return err
 }

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"gregor/internal/schema/internal/limit"
 )
 
 // Message returns the indexes of a message of the file. The empty name stands for the first one.
@@ -33,39 +35,20 @@ func (s *Schema) Message(name string) (indexes []int, err error) {
 	return indexes, nil
 }
 
-// messageAt counts the entries of maps among the nested messages, as the descriptor and Python's serializer do. If that
-// leads to no message, it counts without them, as JavaScript's does.
-func (s *Schema) messageAt(indexes []int) (protoreflect.MessageDescriptor, error) {
-	if len(indexes) == 0 {
-		indexes = []int{0}
-	}
-	for _, skipEntries := range []bool{false, true} {
-		if m := follow(s.file.Messages(), indexes, skipEntries); m != nil {
-			return m, nil
-		}
-	}
-	return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
-}
-
-func follow(messages protoreflect.MessageDescriptors, indexes []int, skipEntries bool) (m protoreflect.MessageDescriptor) {
-	for _, index := range indexes {
-		for i := 0; skipEntries && i <= index && i < messages.Len(); i++ {
-			if messages.Get(i).IsMapEntry() {
-				index++
-			}
-		}
-		if index < 0 || index >= messages.Len() || messages.Get(index).IsMapEntry() {
-			return nil
-		}
-		m = messages.Get(index)
-		messages = m.Messages()
-	}
-	return m
-}
-
-// Decode returns a message in Protobuf's JSON form, with the field names of the schema and with zero values.
+// Decode returns a message in Protobuf's JSON form, with the field names of the schema and with zero values. If the indexes
+// lead to no message that the payload fits, its writer may have counted maps in another way.
 func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, error) {
-	descriptor, err := s.messageAt(indexes)
+	text, err := s.decode(indexes, ownOrder, payload, maxSize)
+	if err != nil && s.indexes.shift != noShift && !errors.Is(err, limit.ErrTooLarge) {
+		if text, err := s.decode(indexes, s.otherOrder, payload, maxSize); err == nil {
+			return text, nil
+		}
+	}
+	return text, err
+}
+
+func (s *Schema) decode(indexes []int, order counting, payload []byte, maxSize int) ([]byte, error) {
+	descriptor, err := s.messageAt(indexes, order)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +71,7 @@ func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, err
 
 // Encode appends the binary form of a message in Protobuf's JSON form.
 func (s *Schema) Encode(dst []byte, indexes []int, text []byte) ([]byte, error) {
-	descriptor, err := s.messageAt(indexes)
+	descriptor, err := s.messageAt(indexes, ownOrder)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,86 @@
+package registry
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/registry/compare"
+	"gregor/broker/internal/registry/model"
+	"gregor/internal/problem"
+	"gregor/internal/schema"
+)
+
+const maxAmbiguous = 20
+
+// Ambiguities reports live versions whose message indexes mean different messages to different clients. It works in the
+// background on the registry's leader, because loading parses no schema.
+type Ambiguities struct {
+	health.Latest
+	service  *Service
+	comparer *compare.Comparer
+
+	mu       sync.Mutex
+	verdicts map[*model.Schema]bool // of the last check, so that each schema is parsed once
+}
+
+// NewAmbiguities returns a check that has found nothing yet.
+func NewAmbiguities(s *Service) *Ambiguities {
+	return &Ambiguities{service: s, comparer: compare.New(s.memory / 8)}
+}
+
+// Start checks at intervals until stop is called.
+func (a *Ambiguities) Start(supervisor *jobs.Supervisor) (stop func()) {
+	job := supervisor.Job(jobs.Spec{
+		Symptom: "the stored Protobuf schemas cannot be checked", Fix: "check that the broker has CPU to spare",
+		Stall: time.Hour,
+	})
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { job.Run(ctx, jobs.Schedule{First: 5 * time.Second, Every: 30 * time.Second}, a.Check) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// Check makes one round.
+func (a *Ambiguities) Check(ctx context.Context) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	state := a.service.config.Store.Loaded()
+	verdicts := map[*model.Schema]bool{}
+	var problems []problem.Problem
+	for _, subject := range state.Subjects(model.Live, func(string) bool { return true }) {
+		for _, v := range state.Versions(subject, model.Live) {
+			if schema.Type(v.Schema.Type) != schema.Protobuf || len(problems) == maxAmbiguous {
+				continue
+			}
+			ambiguous, known := a.verdicts[v.Schema]
+			if !known {
+				ambiguous = a.comparer.Ambiguous(ctx, state, v.Schema)
+			}
+			if verdicts[v.Schema] = ambiguous; ambiguous {
+				problems = append(problems, ambiguity(v))
+			}
+		}
+	}
+	if ctx.Err() == nil {
+		a.verdicts = verdicts
+		a.Set(problems)
+	}
+	return ctx.Err()
+}
+
+func ambiguity(v *model.Version) problem.Problem {
+	return problem.Problem{
+		Kind: problem.AmbiguousSchema, Subject: problem.Topic(model.TopicOf(v.Subject)),
+		Cause: fmt.Sprintf("schema id %d, version %d of subject %q, has a map or a group before a nested message, "+
+			"so clients can read a record of that message as another one", v.Schema.ID, v.Number, v.Subject),
+		Fix: "move such fields below the nested messages, register that file and build the producers from it, " +
+			"and then hide this version with gregor schema delete, without --permanent",
+	}
+}

@@ -1,0 +1,233 @@
+package protobuf
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+)
+
+// A record names its message by indexes, and these count the messages that are written out in the stored text, as in
+// Java. But a map field also implies a message, its entry, and so does a group. protoc counts that at the place of the
+// field, and Confluent's JavaScript client never counts an entry.
+
+// placeholderSuffix ends the name of an empty message that holds the index of an implied one in a printed descriptor.
+// Confluent prints the entry itself, which the Go client cannot parse.
+const placeholderSuffix = "_Placeholder"
+
+// shift says which messages have an index that depends on whether the entries of maps are counted.
+type shift uint8
+
+// The shifts, by rising danger. A part is a message that is the type of a field, and so is seldom a record.
+const (
+	noShift       shift = iota
+	shiftsOnePart       // at most one in each message, so none can be taken for another
+	shiftsParts
+	shiftsRecords
+)
+
+// Indexes describes how records name the messages of a schema.
+type Indexes struct {
+	// Ambiguous says that Java and protoc read different indexes from the text for a message that is no part.
+	Ambiguous bool
+
+	shift     shift
+	positions [32]byte
+	// content is the normalized fingerprint without the positions. For a schema that was given as a descriptor, bare also
+	// lacks the custom options, which Confluent does not store.
+	content, bare [32]byte
+}
+
+// CanStandFor reports whether a lookup of wanted may fall back to the stored schema x. Refusing it stops a producer, so
+// the indexes may differ where no record can be misread. With normalize they may differ for all parts, as in Confluent.
+func (x Indexes) CanStandFor(wanted Indexes, normalize bool) bool {
+	if x.content != wanted.content && x.content != wanted.bare {
+		return false
+	}
+	worst := max(x.shift, wanted.shift)
+	return x.positions == wanted.positions || worst == shiftsOnePart || normalize && worst == shiftsParts
+}
+
+// Indexes returns what tells the schema from other spellings of the same file.
+func (s *Schema) Indexes() Indexes { return s.indexes }
+
+// arrangement is what the descriptor of a text does not tell.
+type arrangement struct {
+	// declared has the names of nested messages in protoc's order, for each message in which that gives other indexes.
+	declared     map[protoreflect.FullName][]string
+	placeholders bool
+}
+
+// arrange puts nested messages in the order of their indexes. written has the map entries that the text spells out.
+func (a *arrangement) arrange(scope protoreflect.FullName, messages []*message, written map[*message]bool) {
+	for _, m := range messages {
+		name := scope.Append(protoreflect.Name(m.GetName()))
+		a.arrange(name, m.NestedType, written)
+		implied, declared := impliedIn(m), slices.Clone(m.NestedType)
+		moveLast(m.NestedType, func(nested *message) bool { return implied[nested.GetName()] != nil && !written[nested] })
+		if !slices.Equal(declared, m.NestedType) {
+			for _, nested := range declared {
+				a.declared[name] = append(a.declared[name], nested.GetName())
+			}
+		}
+		var arranged []*message
+		placed := map[*message]bool{}
+		for _, nested := range m.NestedType {
+			held, ok := strings.CutSuffix(nested.GetName(), placeholderSuffix)
+			if ok && implied[held] != nil && !placed[implied[held]] && len(nested.Field) == 0 {
+				nested, a.placeholders = implied[held], true
+			}
+			if !placed[nested] {
+				placed[nested] = true
+				arranged = append(arranged, nested)
+			}
+		}
+		m.NestedType = arranged
+	}
+}
+
+// addPlaceholders prepares a message for printing, so that the text gives every parser the indexes of the descriptor.
+func addPlaceholders(m *message) {
+	implied := impliedIn(m)
+	end := len(m.NestedType)
+	for end > 0 && implied[m.NestedType[end-1].GetName()] != nil {
+		end--
+	}
+	for i := range end {
+		if nested := m.NestedType[i]; implied[nested.GetName()] != nil {
+			m.NestedType = append(m.NestedType, nested)
+			m.NestedType[i] = &message{Name: proto.String(nested.GetName() + placeholderSuffix)}
+		}
+	}
+}
+
+// impliedIn returns the map entries and the groups of a message by name.
+func impliedIn(m *message) map[string]*message {
+	groups := map[string]bool{}
+	for _, field := range slices.Concat(m.Field, m.Extension) {
+		if field.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP {
+			groups[shortTypeName(field)] = true
+		}
+	}
+	implied := map[string]*message{}
+	for _, nested := range m.NestedType {
+		if isEntry(nested) || groups[nested.GetName()] {
+			implied[nested.GetName()] = nested
+		}
+	}
+	return implied
+}
+
+// EntriesLast returns the descriptor in base64 that suits a writer which does not count map entries. It is empty if the
+// schema itself does.
+func (s *Schema) EntriesLast() (string, error) {
+	if s.sentPlaceholders { // whoever sends placeholders takes them for ordinary messages
+		return "", nil
+	}
+	moved, err := s.editSerialized(func(m *message) { moveLast(m.NestedType, isEntry) })
+	if moved == s.serialized {
+		return "", err
+	}
+	return moved, err
+}
+
+// Padded returns the descriptor in base64 with the placeholders of the text, for a reader that does not count entries.
+// A text that spells its entries out gets none, because Confluent gives its id to such writers too.
+func (s *Schema) Padded() (string, error) {
+	if !s.placeholders {
+		return s.serialized, nil
+	}
+	return s.editSerialized(addPlaceholders)
+}
+
+// editSerialized changes the served descriptor, if any index depends on how it is counted.
+func (s *Schema) editSerialized(edit func(*message)) (string, error) {
+	if s.indexes.shift == noShift {
+		return s.serialized, nil
+	}
+	raw, _ := decodeBase64(s.serialized)
+	file := &descriptorpb.FileDescriptorProto{}
+	if err := proto.Unmarshal(raw, file); err != nil {
+		return "", err
+	}
+	eachMessage(file.MessageType, edit)
+	return encodeBase64(file)
+}
+
+// counting lists the messages that are nested in one.
+type counting func(protoreflect.MessageDescriptor) []protoreflect.MessageDescriptor
+
+// otherOrder returns the nested messages as those clients count them that disagree with Java. A placeholder is nil.
+func (s *Schema) otherOrder(m protoreflect.MessageDescriptor) (order []protoreflect.MessageDescriptor) {
+	for _, name := range s.declared[m.FullName()] {
+		order = append(order, m.Messages().ByName(protoreflect.Name(name)))
+	}
+	if order != nil {
+		return order
+	}
+	return slices.DeleteFunc(ownOrder(m), protoreflect.MessageDescriptor.IsMapEntry)
+}
+
+func ownOrder(m protoreflect.MessageDescriptor) []protoreflect.MessageDescriptor {
+	order := make([]protoreflect.MessageDescriptor, m.Messages().Len())
+	for i := range order {
+		order[i] = m.Messages().Get(i)
+	}
+	return order
+}
+
+// messageAt follows indexes through the nested messages in the given order.
+func (s *Schema) messageAt(indexes []int, order counting) (m protoreflect.MessageDescriptor, err error) {
+	if len(indexes) == 0 {
+		indexes = []int{0}
+	}
+	for depth, index := range indexes {
+		var next protoreflect.MessageDescriptor
+		if depth > 0 {
+			if nested := order(m); index >= 0 && index < len(nested) {
+				next = nested[index]
+			}
+		} else if index >= 0 && index < s.file.Messages().Len() {
+			next = s.file.Messages().Get(index)
+		}
+		if m = next; m == nil || m.IsMapEntry() {
+			return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
+		}
+	}
+	return m, nil
+}
+
+func (s *Schema) findShifts(file *descriptorpb.FileDescriptorProto) {
+	parts := map[string]bool{}
+	eachField(file, func(f *field) { parts[strings.TrimPrefix(f.GetTypeName(), ".")] = true })
+	for i := range s.file.Messages().Len() {
+		s.findShiftsIn(s.file.Messages().Get(i), parts)
+	}
+}
+
+// findShiftsIn also reports whether m and all messages in it are parts.
+func (s *Schema) findShiftsIn(m protoreflect.MessageDescriptor, parts map[string]bool) bool {
+	onlyParts, own := parts[string(m.FullName())], noShift
+	for i, nested := range s.otherOrder(m) {
+		if nested == nil || nested.IsMapEntry() {
+			continue
+		}
+		part := s.findShiftsIn(nested, parts)
+		onlyParts = onlyParts && part
+		switch {
+		case i == nested.Index():
+		case !part:
+			own = shiftsRecords
+		case own < shiftsParts:
+			own++
+		}
+	}
+	s.indexes.shift = max(s.indexes.shift, own)
+	if own == shiftsRecords && s.declared[m.FullName()] != nil {
+		s.indexes.Ambiguous = true
+	}
+	return onlyParts
+}
