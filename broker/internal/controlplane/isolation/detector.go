@@ -129,7 +129,7 @@ func (d *Detector) round(ctx context.Context) bool {
 	if v.voters != nil {
 		roundsToDepose = roundsOfSession
 	}
-	if d.deposing.count(v.controller == d.controller && cut == 0 && v.succeedsController()) >= roundsToDepose {
+	if d.deposing.count(v.controller == d.controller && v.deposes(found.cause)) >= roundsToDepose {
 		d.deposing = 0
 		d.config.Depose(v.controller)
 	}

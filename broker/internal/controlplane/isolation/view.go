@@ -19,6 +19,9 @@ type peer struct {
 	reach        *liveness.Reach // nil unless the peer responds and reports it
 }
 
+// misses reports whether the peer says that it cannot reach a broker.
+func (p peer) misses(id int32) bool { return p.reach != nil && slices.Contains(p.reach.Silent, id) }
+
 func (v view) peer(id int32) peer {
 	if i := slices.IndexFunc(v.peers, func(p peer) bool { return p.id == id }); i >= 0 {
 		return v.peers[i]
@@ -67,15 +70,23 @@ func (v view) outnumbered() bool {
 	return len(silent) >= thisSide
 }
 
+// deposes reports whether this broker ends the controller's term, given what it has found out about itself. Having
+// missed the decisions of a silent controller is no obstacle: the whole majority may have, and only a new controller
+// can tell them.
+func (v view) deposes(own Cause) bool {
+	entitled := own == Connected || own == Replaced && v.peer(v.controller).silent
+	return entitled && v.succeedsController()
+}
+
 // succeedsController reports whether this broker is the first of those that should replace the controller. That is so
-// if a majority cannot reach the controller, or if the controller cannot reach a broker and this one reaches them all.
-// Neither holds against the successor, so the role does not move back and forth.
+// if a majority has no contact with the controller, or if the controller cannot reach a broker and this one reaches
+// them all. Neither holds against the successor, so the role does not move back and forth.
 func (v view) succeedsController() bool {
 	controller, silent := v.peer(v.controller), v.silent()
 	if controller.silent || controller.down {
 		agreeing := 1
 		for _, p := range v.peers {
-			if !p.silent && p.reach != nil && slices.Contains(p.reach.Silent, v.controller) {
+			if !p.silent && p.reach != nil && (p.misses(v.controller) || controller.misses(p.id)) {
 				if agreeing++; p.id < v.self {
 					return false
 				}
@@ -88,7 +99,7 @@ func (v view) succeedsController() bool {
 	}
 	responds := func(id int32) bool { return v.peer(id).reach != nil }
 	isEarlier := func(p peer) bool {
-		return p.id < v.self && p.reach != nil && len(p.reach.Silent) == 0 && !slices.Contains(controller.reach.Silent, p.id)
+		return p.id < v.self && p.reach != nil && len(p.reach.Silent) == 0 && !controller.misses(p.id)
 	}
 	return slices.ContainsFunc(controller.reach.Silent, responds) && !slices.ContainsFunc(v.peers, isEarlier)
 }

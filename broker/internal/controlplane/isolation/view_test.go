@@ -118,3 +118,34 @@ func TestUnregistered(t *testing.T) {
 		}
 	}
 }
+
+// The controller, broker 2, answers heartbeats, so only its own report shows the cut. If it misses broker 3 a moment
+// before broker 1, it stores a new leader epoch that neither hears of, and the leader can no longer change the ISR.
+func TestControllerThatCannotConnectIsReplaced(t *testing.T) {
+	all := []int32{1, 2, 3}
+	for _, tc := range []struct {
+		missed []int32
+		own    Cause
+		want   []int32
+	}{
+		{[]int32{1, 3}, Connected, []int32{1}},
+		{[]int32{1, 3}, Replaced, []int32{1}},
+		{[]int32{1, 3}, Unregistered, nil},
+		{[]int32{1}, Connected, []int32{3}}, // it still takes broker 3 for down
+		{[]int32{1}, Replaced, nil},
+	} {
+		var got []int32
+		for self, other := range map[int32]int32{1: 3, 3: 1} {
+			v := view{self: self, controller: 2, peers: []peer{
+				{id: 2, silent: slices.Contains(tc.missed, self), reach: &liveness.Reach{Registered: all, Silent: tc.missed}},
+				{id: other, reach: &liveness.Reach{Registered: all}},
+			}}
+			if v.deposes(tc.own) {
+				got = append(got, self)
+			}
+		}
+		if !slices.Equal(got, tc.want) {
+			t.Errorf("%+v: the controller is replaced by %v", tc, got)
+		}
+	}
+}
