@@ -20,6 +20,8 @@ func TestTags(t *testing.T) {
 		0x6773: {StorageTag, DenialsTag},
 		0x6774: {ReplacedTag, SeedTag},
 		0x6775: {ReachTag},
+		0x6776: {PaceTag},
+		0x6777: {PausedTag},
 	} {
 		if slices.Min(tags) != want || slices.Max(tags) != want {
 			t.Errorf("got %#x, but releases use %#x", tags, want)

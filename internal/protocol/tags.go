@@ -14,6 +14,11 @@ const (
 	ReplacedTag = 0x6774
 	// ReachTag has, for each registered broker, its id in four bytes and one byte that is 1 if it is silent.
 	ReachTag = 0x6775
+	// PaceTag has one byte that is 1 if the broker asks the others to time their disks, and then as int64s the
+	// nanoseconds that its own probe takes and the bytes that it writes in a second.
+	PaceTag = 0x6776
+	// PausedTag has the byte 1, and is present if the broker's process has just stood still.
+	PausedTag = 0x6777
 )
 
 // The tags of OffsetForLeaderEpoch.

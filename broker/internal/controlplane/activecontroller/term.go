@@ -97,7 +97,9 @@ func (c *Controller) Activate(ctx context.Context) (err error) {
 		c.events.Notify(path)
 	}
 	t.running.Go(t.balanceLeaders)
-	t.running.Go(t.avoidCutLinks)
+	for _, s := range sidelines() {
+		t.running.Go(func() { t.avoid(s) })
+	}
 	return nil
 }
 

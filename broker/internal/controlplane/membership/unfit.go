@@ -50,6 +50,9 @@ func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
 	if !replaceable || m.unfit.standsIn {
 		return holder, nil
 	}
+	if !m.shutdown.Liveness.Storage(holder).Faulty() {
+		return m.depose(ctx, holder, "it has a slow disk")
+	}
 	return m.depose(ctx, holder, "it cannot store records")
 }
 

@@ -22,10 +22,13 @@ type disk struct {
 	path string // empty for the quorum's log
 
 	short, long lane
+	probes      lane                  // apart, so that slow probes are no reason for more probes
 	failure     atomic.Pointer[error] // the latest, until a probe succeeds
 	fence       atomic.Pointer[error] // see FS.Fence
 	watermark   atomic.Uint32         // a Level
 	probing     atomic.Bool
+	timings     atomic.Pointer[[2]timing] // of the latest probes
+	written     atomic.Int64              // bytes since the last tick
 
 	// Ticks, which belong to the watcher.
 	failedFor, stoppedFor, probedAgo int
@@ -68,7 +71,7 @@ func (d *disk) fail(err error) { d.failure.Store(&err) }
 // tick returns the faults of the disk, and whether it needs a probe.
 func (d *disk) tick() (faults []fault, suspect bool) {
 	d.probedAgo++
-	short, long := d.short.tick(), d.long.tick()
+	short, long := max(d.short.tick(), d.probes.tick()), d.long.tick()
 	if ticks := max(short, long-longTicks+ticksPerTimeout); ticks > 0 {
 		faults = append(faults, fault{Stalled, Hung, d.path, ticks})
 	}
@@ -98,31 +101,40 @@ func (d *disk) probe() {
 	if d.fenced() != nil {
 		return
 	}
-	defer d.short.begin().Add(-1)
 	before, size := d.failure.Load(), smallProbeBytes
 	if before != nil && syserr.NoSpace(*before) {
 		size = largeProbeBytes
 	}
-	if err := storeAndRemove(d.fs.inner, filepath.Join(d.path, probeName), size); err != nil {
+	if err := d.storeAndRemove(filepath.Join(d.path, probeName), size); err != nil {
 		d.fail(err)
 	} else {
 		d.failure.Store(d.fence.Load()) // nil, unless it was fenced meanwhile
 	}
 }
 
-func storeAndRemove(fsys vfs.FS, name string, size int) error {
-	f, err := fsys.Create(name)
+// storeAndRemove watches each call by itself, because several slow ones do not make a disk that hangs.
+func (d *disk) storeAndRemove(name string, size int) error {
+	running := d.probes.begin()
+	defer func() { running.Add(-1) }()
+	nextCall := func() {
+		running.Add(-1)
+		running = d.probes.begin()
+	}
+	f, err := d.fs.inner.Create(name)
 	if errors.Is(err, fs.ErrExist) { // left by a crash
-		f, err = fsys.Open(name)
+		f, err = d.fs.inner.Open(name)
 	}
 	if err != nil {
 		return err
 	}
+	nextCall()
 	if _, err = f.WriteAt(make([]byte, size), 0); err == nil {
+		nextCall()
 		err = f.Sync()
 	}
 	_ = f.Close() // Sync has reported what matters
-	if removal := fsys.Remove(name); err == nil {
+	nextCall()
+	if removal := d.fs.inner.Remove(name); err == nil {
 		err = removal
 	}
 	return err

@@ -4,9 +4,12 @@
 // that have failed. It is also told of the stop watermark, and of the writes of the quorum's log. From these it derives
 // one [Report] for the broker, which package liveness carries to the other brokers.
 //
-// A write costs three atomic additions, and reads no clock. Age is counted in ticks that the watcher has seen itself, so
+// A write costs four atomic additions, and reads no clock. Age is counted in ticks that the watcher has seen itself, so
 // a process that was paused does not blame its disk. An idle disk is left alone: it is probed with a small file only
 // after a failure, beside a long operation, and when another broker has trouble that may be common to all.
+//
+// A broker whose writes are slow asks the others to time that probe, and compares their [Pace] with its own. If it stays
+// far behind, it reports that it is [Lagging].
 //
 // [FS.Fence] keeps the broker away from the path of a log directory that was removed or replaced.
 //
@@ -14,5 +17,5 @@
 //
 // Goroutines, which the function that Start returns ends:
 //   - one that counts the ticks, and has no timer while nothing is written and nothing is wrong
-//   - one for each probe in progress, of which a directory has at most one
+//   - two for each probe in progress, of which a directory has at most one
 package diskwatch

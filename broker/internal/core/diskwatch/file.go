@@ -35,6 +35,7 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	op := f.disk.begin(short)
 	n, err := f.File.WriteAt(p, off)
 	f.unsynced.Add(int64(n))
+	f.disk.written.Add(int64(n))
 	return n, op.end(err)
 }
 

@@ -20,6 +20,8 @@ type FS struct {
 	quorumLog *disk
 
 	report  atomic.Pointer[Report]
+	pace    atomic.Pointer[Pace]
+	peers   atomic.Pointer[[]Pace]
 	changed atomic.Pointer[func(before, after Report)]
 	asked   atomic.Bool // see Probe
 	awake   atomic.Bool // the watcher ticks, or is about to
@@ -36,6 +38,8 @@ type root struct {
 func New(inner vfs.FS, dirs []string, timeout time.Duration) *FS {
 	f := &FS{inner: inner, timeout: timeout, woken: make(chan struct{}, 1)}
 	f.report.Store(new(Report))
+	f.pace.Store(new(Pace))
+	f.peers.Store(new([]Pace))
 	f.quorumLog = &disk{fs: f, probedAgo: probeTicks}
 	for _, dir := range dirs {
 		d := &disk{fs: f, path: filepath.Clean(dir), probedAgo: probeTicks}

@@ -36,12 +36,16 @@ const (
 	Failing
 	Hung
 	QuorumLog
+	// Lagging is a disk that works, but far more slowly than those of the other brokers. Its level is Recovering, so
+	// that brokers which do not know this cause also give it nothing new.
+	Lagging
 )
 
 func (c Cause) String() string {
 	return [...]string{
 		"a disk does not work", "a disk is above gregor.disk.write.stop.percent", "a disk is full",
 		"writes to its disk fail", "a disk does not respond", "it cannot write the quorum's log",
+		"a disk is slow",
 	}[c]
 }
 
@@ -49,13 +53,16 @@ func (c Cause) fix() string {
 	if c == Watermark || c == NoSpace {
 		return "lower the retention of a topic, delete one, or make the disk larger"
 	}
+	if c == Lagging {
+		return "check the disk, its I/O limits and what else uses it, or replace it"
+	}
 	return "check the disk, its free space, its mount options and the kernel's log"
 }
 
 // Report is the state of a broker's storage. The zero value says that it works.
 type Report struct {
 	Level Level
-	// Cause is set for Full and Stalled.
+	// Cause is set for Full and Stalled, and see Lagging.
 	Cause Cause
 	// Outdated says that the broker may have missed decisions of the controller, which it could not apply.
 	Outdated bool
@@ -66,13 +73,23 @@ type Report struct {
 // Faulty reports whether the broker should give up its leaderships.
 func (r Report) Faulty() bool { return r.Level >= Full }
 
-// Problem describes a faulty report of a broker. A full disk is only a warning, because the broker is still needed to
+// Stores reports whether the broker is known to store records, however slowly.
+func (r Report) Stores() bool { return r.Level == Working || r.Cause == Lagging }
+
+// Impaired reports whether the broker is Faulty or Lagging.
+func (r Report) Impaired() bool { return r.Faulty() || r.Cause == Lagging }
+
+// Problem describes an impaired broker. A full disk is only a warning, because the broker is still needed to
 // read and delete what is on it.
 func (r Report) Problem(broker int32) problem.Problem {
 	p := problem.Problem{
 		Kind: problem.DiskFailing, Subject: problem.Broker(broker), Fails: true,
 		Cause: fmt.Sprintf("broker %d cannot store records, because %v", broker, r.Cause),
 		Fix:   r.Cause.fix(),
+	}
+	if r.Cause == Lagging {
+		p.Kind, p.Fails = problem.DiskSlow, false
+		p.Cause = fmt.Sprintf("a disk of broker %d is over %d times slower than those of its peers", broker, slowFactor)
 	}
 	if r.Detail != "" {
 		p.Cause += " (" + r.Detail + ")"
@@ -99,7 +116,7 @@ func Told(resp *kmsg.ApiVersionsResponse) (r Report) {
 		if tag != protocol.StorageTag || len(value) < 2 || Level(value[0]) > Stalled {
 			return
 		}
-		if r.Level = Level(value[0]); Cause(value[1]) <= QuorumLog {
+		if r.Level = Level(value[0]); Cause(value[1]) <= Lagging {
 			r.Cause = Cause(value[1])
 		}
 	})

@@ -22,8 +22,13 @@ func (f *FS) Report() Report {
 	return *f.report.Load()
 }
 
-// Tell adds the report to an ApiVersions response. Only gregor's brokers and commands are to get it.
-func (f *FS) Tell(resp *kmsg.ApiVersionsResponse) { f.Report().Tell(resp) }
+// Tell adds the report and the pace to an ApiVersions response. Only gregor's brokers and commands are to get them.
+func (f *FS) Tell(resp *kmsg.ApiVersionsResponse) {
+	f.Report().Tell(resp)
+	if f != nil {
+		f.pace.Load().Tell(resp)
+	}
+}
 
 // OnChange sets the one function that is called after the report has changed. It must not block.
 func (f *FS) OnChange(changed func(before, after Report)) { f.changed.Store(&changed) }
@@ -83,7 +88,7 @@ func (f *FS) Start(c Config) (stop func()) {
 		return func() {}
 	}
 	c.Checks.Add(func() []problem.Problem {
-		if r := f.Report(); r.Faulty() {
+		if r := f.Report(); r.Impaired() {
 			return []problem.Problem{r.Problem(c.NodeID)}
 		}
 		return nil
@@ -100,9 +105,11 @@ func (f *FS) Start(c Config) (stop func()) {
 // watcher is the state of the goroutine that counts the ticks.
 type watcher struct {
 	*FS
-	conf    Config
-	judge   judge
-	running sync.WaitGroup
+	conf       Config
+	judge      judge
+	comparison comparison
+	slowPath   string // the directory that was last found slower than the peers
+	running    sync.WaitGroup
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -117,7 +124,7 @@ func (w *watcher) run(ctx context.Context) {
 		w.awake.Store(true)
 		w.probeIfAsked()
 		if ctxtime.Sleep(ctx, w.timeout/ticksPerTimeout) == nil {
-			w.publish(w.judge.tick(w.faults()))
+			w.publish(w.compare(w.judge.tick(w.faults())))
 		}
 	}
 }
@@ -126,9 +133,10 @@ func (w *watcher) run(ctx context.Context) {
 func (w *watcher) idle() bool {
 	busy := func(d *disk) bool {
 		return !d.short.idle() || !d.long.idle() || d.failure.Load() != nil || d.watermark.Load() != 0 ||
-			d.failedFor > 0 || d.stoppedFor > 0 || d.probedAgo < probeTicks
+			d.failedFor > 0 || d.stoppedFor > 0 || d.probedAgo < probeTicks || d.probing.Load()
 	}
 	return w.judge.settled() && w.Report() == Report{} && !w.asked.Load() &&
+		w.comparison.settled() && *w.pace.Load() == Pace{} &&
 		!slices.ContainsFunc(w.disks, busy) && !busy(w.quorumLog)
 }
 
@@ -147,7 +155,7 @@ func (w *watcher) probe(d *disk) {
 		d.probedAgo = 0
 		w.running.Go(func() {
 			defer d.probing.Store(false)
-			d.probe()
+			d.timeProbe()
 		})
 	}
 }
@@ -186,6 +194,10 @@ func (w *watcher) publish(next Report) {
 	switch {
 	case next.Faulty() && next.Cause != before.Cause:
 		w.conf.Logger.Error(next.Problem(w.conf.NodeID).String())
+	case next.Cause == Lagging && before.Cause != Lagging:
+		w.conf.Logger.Warn(next.Problem(w.conf.NodeID).String(), "probe", w.pace.Load().Latency)
+	case before.Cause == Lagging && next.Cause != Lagging:
+		w.conf.Logger.Info("this broker's disks keep up with those of its peers again")
 	case before.Level == Recovering && next.Level < Recovering:
 		w.conf.Logger.Info("this broker can store records again")
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -69,6 +70,16 @@ func (f *fixture) hang(r faultfs.Rule) (release func()) {
 		remove()
 		close(block)
 	}
+}
+
+func (f *fixture) slowDown(d time.Duration) (repair func()) {
+	var repaired atomic.Bool
+	f.faults.Observe(func(op faultfs.Op) {
+		if op.Kind.Changes() && !repaired.Load() {
+			time.Sleep(d)
+		}
+	})
+	return func() { repaired.Store(true) }
 }
 
 func (f *fixture) write() { f.file.WriteAt([]byte("x"), 0) }

@@ -6,7 +6,11 @@ import (
 )
 
 func writeDiskSpace(p *page, src *Sources) {
-	writeDiskState(p, src.Storage().Level)
+	storage := src.Storage()
+	if storage.Cause == diskwatch.Lagging {
+		storage.Level = diskwatch.Slow
+	}
+	writeDiskState(p, storage.Level)
 	var disks []labeled[diskspace.Stats]
 	for _, s := range src.Disks() {
 		disks = append(disks, labeled[diskspace.Stats]{labels("dir", s.Dir), s})

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 func (c Conditions) disk(id int32) diskwatch.Level { return c.Disks[id].Level }
@@ -24,7 +27,7 @@ func (c Conditions) storingSuccessor(p controller.Partition) int32 {
 	if !c.Disks[p.Leader].Faulty() {
 		return p.Leader
 	}
-	working := filter(p.ISR, func(id int32) bool { return c.disk(id) == diskwatch.Working })
+	working := filter(p.ISR, func(id int32) bool { return c.Disks[id].Stores() })
 	if successor := c.fittest(p, working, Healthy); successor != NoLeader {
 		return successor
 	}
@@ -34,7 +37,7 @@ func (c Conditions) storingSuccessor(p controller.Partition) int32 {
 // Stalled returns the members that an ISR should lose because they cannot store records. They stay unless the leader's
 // disk works and min.insync.replicas others remain, because writes would not succeed without them either.
 func (c Conditions) Stalled(p controller.Partition, isr []int32) []int32 {
-	if len(c.Disks) == 0 || c.disk(p.Leader) != diskwatch.Working || c.status(p, p.Leader) != Healthy {
+	if len(c.Disks) == 0 || !c.Disks[p.Leader].Stores() || c.status(p, p.Leader) != Healthy {
 		return nil
 	}
 	storing := filter(c.healthy(p, isr), func(id int32) bool {
@@ -46,9 +49,34 @@ func (c Conditions) Stalled(p controller.Partition, isr []int32) []int32 {
 	return filter(isr, func(id int32) bool { return c.disk(id) == diskwatch.Stalled })
 }
 
+// Lagging reports whether a broker should lead nothing because its disk is far slower than those of its peers.
+func (c Conditions) Lagging(id int32) bool { return c.Disks[id].Cause == diskwatch.Lagging }
+
+// AvoidSlowDisk replaces a leader that is Lagging. The leader works, so this is a planned move. It stays in the ISR, and
+// its successor decides whether enough others remain to remove it.
+func AvoidSlowDisk(p controller.Partition, c Conditions) (controller.Partition, error) {
+	if !c.Lagging(p.Leader) {
+		return p, NotNeeded()
+	}
+	candidates := filter(p.ISR, func(id int32) bool {
+		return c.disk(id) == diskwatch.Working && len(c.cutFrom(id)) == 0
+	})
+	successor := c.fittest(p, candidates, Healthy)
+	if successor == NoLeader {
+		return p, kafkaerr.New(kerr.EligibleLeadersNotAvailable,
+			"Broker %d stays the leader, because no other member of the ISR %v is fit. Repair its disk.", p.Leader, p.ISR)
+	}
+	p.Leader = successor
+	p.LeaderEpoch++
+	return c.ChangeISR(p, p.ISR), nil
+}
+
 func (c Conditions) describeDisk(id int32) string {
 	if r := c.Disks[id]; r.Faulty() {
 		return fmt.Sprintf("broker %d cannot store records, because %v", id, r.Cause)
+	}
+	if c.Lagging(id) {
+		return fmt.Sprintf("broker %d has a slow disk", id)
 	}
 	return fmt.Sprintf("broker %d is recovering from a fault of its disk", id)
 }

@@ -8,11 +8,13 @@ import (
 	"gregor/broker/internal/replication/election"
 )
 
-// withDisks reads the disks of brokers 1 and up: working (.), slow, Recovering, Full or stalled (X).
+// withDisks reads the disks of brokers 1 and up: working (.), slow, Recovering, Lagging, Full or stalled (X).
 func withDisks(c election.Conditions, letters string) election.Conditions {
 	c.Disks = map[int32]diskwatch.Report{}
 	for i, letter := range letters {
-		if letter != '.' {
+		if letter == 'L' {
+			c.Disks[int32(i+1)] = diskwatch.Report{Level: diskwatch.Recovering, Cause: diskwatch.Lagging}
+		} else if letter != '.' {
 			c.Disks[int32(i+1)] = diskwatch.Report{Level: diskwatch.Level(strings.IndexRune(".sRFX", letter))}
 		}
 	}
@@ -34,6 +36,11 @@ func TestFailoverFromDisks(t *testing.T) {
 		{"12 1 12", "HH", "X.", 1, "12 2 2"},
 		{"12 1 12", "HH", "X.", 2, "12 2 12"},
 		{"123 1 123", "HHH", "XX.", 2, "123 3 123"},
+		// A disk that lags is no reason for an unplanned move, and better than one that hangs.
+		{"123 1 123", "HHH", "L..", 2, "123 1 123"},
+		{"123 1 123", "HHH", "LX.", 2, "123 1 13"},
+		{"123 1 123", "HHH", "XL.", 2, "123 3 23"},
+		{"12 1 12", "HH", "XL", 1, "12 2 2"},
 		// A fault of all disks, as it begins, lasts and ends.
 		{"123 1 123", "HHH", "Xss", 2, "123 1 123"},
 		{"123 1 123", "HHH", "sXs", 2, "123 1 123"},
@@ -60,10 +67,25 @@ func TestFailoverFromDisks(t *testing.T) {
 }
 
 func TestPreferredLeaderNeedsItsDisks(t *testing.T) {
-	for disks, want := range map[string]string{"s..": "", "R..": "is recovering", "F..": "cannot store", "X..": "cannot store"} {
+	for disks, want := range map[string]string{
+		"s..": "", "L..": "slow disk", "R..": "is recovering", "F..": "cannot store", "X..": "cannot store",
+	} {
 		_, err := election.Preferred(parse("123 2 123"), withDisks(brokers("HHH"), disks))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", disks, err, want)
 		}
+	}
+}
+
+func TestAvoidSlowDisk(t *testing.T) {
+	for _, tt := range []struct{ before, brokers, disks, want string }{
+		{"123 1 123", "HHH", "L..", "123 2 123"},
+		{"123 1 123", "HHH", "LL.", "123 3 123"},
+		{"123 1 123", "HHH", "s..", "123 1 123"},
+		{"123 1 123", "HHH", "LsR", "123 1 123"},
+		{"123 1 12", "HQH", "L..", "123 1 12"},
+	} {
+		got, _ := election.AvoidSlowDisk(parse(tt.before), withDisks(brokers(tt.brokers), tt.disks))
+		check(t, tt, tt.before, got, tt.want)
 	}
 }

@@ -40,6 +40,7 @@ const (
 	Unregistered        // the controller does not list it
 	Stalled             // it reports that it cannot store records
 	Recovering          // its disk has just had a fault
+	Slow                // its disk is far slower than those of its peers, or it keeps pausing
 )
 
 // Conditions are the inputs of a decision that a Leader does not keep.

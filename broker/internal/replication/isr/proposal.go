@@ -9,6 +9,8 @@ const (
 	// joinWindow is how long a follower outside the ISR holds the high watermark back after it was caught up. Without
 	// the hold it might never reach the high watermark; with a long one, a slow follower would stall producers.
 	joinWindow = time.Second
+	// slowJoinWindow replaces it for a Slow follower that is needed, because one of its fetches may take longer.
+	slowJoinWindow = 10 * time.Second
 	// fetchGrace is how long a fetch outweighs missed heartbeats. The leader may be unable to reach a follower that
 	// can reach the leader.
 	fetchGrace = 200 * time.Millisecond
@@ -35,6 +37,7 @@ const (
 	Lagging     Reason = "has not caught up within replica.lag.time.max.ms"
 	Unreachable Reason = "does not respond"
 	CannotStore Reason = "cannot store records"
+	TooSlow     Reason = "has a slow disk or keeps pausing"
 	LostRecords Reason = "has lost committed records"
 )
 
@@ -106,7 +109,7 @@ func (l *Leader) leaving(c Conditions) (leaving map[int32]Reason) {
 			continue
 		}
 		reason := f.reasonToLeave(c)
-		if reason == "" {
+		if reason == "" || reason == TooSlow && l.needsSlow(c) {
 			remaining++
 			continue
 		}
@@ -138,6 +141,8 @@ func (f *follower) reasonToLeave(c Conditions) Reason {
 		return Unreachable
 	case c.Health(f.ID) == Stalled:
 		return CannotStore
+	case c.Health(f.ID) == Slow:
+		return TooSlow
 	}
 	return ""
 }
@@ -145,11 +150,27 @@ func (f *follower) reasonToLeave(c Conditions) Reason {
 // aboutToJoin reports whether a follower is caught up and the controller is likely to admit it. One whose disk
 // has a fault, or has just had one, joins only if producers need it.
 func (l *Leader) aboutToJoin(f *follower, c Conditions) bool {
-	if c.Now.Sub(f.CaughtUp) > min(joinWindow, c.MaxLag) || c.Now.Before(f.retryAt) || f.gone(c) {
+	behind := c.Now.Sub(f.CaughtUp)
+	if behind > min(slowJoinWindow, c.MaxLag) || c.Now.Before(f.retryAt) || f.gone(c) {
 		return false
 	}
 	health := c.Health(f.ID)
-	return health != Stalled && health != Recovering || l.storing(c) < c.MinISR
+	if health == Slow {
+		return l.needsSlow(c)
+	}
+	return behind <= joinWindow && (health != Stalled && health != Recovering || l.storing(c) < c.MinISR)
+}
+
+// needsSlow reports whether the ISR has too few sound members to do without Slow ones. Speed is never a reason to
+// leave new records on one disk.
+func (l *Leader) needsSlow(c Conditions) bool {
+	sound := 1
+	for i := range l.followers {
+		if f := &l.followers[i]; f.InSync && c.Health(f.ID) == Healthy && f.reasonToLeave(c) == "" {
+			sound++
+		}
+	}
+	return sound < max(2, c.MinISR)
 }
 
 // storing counts the members of the ISR that can confirm records.

@@ -114,11 +114,16 @@ func (s *Sender) health(broker int32) isr.Health {
 		return isr.Suspected
 	}
 	switch disks := s.config.Liveness.Troubled(); {
-	case len(disks) == 0 || disks[s.config.Replicas.NodeID()].Level != diskwatch.Working: // the fault may be common to all
+	case disks[broker].Cause == diskwatch.Lagging:
+		return isr.Slow
+	case len(disks) == 0 || !disks[s.config.Replicas.NodeID()].Stores(): // the fault may be common to all
 	case disks[broker].Level == diskwatch.Stalled:
 		return isr.Stalled
 	case disks[broker].Level == diskwatch.Recovering:
 		return isr.Recovering
+	}
+	if s.config.Liveness.Pausing(broker) {
+		return isr.Slow
 	}
 	return isr.Healthy
 }

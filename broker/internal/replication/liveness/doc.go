@@ -8,6 +8,8 @@
 // The response also carries what the broker reports of its disks; see package diskwatch and [Monitor.Storage].
 // And it says which brokers that one cannot reach, so that a cut in one direction is seen from both sides; see [Reach].
 //
+// A broker that keeps pausing is remembered; see [Monitor.Pausing].
+//
 // On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is
 // not suspected: one wrong password must not move every leader.
 //
@@ -15,6 +17,7 @@
 // paused or starved therefore does not blame the others for the time that it has missed.
 //
 // Monitor.mu orders changes of state and guards the subscribers. It is a leaf, and State does not take it.
+// standstill.mu is a leaf too.
 //
 // Goroutines, which Stop ends:
 //   - one that follows the list of brokers and counts the ticks

@@ -82,6 +82,9 @@ type Monitor struct {
 	stop      func()
 	running   sync.WaitGroup
 
+	pauses     pauses
+	standstill standstill
+
 	// See outdated.go.
 	replaced       atomic.Pointer[[]byte]
 	replaceableFor int // ticks
@@ -103,6 +106,8 @@ func New(c Config) *Monitor {
 	m.watched.Store(new(map[int32]*watch))
 	m.unreached.Store(new(map[int32][]int32))
 	m.troubled.Store(new(map[int32]diskwatch.Report))
+	m.pauses.silent = map[int32]bool{}
+	m.pauses.holds.Store(&map[int32]pauseHold{})
 	if c.Disks != nil {
 		c.Disks.OnChange(m.storageChanged)
 	}
@@ -184,6 +189,7 @@ func (m *Monitor) run(ctx context.Context) {
 		}
 		m.follow(ctx, nil)
 		m.noteReplaced()
+		m.sharePaces()
 		select {
 		case <-ctx.Done():
 		case <-m.refresh:
@@ -197,9 +203,11 @@ func (m *Monitor) watchFor(ctx context.Context, d time.Duration) {
 	tick := m.conf.Timeout / ticksPerTimeout
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
+	defer m.standstill.expect(time.Time{})
 	var followed *cluster.Snapshot
 	for ; d > 0; d -= tick {
 		began := time.Now()
+		m.standstill.expect(began.Add(m.conf.Timeout / 2))
 		if s := m.conf.Cluster.Snapshot(); s != followed || m.watchesUnregistered(s) {
 			m.follow(ctx, s)
 			followed = s
@@ -212,6 +220,7 @@ func (m *Monitor) watchFor(ctx context.Context, d time.Duration) {
 		}
 		m.countSilence(tick, time.Since(began))
 		m.noteReplaced()
+		m.sharePaces()
 		m.turnAwayIfOutdated()
 	}
 }
@@ -320,6 +329,9 @@ func (m *Monitor) setState(w *watch, next State) {
 		return
 	}
 	w.current.Store(int32(next))
+	if next != Healthy {
+		m.pauses.silent[w.id] = next == Silent
+	}
 	m.mu.Unlock()
 	notify(subscribers) // first, because the log may be on a slow disk
 

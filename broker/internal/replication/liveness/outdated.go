@@ -37,6 +37,9 @@ func (m *Monitor) Tell(resp *kmsg.ApiVersionsResponse) {
 		return
 	}
 	m.tellReach(resp)
+	if m.standstill.recent() {
+		resp.UnknownTags.Set(protocol.PausedTag, []byte{1})
+	}
 	if ids := m.replaced.Load(); ids != nil && len(*ids) > 0 {
 		resp.UnknownTags.Set(protocol.ReplacedTag, *ids)
 	}

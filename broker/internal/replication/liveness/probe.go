@@ -18,6 +18,7 @@ import (
 	"gregor/broker/peers"
 	"gregor/internal/backoff"
 	"gregor/internal/kerberos/initiator"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -48,6 +49,7 @@ type watch struct {
 	current    atomic.Int32                     // a State; written under Monitor.mu
 	patience   atomic.Int64                     // the silence, in nanoseconds, that is left before the broker is Silent
 	report     atomic.Pointer[diskwatch.Report] // nil before the first response
+	pace       atomic.Pointer[diskwatch.Pace]   // the same
 	replacedUs atomic.Bool                      // its last response said that this broker no longer leads
 	forgotten  bool                             // guarded by Monitor.mu
 	reach      atomic.Pointer[Reach]            // the steady part of its last report
@@ -128,10 +130,12 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		}
 		responded = true
 		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
+		m.notePause(w.id, protocol.Tagged(&resp.UnknownTags, protocol.PausedTag) != nil)
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
 		w.replacedUs.Store(namesAsReplaced(resp, m.conf.Cluster.Snapshot().Self))
 		m.noteReach(w, reachIn(resp))
 		m.setStorage(w, diskwatch.Told(resp))
+		w.pace.Store(new(diskwatch.PaceIn(resp)))
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
 			return responded, err
 		}

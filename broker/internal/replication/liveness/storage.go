@@ -22,9 +22,9 @@ func (m *Monitor) Fit(id int32) bool {
 	return m.State(id) == Healthy && m.Storage(id).Level < diskwatch.Recovering
 }
 
-// Replaceable reports whether a broker cannot store records while another one is known to.
+// Replaceable reports whether a broker cannot store records, or only slowly, while the disks of another one work.
 func (m *Monitor) Replaceable(id int32) bool {
-	if !m.Storage(id).Faulty() {
+	if !m.Storage(id).Impaired() {
 		return false
 	}
 	s := m.conf.Cluster.Snapshot()
@@ -40,13 +40,16 @@ func (m *Monitor) Replaceable(id int32) bool {
 }
 
 // Problems is a health check. The controller names the brokers that have lost their registration to their disks, because
-// clients no longer find those to ask them.
+// clients no longer find those to ask them. A broker that keeps pausing is named by all that have seen it.
 func (m *Monitor) Problems() (problems []problem.Problem) {
 	if m == nil {
 		return nil
 	}
 	s := m.conf.Cluster.Snapshot()
 	for id, w := range *m.watched.Load() {
+		if m.Pausing(id) {
+			problems = append(problems, pausingProblem(id))
+		}
 		if r := w.storage(); r.Faulty() && s.Controller == s.Self && !s.IsLive(id) {
 			p := r.Problem(id)
 			p.Fails = false // this broker is ready
@@ -65,6 +68,17 @@ func (w *watch) storage() diskwatch.Report {
 
 // stalled reports whether the broker responds, and says that it cannot store records.
 func (w *watch) stalled() bool { return w.state() == Healthy && w.storage().Faulty() }
+
+// sharePaces gives this broker's disks the paces of the brokers that respond.
+func (m *Monitor) sharePaces() {
+	var paces []diskwatch.Pace
+	for _, w := range *m.watched.Load() {
+		if p := w.pace.Load(); p != nil && *p != (diskwatch.Pace{}) && w.state() == Healthy {
+			paces = append(paces, *p)
+		}
+	}
+	m.conf.Disks.SetPeers(paces)
+}
 
 // setStorage records the report in a response.
 func (m *Monitor) setStorage(w *watch, next diskwatch.Report) {

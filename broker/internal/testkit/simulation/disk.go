@@ -20,6 +20,7 @@ type disk struct {
 	*faultfs.FS
 	stored *crashfs.FS // the same files, without faults or delays
 	full   atomic.Bool
+	slow   atomic.Bool
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -37,6 +38,9 @@ func newDisk(stored *crashfs.FS, seed uint64) *disk {
 }
 
 func (d *disk) syncTime() time.Duration {
+	if d.slow.Load() {
+		return slowSyncTime
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return 1 + time.Duration(d.random.Int64N(int64(maxSyncTime)))

@@ -34,6 +34,7 @@ func allFaults() []fault {
 		{name: "hung-syncs", inject: func(r *run, n *node) { r.hangDisk(n, isSync) }},
 		{name: "hung-writes", inject: func(r *run, n *node) { r.hangDisk(n, isChange) }},
 		{name: "brief-stall", inject: (*run).briefStall},
+		{name: "slow-disk", inject: (*run).slowDisk},
 		{name: "full-disk", inject: (*run).fullDisk},
 		{name: "isolation", inject: func(r *run, n *node) { r.cut(n, clientHost) }, silent: true},
 		{name: "cut-from-peers", inject: func(r *run, n *node) { r.cut(n) }},

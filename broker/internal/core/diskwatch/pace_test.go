@@ -1,0 +1,54 @@
+package diskwatch_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/diskwatch"
+)
+
+func (f *fixture) pace() diskwatch.Pace {
+	var resp kmsg.ApiVersionsResponse
+	f.Tell(&resp)
+	return diskwatch.PaceIn(&resp)
+}
+
+func TestSlowDiskIsNamedOnlyBesideFastOnes(t *testing.T) {
+	run(t, twoDirs, func(f *fixture) {
+		repair := f.slowDown(1500 * ms)
+		writeBeside := func(peers ...diskwatch.Pace) {
+			f.SetPeers(peers)
+			for range 20 {
+				f.write()
+			}
+		}
+		writeBeside() // Apache Kafka, or nobody
+		writeBeside(diskwatch.Pace{Latency: 5 * time.Second})
+		if r := f.Report(); r.Level > diskwatch.Slow || !f.pace().Asks {
+			f.t.Errorf("the report is %+v, and the pace %+v", r, f.pace())
+		}
+		writeBeside(diskwatch.Pace{Latency: 2 * ms})
+		f.after(5*time.Minute, diskwatch.Recovering) // having nothing to write is no recovery
+		f.wantProblem("disk_slow", false, "a disk of broker 7 is over 10 times slower than those of its peers (/a")
+		repair()
+		f.after(10*time.Second, diskwatch.Recovering)
+		f.after(10*time.Second, diskwatch.Working)
+		if f.pace() != (diskwatch.Pace{}) {
+			f.t.Errorf("the comparison goes on: %+v", f.pace())
+		}
+	})
+}
+
+func TestIdleDiskIsTimedWhileAPeerAsks(t *testing.T) {
+	run(t, oneDir, func(f *fixture) {
+		for _, asks := range []bool{true, false} {
+			f.SetPeers([]diskwatch.Pace{{Asks: asks, Latency: time.Second}})
+			f.after(time.Second, diskwatch.Working)
+			if got := f.pace(); got.Asks || (got.Latency > 0) != asks {
+				f.t.Errorf("the peer asks: %v; the pace is %+v", asks, got)
+			}
+		}
+	})
+}

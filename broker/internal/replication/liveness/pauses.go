@@ -1,0 +1,108 @@
+package liveness
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/problem"
+)
+
+// Each pause of a member of an ISR stops producers until it is removed, so a broker that keeps pausing is kept out for
+// longer each time. A pause needs two witnesses: this broker found the other one silent, and that one says that its
+// process stood still. A restart, a cut and a pause of all brokers each lack one of them.
+
+const (
+	// The second pause keeps a broker out for firstPauseHold, and each further one for twice as long as the last.
+	firstPauseHold = 5 * time.Second
+	maxPauseHold   = 5 * time.Minute
+	// pauseMemory is how long after the end of its hold a broker's pauses are forgotten.
+	pauseMemory = 2 * time.Minute
+	// standstillMemory is how long a broker tells of its own pause. It may have to register again before anybody asks.
+	standstillMemory = 10 * time.Second
+)
+
+// standstill notices that this process has not run.
+type standstill struct {
+	mu       sync.Mutex
+	deadline time.Time // of the next tick; zero if none is expected
+	missedAt time.Time
+}
+
+// expect sets the deadline of the next call.
+func (s *standstill) expect(deadline time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.overdueLocked() {
+		s.missedAt = time.Now()
+	}
+	s.deadline = deadline
+}
+
+// recent does not wait for the late tick, because after a pause a heartbeat may be answered first.
+func (s *standstill) recent() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.overdueLocked() || time.Since(s.missedAt) < standstillMemory
+}
+
+func (s *standstill) overdueLocked() bool {
+	return !s.deadline.IsZero() && time.Now().After(s.deadline)
+}
+
+// pauses is the history of the other brokers. It outlives their registrations, which a long pause ends.
+type pauses struct {
+	silent map[int32]bool                      // since their last response; guarded by Monitor.mu
+	holds  atomic.Pointer[map[int32]pauseHold] // replaced as a whole, under Monitor.mu
+}
+
+// pauseHold is the time for which a broker is kept out after its latest pause.
+type pauseHold struct {
+	length time.Duration
+	until  time.Time
+}
+
+// next returns the hold after another pause.
+func (h pauseHold) next(now time.Time) pauseHold {
+	if now.Sub(h.until) > pauseMemory {
+		return pauseHold{until: now}
+	}
+	length := min(max(2*h.length, firstPauseHold), maxPauseHold)
+	return pauseHold{length, now.Add(length)}
+}
+
+// notePause takes what a broker's response says of its process.
+func (m *Monitor) notePause(id int32, stoodStill bool) {
+	m.mu.Lock()
+	var hold pauseHold
+	if stoodStill && m.pauses.silent[id] {
+		holds := maps.Clone(*m.pauses.holds.Load())
+		hold = holds[id].next(time.Now())
+		holds[id] = hold
+		m.pauses.holds.Store(&holds)
+	}
+	delete(m.pauses.silent, id)
+	m.mu.Unlock()
+	if hold.length > 0 {
+		m.conf.Logger.Warn(pausingProblem(id).String(), "for", hold.length)
+	}
+}
+
+// Pausing reports whether a broker has paused repeatedly, and should stay out of the ISRs that can do without it.
+func (m *Monitor) Pausing(id int32) bool {
+	if m == nil {
+		return false
+	}
+	hold := (*m.pauses.holds.Load())[id]
+	return hold.length > 0 && time.Until(hold.until) > 0
+}
+
+func pausingProblem(id int32) problem.Problem {
+	return problem.Problem{
+		Kind: problem.BrokerPausing, Subject: problem.Broker(id),
+		Cause: fmt.Sprintf("broker %d keeps pausing, and stays out of the ISRs that have enough other replicas", id),
+		Fix:   "check its machine for swapping, CPU limits and snapshots",
+	}
+}
