@@ -71,6 +71,7 @@ func (n *Node) expireWhile(leadership context.Context) {
 	ticker := time.NewTicker(n.config.SessionTimeout / ticksPerTimeout)
 	defer ticker.Stop()
 	servers := map[rpc.Member]*health{}
+	var slowHandover time.Time // the latest attempt
 	for ticked := false; ; {
 		status := n.Status()
 		if n.log.recentProblem() != nil {
@@ -87,6 +88,12 @@ func (n *Node) expireWhile(leadership context.Context) {
 			n.logger.Warn("handing over the quorum's leadership, because the other voters cannot call this node",
 				"address", n.config.Address)
 			if n.TransferLeadership(leadership) == nil {
+				return
+			}
+		}
+		if ticked && time.Since(slowHandover) > slowHandoverInterval && n.slowsQuorum(servers, status) {
+			slowHandover = time.Now()
+			if n.handOverFromSlowDisk(leadership) == nil {
 				return
 			}
 		}

@@ -19,15 +19,19 @@ const catchUpPoll = 5 * time.Millisecond
 // It does not use raft's LeadershipTransfer. A second call of that for a peer that has stopped responding can block for
 // good, and the node then rejects all writes whenever it leads.
 func (n *Node) TransferLeadership(ctx context.Context) error {
+	return n.transferWithin(ctx, n.config.ElectionTimeout)
+}
+
+func (n *Node) transferWithin(ctx context.Context, limit time.Duration) error {
 	leadership := n.currentLeadership()
 	if !n.IsLeader() || n.handingOver.Swap(true) {
 		return rpc.ErrNotLeader
 	}
 	defer n.handingOver.Store(false)
-	ctx, cancel := bound(ctx, leadership, n.config.ElectionTimeout)
+	ctx, cancel := bound(ctx, leadership, limit)
 	defer cancel()
 	// The barrier waits for the entries that raft has taken and not yet appended.
-	if err := n.awaitFuture(ctx, func() raft.Future { return n.raft.Barrier(n.config.ElectionTimeout) }); err != nil {
+	if err := n.awaitFuture(ctx, func() raft.Future { return n.raft.Barrier(limit) }); err != nil {
 		return err
 	}
 	successor, err := n.awaitSuccessor(ctx)
