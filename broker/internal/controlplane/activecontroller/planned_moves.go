@@ -3,9 +3,11 @@ package activecontroller
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
 	"gregor/log/logdir"
@@ -14,6 +16,26 @@ import (
 // PrepareTransfer returns nil once the records that a leader has acknowledged for partitions are on all their in-sync
 // replicas. For a few seconds after that, the leader acknowledges no others. It gives up after a few seconds.
 type PrepareTransfer func(ctx context.Context, leader int32, partitions []logdir.TopicPartition) error
+
+// renewInterval is well below the time for which a leader stays prepared.
+const renewInterval = 2 * time.Second
+
+// renew keeps a leader prepared until stop is called. On a slow disk, storing a move can outlast one preparation.
+func (prepare PrepareTransfer) renew(
+	ctx context.Context, leader int32, partitions []logdir.TopicPartition,
+) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ctxtime.Sleep(ctx, renewInterval) == nil {
+			_ = prepare(ctx, leader, partitions) // the move cannot be taken back any more
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
 
 // submitPlanned is submit for requests that may take the leadership from a working broker, which would lose what it has
 // acknowledged with acks=1. It calls prepare for each such leader first, and fails the leader's requests if that fails.
@@ -62,6 +84,7 @@ func (t *term) prepareAndSubmit(ctx context.Context, leader int32, requests []*r
 	}
 	err := prepare(ctx, leader, partitions)
 	if err == nil {
+		defer t.prepareTransfer.renew(ctx, leader, partitions)()
 		return t.submit(ctx, requests)
 	}
 	errs := make([]error, len(requests))
