@@ -13,13 +13,13 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/topicview"
-	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 )
 
 const retentionGroups = "gregor.retention.groups"
@@ -218,11 +218,11 @@ func TestJobWaitsUntilItsDeadLetterFits(t *testing.T) {
 	w := j.worker("w")
 	w.wantFetch("0-0/1")
 	w.wantAck(nil, acks(0, 0, sharepartition.Reject))
-	writer := brokertest.Part[*deadletter.Writer](j.Broker)
-	kafkatest.WaitFor(t, func() bool { return len(writer.Problems()) == 1 })
+	j.AwaitStuck(problem.DeadLettersWaiting, "dlq.jobs")
 
 	j.admin.SetTopicConfig("dlq.jobs", "max.message.bytes", "10000")
-	kafkatest.WaitFor(t, func() bool { return j.storedStart() == 1 && len(writer.Problems()) == 0 })
+	kafkatest.WaitFor(t, func() bool { return j.storedStart() == 1 })
+	j.AwaitUnstuck(problem.DeadLettersWaiting)
 	wantLetters(t, read(t, j.admin, "dlq.jobs", 0), "0:"+large)
 }
 

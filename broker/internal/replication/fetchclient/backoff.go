@@ -1,10 +1,6 @@
 package fetchclient
 
-import (
-	"time"
-
-	"gregor/internal/backoff"
-)
+import "time"
 
 const (
 	// firstBackoff is short because errors are normal for a few milliseconds after every change of leader.
@@ -20,13 +16,13 @@ type Backoff struct {
 }
 
 // Next notes a failure and returns the time to wait. It grows by half, not twofold, so that a recovery is not noticed
-// much later than it happens.
+// much later than it happens. It has no jitter, so that partitions that failed together are retried in one request.
 func (b *Backoff) Next(now time.Time, longest time.Duration) time.Duration {
 	if b.since.IsZero() {
 		b.since = now
 	}
 	b.delay = min(max(b.delay*3/2, firstBackoff), max(longest, time.Millisecond))
-	return backoff.Jitter(b.delay)
+	return b.delay
 }
 
 // Persistent reports whether the failures have lasted longer than a change of leader explains.
