@@ -13,9 +13,12 @@ import (
 	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/memstore"
+	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 func (s *site) indexes() []string {
@@ -118,4 +121,24 @@ func TestBackupFollowsATieredTopicAtOnce(t *testing.T) {
 	awaitConfig("remote.storage.enable")
 	q.Brokers[other].Dial().SetTopicConfig("t", "retention.ms", "123456789")
 	awaitConfig("123456789")
+}
+
+func TestBackupsThatCannotBeDeletedAreAProblem(t *testing.T) {
+	s, store := newSite(t), memstore.New()
+	s.store = store
+	store.SetFaults(func(op memstore.Op, key string) memstore.Fault {
+		if op == memstore.Delete && strings.HasPrefix(key, backup.Prefix) {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
+	b := tieredtest.Start(t, t.TempDir(), store, s.settings("gregor.remote.backup", "true")...)
+	for i := range 4 {
+		b.Dial().CreateTopic(fmt.Sprint("t", i), 1)
+		s.awaitBackup()
+	}
+	b.AwaitStuck(problem.JobStalled, "old backups cannot be deleted")
+	store.SetFaults(nil)
+	b.AwaitUnstuck(problem.JobStalled)
+	kafkatest.WaitFor(t, func() bool { return len(s.indexes()) == 3 })
 }

@@ -70,9 +70,7 @@ func (s *Service) backUp(ctx context.Context) error {
 	if err := s.objects.writeIndex(ctx, r.number, next); err != nil {
 		return err
 	}
-	if err := s.objects.prune(ctx); err != nil && ctx.Err() == nil {
-		s.config.Logger.Warn("cannot delete old backups; the next backup tries again", "error", err)
-	}
+	s.mustPrune = true
 	return nil
 }
 

@@ -44,13 +44,14 @@ type Config struct {
 
 // Service makes backups while its broker is the controller, and stores parts for the controller otherwise.
 type Service struct {
-	config  Config
-	objects objects
-	storing sync.Mutex
-	rounds  int
-	job     *jobs.Job
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	config       Config
+	objects      objects
+	storing      sync.Mutex
+	rounds       int
+	job, pruning *jobs.Job
+	mustPrune    bool // a new backup has replaced an old one
+	cancel       context.CancelFunc
+	running      sync.WaitGroup
 }
 
 // Start returns a running service. Without gregor.remote.backup, it only answers the controller.
@@ -64,6 +65,10 @@ func Start(c Config) *Service {
 		Quiet:   time.Second, // any change of a leader can cause one failure
 		Grace:   min(setting.RemoteBackupInterval.Of(c.Settings), jobs.ClusterGrace/2),
 		Stall:   10 * partTimeout,
+	})
+	s.pruning = c.Jobs.Job(jobs.Spec{
+		Symptom: "old backups cannot be deleted from the bucket",
+		Fix:     "check that the broker may delete objects",
 	})
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
@@ -92,6 +97,7 @@ func (s *Service) run(ctx context.Context) {
 	for ctxtime.Sleep(ctx, min(interval, pollInterval)) == nil {
 		if live := s.config.Asking.Self().Cluster(); live.Controller != live.Self {
 			s.job.Forget()
+			s.pruning.Forget()
 			continue
 		}
 		topics := s.outlines()
@@ -101,9 +107,12 @@ func (s *Service) run(ctx context.Context) {
 		known = topics
 		if s.job.Do(ctx, s.backUp) != nil {
 			due = time.Now().Add(retry.Next(retryDelay, interval))
-		} else {
-			retry.Reset()
-			due = time.Now().Add(interval)
+			continue
+		}
+		retry.Reset()
+		due = time.Now().Add(interval)
+		if s.mustPrune {
+			s.mustPrune = s.pruning.Do(ctx, s.objects.prune) != nil
 		}
 	}
 }
