@@ -13,18 +13,29 @@ type change struct {
 
 func changes() []change {
 	decimal := func(rest string) string { return withField(`{"type":"bytes","logicalType":"decimal",` + rest + `}`) }
+	nested := func(fields string) string {
+		return withField(`["null",{"type":"array","items":{"type":"record","name":"S","fields":[` + fields + `]}}]`)
+	}
+	contains := func(rest string) string {
+		return `{"$schema":"https://json-schema.org/draft/2020-12/schema","contains":{"type":"string"}` + rest + `}`
+	}
 	const (
-		enum   = `{"type":"enum","name":"E","symbols":`
-		closed = `{"additionalProperties":false`
-		a      = `"properties":{"a":{"type":"string"}}}`
-		modern = `{"$schema":"https://json-schema.org/draft/2020-12/schema","unevaluatedProperties":false,"allOf":[`
+		defaulted = `"required":["a"],"properties":{"a":{"type":"string","default":""}}}`
+		mapOf     = `"additionalProperties":{"type":`
+		enum      = `{"type":"enum","name":"E","symbols":`
+		closed    = `{"additionalProperties":false`
+		a         = `"properties":{"a":{"type":"string"}}}`
+		modern    = `{"$schema":"https://json-schema.org/draft/2020-12/schema","unevaluatedProperties":false,"allOf":[`
 	)
 	return []change{
 		{Avro, record(``), withField(`"int","default":1`), ""},
 		{Avro, record(``), withField(`"int"`), "field a: the reader has no default"},
-		{Avro, record(``), withField(`"int","default":null`), "field a: the reader has no default"},
+		{Avro, record(``), withField(`"int","default":null`), "default null does not fit the type int"},
+		{Avro, record(``), withField(`["null","int"],"default":null`), ""},
+		{Avro, record(``), withField(`"float","default":"1.5f"`), ""},
+		{Avro, nested(``), nested(`{"name":"b","type":"int","default":"1"}`), `default "1" does not fit`},
 		{Avro, withField(`"int"`), record(`{"name":"b","aliases":["a"],"type":["null","long"]}`), ""},
-		{Avro, record(``), withField(enum + `["A"]},"default":"NONE"`), "no default"},
+		{Avro, record(``), withField(enum + `["A"]},"default":"NONE"`), "correct the default"},
 		{Avro, record(``), withField(`{"type":"record","name":"S","fields":[{"name":"e","type":` + enum + `["A"]},"default":"A"},
 			{"name":"f","type":{"type":"fixed","name":"F","size":1}}]},"default":{"f":"x"}`), ""},
 		{Avro, withField(`"long"`), withField(`"int"`), "field a: incompatible types (the reader has int, and the writer has long)"},
@@ -33,7 +44,7 @@ func changes() []change {
 		{Avro, record(``), `{"type":"record","name":"S","aliases":["R"],"fields":[]}`, ""},
 		{Avro, record(``), `{"type":"record","name":"n.S","aliases":["R"],"fields":[]}`, "names do not match"},
 		{Avro, decimal(`"precision":5,"scale":2`), decimal(`"precision":9,"scale":2`), ""},
-		{Avro, decimal(`"precision":5,"scale":2`), decimal(`"precision":5,"scale":3`), "scale"},
+		{Avro, decimal(`"precision":5,"scale":2`), decimal(`"precision":5,"scale":3`), ""},
 
 		{Protobuf, message(`int32 a = 1; string b = 2; M c = 3;`), message(`uint64 x = 1; repeated bytes b = 2; M d = 4;`), ""},
 		{Protobuf, message(`int32 a = 1;`), message(`sint32 a = 1;`), "field M.a (number 1): the reader's type sint32"},
@@ -56,6 +67,18 @@ func changes() []change {
 		{JSON, `{}`, `{` + a, `adds the property "a"`},
 		{JSON, closed + `,` + a, closed + `}`, `lacks the writer's property "a"`},
 		{JSON, `{}`, closed + `}`, "no additional properties"},
+		{JSON, closed + `}`, closed + `,` + defaulted, ""},
+		{JSON, `{` + a, `{` + defaulted, ""},
+		{JSON, `{}`, `{` + defaulted, `adds the property "a"`},
+		{JSON, `{}`, `{` + mapOf + `"string"}}`, "#/additionalProperties"},
+		{JSON, `{` + mapOf + `"string"}}`, closed + `}`, "no additional properties"},
+		{JSON, `{` + mapOf + `"string"}}`, `{` + mapOf + `"null"}}`, "type string"},
+		{JSON, `{"allOf":[{}],` + mapOf + `"string"}}`, `{` + mapOf + `"null"}}`, "type string"},
+		{JSON, contains(`,"minContains":10,"maxContains":20`), contains(`,"minContains":9,"maxContains":100`), ""},
+		{JSON, contains(`,"minContains":2,"maxContains":3`), contains(``), ""},
+		{JSON, contains(``), contains(`,"minContains":2`), "minContains 2"},
+		{JSON, contains(``), contains(`,"maxContains":2`), "maxContains 2"},
+		{JSON, contains(`,"maxContains":3`), contains(`,"maxContains":2`), "maxContains 2"},
 		{JSON, `{}`, `{"required":["a"]}`, `requires the property "a"`},
 		{JSON, `{` + a, `{"properties":{"a":{"oneOf":[{"type":"null"},{"type":"string"}]}}}`, ""},
 		{JSON, `{` + a, `{"properties":{"a":{"oneOf":[{"type":"null"},{"maxLength":3}]}}}`, "#/properties/a/oneOf/1: the reader's maxLength 3"},
@@ -76,8 +99,10 @@ func TestCanRead(t *testing.T) {
 	for _, c := range changes() {
 		for _, lenient := range []bool{false, true} {
 			want := c.problem
-			if lenient && (strings.HasPrefix(want, "adds the") || strings.HasPrefix(want, "lacks the")) {
-				want = ""
+			for _, onlyStrict := range []string{"adds the", "lacks the", "no additional", "#/additionalProperties"} {
+				if lenient && strings.HasPrefix(want, onlyStrict) {
+					want = ""
+				}
 			}
 			problems, err := parse(t, c.typ, c.reader).CanRead(parse(t, c.typ, c.writer), Options{Lenient: lenient})
 			if got := strings.Join(problems, "\n"); err != nil || (got == "") != (want == "") || !strings.Contains(got, want) {

@@ -80,8 +80,7 @@ func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
 	}
 	switch s.typ {
 	case Avro:
-		s.text = avro.StripComments(text)
-		s.parsed, err = avro.Parse(text, names, texts)
+		s.parsed, s.text, err = avro.Parse(text, names, texts)
 	case Protobuf:
 		s.parsed, s.text, err = protobuf.Parse(text, texts)
 	case JSON:
@@ -110,7 +109,7 @@ func totalSize(text string, refs map[string]string) (int, error) {
 func (s *Schema) Type() Type { return s.typ }
 
 // Text returns the schema as it was given, but without a byte order mark or the comments of an Avro schema. A Protobuf
-// descriptor is printed as a .proto file.
+// descriptor is printed as a .proto file, and an Avro schema without references loses its repeated definitions.
 func (s *Schema) Text() string { return s.text }
 
 // Serialized returns a Protobuf schema as a FileDescriptorProto in base64, and the text of any other.
@@ -139,7 +138,7 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte { return s.parsed.Fingerpr
 
 // Options changes the rules of CanRead.
 type Options struct {
-	// Lenient lets a JSON schema add a property to an open object and drop one from a closed object.
+	// Lenient lets a JSON schema add a property to an open object, drop one from a closed object, and close an object.
 	Lenient bool
 }
 

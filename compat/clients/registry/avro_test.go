@@ -22,9 +22,8 @@ func knownDifferences() []pair {
 	record := func(name, fields string) string {
 		return `{"type":"record","name":"` + name + `","fields":[` + fields + `]}`
 	}
-	const decimal, a = `{"type":"bytes","logicalType":"decimal","precision":5,"scale":`, `{"name":"a","type":"int"}`
+	const a = `{"name":"a","type":"int"}`
 	return []pair{
-		{decimal + `1}`, decimal + `2}`, true},
 		{record("R", `{"name":"a","type":"int","default":null}`), record("R", ``), true},
 		{`[` + record("x.R", a) + `,` + record("y.R", ``) + `]`, record("x.R", ``), true},
 	}
@@ -36,9 +35,8 @@ func TestAvroVerdictsAgreeWithJava(t *testing.T) {
 		count = 10_000
 	}
 	pairs := knownDifferences()
-	sameScale := strings.NewReplacer(`"scale":2`, `"scale":1`).Replace
 	for seed := range count {
-		reader, writer := schematest.Pair(seed, func(s *schematest.Source) string { return sameScale(schematest.Avro(s)) })
+		reader, writer := schematest.Pair(seed, schematest.Avro)
 		pairs = append(pairs, pair{reader: reader, writer: writer})
 	}
 	var input strings.Builder

@@ -84,13 +84,7 @@ func (c *Candidate) Close() { c.parsed = nil }
 // Find returns the index of the first schema with the same text, else of the first with the same meaning, else -1.
 // With inherit, a candidate without metadata or rules matches any.
 func (c *Candidate) Find(schemas []*model.Schema, inherit bool) (int, error) {
-	fits := func(s *model.Schema) bool {
-		content := c.Content
-		if inherit {
-			content.Inherit(&s.Content)
-		}
-		return c.ctx.Err() == nil && content.EqualButForText(&s.Content)
-	}
+	fits := func(s *model.Schema) bool { return c.fits(c.Content, s, inherit) }
 	sameText := func(s *model.Schema) bool { return s.Text == c.Text && fits(s) }
 	if i := slices.IndexFunc(schemas, sameText); i >= 0 {
 		return i, nil
@@ -107,22 +101,37 @@ func (c *Candidate) Find(schemas []*model.Schema, inherit bool) (int, error) {
 	return -1, c.ctx.Err()
 }
 
+// fits compares all but the texts.
+func (c *Candidate) fits(content model.Content, s *model.Schema, inherit bool) bool {
+	if inherit {
+		content.Inherit(&s.Content)
+	}
+	return c.ctx.Err() == nil && content.EqualButForText(&s.Content)
+}
+
+// storedFingerprints returns nil if s does not parse or the request has ended.
+func (c *Candidate) storedFingerprints(s *model.Schema) *model.Fingerprints {
+	if s.Fingerprints.Load() == nil {
+		_ = c.comparer.inTurn(c.ctx, func() error {
+			parsed, err := c.comparer.parseStored(c.ctx, c.state, s)
+			if err == nil {
+				fingerprints := fingerprintsOf(parsed)
+				fingerprints.Reprint = parsed.Reprint()
+				s.Fingerprints.Store(fingerprints)
+			}
+			return err
+		})
+	}
+	return s.Fingerprints.Load()
+}
+
 // means reports whether the texts mean the same. A stored schema that does not parse equals only its own text.
 func (c *Candidate) means(s *model.Schema) bool {
-	if s.Fingerprints.Load() == nil && c.comparer.inTurn(c.ctx, func() error {
-		parsed, err := c.comparer.parseStored(c.ctx, c.state, s)
-		if err == nil {
-			s.Fingerprints.Store(fingerprintsOf(parsed))
-		}
-		return err
-	}) != nil {
-		return false
-	}
-	if c.corrects(s.Fingerprints.Load()) {
+	stored := c.storedFingerprints(s)
+	if stored == nil || c.corrects(stored) {
 		return false
 	}
 	// Karapace sorts the keys of a JSON schema before it stores it, and its clients go on sending their own order.
-	stored := s.Fingerprints.Load()
 	if c.Normalize || c.Type == string(schema.JSON) && stored.Plain == stored.Normalized {
 		return stored.Normalized == c.fingerprints.Normalized
 	}

@@ -94,6 +94,7 @@ type Schema struct {
 type Fingerprints struct {
 	Plain, Normalized [32]byte
 	Indexes           schema.Indexes
+	Reprint           *schema.Reprint
 }
 
 // VersionKey names a version.

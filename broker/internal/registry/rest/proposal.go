@@ -50,6 +50,9 @@ func (p *proposal) find(versions []*model.Version) (*model.Version, error) {
 		schemas = append(schemas, v.Schema)
 	}
 	i, err := p.Find(schemas, p.rules.Mode != model.Import)
+	if i < 0 && err == nil {
+		i, err = p.FindReprinted(schemas, p.rules.Mode != model.Import)
+	}
 	if i < 0 {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/avro"
 
+	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"
 )
 
@@ -30,17 +31,46 @@ func (s *Schema) CanRead(writer *Schema) ([]string, error) {
 	if problem.Path == "(root)" {
 		place = "the top-level type"
 	}
-	return []string{place + ": " + rule(problem)}, nil
+	return []string{place + ": " + s.rule(problem)}, nil
 }
 
-func rule(p *avro.CompatibilityError) string {
-	switch {
-	case p.WriterType == "":
-		return "the reader has no default for it, and the writer lacks it; give the field a default"
-	case strings.HasPrefix(p.ReaderType, "decimal("):
-		return "the reader's decimal has another scale than the writer's, which would change every value"
+func (s *Schema) rule(p *avro.CompatibilityError) string {
+	if p.WriterType != "" {
+		return fmt.Sprintf("%s (the reader has %s, and the writer has %s)", p.Detail, p.ReaderType, p.WriterType)
 	}
-	return fmt.Sprintf("%s (the reader has %s, and the writer has %s)", p.Detail, p.ReaderType, p.WriterType)
+	if f := badDefaultAt(s.root, strings.TrimPrefix(p.Path, "."), new(limit.Budget)); f != nil {
+		fix := "correct the default"
+		if f.fallback == nil {
+			fix += `, or make the type a union that begins with "null"`
+		}
+		return fmt.Sprintf("the writer lacks it, and the reader's default %.60s does not fit the type %s; %s",
+			jsondoc.Print(f.fallback), describe(f.typ), fix)
+	}
+	return "the reader has no default for it, and the writer lacks it; give the field a default"
+}
+
+// badDefaultAt returns the field at a path below n if its default does not fit. A path does not name branches of unions.
+func badDefaultAt(n *node, path string, budget *limit.Budget) *field {
+	if path == "" || !budget.Spend(1+len(n.fields)+len(n.children)) {
+		return nil
+	}
+	step, rest, _ := strings.Cut(path, ".")
+	for i, f := range n.fields {
+		if f.name == path && f.badDefault {
+			return &n.fields[i]
+		} else if f.name == step {
+			return badDefaultAt(f.typ, rest, budget)
+		}
+	}
+	if n.kind == "union" {
+		rest = path
+	}
+	for _, child := range n.children {
+		if f := badDefaultAt(child, rest, budget); f != nil {
+			return f
+		}
+	}
+	return nil
 }
 
 // checkCost estimates the library's check from above, because it cannot be interrupted. The check visits each pair of

@@ -21,21 +21,17 @@ func (s *Schema) checkDefaults() error {
 		}
 	}
 	for _, f := range unusable {
-		f.hasDefault = false
+		f.hasDefault, f.badDefault = false, true
 	}
 	return e.budget.Err("expanding the defaults")
 }
 
 // forComparison compiles tree with as much of the hidden attributes as the library's check needs: which fields have a
-// default, and the scale of decimals. A change of precision, which it would refuse, changes no value, and happens
-// whenever a captured database column is widened.
+// default. Logical types stay hidden, because Java's check ignores them.
 func (s *Schema) forComparison(tree *avro.SchemaNode) (*avro.Schema, error) {
 	var budget limit.Budget
 	var walk func(t *avro.SchemaNode)
 	walk = func(t *avro.SchemaNode) {
-		if precision, scale := decimalOf(t); precision > 0 {
-			t.LogicalType, t.Precision, t.Scale = "decimal", max(scale, 1), scale
-		}
 		t.Props, t.Doc = nil, ""
 		if isDefinition(t) {
 			for i, f := range s.named[qualify(t.Namespace, t.Name)].fields {

@@ -18,13 +18,16 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte {
 	return s.plain
 }
 
-func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) [32]byte {
+// fingerprint also reports whether all aliases were in order.
+func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) (_ [32]byte, sorted bool) {
+	sorted = true
 	digest := sha256.New()
 	attributes := func(doc, namespace string, aliases []string, properties map[string]any) {
 		var names []string
 		for _, alias := range aliases {
 			names = append(names, qualify(namespace, alias))
 		}
+		sorted = sorted && slices.IsSorted(names)
 		if normalize {
 			slices.Sort(names)
 		}
@@ -53,5 +56,5 @@ func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) [32]byte {
 		fmt.Fprint(digest, ")")
 	}
 	walk(tree, "")
-	return [32]byte(digest.Sum(nil))
+	return [32]byte(digest.Sum(nil)), sorted
 }

@@ -28,6 +28,15 @@ type field struct {
 	aliases    []string
 	fallback   any // the default
 	hasDefault bool
+	badDefault bool // fallback does not fit the type, so hasDefault is false
+}
+
+func isPrimitive(kind string) bool {
+	switch kind {
+	case "null", "boolean", "int", "long", "float", "double", "bytes", "string":
+		return true
+	}
+	return false
 }
 
 func isNamed(kind string) bool {
@@ -35,6 +44,8 @@ func isNamed(kind string) bool {
 }
 
 func shortName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
+
+func namespaceOf(name string) string { return name[:max(strings.LastIndexByte(name, '.'), 0)] }
 
 func qualify(namespace, name string) string {
 	if namespace == "" || strings.Contains(name, ".") {
@@ -65,10 +76,7 @@ func parts(t *avro.SchemaNode) (types []*avro.SchemaNode) {
 func isDefinition(t *avro.SchemaNode) bool { return isNamed(t.Type) && t.Name != "" }
 
 // scope returns the namespace of a definition. A name with dots overrides the attribute.
-func scope(t *avro.SchemaNode) string {
-	name := qualify(t.Namespace, t.Name)
-	return name[:max(strings.LastIndexByte(name, '.'), 0)]
-}
+func scope(t *avro.SchemaNode) string { return namespaceOf(qualify(t.Namespace, t.Name)) }
 
 // declare creates the named types first, because a name may be used before its definition.
 func (s *Schema) declare(t *avro.SchemaNode) {
@@ -83,11 +91,7 @@ func (s *Schema) declare(t *avro.SchemaNode) {
 
 // referent returns the type that t names, or nil if t is not a reference.
 func (s *Schema) referent(t *avro.SchemaNode, namespace string) *node {
-	switch t.Type {
-	case "null", "boolean", "int", "long", "float", "double", "bytes", "string":
-		return nil
-	}
-	if isDefinition(t) || t.Type == "union" && t.Branches != nil || len(parts(t)) > 0 {
+	if isPrimitive(t.Type) || isDefinition(t) || t.Type == "union" && t.Branches != nil || len(parts(t)) > 0 {
 		return nil
 	}
 	if n := s.named[qualify(namespace, t.Type)]; n != nil {
@@ -117,6 +121,7 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 			linked := field{name: f.Name, typ: s.link(&f.Type, namespace), aliases: f.Aliases}
 			if text, ok := f.Props[hiddenDefault].(string); ok {
 				linked.fallback, _ = jsondoc.Parse(text) // hide has printed it
+				linked.fallback, _ = unquote(linked.typ.kind, linked.fallback)
 				linked.hasDefault = true
 			}
 			n.fields, n.fieldNames[f.Name] = append(n.fields, linked), true

@@ -13,39 +13,69 @@ import (
 // Schema is a parsed Avro schema.
 type Schema struct {
 	compiled          func() (*avro.Schema, error) // only comparisons need it
+	texts             []string                     // the references, and then the schema
 	root              *node
 	named             map[string]*node
 	plain, normalized [32]byte
 }
 
-// Parse parses text. names lists the keys of refs, each after those that it needs.
-func Parse(text string, names []string, refs map[string]string) (*Schema, error) {
+// Parse parses text. names lists the keys of refs, each after those that it needs. It also returns the text to store.
+func Parse(text string, names []string, refs map[string]string) (*Schema, string, error) {
 	var documents []any
+	var texts []string
+	a := adapter{defined: map[string]bool{}}
 	seen := map[string]bool{}
 	for _, name := range names {
 		if seen[refs[name]] {
 			continue // one schema may define several of the names
 		}
 		seen[refs[name]] = true
-		document, err := read(refs[name])
+		document, err := a.read(refs[name])
 		if err != nil {
-			return nil, fmt.Errorf("reference %q: %w", name, err)
+			return nil, "", fmt.Errorf("reference %q: %w", name, err)
 		}
 		documents = append(documents, document)
+		texts = append(texts, refs[name])
 	}
-	document, err := read(text)
+	document, err := a.read(text)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	compiled, err := compile(append(documents, document))
+	text = stripComments(text)
+	texts = append(texts, text)
+	if !a.repeats {
+		s, err := build(append(documents, document), texts)
+		return s, text, err
+	}
+	resolved, err := resolve(texts)
+	if err == nil {
+		document, err = a.read(resolved)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	if len(refs) == 0 {
+		text = resolved // few parsers besides Java's accept a repeated definition
+	}
+	s, err := build([]any{document}, texts)
+	return s, text, err
+}
+
+func build(documents []any, texts []string) (*Schema, error) {
+	compiled, err := compile(documents)
 	if err != nil {
 		return nil, err
 	}
 	tree := compiled.Root()
-	s := &Schema{named: map[string]*node{}}
+	s := &Schema{texts: texts, named: map[string]*node{}}
 	s.declare(tree)
 	s.root = s.link(tree, "")
-	s.plain, s.normalized = s.fingerprint(tree, false), s.fingerprint(tree, true)
+	var sorted bool
+	s.plain, sorted = s.fingerprint(tree, false)
+	s.normalized = s.plain
+	if !sorted {
+		s.normalized, _ = s.fingerprint(tree, true)
+	}
 	s.compiled = sync.OnceValues(func() (*avro.Schema, error) { return s.forComparison(tree) })
 	return s, s.checkDefaults()
 }

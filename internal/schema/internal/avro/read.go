@@ -3,6 +3,7 @@ package avro
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -18,8 +19,8 @@ const (
 	hiddenLogical = "hidden logicalType"
 )
 
-// StripComments removes the comments that Java's parser allows in a schema, and the parsers of other clients do not.
-func StripComments(text string) string {
+// stripComments removes the comments that Java's parser allows in a schema, and the parsers of other clients do not.
+func stripComments(text string) string {
 	var kept strings.Builder
 	start, inString := 0, false
 	for i := 0; i < len(text)-1; i++ {
@@ -43,19 +44,21 @@ func StripComments(text string) string {
 }
 
 // read parses the JSON of a schema and adapts it, so that the library accepts what Java's accepts.
-func read(text string) (any, error) {
-	document, err := jsondoc.Parse(StripComments(text))
+func (a *adapter) read(text string) (any, error) {
+	document, err := jsondoc.Parse(stripComments(text))
 	if err != nil {
 		return nil, err
 	}
-	var a adapter
+	a.budget = limit.Budget{}
 	a.schema(document, "")
 	return document, cmp.Or(a.err, a.budget.Err("parsing"))
 }
 
 type adapter struct {
-	budget limit.Budget
-	err    error
+	defined map[string]bool
+	repeats bool // a name has several definitions, which the library refuses
+	budget  limit.Budget
+	err     error
 }
 
 func (a *adapter) schema(value any, namespace string) {
@@ -68,9 +71,11 @@ func (a *adapter) schema(value any, namespace string) {
 		return
 	}
 	hide(object, "logicalType", hiddenLogical)
-	if kind, _ := object["type"].(string); isNamed(kind) {
+	kind, _ := object["type"].(string)
+	if isNamed(kind) {
 		namespace = a.definition(object, namespace)
 	}
+	hideUnused(object, kind)
 	fields, _ := object["fields"].([]any)
 	for _, field := range fields {
 		field, _ := field.(map[string]any)
@@ -78,6 +83,20 @@ func (a *adapter) schema(value any, namespace string) {
 	}
 	for _, key := range []string{"type", "items", "values"} {
 		a.schema(object[key], namespace)
+	}
+}
+
+// hideUnused hides the attributes that belong to other kinds of type, which Java ignores.
+func hideUnused(object map[string]any, kind string) {
+	for key := range object {
+		naming := key == "name" || key == "namespace" || key == "aliases"
+		used := key == "type" || key == "doc" || key == contentKey(kind) || naming && isNamed(kind)
+		if isTypeAttribute(key) && !used {
+			hide(object, key, "hidden "+key)
+		}
+	}
+	if _, ok := object["default"].(string); !ok && kind == "enum" {
+		hide(object, "default", hiddenDefault)
 	}
 }
 
@@ -93,7 +112,7 @@ func hide(object map[string]any, key, property string) {
 func (a *adapter) definition(object map[string]any, namespace string) string {
 	if own, ok := object["namespace"].(string); ok {
 		namespace = own
-	} else if object["namespace"] == nil {
+	} else {
 		delete(object, "namespace")
 	}
 	name, _ := object["name"].(string)
@@ -101,6 +120,9 @@ func (a *adapter) definition(object map[string]any, namespace string) string {
 		namespace, name = name[:dot], name[dot+1:]
 	}
 	a.err = cmp.Or(a.err, limit.Check(len(namespace), limit.Name, "bytes in a namespace"), checkName(name))
+	full := qualify(namespace, name)
+	a.repeats = a.repeats || a.defined[full]
+	a.defined[full] = true
 	if size, quoted := object["size"].(string); quoted && object["type"] == "fixed" {
 		a.err = fmt.Errorf("the size %q of %s must be a number without quotes", size, name)
 	}
@@ -120,6 +142,18 @@ func (a *adapter) definition(object map[string]any, namespace string) string {
 
 func (a *adapter) field(field map[string]any, namespace string) {
 	a.err = cmp.Or(a.err, checkName(field["name"]))
+	if order, ok := field["order"].(string); ok {
+		field["order"] = strings.ToLower(order)
+	}
+	if aliases, ok := field["aliases"].([]any); ok {
+		seen := map[string]bool{jsondoc.Print(field["name"]): true}
+		field["aliases"] = slices.DeleteFunc(aliases, func(alias any) bool {
+			name := jsondoc.Print(alias)
+			repeated := seen[name]
+			seen[name] = true
+			return repeated
+		})
+	}
 	hide(field, "default", hiddenDefault)
 	hide(field, "logicalType", hiddenLogical)
 	if kind, _ := field["type"].(string); isNamed(kind) || kind == "array" || kind == "map" {

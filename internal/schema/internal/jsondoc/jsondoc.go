@@ -35,7 +35,13 @@ func CheckShape[T string | []byte](text T) error {
 }
 
 // Parse returns the single value in text. Its numbers are of type json.Number, in their canonical spelling.
-func Parse(text string) (value any, err error) {
+func Parse(text string) (any, error) {
+	value, err := ParseVerbatim(text)
+	return CanonicalNumbers(value), err
+}
+
+// ParseVerbatim is like Parse, but keeps the spelling of numbers.
+func ParseVerbatim(text string) (value any, err error) {
 	if err := CheckShape(text); err != nil {
 		return nil, err
 	}
@@ -51,7 +57,7 @@ func Parse(text string) (value any, err error) {
 	if rest := strings.Trim(text[decoder.InputOffset():], " \t\r\n"); rest != "" {
 		return nil, fmt.Errorf("invalid JSON: %.20q follows the value", rest)
 	}
-	return canonicalNumbers(value), nil
+	return value, nil
 }
 
 // Print returns a value from Parse as compact JSON with sorted keys.

@@ -46,17 +46,18 @@ func Canonical(number string) string {
 	}
 }
 
-func canonicalNumbers(value any) any {
+// CanonicalNumbers gives all numbers in a value their canonical spelling, in place.
+func CanonicalNumbers(value any) any {
 	switch value := value.(type) {
 	case json.Number:
 		return json.Number(Canonical(string(value)))
 	case []any:
 		for i, item := range value {
-			value[i] = canonicalNumbers(item)
+			value[i] = CanonicalNumbers(item)
 		}
 	case map[string]any:
 		for key, member := range value {
-			value[key] = canonicalNumbers(member)
+			value[key] = CanonicalNumbers(member)
 		}
 	}
 	return value

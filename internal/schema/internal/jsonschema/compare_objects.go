@@ -9,8 +9,9 @@ func has(m map[string]*node, key string) bool {
 
 func (c *comparison) object(r, w *node) *problem {
 	for _, name := range keys(c, r.required) {
-		if !w.required[name] {
-			return refuse(r, "the reader requires the property %q, but the writer does not", name)
+		// Like Confluent, expect the reader to fill in a default.
+		if property := r.properties[name]; !w.required[name] && (property == nil || !property.hasDefault) {
+			return refuse(r, "the reader requires the property %q, but the writer does not; make it optional, or give it a default", name)
 		}
 	}
 	added := slices.DeleteFunc(keys(c, r.properties), func(name string) bool { return has(w.properties, name) })
@@ -98,6 +99,9 @@ func (c *comparison) undeclared(r, w *node) *problem {
 			return p
 		}
 	}
+	if c.lenient && (r.additional.isFalse() || c.isOpen(w)) {
+		return nil
+	}
 	p := every(dropped, func(n *node) *problem { return c.covers(r.additional, n, allTypes) })
 	if p != nil && r.additional.isFalse() {
 		return refuse(r, "the reader allows no additional properties, but the writer does")
@@ -105,14 +109,17 @@ func (c *comparison) undeclared(r, w *node) *problem {
 	return p
 }
 
-// sharingProperties returns those of parts that declare a property of r.
+func (c *comparison) isOpen(n *node) bool { return c.covers(n.additional, nil, allTypes) == nil }
+
+// sharingProperties returns those of parts that declare a property of r or, if r is a map, the type of its values.
 func (c *comparison) sharingProperties(r *node, parts []*node) []*node {
 	if r == nil || r.rules == nil {
 		return nil
 	}
+	isMap := len(r.properties) == 0 && !c.isOpen(r)
 	return slices.DeleteFunc(slices.Clone(parts), func(part *node) bool {
 		part = c.target(part)
-		return part == nil || part.rules != nil &&
+		return part == nil || part.rules != nil && (!isMap || part.additional == nil) &&
 			!slices.ContainsFunc(keys(c, part.properties), func(name string) bool { return has(r.properties, name) })
 	})
 }

@@ -1,6 +1,7 @@
 package jsonschema
 
 import (
+	"cmp"
 	"math/big"
 	"slices"
 )
@@ -76,14 +77,30 @@ func (c *comparison) array(r, w *node) *problem {
 			return p
 		}
 	}
+	return c.contains(r, w)
+}
+
+func (c *comparison) contains(r, w *node) *problem {
+	least, most := cmp.Or(r.containsRange[0], "1"), r.containsRange[1]
 	switch {
-	case r.contains == nil:
+	case r.contains == nil, least == "0" && most == "":
 		return nil
-	case w.contains == nil, r.containsRange != w.containsRange,
-		r.containsRange[1] != "" && c.covers(w.contains, r.contains, allTypes) != nil:
-		return refuse(r, "the reader's contains, minContains or maxContains differs from the writer's")
+	case w.contains == nil:
+		return refuse(r, "the reader has contains, but the writer does not")
+	case exceeds(least, cmp.Or(w.containsRange[0], "1")):
+		return refuse(r, "the reader's minContains %s excludes values that the writer allows", least)
+	case most != "" && (w.containsRange[1] == "" || exceeds(w.containsRange[1], most) ||
+		c.covers(w.contains, r.contains, allTypes) != nil):
+		return refuse(r, "the reader's maxContains %s excludes values that the writer allows", most)
 	}
 	return c.covers(r.contains, w.contains, allTypes)
+}
+
+// exceeds compares two counts of a containsRange.
+func exceeds(a, b string) bool {
+	x, _ := new(big.Rat).SetString(a)
+	y, _ := new(big.Rat).SetString(b)
+	return x.Cmp(y) > 0
 }
 
 func (c *comparison) conditions(r, w *node, types typeSet) *problem {

@@ -27,6 +27,7 @@ func (p *parser) schema(in place) *node {
 			n.types = allTypes
 		}
 	case map[string]any:
+		_, n.hasDefault = value["default"]
 		p.combine(n, p.identify(in))
 	default:
 		p.fail(in.at, "a schema must be an object, true or false, not %.40s", jsondoc.Print(value))

@@ -15,6 +15,7 @@ type node struct {
 	all          []*node // allOf and $ref
 	alternatives []*node // anyOf or oneOf
 	exactlyOne   bool    // the alternatives are a oneOf
+	hasDefault   bool
 	*rules
 }
 

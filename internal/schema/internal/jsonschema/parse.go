@@ -90,6 +90,9 @@ func hashTokens(text string) [32]byte {
 		spelling := token.String()
 		if token.Kind() == '0' {
 			spelling = jsondoc.Canonical(spelling)
+			if spelling == "-0" { // Java prints it without the sign
+				spelling = "0"
+			}
 		}
 		fmt.Fprintf(digest, "%c%q", token.Kind(), spelling)
 	}
