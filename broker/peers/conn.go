@@ -26,6 +26,8 @@ const (
 	// probeFor.
 	probeAfter = 30 * time.Second
 	probeFor   = time.Millisecond
+	// A question that fails is not repeated, but reported as a silent broker. So it must notice a quick restart too.
+	probeQuestionAfter = 100 * time.Millisecond
 )
 
 // errNotSent says that a connection was of no use before anything was sent on it: the request may go on another.
@@ -207,7 +209,11 @@ func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("waiting for the connection to %s: %w", c.address, ctx.Err())
 	}
-	if !c.watched && !c.Broken() && !c.used.IsZero() && time.Since(c.used) > probeAfter && c.ended() {
+	maxIdle := probeAfter
+	if req.Key() == QuestionKey {
+		maxIdle = probeQuestionAfter
+	}
+	if !c.watched && !c.Broken() && !c.used.IsZero() && time.Since(c.used) > maxIdle && c.ended() {
 		_ = c.Close()
 	}
 	if c.Broken() {

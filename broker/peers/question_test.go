@@ -1,9 +1,26 @@
 package peers
 
 import (
+	"bufio"
 	"bytes"
+	"errors"
+	"net"
 	"testing"
+	"time"
 )
+
+func TestQuestionIsNotSentToABrokerThatHasRestarted(t *testing.T) {
+	near, far := net.Pipe()
+	far.Close()
+	c := &Conn{
+		conn: near, r: bufio.NewReader(near), turn: make(chan struct{}, 1), timeout: time.Minute,
+		used: time.Now().Add(-time.Second),
+	}
+	c.turn <- struct{}{}
+	if _, err := c.Do(t.Context(), &QuestionRequest{}); !errors.Is(err, errNotSent) {
+		t.Errorf("got %v, after which a pool does not connect again", err)
+	}
+}
 
 func FuzzQuestion(f *testing.F) {
 	f.Add((&QuestionRequest{Name: "n", Body: []byte("{}"), PrincipalType: "User", ClientID: "c"}).AppendTo(nil))
