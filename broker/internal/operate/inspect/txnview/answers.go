@@ -148,6 +148,8 @@ type coordinatorAnswer struct {
 	// Searched lists which of the Partitions of __transaction_state the answer covers.
 	Searched   []int32
 	Partitions int
+	// Unfiltered says that ACLs have hidden no transaction. Older releases do not send it, and filter for brokers too.
+	Unfiltered bool
 }
 
 // coordinated is the part of a txncoord.Snapshot that the user may see.
@@ -182,6 +184,7 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 	if t := c.Catalog.ByName(replica.TransactionsTopic); t != nil {
 		a.Partitions = len(t.Partitions())
 	}
+	a.Unfiltered = req.May(api.ClusterAction, api.Cluster())
 	for _, s := range found {
 		if one, ok := visiblePart(req, s); ok {
 			a.Found = append(a.Found, one)

@@ -102,18 +102,25 @@ type coordinators struct {
 
 func (s *search) coordinators(ctx context.Context, q coordinatorQuery) (coordinators, error) {
 	replies, err := ask(ctx, s, askCoordinator, q)
+	return s.sum(replies), err
+}
+
+func (s *search) sum(replies []relay.Reply[coordinatorAnswer]) coordinators {
 	all := coordinators{searched: make(map[int32]bool)}
 	for _, r := range replies {
 		all.partitions = max(all.partitions, r.Value.Partitions)
-		for _, n := range r.Value.Searched {
-			all.searched[n] = true
+		// A broker sees all of its own partitions, but its login may lack the right to see their transactions elsewhere.
+		if r.Value.Unfiltered || !s.ledHere {
+			for _, n := range r.Value.Searched {
+				all.searched[n] = true
+			}
 		}
 		for _, t := range r.Value.Found {
 			t.broker = r.Broker
 			all.found = append(all.found, t)
 		}
 	}
-	return all, err
+	return all
 }
 
 // complete reports whether a transaction that was not found is known to no coordinator.
