@@ -284,6 +284,11 @@ func (s *Server) serveReplicated(w http.ResponseWriter, r *http.Request) {
 	for _, text := range warnings {
 		fmt.Fprintln(w, "warning:", text)
 	}
+	for _, p := range problem.Join(sources.Checks()) {
+		if p.Kind.Strict {
+			fmt.Fprintln(w, "warning:", p.Public())
+		}
+	}
 }
 
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
