@@ -35,7 +35,8 @@ func (q *Quorum) NoLeader() Problem {
 		p.Fix = fmt.Sprintf("either fewer than %d of its %d voters run, their CPUs or disks are overloaded, or the "+
 			"network is cut; %s asks all brokers, and says what to do", majority, len(q.Voters), p.Command)
 	case len(q.Voters)-len(q.Away) >= majority:
-		p.Fix = "enough of the voters " + voters + " run, so check their CPU load, their disks and the network between them"
+		p.Fix = "enough of the voters " + voters + " run, so check their logs, their CPU load, their disks and the " +
+			"network between them"
 	default:
 		p.Fix = fmt.Sprintf("%d of the voters %s must run and reach each other; if they never will, see "+
 			"gregor cluster recover --help", majority, voters)

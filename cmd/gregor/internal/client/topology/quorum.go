@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,6 +44,9 @@ type Member struct {
 	// Lag is in entries of the metadata log. It and LastContactMs are nil if the leader has not heard from the member.
 	Lag           *int64 `json:"lag"`
 	LastContactMs *int64 `json:"last_contact_ms"`
+
+	address string // at which the other members reach it, if known
+	listens bool   // although it is away
 }
 
 // AskQuorum returns the quorum as one broker knows it. It returns nil if the cluster has none, or if the user may not
@@ -76,7 +81,14 @@ func AskQuorum(ctx context.Context, broker kmsg.Requestor) (*Quorum, error) {
 	if p.ErrorCode == 0 && p.LeaderEpoch == 0 { // a single gregor, which leads without an election
 		return nil, nil
 	}
-	return parseQuorum(p), nil
+	q := parseQuorum(p)
+	for _, n := range resp.Nodes {
+		i := slices.IndexFunc(q.Members, func(m Member) bool { return m.ID == n.NodeID })
+		if i >= 0 && len(n.Listeners) > 0 {
+			q.Members[i].address = net.JoinHostPort(n.Listeners[0].Host, strconv.Itoa(int(n.Listeners[0].Port)))
+		}
+	}
+	return q, nil
 }
 
 type replicaState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -130,7 +142,7 @@ func (q *Quorum) countTolerance() {
 // ReadQuorum is AskQuorum for the whole cluster, after Probe. It asks every broker that is up, because one that is cut
 // off from the others knows no leader.
 func (c *Cluster) ReadQuorum(ctx context.Context, s *admin.Session) (*Quorum, error) {
-	ctx, cancel := s.BestEffort(ctx)
+	asking, cancel := s.BestEffort(ctx)
 	defer cancel()
 	var (
 		mu      sync.Mutex
@@ -138,7 +150,7 @@ func (c *Cluster) ReadQuorum(ctx context.Context, s *admin.Session) (*Quorum, er
 		failure error
 	)
 	c.askBrokers(func(b *Broker) {
-		q, err := AskQuorum(ctx, s.Client.Broker(int(b.ID)))
+		q, err := AskQuorum(asking, s.Client.Broker(int(b.ID)))
 		mu.Lock()
 		defer mu.Unlock()
 		if failure = cmp.Or(failure, err); q != nil && (best == nil || q.supersedes(best)) {
@@ -158,7 +170,30 @@ func (c *Cluster) ReadQuorum(ctx context.Context, s *admin.Session) (*Quorum, er
 		}
 	}
 	best.countTolerance()
+	if best.Leader == nil {
+		best.findListening(ctx, s)
+	}
 	return best, nil
+}
+
+// findListening tells overloaded members from lost ones. Such a node may have lost its registration or be too slow to
+// respond, but its kernel still accepts connections.
+func (q *Quorum) findListening(ctx context.Context, s *admin.Session) {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	var dials sync.WaitGroup
+	for i, m := range q.Members {
+		if !m.Away || m.address == "" {
+			continue
+		}
+		dials.Go(func() {
+			if conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.address); err == nil {
+				q.Members[i].listens = true
+				conn.Close()
+			}
+		})
+	}
+	dials.Wait()
 }
 
 func (q *Quorum) supersedes(other *Quorum) bool {
@@ -198,5 +233,6 @@ func (q *Quorum) State(surveyed bool) *problem.Quorum {
 	if q == nil {
 		return nil
 	}
-	return &problem.Quorum{HasLeader: q.Leader != nil, Voters: q.Voters(), Away: q.AwayVoters(), Surveyed: surveyed}
+	away := q.ids(func(m Member) bool { return m.Role != Observer && m.Away && !m.listens })
+	return &problem.Quorum{HasLeader: q.Leader != nil, Voters: q.Voters(), Away: away, Surveyed: surveyed}
 }

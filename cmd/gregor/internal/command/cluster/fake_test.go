@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"io"
 	"maps"
 	"net"
@@ -14,8 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/internal/placement"
+	"gregor/internal/problem"
 )
 
 // fakeCluster answers the administrative requests as a cluster would, and lets a test decide when moves finish. Its
@@ -31,6 +34,7 @@ type fakeCluster struct {
 	submitted  []string                     // the topic of each accepted move, and "|" wherever a client has waited
 	lagging    bool                         // only the controller knows the topics
 	quorum     *fakeQuorum                  // nil as on ZooKeeper
+	problems   map[int32]problem.List       // nil as on Apache Kafka
 	// onList is called when a client lists moves that are in progress. At first it finishes them.
 	onList func()
 }
@@ -136,6 +140,9 @@ func (f *fakeCluster) serve(conn net.Conn, broker int32) {
 			return
 		}
 		req := kmsg.RequestForKey(r.Int16())
+		if req == nil {
+			req = new(peers.QuestionRequest)
+		}
 		req.SetVersion(r.Int16())
 		out := kbin.AppendInt32(nil, r.Int32())
 		if r.NullableString(); req.IsFlexible() {
@@ -178,6 +185,9 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 		return f.describeConfigs(req)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return f.alterConfigs(req)
+	case *peers.QuestionRequest:
+		body, _ := json.Marshal(f.problems[broker])
+		return &peers.QuestionResponse{Body: body}
 	case *kmsg.DescribeQuorumRequest:
 		return f.quorum.describe(broker)
 	case *kmsg.UnregisterBrokerRequest:
@@ -191,6 +201,9 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 		resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{
 			{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2}, {ApiKey: kmsg.UnregisterBroker.Int16()},
 		}
+	}
+	if f.problems != nil {
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: peers.QuestionKey})
 	}
 	for key, version := range map[kmsg.Key]int16{
 		kmsg.ApiVersions: req.MaxVersion(), kmsg.Metadata: 9, kmsg.AlterPartitionAssignments: 0, kmsg.ElectLeaders: 2,

@@ -28,6 +28,24 @@ func askProblems(ctx context.Context, s *admin.Session, c *topology.Cluster) []p
 	return slices.Concat(answers...)
 }
 
+// askAbsent returns what the bootstrap servers that are not up report about themselves. An overloaded broker may have
+// lost its registration, and cannot get it back while the quorum has no leader.
+func askAbsent(ctx context.Context, s *admin.Session, c *topology.Cluster) []problem.Problem {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	var requests sync.WaitGroup
+	seeds := s.Client.SeedBrokers()
+	answers := make([][]problem.Problem, len(seeds))
+	for i, seed := range seeds {
+		requests.Go(func() { answers[i] = question.Problems(ctx, seed, "a bootstrap server") })
+	}
+	requests.Wait()
+	return problem.Join(answers...).Where(func(p problem.Problem) bool {
+		asked := func(b topology.Broker) bool { return b.State == topology.Up && p.Subject == problem.Broker(b.ID) }
+		return p.Subject.Type == problem.BrokerType && !slices.ContainsFunc(c.Brokers, asked)
+	})
+}
+
 // viewOf returns the brokers of c, without its partitions.
 func viewOf(c *topology.Cluster) *problem.Cluster {
 	view := &problem.Cluster{NoController: c.Controller < 0}

@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"net"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/problem"
 )
 
 // fakeQuorum is led by node 1. Its clock is far from the client's.
@@ -15,6 +18,7 @@ type fakeQuorum struct {
 	silentMs          map[int32]int64 // -1 for a member that the leader has never heard from
 	cutOff            []int32         // the nodes that know no leader
 	errorCode         int16
+	nodes             []kmsg.DescribeQuorumResponseNode
 }
 
 func (q *fakeQuorum) describe(broker int32) kmsg.Response {
@@ -36,7 +40,7 @@ func (q *fakeQuorum) describe(broker int32) kmsg.Response {
 	if slices.Contains(q.cutOff, broker) {
 		p.ErrorCode, p.LeaderID, p.LeaderEpoch = kerr.NotLeaderForPartition.Code, -1, 9
 	}
-	return &kmsg.DescribeQuorumResponse{ErrorCode: q.errorCode, Topics: []kmsg.DescribeQuorumResponseTopic{
+	return &kmsg.DescribeQuorumResponse{ErrorCode: q.errorCode, Nodes: q.nodes, Topics: []kmsg.DescribeQuorumResponseTopic{
 		{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}},
 	}}
 }
@@ -90,6 +94,27 @@ func TestStatusWithoutAMajority(t *testing.T) {
 	contains(t, stdout, "1 voter up - - 2 voter away - - 3 voter away - - 4 observer up", "has no leader")
 	contains(t, err, "the cluster is unavailable the quorum has no leader", "2 of the voters 1, 2, 3", "cluster recover")
 	f.cluster.Fails("the quorum has no leader", "remove", "3")
+}
+
+func TestOverloadedVotersAreNotTakenForLost(t *testing.T) {
+	f := startFakeQuorum(t)
+	var address *net.TCPAddr
+	f.with(func() {
+		address = f.listeners[2].Addr().(*net.TCPAddr)
+		f.quorum.cutOff = []int32{1, 2, 4}
+		f.quorum.nodes = []kmsg.DescribeQuorumResponseNode{
+			{NodeID: 2, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Host: "127.0.0.1", Port: uint16(address.Port)}}},
+		}
+		f.problems = map[int32]problem.List{
+			1: {{Kind: problem.DiskSlow, Subject: problem.Broker(1), Cause: "broker 1 has a slow disk"}},
+			2: {{Kind: problem.CPUOverloaded, Subject: problem.Broker(2), Cause: "broker 2 lacks CPU"}},
+		}
+	})
+	f.stop(2) // it has lost its session, and still runs
+	f.stop(3)
+	stdout, _, err := f.cluster.Run("status", "-b", address.String())
+	contains(t, err, "enough of the voters 1, 2, 3 run")
+	contains(t, stdout, "broker 1 has a slow disk", "broker 2 lacks CPU")
 }
 
 func TestStatusDoesWithoutTheQuorum(t *testing.T) {

@@ -121,6 +121,9 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	quorum := bestEffort(ctx, s, "the state of the quorum is", func(ctx context.Context) (*topology.Quorum, error) {
 		return c.ReadQuorum(ctx, s)
 	})
+	if quorum.CheckLeader() != nil && len(quorum.AwayVoters()) > 0 {
+		reported = append(reported, askAbsent(ctx, s, c)...)
+	}
 	var moves []placement.Move
 	var auto *automatic
 	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
@@ -224,7 +227,11 @@ func (st *status) show(p *terminal.Page) {
 	st.Automatic.show(p)
 	st.showAdvice(p)
 	for _, w := range st.Warnings {
-		p.Advicef("Warning: %s.", w)
+		isCommand := func(found problem.Problem) bool { return found.Command != "" && strings.HasSuffix(w, found.Command) }
+		if !slices.ContainsFunc(st.List, isCommand) { // a full stop would be copied with the command
+			w += "."
+		}
+		p.Advicef("Warning: %s", w)
 	}
 	switch st.Verdict {
 	case healthy:

@@ -58,3 +58,13 @@ func TestStatusPrintsEachKindOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandInAWarningCanBeCopied(t *testing.T) {
+	f := startFake(t, 1)
+	f.with(func() {
+		f.problems = map[int32]problem.List{1: {{Kind: problem.UnreadDeleted, Command: "gregor group accept-loss billing"}}}
+	})
+	if out := f.cluster.Output("status"); !strings.Contains(out, " billing") || strings.Contains(out, "billing.") {
+		t.Errorf("got %s", out)
+	}
+}

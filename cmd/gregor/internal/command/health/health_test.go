@@ -147,3 +147,10 @@ func TestSilenceIsNotHealth(t *testing.T) {
 		t.Errorf("passed %t with %s", passed, output)
 	}
 }
+
+func TestRisksArePrintedBesideAFailure(t *testing.T) {
+	b := reporting{{Kind: problem.CutOff, Cause: "cut off", Fails: true}, {Kind: problem.CPUOverloaded, Cause: "no CPU"}}
+	if output, passed := b.check(t, false); passed || !strings.Contains(output, "warning: no CPU") {
+		t.Errorf("passed %t with %s", passed, output)
+	}
+}
