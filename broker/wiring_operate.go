@@ -120,6 +120,8 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 // watchBacklog reports queues in trouble, and unread records that retention deletes. serve starts the watcher.
 func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *backlog.Watcher {
 	watcher := backlog.New(questions, backlog.Config{
+		NodeID:      b.store.NodeID,
+		Tree:        b.store.Tree,
 		Catalog:     b.replicas.Catalog(),
 		Groups:      s.coordinators.groups,
 		GroupConfig: s.server.groupConfig,

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/backlog"
@@ -137,11 +138,11 @@ func makeQueue(c *kafkatest.Client, topic, group string) {
 		kafkatest.Set("errors.deadletterqueue.topic.name", "dlq."+topic), kafkatest.Set("share.auto.offset.reset", "earliest"))
 }
 
-func TestBacklogWithAnotherLeader(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, quick("offsets.topic.num.partitions", "1")...)
+// startApart returns a cluster in which group g has read one of three records in topic t.
+func startApart(t *testing.T) (c *brokertest.Cluster, coordinator, leader *brokertest.Broker) {
+	c = brokertest.StartCluster(t, 2, quick("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
 	brokers, admin := c.Running(), c.Controller().Dial()
-	coordinator, leader := brokers[0], brokers[1]
+	coordinator, leader = brokers[0], brokers[1]
 	if admin.FindCoordinator("g").NodeID == leader.NodeID() {
 		coordinator, leader = leader, coordinator
 	}
@@ -150,6 +151,46 @@ func TestBacklogWithAnotherLeader(t *testing.T) {
 	r := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
 	kafkatest.WaitFor(t, func() bool { return producer.Produce("t", 0, kafkatest.Batch(t, batch.None, r, r, r)).ErrorCode == 0 })
 	kafkatest.WaitFor(t, func() bool { return consumer.CommitOffset("g", "t", 1) == 0 })
+	return c, coordinator, leader
+}
+
+func TestLossWhileTheCoordinatorIsDown(t *testing.T) {
+	t.Parallel()
+	c, coordinator, leader := startApart(t)
+	kafkatest.WantCode(t, "committing", coordinator.Dial().CommitOffset("done", "t", 3), nil)
+	coordinator.Stop()
+	expire(c.Controller().Dial(), leader, "t", "retention.bytes")
+	c.Start(coordinator.NodeID(), broker.Config{})
+	for range 2 { // it is counted once
+		wantBacklog(t, `retention deleted 2 records that group "g" had not read`, c.Running()...)
+	}
+}
+
+func TestLossOutlastsARestart(t *testing.T) {
+	const lost = `retention deleted 3 records that group "g" had not read`
+	f := startGroupPages(t)
+	f.kafka.CreateAgedTopic("aged")
+	f.commit("g", "aged", 2)
+	expire(f.kafka, f.Broker, "aged", "retention.ms")
+	f.commit("g", "aged", 5)
+	b := f.Broker
+	kafkatest.WaitFor(t, func() bool { return b.Exists("/gregor/unread-losses/0") })
+	restart := func() {
+		b.Kill()
+		b = brokertest.Start(t, b.DataDir(), quick()...)
+		b.AwaitCoordinators()
+	}
+	restart()
+	wantBacklog(t, lost, b)
+	brokertest.Must(t, acceptLoss(t, b, api.Anonymous(), "g"))
+	restart()
+	wantBacklog(t, "", b)
+}
+
+func TestBacklogWithAnotherLeader(t *testing.T) {
+	t.Parallel()
+	c, coordinator, leader := startApart(t)
+	brokers, admin := c.Running(), c.Controller().Dial()
 	makeQueue(admin, "t", "q")
 	wantBacklog(t, `group "q" has no worker for 3 waiting jobs`, brokers...)
 

@@ -18,7 +18,7 @@ import (
 // The questions to a coordinator. askReaders takes a broker, and returns the offsets in the partitions that it leads.
 // askQueues takes a group, or nothing for all.
 const (
-	askReaders = relay.Question[int32, []groupState]("backlog.readers")
+	askReaders = relay.Question[int32, readerState]("backlog.readers")
 	askQueues  = relay.Question[string, queueState]("backlog.queues")
 )
 
@@ -32,6 +32,8 @@ type groupState struct {
 	Topics map[string]*topicState `json:"topics"`
 	// Unchanged is for how long a share group has had its present members, at least.
 	Unchanged time.Duration `json:"unchanged,omitempty"`
+
+	shard int32 // its partition of __consumer_offsets, which the asker works out
 }
 
 type topicState struct {
@@ -149,7 +151,20 @@ func isThrowaway(group string) bool {
 	return slices.ContainsFunc(toolPrefixes, func(prefix string) bool { return strings.HasPrefix(group, prefix) })
 }
 
-func (w *Watcher) answerReaders(ctx context.Context, leader int32) ([]groupState, error) {
+// readerState is one coordinator's part of the offsets in a leader's partitions.
+type readerState struct {
+	Groups []groupState `json:"groups"`
+	// Shards are the partitions of __consumer_offsets that it has loaded.
+	Shards []int32 `json:"shards"`
+}
+
+func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState, error) {
+	var shards []int32
+	for _, s := range w.Groups.Shards() {
+		if s.Err() == nil {
+			shards = append(shards, s.Partition.Index)
+		}
+	}
 	wanted := func(p *replica.Partition) bool { return p.Leadership().Leader == leader && canExpire(p.Topic) }
 	groups := w.readGroups(ctx, func(g groupcoord.Summary) bool { return !isThrowaway(g.ID) }, wanted)
 	// A queue that has had no worker yet needs all its jobs.
@@ -165,7 +180,7 @@ func (w *Watcher) answerReaders(ctx context.Context, leader int32) ([]groupState
 		}
 		groups = append(groups, g)
 	}
-	return groups, nil
+	return readerState{groups, shards}, nil
 }
 
 // queueState is one broker's part of the list of queues.

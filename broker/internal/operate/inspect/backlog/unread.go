@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/records/unfinished"
@@ -30,6 +31,7 @@ type reader struct {
 // readers is one answer of the coordinators. It is immutable.
 type readers struct {
 	byPartition map[*replica.Partition][]reader
+	unheard     []int32 // the partitions of __consumer_offsets for which nobody has answered
 	taken       time.Time
 	took        time.Duration
 }
@@ -62,12 +64,23 @@ func (w *Watcher) readersSince(ctx context.Context, since time.Time) (readers, e
 	began, self := time.Now(), w.Relay.Self()
 	replies, _, err := relay.AskAll(ctx, self, askReaders, self.Cluster().Self)
 	found := make(map[*replica.Partition][]reader, len(w.readers.last.byPartition))
-	for _, r := range replies {
-		for _, g := range r.Value {
-			w.addReaders(found, &g)
+	var unheard []int32
+	if t := w.Catalog.ByName(replica.OffsetsTopic); t != nil {
+		for n := range t.Partitions() {
+			unheard = append(unheard, int32(n))
 		}
 	}
-	w.readers.last = readers{found, time.Now(), time.Since(began)}
+	shards := max(len(unheard), 1)
+	for _, r := range replies {
+		unheard = slices.DeleteFunc(unheard, func(n int32) bool { return slices.Contains(r.Value.Shards, n) })
+		for _, g := range r.Value.Groups {
+			g.shard = int32(coordinator.PartitionForKey(g.ID, shards))
+			if !slices.Contains(unheard, g.shard) { // one that was loaded during the answer would be counted twice
+				w.addReaders(found, &g)
+			}
+		}
+	}
+	w.readers.last = readers{found, unheard, time.Now(), time.Since(began)}
 	return w.readers.last, err
 }
 
@@ -112,47 +125,55 @@ func nextRecord(ctx, loading context.Context, p *replica.Partition, offset int64
 // would be too late: a consumer resets its offset and commits within moments.
 func (w *Watcher) BeforeExpiry(ctx context.Context, e maintenance.Expiry) (done func()) {
 	p := e.Partition
-	behind := w.readersBehind(ctx, e)
-	if len(behind) == 0 {
+	if !leads(p) || !canExpire(p.Topic) || !w.hasGroups() {
 		return func() {}
 	}
+	behind, unheard := w.readersBehind(ctx, e)
 	loading, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	firsts := make([]int64, len(behind))
 	for i, r := range behind {
 		firsts[i] = nextRecord(ctx, loading, p, r.Offset).Offset
 	}
+	from := p.Log.StartOffset()
 	return func() {
+		below := p.Log.StartOffset()
 		for i, r := range behind {
-			records := r.unread(p, firsts[i], p.Log.StartOffset())
-			if records <= 0 {
-				continue
-			}
-			w.ledger.addLoss(subscription{p.Topic, r.group.ID}, records, w.Now())
-			if r.group.Type != shareType && r.group.Type != "" { // a share partition logs and counts for itself
-				w.Losses.Add(r.group.ID, p, unfinished.Deleted, firsts[i], records)
-			}
+			w.addLoss(p, r, firsts[i], below)
 		}
+		w.uncounted.add(p, deletion{from, below, unheard})
+	}
+}
+
+// addLoss notes that the offsets from first to below were deleted before r had read them.
+func (w *Watcher) addLoss(p *replica.Partition, r reader, first, below int64) {
+	records := r.unread(p, first, below)
+	if records <= 0 {
+		return
+	}
+	if w.ledger.addLoss(subscription{p.Topic, r.group.ID}, records, w.Now()) {
+		wake(w.saveDue)
+	}
+	if r.group.Type != shareType && r.group.Type != "" { // a share partition logs and counts for itself
+		w.Losses.Add(r.group.ID, p, unfinished.Deleted, first, records)
 	}
 }
 
 // readersBehind returns the groups that may lose records. No error holds retention up: Check meets and reports those
 // of the coordinators, and retention those of the log.
-func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) []reader {
+func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) (behind []reader, unheard []int32) {
 	p := e.Partition
-	if !leads(p) || !canExpire(p.Topic) || !w.hasGroups() {
-		return nil
-	}
 	known, _ := w.readersSince(ctx, e.Began)
 	if e.Below == 0 && known.anyBelow(p, p.Log.HighWatermark()) && !wholelog.ForConsumer(p).HasRemote() {
 		e.Below, _ = w.Maintenance.ExpiringBelow(ctx, p)
 	}
 	if !known.anyBelow(p, e.Below) {
-		return nil
+		return nil, known.unheard
 	}
 	// A check can take minutes, in which a consumer reads on. At most a fifth of the time goes into asking again.
 	known, _ = w.readersSince(ctx, time.Now().Add(-max(time.Second, 4*known.took)))
-	return slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool { return r.Offset >= e.Below })
+	behind = slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool { return r.Offset >= e.Below })
+	return behind, known.unheard
 }
 
 // findExpiring counts the unread records that retention will soon delete. It returns how many offsets it looked at.
@@ -161,6 +182,7 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	w.countLate(known)
 	loading, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	expiring, searches := map[subscription]int64{}, map[lag.Position]lag.NextRecord{}

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/meta"
 	"gregor/internal/problem"
 )
 
@@ -24,6 +25,9 @@ const (
 	pausePerOffset = 2 * time.Millisecond
 )
 
+// firstCheckWithLosses shows stored losses soon after a start, but gives the coordinators time to load.
+const firstCheckWithLosses = 250 * time.Millisecond
+
 // The questions to a leader. askFindings takes a group, or nothing for all. askForget returns the forgotten records.
 const (
 	askFindings = relay.Question[string, []finding]("backlog.findings")
@@ -32,6 +36,8 @@ const (
 
 // Config is what a Watcher needs. All fields are required.
 type Config struct {
+	NodeID      int32
+	Tree        meta.Tree
 	Catalog     *replica.Catalog
 	Groups      *groupcoord.Coordinator
 	GroupConfig *groupconfig.Source
@@ -50,9 +56,12 @@ type Config struct {
 // Watcher is one broker's part of the package. It is safe for concurrent use.
 type Watcher struct {
 	Config
-	readers readerCache
-	ledger  ledger
-	latest  health.Latest
+	readers   readerCache
+	ledger    ledger
+	uncounted uncounted
+	store     store
+	saveDue   chan struct{}
+	latest    health.Latest
 
 	checking sync.Mutex
 	searches map[lag.Position]lag.NextRecord // of the last check, so that a group that stands still costs no reads
@@ -63,35 +72,68 @@ type Watcher struct {
 
 // New returns a Watcher, and makes r answer the questions of other brokers and of users.
 func New(r *relay.Registry, c Config) *Watcher {
-	w := &Watcher{Config: c, readers: readerCache{turn: make(chan struct{}, 1)}}
+	w := &Watcher{Config: c, readers: readerCache{turn: make(chan struct{}, 1)}, saveDue: make(chan struct{}, 1)}
+	w.store = store{tree: c.Tree, path: lossesPath(c.NodeID), ledger: &w.ledger}
 	w.register(r)
 	return w
 }
 
-// Start checks at intervals until stop is called.
-func (w *Watcher) Start(supervisor *jobs.Supervisor) (stop func()) {
-	job := supervisor.Job(jobs.Spec{
-		Symptom: "the unread records of groups and queues cannot be checked",
-		Fix:     "check that the brokers may ask each other, which needs CLUSTER_ACTION",
-	})
-	var next time.Time
-	attempt := func(ctx context.Context) error {
-		if time.Now().Before(next) {
-			return nil
-		}
-		offsets, err := w.Check(ctx)
-		// The coordinators go through all their offsets even for a broker that leads few partitions.
-		offsets = max(offsets, w.countPartitions())
-		next = time.Now().Add(time.Duration(offsets) * pausePerOffset)
-		return err
+func wake(due chan<- struct{}) {
+	select {
+	case due <- struct{}{}:
+	default:
 	}
+}
+
+// Start checks at intervals, and stores the losses, until stop is called.
+func (w *Watcher) Start(supervisor *jobs.Supervisor) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { job.Run(ctx, jobs.Every(checkInterval), attempt) })
+	running.Go(func() { w.runChecks(ctx, supervisor) })
+	running.Go(func() { w.runSaves(ctx, supervisor) })
 	return func() {
 		cancel()
 		running.Wait()
 	}
+}
+
+func (w *Watcher) runChecks(ctx context.Context, supervisor *jobs.Supervisor) {
+	job := supervisor.Job(jobs.Spec{
+		Symptom: "the unread records of groups and queues cannot be checked",
+		Fix:     "check that the brokers may ask each other, which needs CLUSTER_ACTION",
+	})
+	schedule := jobs.Every(checkInterval)
+	if stored, _ := w.answerFindings(ctx, ""); len(stored) > 0 {
+		schedule.First = firstCheckWithLosses
+	}
+	var next time.Time
+	var err error
+	job.Run(ctx, schedule, func(ctx context.Context) error {
+		if time.Now().Before(next) {
+			return err // a pause is no success
+		}
+		var offsets int
+		offsets, err = w.Check(ctx)
+		// The coordinators go through all their offsets even for a broker that leads few partitions.
+		offsets = max(offsets, w.countPartitions())
+		next = time.Now().Add(time.Duration(offsets) * pausePerOffset)
+		return err
+	})
+}
+
+// runSaves stores the first loss of a subscription at once, and further counts at intervals and when ctx ends.
+// Retention does not wait for it, because a full disk needs retention even while the metadata is unavailable.
+func (w *Watcher) runSaves(ctx context.Context, supervisor *jobs.Supervisor) {
+	job := supervisor.Job(jobs.Spec{Symptom: "the report of records deleted unread cannot be stored", Fix: jobs.FixMetadata})
+	job.Run(ctx, jobs.Schedule{First: checkInterval, Every: checkInterval, Wake: w.saveDue}, func(ctx context.Context) error {
+		if err := w.store.load(ctx); err != nil {
+			return err
+		}
+		return w.store.save(ctx)
+	})
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerTimeout)
+	defer cancel()
+	_ = w.store.save(ctx) // the log has a warning for each loss
 }
 
 func (w *Watcher) countPartitions() (n int) {
@@ -169,8 +211,9 @@ func (w *Watcher) readFindings(ctx context.Context, only string) (all []finding,
 	return all, silent, err
 }
 
-func (w *Watcher) answerFindings(_ context.Context, only string) ([]finding, error) {
-	return w.ledger.findings(only, w.Now()), nil
+func (w *Watcher) answerFindings(ctx context.Context, only string) ([]finding, error) {
+	_ = w.store.load(ctx) // runSaves reports a failure
+	return w.ledger.findings(w.Catalog, only, w.Now()), nil
 }
 
 func (w *Watcher) publish(groups map[string]status) {
@@ -180,11 +223,21 @@ func (w *Watcher) publish(groups map[string]status) {
 	w.latest.Set(listProblems(groups, w.HasACLs))
 }
 
-// answerForget also corrects the last check, so that the problem is gone when the user's command ends.
-func (w *Watcher) answerForget(_ context.Context, findings []finding) (records int64, _ error) {
+func (w *Watcher) answerForget(ctx context.Context, findings []finding) (records int64, _ error) {
 	for _, f := range findings {
-		records += w.ledger.forget(subscription{w.Catalog.ByName(f.Topic), f.Group})
+		if t := w.Catalog.ByName(f.Topic); t != nil {
+			records += w.ledger.forget(subscription{t, f.Group}.lossKey())
+		}
 	}
+	w.withdraw(findings)
+	if records > 0 {
+		_ = w.store.save(ctx) // runSaves repeats and reports a failure
+	}
+	return records, nil
+}
+
+// withdraw corrects the last check, so that the problem is gone when the user's command ends.
+func (w *Watcher) withdraw(findings []finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range findings {
@@ -195,5 +248,4 @@ func (w *Watcher) answerForget(_ context.Context, findings []finding) (records i
 		}
 	}
 	w.latest.Set(listProblems(w.groups, w.HasACLs))
-	return records, nil
 }

@@ -1,0 +1,74 @@
+package backlog
+
+import (
+	"slices"
+	"sync"
+
+	"gregor/broker/internal/replication/replica"
+)
+
+// maxUncounted limits the deletions of a partition that wait, since a coordinator on Apache Kafka never answers.
+const maxUncounted = 8
+
+// deletion is a range of offsets that retention deleted while some coordinators did not answer.
+type deletion struct {
+	from, below int64
+	unheard     []int32 // partitions of __consumer_offsets; shared and immutable
+}
+
+// uncounted holds such deletions until the coordinators are back. The zero value is empty.
+type uncounted struct {
+	mu        sync.Mutex
+	deletions map[*replica.Partition][]deletion
+}
+
+func (u *uncounted) add(p *replica.Partition, d deletion) {
+	if d.from >= d.below || len(d.unheard) == 0 {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.deletions == nil {
+		u.deletions = map[*replica.Partition][]deletion{}
+	}
+	all := u.deletions[p]
+	if last := len(all) - 1; last >= 0 && all[last].below == d.from && slices.Equal(all[last].unheard, d.unheard) {
+		all[last].below = d.below
+	} else if len(all) < maxUncounted {
+		u.deletions[p] = append(all, d)
+	}
+}
+
+func (u *uncounted) take() map[*replica.Partition][]deletion {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	all := u.deletions
+	u.deletions = nil
+	return all
+}
+
+// countLate counts the losses of the groups whose coordinators have come back.
+func (w *Watcher) countLate(known readers) {
+	for p, deletions := range w.uncounted.take() {
+		if p.Topic.Deleted() {
+			continue
+		}
+		for _, d := range deletions {
+			if leads(p) { // only a leader is told the offsets
+				d.unheard = w.countDeletion(known, p, d)
+			}
+			w.uncounted.add(p, d)
+		}
+	}
+}
+
+// countDeletion returns the partitions of __consumer_offsets that are still unheard.
+func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []int32 {
+	for _, r := range known.byPartition[p] {
+		// The log is gone, and a single offset is usually a transaction marker.
+		if slices.Contains(d.unheard, r.group.shard) && d.below-r.Offset > 1 {
+			w.addLoss(p, r, max(r.Offset, d.from), d.below)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(d.unheard), func(n int32) bool { return !slices.Contains(known.unheard, n) })
+}
