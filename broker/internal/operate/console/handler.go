@@ -90,7 +90,7 @@ func (h *handler) serve(route web.Route, w http.ResponseWriter, r *web.Request) 
 	if route.Stream {
 		return h.stream(route, w, r, valid)
 	}
-	if err := h.requests.take("requests at once"); err != nil {
+	if err := h.requests.take(r.Context(), h.site.slotWait, "requests at once"); err != nil {
 		return err
 	}
 	defer h.requests.release()
@@ -121,7 +121,7 @@ func (h *handler) identify(r *web.Request) (valid func() bool, err error) {
 
 // stream runs a handler without a time limit, until its user is no longer valid or the server stops.
 func (h *handler) stream(route web.Route, w http.ResponseWriter, r *web.Request, valid func() bool) error {
-	if err := h.streams.take("streams"); err != nil {
+	if err := h.streams.take(r.Context(), 0, "streams"); err != nil {
 		return err
 	}
 	defer h.streams.release()

@@ -23,6 +23,7 @@ func listenRegistry(c Config) (*Server, error) {
 		name: "schema registry", serves: "the schema registry", key: "gregor.registry.listener",
 		in:    func(s *config.Server) config.HTTP { return s.Registry },
 		route: (*handler).routeRegistry, writeProblem: writeRegistryProblem,
+		slotWait: requestTimeout / 2, // applications start together, and many serializers do not retry
 	})
 }
 

@@ -56,6 +56,7 @@ type site struct {
 	in           func(*config.Server) config.HTTP
 	route        func(*handler) http.Handler // called at the first request
 	writeProblem func(http.ResponseWriter, *web.Problem)
+	slotWait     time.Duration // how long a request waits while maxRequests are in progress
 }
 
 // Server serves the console or the schema registry.
@@ -214,12 +215,19 @@ func (s *Server) Shutdown(ctx context.Context) {
 // slots limits how many requests of one kind are in progress.
 type slots chan struct{}
 
-// take returns a problem if no slot is free.
-func (s slots) take(what string) error {
+// take returns a problem if no slot becomes free in time.
+func (s slots) take(ctx context.Context, wait time.Duration, what string) error {
 	select {
 	case s <- struct{}{}:
 		return nil
 	default:
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
 		detail := fmt.Sprintf("this broker is serving its limit of %d %s; try again shortly", cap(s), what)
 		return web.RetryAfter(http.StatusServiceUnavailable, time.Second, detail)
 	}
