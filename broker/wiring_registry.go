@@ -20,6 +20,7 @@ func (b *Broker) startRegistry(ctx context.Context, s *services) error {
 	b.onStop(schemas.Stop)
 	s.registry = registry.New(registry.Config{
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
+		ClusterID: b.ClusterID(), Version: b.version,
 	})
 	ambiguities := registry.NewAmbiguities(s.registry)
 	b.checks.Add(ambiguities.Problems)

@@ -27,7 +27,7 @@ const (
 const (
 	MaxSize        = limit.Size    // bytes of one schema
 	MaxDepth       = limit.Depth   // levels of brackets
-	MaxReferences  = 100           // direct and indirect references
+	MaxReferences  = 1000          // direct and indirect references
 	MaxTotalSize   = 8 << 20       // bytes of a schema with its references
 	MaxDecodedSize = limit.Decoded // bytes of a record as JSON
 )

@@ -12,5 +12,5 @@
 //
 // The formats are in internal/schema, and the HTTP listener is in operate/console.
 //
-// This package has no locks or goroutines of its own.
+// A forwarded request has a goroutine that watches for a new leader.
 package registry

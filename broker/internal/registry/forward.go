@@ -18,6 +18,10 @@ import (
 const (
 	// leaderTimeout limits one attempt on the leader, so that its reason arrives before the request times out.
 	leaderTimeout = 10 * time.Second
+	// leaderCheck is how often a forwarded request looks for a new leader.
+	leaderCheck = 50 * time.Millisecond
+	// deposedWait is how long a former leader has to report the outcome of a request that cannot be repeated.
+	deposedWait = time.Second
 
 	firstBackoff, maxBackoff = 2 * time.Millisecond, 100 * time.Millisecond
 )
@@ -74,4 +78,27 @@ func atLeader[T any](
 			return none, failure
 		}
 	}
+}
+
+// whileLeading ends the wait for a broker when another one leads, since a broker that hangs keeps its connections open.
+func whileLeading[T any](
+	ctx context.Context, s *store.Store, leader int32, repeatable bool, ask func(context.Context) (reply[T], error),
+) (reply[T], error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for ctxtime.Sleep(ctx, leaderCheck) == nil {
+			if current, err := s.Leader(); err != nil || current == leader {
+				continue
+			}
+			if repeatable || ctxtime.Sleep(ctx, deposedWait) == nil {
+				cancel(store.ErrUncertain)
+			}
+		}
+	}()
+	r, err := ask(ctx)
+	if cause := context.Cause(ctx); err != nil && errors.Is(cause, store.ErrUncertain) {
+		return reply[T]{Retry: cause.Error(), Uncertain: true}, nil
+	}
+	return r, err
 }

@@ -37,6 +37,8 @@ type Config struct {
 	// hold up neither the console nor producers.
 	Requests, Validation *relay.Registry
 
+	ClusterID, Version string
+
 	Settings *config.Server
 	Audit    *audit.Log
 	Now      func() time.Time
@@ -61,7 +63,8 @@ type cached struct {
 // New returns a Service.
 func New(c Config) *Service {
 	memory, _ := strconv.ParseInt(c.Settings.Lookup("", "", "gregor.registry.memory.bytes").Value, 10, 64) // it is checked
-	s := &Service{config: c, memory: memory, api: rest.New(memory, c.Audit), cache: lru.New[string, cached](memory / 16)}
+	s := &Service{config: c, memory: memory, cache: lru.New[string, cached](memory / 16)}
+	s.api = rest.New(memory, rest.Server{ClusterID: c.ClusterID, Version: c.Version}, c.Audit)
 	s.validator = validation.New(s.subjectIDs, memory/16, c.Now)
 	return s
 }
@@ -110,7 +113,9 @@ func (s *Service) serve(ctx context.Context, req api.Request, in registryapi.Req
 	result, err := atLeader(ctx, s.config.Store, repeatable, func(leader int32) (reply[rest.Result], error) {
 		caller := s.config.Requests.Caller(req)
 		if remote = leader != caller.Cluster().Self; remote {
-			return relay.Ask(ctx, caller, leader, leaderQuestion, in)
+			return whileLeading(ctx, s.config.Store, leader, repeatable, func(ctx context.Context) (reply[rest.Result], error) {
+				return relay.Ask(ctx, caller, leader, leaderQuestion, in)
+			})
 		}
 		return s.answerAsLeader(ctx, req, in)
 	})

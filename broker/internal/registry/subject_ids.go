@@ -20,7 +20,9 @@ func (s *Service) subjectIDs(ctx context.Context, q validation.Query) ([]validat
 		if leader == self.Cluster().Self {
 			return s.listSubject(ctx, q)
 		}
-		return relay.Ask(ctx, self, leader, subjectQuestion, q)
+		return whileLeading(ctx, s.config.Store, leader, true, func(ctx context.Context) (reply[[]validation.ID], error) {
+			return relay.Ask(ctx, self, leader, subjectQuestion, q)
+		})
 	})
 }
 

@@ -101,7 +101,7 @@ func (p *plan) skipIDs() (err error) {
 	schemas := model.NewState()
 	if part := p.topic(replica.SchemasTopic).partition(0); part != nil {
 		for i, r := range p.backup.Logs[part.Partition] {
-			_ = schemas.Apply(int64(i), model.Record{Key: r.Key, Value: r.Value}) // the registry reports it when it loads
+			_ = schemas.Apply(int64(i), 0, model.Record{Key: r.Key, Value: r.Value}) // the registry reports it when it loads
 		}
 	}
 	p.subjects = schemas.Stats().Subjects

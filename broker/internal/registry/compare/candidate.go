@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,8 +17,8 @@ type Input struct {
 	model.Content
 	Context   string
 	Normalize bool
-	// MayImport returns why the sender may not reference a subject.
-	MayImport func(subject string) error
+	// MayImport returns why the sender may not read a version. That right covers what the version references.
+	MayImport func(model.VersionKey) error
 }
 
 // Candidate is a schema that is compared with stored ones during one request.
@@ -51,7 +52,7 @@ func (c *Comparer) NewCandidate(ctx context.Context, state *model.State, in Inpu
 		if ref.Name == "" || ref.Subject == "" {
 			return nil, model.InvalidSchema.Errorf("reference %d needs a name, a subject and a version", i+1)
 		}
-		if err := in.MayImport(target.Subject); err != nil {
+		if err := cmp.Or(ctx.Err(), in.MayImport(target)); err != nil {
 			return nil, err
 		}
 		if ref.Version == model.Latest {
@@ -71,7 +72,7 @@ func (c *Candidate) Parse() error {
 		return nil
 	}
 	return c.comparer.inTurn(c.ctx, func() (err error) {
-		if c.parsed, c.imports, err = c.comparer.parse(c.ctx, c.state, c.Context, &c.Content, c.MayImport); err == nil {
+		if c.parsed, c.imports, err = c.comparer.parse(c.ctx, c.state, c.Context, &c.Content); err == nil {
 			c.Text, c.fingerprints = c.parsed.Text(), fingerprintsOf(c.parsed)
 		}
 		return err

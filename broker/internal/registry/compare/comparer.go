@@ -50,18 +50,26 @@ func (c *Comparer) inTurn(ctx context.Context, work func() error) error {
 	return work()
 }
 
-// Format returns the text of a schema, or for the format "serialized" the descriptor of a Protobuf schema.
+// Format returns the text of a schema. The format "serialized" is the descriptor of a Protobuf schema, and "resolved" is
+// an Avro schema with its references written out.
 func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Schema, format string) (string, error) {
 	text := s.Text
-	if schema.Type(s.Type) != schema.Protobuf || !strings.EqualFold(format, "serialized") {
+	serialized := schema.Type(s.Type) == schema.Protobuf && strings.EqualFold(format, "serialized")
+	resolved := schema.Type(s.Type) == schema.Avro && strings.EqualFold(format, "resolved") && len(s.References) > 0
+	if !serialized && !resolved {
 		return text, nil
 	}
 	err := c.inTurn(ctx, func() error {
 		parsed, err := c.parseStored(ctx, state, s)
-		if err == nil {
-			text = parsed.Serialized()
+		if err != nil {
+			return err
 		}
-		return err
+		if serialized {
+			text = parsed.Serialized()
+		} else if text, err = parsed.Resolved(); err != nil {
+			return model.InvalidSchema.Errorf("schema %d cannot be resolved: %.2000v; leave the format out", s.ID, err)
+		}
+		return nil
 	})
 	return text, err
 }
@@ -72,7 +80,7 @@ func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model
 	if parsed, ok := c.parsed.Get(key); ok {
 		return parsed, nil
 	}
-	parsed, _, err := c.parse(ctx, state, s.Context, &s.Content, func(string) error { return nil })
+	parsed, _, err := c.parse(ctx, state, s.Context, &s.Content)
 	if err == nil {
 		c.parsed.Put(key, parsed, int64(parsed.Size()))
 	}
@@ -82,9 +90,8 @@ func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model
 // parse also returns the versions that a schema imports, directly or not.
 func (c *Comparer) parse(
 	ctx context.Context, state *model.State, schemaContext string, content *model.Content,
-	mayImport func(subject string) error,
 ) (*schema.Schema, []*model.Version, error) {
-	r := resolver{state: state, mayImport: mayImport, seen: map[model.Reference]bool{}}
+	r := resolver{state: state, seen: map[model.Reference]bool{}}
 	if err := r.add(schemaContext, content); err != nil {
 		return nil, nil, err
 	}
@@ -109,11 +116,10 @@ func (c *Comparer) parse(
 
 // resolver collects references, each after those that it needs.
 type resolver struct {
-	state     *model.State
-	mayImport func(subject string) error
-	seen      map[model.Reference]bool
-	versions  []*model.Version
-	texts     []schema.Reference
+	state    *model.State
+	seen     map[model.Reference]bool
+	versions []*model.Version
+	texts    []schema.Reference
 }
 
 func (r *resolver) add(schemaContext string, c *model.Content) error {
@@ -124,9 +130,6 @@ func (r *resolver) add(schemaContext string, c *model.Content) error {
 		}
 		if r.seen[ref] = true; len(r.seen) > schema.MaxReferences {
 			return tooManyReferences()
-		}
-		if err := r.mayImport(target.Subject); err != nil {
-			return err
 		}
 		v, err := r.state.Version(target, model.All)
 		if err != nil {

@@ -18,24 +18,11 @@ func (c *Candidate) Problems(versions []*model.Version, rules model.Rules) (prob
 			problems, err = c.problemsWith(v, rules)
 			return err
 		})
-		if len(problems) > 0 && !c.mayReadImportsOf(v.Schema) {
-			problems = []string{fmt.Sprintf("the new schema does not fit version %d; the details need DESCRIBE on "+
-				"all that this version references", v.Number)}
-		}
 		if err != nil || len(problems) > 0 {
 			break
 		}
 	}
 	return problems, err
-}
-
-func (c *Candidate) mayReadImportsOf(s *model.Schema) bool {
-	var denied error
-	r := resolver{state: c.state, seen: map[model.Reference]bool{}, mayImport: func(subject string) error {
-		denied = c.MayImport(subject)
-		return denied
-	}}
-	return r.add(s.Context, &s.Content) == nil || denied == nil
 }
 
 func (c *Candidate) problemsWith(v *model.Version, rules model.Rules) (problems []string, err error) {

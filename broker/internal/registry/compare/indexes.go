@@ -79,7 +79,7 @@ func (c *Comparer) Ambiguous(ctx context.Context, state *model.State, s *model.S
 	}
 	err := c.inTurn(ctx, func() error {
 		// The cache is left to the schemas that clients use.
-		parsed, _, err := c.parse(ctx, state, s.Context, &s.Content, func(string) error { return nil })
+		parsed, _, err := c.parse(ctx, state, s.Context, &s.Content)
 		ambiguous = err == nil && parsed.Indexes().Ambiguous
 		return err
 	})

@@ -128,3 +128,20 @@ func TestKnownSchemasWorkWithoutALeader(t *testing.T) {
 	q.Start(2)
 	play(c, "GET /subjects -> 50003 on every broker")
 }
+
+func TestABurstOfRegistrationsIsServed(t *testing.T) {
+	t.Parallel()
+	q := brokertest.StartQuorum(t, 3, on()...)
+	b := q.Brokers[0]
+	client := clientOf(b).HTTP
+	var burst sync.WaitGroup
+	for i := range 200 {
+		burst.Go(func() {
+			text := fmt.Sprintf(`{"type":"int","n":%d}`, i)
+			if _, ok := tryToRegister(t, client, b.RegistryAddr(), fmt.Sprint("s", i%20), text); !ok {
+				t.Errorf("registration %d has failed", i)
+			}
+		})
+	}
+	burst.Wait()
+}

@@ -86,8 +86,41 @@ func TestTopicACLsApply(t *testing.T) {
 	play(c.As("admin"), `PUT /config/:.new: {"compatibility":"FULL"} -> 200
 		POST /subjects/t/versions {$USER,"references":[{"name":"R","subject":"secret-value","version":1}]} -> 200`)
 	play(c.As("writer"), `POST /subjects/:.new:t/versions {$A} -> 200
-		POST /compatibility/subjects/t/versions?verbose=true {$B} -> 200 false & need DESCRIBE`)
+		POST /compatibility/subjects/t/versions?verbose=true {$B} -> 200 false & cannot read`)
+	checkRightsToReferences(c)
 	wantText(t, log.String(), `change="delete subject" subject=t-value versions=[1]`)
+}
+
+func checkRightsToReferences(c *webtest.Client) {
+	to := func(subject, version string) string {
+		return `"references":[{"name":"R","subject":"` + subject + `","version":` + version + `}]`
+	}
+	play(c.As("admin"), `POST /subjects/base/versions {$AB} -> 200 "id":3
+		POST /subjects/base/versions {$B} -> 200 "id":4
+		POST /subjects/:.new:base/versions {$B} -> 200
+		POST /subjects/middle/versions {$USER,`+to("base", "1")+`} -> 200`)
+	top := `{"schema":"[\"User\"]","references":[{"name":"User","subject":"middle","version":1}]}`
+	play(c.As("writer"), `POST /subjects/t-value/versions `+top+` -> 40301
+		GET /subjects/base/versions/1 -> 40301`)
+	play(c.As("admin"), `POST /subjects/t-value/versions `+top+` -> 200`)
+	play(c.As("writer"), `POST /subjects/t-value/versions `+top+` -> 200
+		GET /subjects/middle/versions/1 -> 200
+		GET /subjects/base/versions/1?deleted=true -> 200 $AB
+		GET /schemas/ids/3 -> 200 $AB
+		POST /subjects/base {$AB} -> 200
+		POST /subjects/base {$B} -> 40403
+		POST /subjects/base {"metadata":{}} -> 42201
+		GET /schemas/ids/4 -> 40301
+		GET /subjects/base/versions -> 40301
+		GET /subjects/base/versions/2 -> 40301
+		GET /subjects/base/versions/latest -> 40301
+		POST /subjects/t/versions {$USER,`+to("base", "2")+`} -> 40301
+		POST /subjects/t/versions {$USER,`+to("base", "-1")+`} -> 40301
+		POST /subjects/:.new:t/versions {$USER,`+to("base", "1")+`} -> 40301`)
+	play(c.As("owner"), `DELETE /subjects/t-value -> 200
+		GET /schemas/ids/3 -> 200
+		DELETE /subjects/t-value?permanent=true -> 200
+		GET /schemas/ids/3 -> 40301`)
 }
 
 func TestAnOpenAddressNeedsTLS(t *testing.T) {

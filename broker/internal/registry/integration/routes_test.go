@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -121,7 +122,6 @@ func TestModesAndContexts(t *testing.T) {
 		PUT /mode?force=true {"mode":"IMPORT"} -> 200
 		POST /subjects/s/versions {$B} -> 42205 send an id
 		POST /subjects/s/versions {$B,"id":1,"version":7} -> 42205 another schema
-		POST /subjects/s/versions {$B,"id":50,"version":1} -> 42205 version 1
 		POST /subjects/s/versions {$B,"id":50,"version":7} -> 200 "version":7,"id":50
 		POST /subjects/s/versions {$B,"id":50,"version":7} -> 200 "version":7,"id":50
 		DELETE /mode -> 200 IMPORT
@@ -176,4 +176,101 @@ func TestLimitsAndGuards(t *testing.T) {
 	c.Post("/subjects/:.c:s/versions", documented(900_000)).Want(200)
 	play(c.With("Host", "other.example"), "GET /subjects -> 421 gregor.http.allowed.hosts")
 	play(c.With("Sec-Fetch-Site", "cross-site"), "POST /subjects/s/versions {$A} -> 403")
+}
+
+func TestServerMetadataAndParameters(t *testing.T) {
+	c := start(t)
+	play(c, `
+		GET /v1/metadata/id -> 200 "kafka-cluster":"`+c.Broker.ClusterID()+`"
+		GET /v1/metadata/version -> 200 "version":" & "commitId":"
+		GET /v1/metadata/deployment -> 200 {"attributes":[]}
+		POST /subjects/:.x:s/versions {$A} -> 200 "ts":
+		POST /subjects/:.x:u/versions {$USER,"references":[{"name":"R","subject":"s","version":1}]} -> 200
+		GET /schemas/ids/1?subject=s&fetchMaxId=true -> 200 "maxId":2 & "ts":
+		GET /contexts?contextPrefix=.x -> 200 [".x"]
+		GET /schemas/ids/2?subject=u&referenceFormat=qualified -> 200 "subject":":.x:s"
+		GET /subjects/:.x:u/versions/1?referenceFormat=qualified -> 200 "subject":":.x:s"
+		GET /subjects/:.x:u/versions/1 -> 200 "subject":"s"
+		GET /subjects/:.x:u/versions/1/schema?format=resolved -> 200 "User" & "name":"a"
+		PUT /mode/s {"mode":"READONLY"} -> 200
+		PUT /mode/:.x:s {"mode":"READONLY"} -> 200
+		DELETE /mode/:.x: -> 200
+		DELETE /mode?recursive=true -> 200
+		GET /mode/s -> 40409
+		GET /mode/:.x:s -> 200
+		DELETE /mode/:.x:?recursive=true -> 200
+		GET /mode/:.x:s -> 40409`)
+}
+
+func TestASubjectIsFoundInAnotherContextIfItsIDLeadsBack(t *testing.T) {
+	play(start(t), `
+		POST /subjects/:.x:s/versions {$A} -> 200 "id":1
+		POST /subjects/:.y:s/versions {$B} -> 200 "id":1
+		POST /subjects/:.y:s/versions {"metadata":{"properties":{"o":"me"}}} -> 200 "id":2
+		GET /subjects/s/versions/latest -> 200 ":.x:s"
+		GET /subjects/s/versions/2 -> 200 ":.y:s"
+		POST /subjects/s {$A} -> 200 ":.x:s"
+		POST /subjects/s {$B,"metadata":{}} -> 40401
+		GET /subjects/:.z:s/versions/1 -> 40401
+		DELETE /subjects/s/versions/1 -> 40401
+		POST /subjects/s/versions {$AB} -> 200 "subject":"s"
+		POST /subjects/s {$A} -> 40403`)
+}
+
+func TestStatedVersionsAndVersionsWithoutASchema(t *testing.T) {
+	play(start(t), `
+		POST /subjects/s/versions {"metadata":{}} -> 42201
+		POST /subjects/s/versions {$A} -> 200
+		POST /subjects/s {$A,"metadata":{"properties":{"confluent:version":"1"}}} -> 200 "id":1
+		POST /subjects/s {$A,"metadata":{"properties":{"confluent:version":"2"}}} -> 40403
+		POST /subjects/s/versions {$A,"metadata":{"properties":{"confluent:version":"2"}}} -> 200 "version":2,"id":2
+		POST /subjects/s/versions {$AB} -> 200 "confluent:version":"3"
+		POST /subjects/s/versions {$A,"version":-1} -> 200 "id":4 & "confluent:version":"4"
+		POST /subjects/s/versions {$A,"version":-1} -> 200 "id":4
+		POST /subjects/s/versions {"metadata":{"properties":{"o":"me","confluent:version":"0"}}} -> 200 $A & :"5"
+		POST /subjects/s/versions {"metadata":{"properties":{"o":"me","confluent:version":"0"}}} -> 200 "id":5
+		POST /subjects/s {$A,"metadata":{"properties":{"o":"me"}}} -> 200 "id":5
+		POST /subjects/s/versions {"ruleSet":{"domainRules":[{"name":"r"}]}} -> 200 "id":6 & "me" & $A
+		POST /subjects/s/versions {"ruleSet":{"domainRules":[{"name":"r"}]}} -> 200 "id":6
+		POST /subjects/t/versions {$A,"version":2} -> 42201
+		POST /subjects/t/versions {$A,"version":1} -> 200 "id":7 & "confluent:version":"1"
+		POST /subjects/t/versions {$A,"version":1} -> 200 "id":7
+		POST /subjects/j/versions {"schemaType":"JSON","schema":"{}"} -> 200
+		POST /subjects/j/versions {"metadata":{"properties":{"o":"me"}}} -> 200 "version":2 & "JSON"`)
+}
+
+func TestAnImportOverAVersionKeepsTheMeaningOfEveryID(t *testing.T) {
+	const user = `$USER,"references":[{"name":"R","subject":"s","version":1}]`
+	play(start(t), `
+		POST /subjects/other/versions {$AB} -> 200 "id":1
+		POST /subjects/:.x:s/versions {$A} -> 200 "id":1
+		PUT /mode/:.x:?force=true {"mode":"IMPORT"} -> 200
+		POST /subjects/:.x:s/versions {$B,"id":1,"version":1} -> 42205 another schema
+		POST /subjects/:.x:s/versions {$B,"id":5,"version":1} -> 200
+		GET /subjects/:.x:s/versions/1 -> 200 $B
+		GET /schemas/ids/1?subject=s -> 200 $A
+		GET /contexts/.x/subjects -> 200 [":.x:s"]
+		POST /subjects/:.x:t/versions {$B,"id":1} -> 42205 another schema
+		DELETE /subjects/:.x:s -> 200
+		POST /subjects/:.x:s/versions {$AB,"id":6,"version":1} -> 200
+		GET /subjects/:.x:__replaced-s/versions?deleted=true -> 200 [1,2]
+		POST /subjects/:.x:s/versions {`+user+`,"id":7,"version":1} -> 42206
+		POST /subjects/:.x:u/versions {`+user+`,"id":7} -> 200
+		DELETE /subjects/:.x:u -> 200
+		POST /subjects/:.x:s/versions {$A,"id":1,"version":1} -> 42206 permanently
+		DELETE /subjects/:.x:u?permanent=true -> 200
+		POST /subjects/:.x:s/versions {$A,"id":1,"version":1} -> 200`)
+}
+
+func TestManyReferences(t *testing.T) {
+	c := start(t)
+	var fields, references []string
+	for i := range 112 {
+		name := fmt.Sprint("R", i)
+		c.Post("/subjects/"+name+"/versions", "{"+record(name, "")+"}").Want(200)
+		fields = append(fields, fmt.Sprintf(`{"name":%q,"type":%[1]q}`, name))
+		references = append(references, fmt.Sprintf(`{"name":%q,"subject":%[1]q,"version":1}`, name))
+	}
+	body := fmt.Sprintf(`{%s,"references":[%s]}`, record("All", strings.Join(fields, ",")), strings.Join(references, ","))
+	c.Post("/subjects/all/versions?format=resolved", body).Want(200)
 }

@@ -21,17 +21,17 @@ type storedKey struct {
 
 // Apply adds the next record of the log to the state. If it cannot use the record, it counts it and returns why. It
 // keeps no reference to r.
-func (s *State) Apply(offset int64, r Record) error {
+func (s *State) Apply(offset, timestamp int64, r Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.apply(offset, r)
+	err := s.apply(offset, timestamp, r)
 	if err != nil {
 		s.stats.Skipped++
 	}
 	return err
 }
 
-func (s *State) apply(offset int64, r Record) error {
+func (s *State) apply(offset, timestamp int64, r Record) error {
 	if len(r.Value) == 0 {
 		r.Value = nil // Karapace writes an empty value in place of a tombstone
 	}
@@ -49,7 +49,7 @@ func (s *State) apply(offset int64, r Record) error {
 	case schemaRecord:
 		k.version = stored.Version
 		s.noteSpelling(k, r)
-		err := s.applySchema(VersionKey{k.subject, k.version}, r.Value)
+		err := s.applySchema(VersionKey{k.subject, k.version}, timestamp, r.Value)
 		if err != nil {
 			s.retireIDOf(k, r.Value)
 		}
@@ -93,7 +93,7 @@ func (s *State) noteSpelling(k key, r Record) {
 	}
 }
 
-func (s *State) applySchema(k VersionKey, value []byte) error {
+func (s *State) applySchema(k VersionKey, timestamp int64, value []byte) error {
 	if value == nil {
 		s.remove(k)
 		return nil
@@ -126,7 +126,7 @@ func (s *State) applySchema(k VersionKey, value []byte) error {
 		}
 		s.addSchema(schema)
 	}
-	s.put(&Version{VersionKey: k, Schema: schema, Deleted: v.Deleted})
+	s.put(&Version{VersionKey: k, Schema: schema, Timestamp: max(0, timestamp), Deleted: v.Deleted})
 	return nil
 }
 
@@ -140,7 +140,7 @@ func (s *State) applyDeletion(subject string, value []byte) error {
 	}
 	for _, v := range s.subjects[subject] {
 		if v.Number <= upTo.Number && !v.Deleted {
-			s.put(&Version{VersionKey: v.VersionKey, Schema: v.Schema, Deleted: true})
+			s.put(&Version{VersionKey: v.VersionKey, Schema: v.Schema, Timestamp: v.Timestamp, Deleted: true})
 		}
 	}
 	return nil

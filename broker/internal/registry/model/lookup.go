@@ -92,7 +92,24 @@ func (s *State) Resolve(id int32, subject string) *Schema {
 }
 
 func (s *State) uses(subject string, schema *Schema) bool {
-	return slices.ContainsFunc(s.subjects[subject], func(v *Version) bool { return v.Schema == schema })
+	has := func(v *Version) bool { return v.Schema == schema }
+	return slices.ContainsFunc(s.subjects[subject], has) || slices.ContainsFunc(s.subjects[replacedIn(subject)], has)
+}
+
+// InOtherContexts returns the sorted subjects for which a plain name can stand if the default context lacks it.
+func (s *State) InOtherContexts(name string) (subjects []string) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if ContextOf(name) != DefaultContext || s.subjects[name] != nil {
+		return nil
+	}
+	for context := range s.highest {
+		if subject := Qualify(context, name); s.subjects[subject] != nil {
+			subjects = append(subjects, subject)
+		}
+	}
+	slices.Sort(subjects)
+	return subjects
 }
 
 // ByGUID returns the schemas with a GUID, by context and id.
@@ -152,6 +169,29 @@ func (s *State) Referrers(k VersionKey, f Filter) (versions []*Version) {
 		versions = append(versions, f.Select(schema.versions)...)
 	}
 	return versions
+}
+
+// ReferencedFrom reports whether a subject that matches references k, directly or not. Soft-deleted versions count,
+// because their ids still resolve.
+func (s *State) ReferencedFrom(k VersionKey, match func(subject string) bool) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	seen := map[*Schema]bool{}
+	for queue := []VersionKey{k}; len(queue) > 0; queue = queue[1:] {
+		for schema := range s.referrers[queue[0]] {
+			if seen[schema] {
+				continue
+			}
+			seen[schema] = true
+			for _, v := range schema.versions {
+				if match(v.Subject) {
+					return true
+				}
+				queue = append(queue, v.VersionKey)
+			}
+		}
+	}
+	return false
 }
 
 // HasContext reports whether a context has defaults of its own, or has had a schema.

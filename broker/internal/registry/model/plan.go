@@ -19,30 +19,33 @@ func (s *State) NextID(context string, floor int32) (int32, error) {
 	return highest + 1, nil
 }
 
+// NextNumber returns the number that follows all versions of a subject. It is negative if there is none.
+func NextNumber(versions []*Version) int32 {
+	if len(versions) == 0 {
+		return 1
+	}
+	return versions[len(versions)-1].Number + 1
+}
+
 // PlanVersion plans a new version, which gets the next number if k has 0. If the id is known, the version gets that
-// schema and c is ignored.
+// schema and c is ignored. It replaces a version that has its number.
 func (s *State) PlanVersion(k VersionKey, id int32, c Content) (*Version, []Record, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if versions := s.subjects[k.Subject]; k.Number == 0 && len(versions) > 0 {
-		k.Number = versions[len(versions)-1].Number + 1
-	} else if k.Number == 0 {
-		k.Number = 1
-	}
+	k.Number = cmp.Or(k.Number, NextNumber(s.subjects[k.Subject]))
 	if k.Number < 1 {
 		return nil, nil, InvalidVersion.Errorf("subject %q has reached the highest version; use another", k.Subject)
 	}
 	context := ContextOf(k.Subject)
 	v := &Version{VersionKey: k, Schema: s.byID[schemaKey{context, id}]}
-	if old := s.find(k); old != nil && old.Schema != v.Schema {
-		return nil, nil, NotPermitted.Errorf("version %d of subject %q has the schema with id %d; delete it "+
-			"permanently, or import another version", k.Number, k.Subject, old.Schema.ID)
-	}
 	if v.Schema == nil {
 		v.Schema = &Schema{Content: c, Context: context, ID: id, GUID: s.newGUID(&c)}
 		v.Schema.storesGUID = v.Schema.GUID != c.digest() || c.Metadata != nil || c.RuleSet != nil
 	}
-	var records []Record
+	records, err := s.planReplacement(v)
+	if err != nil {
+		return nil, nil, err
+	}
 	if context != DefaultContext && !s.contexts[context] {
 		value := map[string]string{"tenant": "default", "context": context}
 		records = append(records, key{kind: contextRecord, subject: context}.record(value))
@@ -54,6 +57,27 @@ func (s *State) PlanVersion(k VersionKey, id int32, c Content) (*Version, []Reco
 		records = append(records, s.tombstones(k.key())...)
 	}
 	return v, append(records, v.record(false)), nil
+}
+
+// planReplacement keeps the meaning of every id when v takes the place of another schema. Records may carry the id of
+// that schema, so it becomes a soft-deleted version of a subject of its own. s.mu is held.
+func (s *State) planReplacement(v *Version) ([]Record, error) {
+	old := s.find(v.VersionKey)
+	if old == nil || old.Schema == v.Schema {
+		return nil, nil
+	}
+	isOld := func(r Reference) bool { return r.Target(v.Schema.Context) == old.VersionKey }
+	latest := VersionKey{v.Subject, Latest} // other registries store such references
+	if len(s.referrers[old.VersionKey])+len(s.referrers[latest]) > 0 || slices.ContainsFunc(v.Schema.References, isOld) {
+		return nil, StillReferenced.Errorf("version %d of subject %q is referenced, so replacing it would change "+
+			"other schemas; delete those permanently, or import into another context", v.Number, v.Subject)
+	}
+	subject := replacedIn(v.Subject)
+	kept := Version{VersionKey: VersionKey{subject, NextNumber(s.subjects[subject])}, Schema: old.Schema}
+	if kept.Number < 1 {
+		return nil, InvalidVersion.Errorf("subject %q has reached the highest version; delete it permanently", subject)
+	}
+	return append(s.removeHidden(s.conflicts[old.Schema.key()]), kept.record(true)), nil
 }
 
 // removeHidden returns tombstones for records that are in the log but not in the state. s.mu is held.

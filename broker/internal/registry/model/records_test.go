@@ -34,7 +34,7 @@ func load(log []Record) *journal {
 func (j *journal) write(records []Record) {
 	for _, r := range records {
 		if r.Key != nil {
-			_ = j.Apply(int64(len(j.log)), r)
+			_ = j.Apply(int64(len(j.log)), 0, r)
 		}
 		j.log = append(j.log, r)
 	}

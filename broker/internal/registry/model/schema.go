@@ -106,8 +106,9 @@ type VersionKey struct {
 // Version is a schema under a subject. Its exported fields never change: a deletion makes a new Version.
 type Version struct {
 	VersionKey
-	Schema  *Schema
-	Deleted bool
+	Schema    *Schema
+	Timestamp int64 // of its record, in milliseconds; 0 if that has none
+	Deleted   bool
 
 	index int // in Schema.versions; guarded by State.mu
 }

@@ -101,6 +101,15 @@ func (s *State) Own(scope string) (Config, Mode) {
 	return s.configs[scope], s.modes[scope]
 }
 
+// SubjectsWithMode returns the sorted subjects of a context that have a mode of their own.
+func (s *State) SubjectsWithMode(context string) []string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.modes)), func(scope string) bool {
+		return IsDefaults(scope) || ContextOf(scope) != context
+	})
+}
+
 // Effective returns the settings of a scope together with those that it inherits.
 func (s *State) Effective(scope string) (Config, Mode) {
 	config, mode := Config{LevelField: json.RawMessage(`"` + DefaultLevel + `"`)}, ReadWrite

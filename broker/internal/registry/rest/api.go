@@ -33,12 +33,17 @@ type API struct {
 	audit    *audit.Log
 	// working bounds the requests in progress, wherever they have come in.
 	working budget.Budget
+	// retrying has locks by the hash of a subject, for registrations that another change has overtaken.
+	retrying [64]chan struct{}
 }
 
 // New returns an API that lets the state grow to so many bytes.
-func New(memory int64, audit *audit.Log) *API {
-	a := &API{routes: routes(), comparer: compare.New(memory / 8), memory: memory, audit: audit}
+func New(memory int64, server Server, audit *audit.Log) *API {
+	a := &API{routes: append(routes(), server.routes()...), comparer: compare.New(memory / 8), memory: memory, audit: audit}
 	a.working.Limit = memory / 4
+	for i := range a.retrying {
+		a.retrying[i] = make(chan struct{}, 1)
+	}
 	return a
 }
 

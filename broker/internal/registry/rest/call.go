@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,6 +39,35 @@ func (c *call) mayRead(subject string) bool { return MayRead(c.req, subject) }
 
 func (c *call) check(op kmsg.ACLOperation, subject string) error {
 	return c.req.Check(op, api.Topic(model.TopicOf(subject)))
+}
+
+// checkRead lets the caller read a version of its own subjects, and one that those reference.
+func (c *call) checkRead(k model.VersionKey) error {
+	if c.mayRead(k.Subject) || c.state.ReferencedFrom(k, c.mayRead) {
+		return nil
+	}
+	return c.check(api.Describe, k.Subject)
+}
+
+// referenced returns those of some versions that a subject references which the caller may read.
+func (c *call) referenced(versions []*model.Version) []*model.Version {
+	return slices.DeleteFunc(versions, func(v *model.Version) bool {
+		return c.ctx.Err() != nil || !c.state.ReferencedFrom(v.VersionKey, c.mayRead)
+	})
+}
+
+// inAnyContext searches the path's subject or, if the default context lacks it, those of its name in the others.
+func (c *call) inAnyContext(search func(subject string) (*model.Version, error)) (*model.Version, error) {
+	for _, subject := range c.state.InOtherContexts(c.subject) {
+		// The client will ask for the id with the plain name too, and must then get the same schema.
+		if v, err := search(subject); err == nil && c.state.Resolve(v.Schema.ID, c.subject) == v.Schema {
+			return v, nil
+		}
+		if err := c.ctx.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return search(c.subject)
 }
 
 // flag reads a boolean parameter. Python writes True.

@@ -35,6 +35,11 @@ func (c *call) firstReadable(schemas []*model.Schema) (*model.Version, error) {
 		}
 	}
 	for _, schema := range schemas {
+		if versions := c.referenced(c.state.VersionsOf(schema, model.All)); len(versions) > 0 {
+			return versions[0], nil
+		}
+	}
+	for _, schema := range schemas {
 		// The audit log gets the name of a topic, and the caller does not.
 		v := c.state.AnyVersionOf(schema, "", func(string) bool { return true })
 		if v != nil && c.check(api.Describe, v.Subject) != nil {
@@ -57,7 +62,15 @@ func (c *call) cacheable(v *model.Version, err error) (*model.Version, error) {
 	return v, nil
 }
 
-func (c *call) getByID() (any, error)     { return c.show(c.cacheable(c.byID())) }
+func (c *call) getByID() (any, error) {
+	if !c.flag("fetchMaxId") {
+		return c.show(c.cacheable(c.byID()))
+	}
+	body, err := c.show(c.byID())
+	body.MaxID = c.state.Highest()[model.ContextOf(body.Subject)]
+	return body, err
+}
+
 func (c *call) getTextByID() (any, error) { return c.showText(c.cacheable(c.byID())) }
 func (c *call) getByGUID() (any, error)   { return c.show(c.cacheable(c.firstReadable(c.withGUID()))) }
 

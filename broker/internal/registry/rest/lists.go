@@ -59,6 +59,8 @@ func (c *call) listContexts() (any, error) {
 	for _, subject := range c.subjects(model.All, ":*:") {
 		contexts = append(contexts, model.ContextOf(subject))
 	}
+	prefix := c.query.Get("contextPrefix")
+	contexts = slices.DeleteFunc(contexts, func(context string) bool { return !strings.HasPrefix(context, prefix) })
 	slices.Sort(contexts)
 	return page(c, slices.Compact(contexts), itself)
 }

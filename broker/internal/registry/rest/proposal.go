@@ -1,7 +1,10 @@
 package rest
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/compare"
@@ -14,12 +17,13 @@ type proposal struct {
 	*compare.Candidate
 	// id and number are the id and the version that the request asks for, or 0.
 	id, number int32
+	asLatest   bool // the request has the version -1
 	rules      model.Rules
 	versions   []*model.Version // including those that are soft-deleted
 }
 
 // propose reads the body. The caller must close the proposal.
-func (c *call) propose() (*proposal, error) {
+func (c *call) propose(subject string) (*proposal, error) {
 	var body struct {
 		model.Content
 		ID      int32 `json:"id"`
@@ -29,22 +33,68 @@ func (c *call) propose() (*proposal, error) {
 		return nil, err
 	}
 	p := &proposal{
-		id: max(0, body.ID), number: max(0, body.Version),
-		rules: c.state.Rules(c.subject), versions: c.state.Versions(c.subject, model.All),
+		id: max(0, body.ID), number: max(0, body.Version), asLatest: body.Version == model.Latest,
+		rules: c.state.Rules(subject), versions: c.state.Versions(subject, model.All),
 	}
+	completed := c.mayRead(subject) && p.complete(&body.Content)
 	var err error
 	p.Candidate, err = c.comparer.NewCandidate(c.ctx, c.state, compare.Input{
-		Content: body.Content, Context: model.ContextOf(c.subject), Normalize: p.rules.Normalize || c.flag("normalize"),
-		MayImport: func(subject string) error { return c.check(api.Describe, subject) },
+		Content: body.Content, Context: model.ContextOf(subject), Normalize: p.rules.Normalize || c.flag("normalize"),
+		MayImport: c.checkRead,
 	})
-	if err == nil && p.id == 0 { // the records of an imported id exist already
+	if err == nil && p.id == 0 && !completed { // the records of an imported id exist already
 		err = p.Suit(compare.Writer{JavaScript: c.flag(registryapi.FromJavaScript), Normalizes: c.flag("normalize")})
 	}
 	return p, err
 }
 
+// latest returns the latest live version in a slice, which is empty if there is none.
+func (p *proposal) latest() []*model.Version {
+	live := model.Live.Select(p.versions)
+	return live[max(0, len(live)-1):]
+}
+
+// complete gives the schema of the latest version to a request that has only metadata or rules, and reports that.
+func (p *proposal) complete(c *model.Content) bool {
+	c.FillDefaults()
+	if strings.TrimSpace(c.Text) != "" || c.Metadata == nil && c.RuleSet == nil || p.rules.Mode == model.Import {
+		return false
+	}
+	latest := p.latest()
+	if len(latest) == 0 {
+		return false
+	}
+	s := latest[0].Schema
+	c.Type, c.Text, c.References = s.Type, s.Text, slices.Clone(s.References)
+	return true
+}
+
 // find returns the newest of some versions that has the schema, or nil.
 func (p *proposal) find(versions []*model.Version) (*model.Version, error) {
+	if v, err := p.findAsSent(versions); v != nil || err != nil {
+		return v, err
+	}
+	stated := p.StatedVersion()
+	return p.findButForVersion(versions, func(v *model.Version) bool {
+		return stated == "" || stated == strconv.Itoa(int(v.Number))
+	})
+}
+
+// findButForVersion searches the versions that match, and ignores the property confluent:version.
+func (p *proposal) findButForVersion(versions []*model.Version, match func(*model.Version) bool) (*model.Version, error) {
+	sent := p.Metadata
+	if sent == nil || p.rules.Mode == model.Import {
+		return nil, nil
+	}
+	versions = slices.DeleteFunc(slices.Clone(versions), func(v *model.Version) bool {
+		return !match(v) || !p.SameMetadataButForVersion(&v.Schema.Content)
+	})
+	p.Metadata = nil // which matches any
+	defer func() { p.Metadata = sent }()
+	return p.findAsSent(versions)
+}
+
+func (p *proposal) findAsSent(versions []*model.Version) (*model.Version, error) {
 	var schemas []*model.Schema
 	for _, v := range slices.Backward(versions) {
 		schemas = append(schemas, v.Schema)
@@ -59,20 +109,23 @@ func (p *proposal) find(versions []*model.Version) (*model.Version, error) {
 	return versions[len(versions)-1-i], nil
 }
 
-func (c *call) lookUp() (any, error) { return c.show(c.findVersion()) }
+func (c *call) lookUp() (any, error) { return c.show(c.inAnyContext(c.findReadable)) }
 
-func (c *call) findVersion() (*model.Version, error) {
-	if err := c.check(api.Describe, c.subject); err != nil {
-		return nil, err
+// findReadable also searches the versions that the caller may read only as references, as Protobuf serializers need.
+func (c *call) findReadable(subject string) (*model.Version, error) {
+	versions := c.state.Versions(subject, c.filter())
+	if !c.mayRead(subject) {
+		if versions = c.referenced(versions); len(versions) == 0 {
+			return nil, cmp.Or(c.check(api.Describe, subject), model.NoSubject(subject))
+		}
 	}
-	p, err := c.propose()
+	p, err := c.propose(subject)
 	if err != nil {
 		return nil, err
 	}
 	defer p.Close()
-	versions := c.filter().Select(p.versions)
 	if len(versions) == 0 {
-		return nil, model.NoSubject(c.subject)
+		return nil, model.NoSubject(subject)
 	}
 	v, err := p.find(versions)
 	if v == nil && err == nil && !p.Normalize { // whoever registered it may have asked for normalization
@@ -92,7 +145,7 @@ func (c *call) testCompatibility() (any, error) {
 	if err := c.check(api.Describe, c.subject); err != nil {
 		return nil, err
 	}
-	p, err := c.propose()
+	p, err := c.propose(c.subject)
 	if err != nil {
 		return nil, err
 	}

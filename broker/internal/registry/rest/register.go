@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gregor/broker/internal/core/api"
@@ -32,32 +34,71 @@ func (c *call) register() (any, error) {
 			return nil, fmt.Errorf("to create the context %q, %w", context, err)
 		}
 	}
-	for {
-		// The checks may take long, so other changes go on meanwhile.
-		v, r, err := c.prepare()
-		if v == nil && err == nil {
-			err = c.change(func(ids store.IDs) (records []model.Record, err error) {
-				if v, records, err = c.plan(r, ids); err == nil {
-					c.details = []any{"version", v.Number, "id", v.Schema.ID}
-				}
-				return records, err
-			})
-		}
-		if !errors.Is(err, errOutdated) {
-			return c.show(v, err)
-		}
+	v, err := c.tryToRegister()
+	if !errors.Is(err, errOutdated) {
+		return c.show(v, err)
 	}
+	// Requests that compete for a subject take turns. Otherwise each success would make all others start again.
+	turn := c.retrying[crc32.ChecksumIEEE([]byte(c.subject))%uint32(len(c.retrying))]
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-c.ctx.Done():
+		return nil, c.ctx.Err()
+	}
+	for errors.Is(err, errOutdated) {
+		v, err = c.tryToRegister()
+	}
+	return c.show(v, err)
 }
+
+func (c *call) tryToRegister() (*model.Version, error) {
+	// The checks may take long, so other changes go on meanwhile.
+	v, r, err := c.prepare()
+	if v != nil || err != nil {
+		return v, err
+	}
+	err = c.change(func(ids store.IDs) (records []model.Record, err error) {
+		if v, records, err = c.plan(r, ids); err == nil {
+			c.details = []any{"version", v.Number, "id", v.Schema.ID}
+		}
+		return records, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if stored, err := c.state.Version(v.VersionKey, model.Live); err == nil && stored.Schema.ID == v.Schema.ID {
+		return stored, nil // with its timestamp
+	}
+	return v, nil
+}
+
+// findRegistered returns the version that makes a registration unnecessary, or nil.
+func (p *proposal) findRegistered() (*model.Version, error) {
+	versions := p.versions
+	if p.asLatest && p.id == 0 {
+		versions = p.latest()
+	}
+	versions = slices.DeleteFunc(slices.Clone(versions), func(v *model.Version) bool {
+		return v.Deleted || p.id != 0 && v.Schema.ID != p.id || p.number != 0 && v.Number != p.number
+	})
+	v, err := p.find(versions)
+	if v != nil || err != nil || p.StatedVersion() == p.nextVersion() {
+		return v, err
+	}
+	// Any other confluent:version is corrected when it is stored, and a repeated request must find the result.
+	return p.findButForVersion(p.latest(), func(v *model.Version) bool { return slices.Contains(versions, v) })
+}
+
+func (p *proposal) nextVersion() string { return strconv.Itoa(int(model.NextNumber(p.versions))) }
 
 // prepare returns either the version that has the schema already, or what is needed to add one.
 func (c *call) prepare() (_ *model.Version, r registration, err error) {
-	if r.proposal, err = c.propose(); err != nil {
+	if r.proposal, err = c.propose(c.subject); err != nil {
 		return nil, r, err
 	}
 	defer r.Close()
-	known, err := r.find(slices.DeleteFunc(slices.Clone(r.versions), func(v *model.Version) bool {
-		return v.Deleted || r.id != 0 && v.Schema.ID != r.id || r.number != 0 && v.Number != r.number
-	}))
+	known, err := r.findRegistered()
 	if known != nil || err != nil {
 		return known, r, err
 	}
@@ -80,6 +121,12 @@ func (c *call) checkImport(r *registration) error {
 	if err := cmp.Or(c.req.Check(api.AlterConfigs, api.Cluster()), r.Parse()); err != nil {
 		return err
 	}
+	replaced := func(v *model.Version) bool { return v.Number == r.number && v.Schema.ID != r.id }
+	if slices.ContainsFunc(r.versions, replaced) {
+		if err := c.check(api.Delete, c.subject); err != nil {
+			return fmt.Errorf("to replace version %d, %w", r.number, err)
+		}
+	}
 	if r.same = c.state.ByID(r.Context, r.id); r.same != nil {
 		if i, err := r.Find([]*model.Schema{r.same}, false); i < 0 {
 			return cmp.Or(err, model.NotPermitted.Errorf("id %d names another schema; import into another context", r.id))
@@ -101,6 +148,9 @@ func (c *call) checkNew(r *registration) error {
 			"which gregor does not apply; delete that configuration, and send the rules with the schema", c.subject)
 	case len(live) > 0:
 		r.Inherit(&live[len(live)-1].Schema.Content)
+	}
+	if r.number != 0 || r.asLatest || r.StatedVersion() != "" {
+		r.SetStatedVersion(r.nextVersion())
 	}
 	problems, err := r.Problems(r.rules.Level.Among(live), r.rules)
 	if err != nil {

@@ -138,8 +138,24 @@ func (c *call) deleteConfig() (any, error) {
 }
 
 func (c *call) deleteMode() (any, error) {
-	_, mode, err := c.deleteSetting(func() ([]model.Record, error) { return c.state.PlanMode(c.subject, "", false) })
+	_, mode, err := c.deleteSetting(c.planModeDeletion)
 	return modeBody{mode}, err
+}
+
+func (c *call) planModeDeletion() ([]model.Record, error) {
+	records, err := c.state.PlanMode(c.subject, "", false)
+	if err != nil || !c.flag("recursive") || !model.IsDefaults(c.subject) {
+		return records, err
+	}
+	c.details = []any{"recursive", true}
+	for _, subject := range c.state.SubjectsWithMode(model.ContextOf(c.subject)) {
+		more, err := c.state.PlanMode(subject, "", false)
+		if err = cmp.Or(c.check(api.AlterConfigs, subject), err); err != nil {
+			return nil, err
+		}
+		records = append(records, more...)
+	}
+	return records, nil
 }
 
 // deleteSetting returns the settings as they were before.
@@ -150,7 +166,7 @@ func (c *call) deleteSetting(plan func() ([]model.Record, error)) (config model.
 	err = c.change(func(store.IDs) ([]model.Record, error) {
 		config, mode = c.state.Effective(c.subject)
 		records, err := plan()
-		if len(records) == 0 && !model.IsDefaults(c.subject) {
+		if len(records) == 0 && !model.IsDefaults(c.subject) && !c.flag("recursive") {
 			err = model.SubjectNotFound.Errorf("subject %.300q has no such setting of its own", c.subject)
 		}
 		return records, err

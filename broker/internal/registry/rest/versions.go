@@ -18,11 +18,16 @@ type versionBody struct {
 	ID   int32  `json:"id"`
 	GUID string `json:"guid"`
 	model.Content
-	Deleted bool `json:"deleted,omitzero"`
+	Timestamp int64 `json:"ts,omitzero"`
+	Deleted   bool  `json:"deleted,omitzero"`
+	MaxID     int32 `json:"maxId,omitzero"`
 }
 
 func bodyOf(v *model.Version) versionBody {
-	return versionBody{v.VersionKey, v.Schema.ID, v.Schema.GUID.String(), v.Schema.Content, v.Deleted}
+	return versionBody{
+		VersionKey: v.VersionKey, ID: v.Schema.ID, GUID: v.Schema.GUID.String(), Content: v.Schema.Content,
+		Timestamp: v.Timestamp, Deleted: v.Deleted,
+	}
 }
 
 // show returns a version with its schema in the format that was asked for.
@@ -35,6 +40,12 @@ func (c *call) show(v *model.Version, err error) (body versionBody, _ error) {
 		strings.EqualFold(c.query.Get("format"), "serialized") {
 		body.Text, err = c.comparer.Padded(c.ctx, c.state, v.Schema)
 	}
+	if err == nil && c.query.Get("referenceFormat") == "qualified" {
+		body.References = slices.Clone(body.References)
+		for i, r := range body.References {
+			body.References[i].Subject = r.Target(v.Schema.Context).Subject
+		}
+	}
 	return body, err
 }
 
@@ -43,10 +54,11 @@ func (c *call) showText(v *model.Version, err error) (rawText, error) {
 	return rawText(body.Text), err
 }
 
-// version returns the version that the path names.
-func (c *call) version(f model.Filter) (*model.Version, error) {
+// version returns the version of a subject that has the path's number.
+func (c *call) version(subject string, f model.Filter) (*model.Version, error) {
 	k, err := c.versionKey()
-	if err = cmp.Or(c.check(api.Describe, c.subject), err); err != nil {
+	k.Subject = subject
+	if err = cmp.Or(c.checkRead(k), err); err != nil {
 		return nil, err
 	}
 	if k.Number == model.Latest { // clients that add deleted=true to every request still want to write with a live one
@@ -57,8 +69,12 @@ func (c *call) version(f model.Filter) (*model.Version, error) {
 	return c.state.Version(k, f)
 }
 
-func (c *call) getVersion() (any, error)     { return c.show(c.version(c.filter())) }
-func (c *call) getVersionText() (any, error) { return c.showText(c.version(c.filter())) }
+func (c *call) byNumber() (*model.Version, error) {
+	return c.inAnyContext(func(subject string) (*model.Version, error) { return c.version(subject, c.filter()) })
+}
+
+func (c *call) getVersion() (any, error)     { return c.show(c.byNumber()) }
+func (c *call) getVersionText() (any, error) { return c.showText(c.byNumber()) }
 
 func (c *call) listVersions() (any, error) {
 	if err := c.check(api.Describe, c.subject); err != nil {
@@ -73,7 +89,7 @@ func (c *call) listVersions() (any, error) {
 }
 
 func (c *call) listReferrers() (any, error) {
-	v, err := c.version(model.All)
+	v, err := c.version(c.subject, model.All)
 	if err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ func (i IDs) retireAll(ctx context.Context, state *model.State) (err error) {
 func (i IDs) retirePlanned(ctx context.Context, records []model.Record) error {
 	planned := model.NewState()
 	for _, r := range records {
-		_ = planned.Apply(0, r) // the id of a record that is skipped counts too
+		_ = planned.Apply(0, 0, r) // the id of a record that is skipped counts too
 	}
 	return i.retireAll(ctx, planned)
 }

@@ -70,7 +70,8 @@ func (s *Shard) read(stop func() bool) error {
 			return context.Canceled
 		}
 		for reader.NextRecord(&r) {
-			if err := s.state.Apply(r.Offset, model.Record{Key: r.Key, Value: r.Value}); err != nil && s.warnings.Allow() {
+			err := s.state.Apply(r.Offset, r.Timestamp, model.Record{Key: r.Key, Value: r.Value})
+			if err != nil && s.warnings.Allow() {
 				s.store.config.Logger.Warn("the schema registry skips a record", "topic", topic, "offset", r.Offset,
 					"reason", err)
 			}
