@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -34,7 +33,7 @@ type OAuth struct {
 // client's settings take precedence over the options.
 func ParseOAuth(
 	endpoint oauthclient.Endpoint, options map[string]string, setting func(key string) string, now func() time.Time,
-) (Login, error) {
+) Login {
 	provider := &oauthclient.Source{
 		Endpoint:     endpoint,
 		ClientID:     cmp.Or(setting("sasl.oauthbearer.client.credentials.client.id"), options["clientId"]),
@@ -42,8 +41,7 @@ func ParseOAuth(
 		Scope:        cmp.Or(setting("sasl.oauthbearer.scope"), options["scope"]),
 		Now:          now,
 	}
-	extensions, err := parseExtensions(options, "extension_")
-	return Login{Mechanism: OAuthBearer, OAuth: OAuth{Provider: provider, Extensions: extensions}}, err
+	return Login{Mechanism: OAuthBearer, OAuth: OAuth{Provider: provider}}
 }
 
 // ParseUnsecured reads the options of an OAuthBearerLoginModule that makes its own tokens.
@@ -53,27 +51,29 @@ func ParseUnsecured(options map[string]string, now func() time.Time) (Login, err
 	if err != nil {
 		return Login{}, errors.New(lifetimeOption + " must be a number of seconds")
 	}
-	extensions, err := parseExtensions(options, "unsecuredLoginExtension_")
 	return Login{Mechanism: OAuthBearer, OAuth: OAuth{
 		UnsecuredClaims: oauthclient.UnsecuredClaims(options), UnsecuredLifetime: time.Duration(seconds) * time.Second,
-		Now: now, Extensions: extensions,
-	}}, err
+		Now: now,
+	}}, nil
 }
 
-func parseExtensions(options map[string]string, prefix string) (map[string]string, error) {
-	validName, validValue := regexp.MustCompile(`^[A-Za-z]+$`), regexp.MustCompile(`^[ -~\t\r\n]+$`)
+// The prefixes of the options that are extensions, for tokens from an endpoint and for unsigned ones.
+const (
+	ExtensionPrefix          = "extension_"
+	UnsecuredExtensionPrefix = "unsecuredLoginExtension_"
+)
+
+// Extensions returns the options with one of the prefixes, by the rest of their names.
+func Extensions(options map[string]string, prefixes ...string) map[string]string {
 	extensions := map[string]string{}
-	for option, value := range options {
-		name, ok := strings.CutPrefix(option, prefix)
-		if !ok {
-			continue
+	for _, prefix := range prefixes {
+		for option, value := range options {
+			if name, ok := strings.CutPrefix(option, prefix); ok {
+				extensions[name] = value
+			}
 		}
-		if name == "auth" || !validName.MatchString(name) || !validValue.MatchString(value) {
-			return nil, fmt.Errorf("%s: an extension needs a name of letters other than auth, and a value in ASCII", option)
-		}
-		extensions[name] = value
 	}
-	return extensions, nil
+	return extensions
 }
 
 func (o OAuth) mechanism() (sasl.Mechanism, error) {

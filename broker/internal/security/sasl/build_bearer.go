@@ -169,11 +169,13 @@ func (b *builder) bearerClient(s *site) (_ sasl.Mechanism, err error) {
 			return nil, err
 		}
 		setting := func(key string) string { return s.setting(key).Value }
-		login, err = clientauth.ParseOAuth(endpoint, options, setting, b.set.now)
+		login = clientauth.ParseOAuth(endpoint, options, setting, b.set.now)
 	}
 	if err != nil {
 		return nil, s.source.Errorf("%v", err)
 	}
+	// Unlike Kafka, a broker takes both prefixes and any name, so that it starts with every file that it ever accepted.
+	login.OAuth.Extensions = clientauth.Extensions(options, clientauth.ExtensionPrefix, clientauth.UnsecuredExtensionPrefix)
 	client, err := login.SASL()
 	switch {
 	case err == nil:

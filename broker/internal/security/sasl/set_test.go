@@ -247,3 +247,15 @@ func TestSignaturesStayRequired(t *testing.T) {
 		bearerPrefix+"expected.audience=a", bearerPrefix+"expected.issuer=i")
 	want(t, fmt.Sprint(prepare(t, s, enable+"OAUTHBEARER")), "restart")
 }
+
+func TestOwnLoginSendsExtensionsOfBothKinds(t *testing.T) {
+	const options = "unsecuredLoginStringClaim_sub=a extension_pool=p unsecuredLoginExtension_trace_id=t;"
+	client, err := newSet(t, enable+"OAUTHBEARER", bearerLine+options).Listener("A").Client("OAUTHBEARER")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, first, err := client.Authenticate(t.Context(), "")
+	if err != nil || !strings.Contains(string(first), "pool=p\x01trace_id=t") {
+		t.Errorf("the first message is %q: %v", first, err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +48,19 @@ func (f file) bearer(m loginModule) (none clientauth.Login, err error) {
 	if err != nil {
 		return none, m.errorf("%w", err)
 	}
-	return login, nil
+	login.OAuth.Extensions, err = m.extensions(clientauth.UnsecuredExtensionPrefix)
+	return login, err
+}
+
+func (m loginModule) extensions(prefix string) (map[string]string, error) {
+	validName, validValue := regexp.MustCompile(`^[A-Za-z]+$`), regexp.MustCompile(`^[ -~\t\r\n]+$`)
+	extensions := clientauth.Extensions(m.options, prefix)
+	for name, value := range extensions {
+		if name == "auth" || !validName.MatchString(name) || !validValue.MatchString(value) {
+			return nil, m.errorf("%s: an extension needs a name of letters other than auth, and a value in ASCII", prefix+name)
+		}
+	}
+	return extensions, nil
 }
 
 // hasUnsecuredTokens reports whether the client makes its own tokens, which only test clusters accept.
@@ -80,9 +93,9 @@ func (f file) providerLogin(m loginModule) (none clientauth.Login, err error) {
 		return none, f.errorf(endpointKey, "%w", err)
 	}
 	endpoint.Timeout = tokenTimeout
-	login, err := clientauth.ParseOAuth(endpoint, m.options, f.get, time.Now)
-	if err != nil {
-		return none, m.errorf("%w", err)
+	login := clientauth.ParseOAuth(endpoint, m.options, f.get, time.Now)
+	if login.OAuth.Extensions, err = m.extensions(clientauth.ExtensionPrefix); err != nil {
+		return none, err
 	}
 	if p := login.OAuth.Provider; !endpoint.IsFile() {
 		p.Grant, err = f.assertionGrant(p.ClientID)
