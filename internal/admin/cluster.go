@@ -8,12 +8,9 @@ import (
 	"maps"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/backoff"
@@ -107,27 +104,4 @@ func retry(ctx context.Context, limit time.Duration, call func() error, transien
 		case <-time.After(pause.Next(20*time.Millisecond, 200*time.Millisecond)):
 		}
 	}
-}
-
-// codedError is a message for the user with Kafka's error code, from which the console derives its HTTP status.
-type codedError struct {
-	code *kerr.Error
-	text string
-}
-
-func (e codedError) Error() string { return e.text }
-func (e codedError) Unwrap() error { return e.code }
-
-func errorf(code *kerr.Error, format string, args ...any) error {
-	return codedError{code, fmt.Sprintf(format, args...)}
-}
-
-// responseError returns the error in a response, or nil. The broker's message is made safe for a terminal.
-func responseError(code int16, message *string) error {
-	if code == 0 || message == nil || *message == "" {
-		return kerr.ErrorForCode(code)
-	}
-	k := kerr.TypedErrorForCode(code)
-	printable := strings.FieldsFunc(*message, func(r rune) bool { return !unicode.IsPrint(r) })
-	return errorf(k, "%s (%s)", strings.TrimSuffix(strings.Join(printable, " "), "."), k.Message)
 }

@@ -59,6 +59,16 @@ func CheckMoves(
 	return err
 }
 
+// CheckRacks returns an error if only some brokers have a rack, so that a plan cannot tell which of them fail together.
+func CheckRacks(brokers []placement.Broker) error {
+	rackless := groupBy(brokers, func(b placement.Broker) string { return b.Rack })[""]
+	if len(rackless) == 0 || len(rackless) == len(brokers) {
+		return nil
+	}
+	return fmt.Errorf("some brokers have a rack, but broker %d has none; set broker.rack on all brokers or on none",
+		rackless[0].ID)
+}
+
 // Usage is what the brokers say of their disks.
 type Usage struct {
 	Sizes placement.Sizes

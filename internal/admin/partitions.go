@@ -142,7 +142,7 @@ func parseRange(topic string, count int32, text string) (config.PartitionSet, er
 	highest, numberErr := strconv.ParseInt(cmp.Or(last, first), 10, 32)
 	if rangeErr != nil || numberErr != nil {
 		return span, errorf(kerr.InvalidRequest,
-			"%.40q is not a partition or a range of partitions; write them as in 0-3,7 or 4-", text)
+			"%.40q is not a partition or a range of partitions such as 3, 0-3,7 or 4-", text)
 	}
 	if int32(highest) >= count {
 		return span, errorf(kerr.UnknownTopicOrPartition,

@@ -128,11 +128,9 @@ func PlanReset(ctx context.Context, c Cluster, g Group, r Reset, partitions []Pa
 	case g.Members > 0:
 		return ResetPlan{}, g.NotEmptyError()
 	case r.Share && g.Type != "" && g.Type != shareType:
-		return ResetPlan{}, errorf(kerr.InvalidRequest,
-			"group %.250q is a %s group, not a share group; omit the share option, or use another name", g.ID, g.Type)
+		return ResetPlan{}, invalid(FixNotShare, "group %.250q is a %s group, not a share group", g.ID, g.Type)
 	case len(partitions) == 0:
-		return ResetPlan{}, errorf(kerr.InvalidRequest,
-			"group %.250q has no committed offsets to move; name topics, and a position rather than a shift", g.ID)
+		return ResetPlan{}, invalid(FixNoOffsets, "group %.250q has no committed offsets to move", g.ID)
 	}
 	if err := ReadBounds(ctx, c, partitions, false); err != nil {
 		return ResetPlan{}, err

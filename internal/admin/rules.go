@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/config"
 	"gregor/broker/quota"
 )
 
@@ -31,9 +32,23 @@ func CheckUserName(name string) error {
 		return errorf(kerr.InvalidRequest,
 			"the name %.100q has a control character, invalid UTF-8 or a space around it; remove that", name)
 	}
-	if slices.Contains([]string{"ANONYMOUS", "*", quota.Default, ".", ".."}, name) {
-		return errorf(kerr.InvalidRequest,
-			"the name %q has a meaning of its own in ACLs, quotas or the metadata; choose another", name)
+	if name == "ANONYMOUS" || name == "*" {
+		return errorf(kerr.InvalidRequest, "the name %s has a meaning of its own in ACLs; choose another", name)
 	}
 	return CheckNotPrincipal(name)
+}
+
+// CheckUserManageable returns an error for a name that works for logins, but not in a quota or in a URL of the console.
+func CheckUserManageable(name string) error {
+	if slices.Contains([]string{quota.Default, ".", ".."}, name) {
+		return errorf(kerr.InvalidRequest, "the name %q has a meaning of its own in quotas or paths; choose another", name)
+	}
+	return nil
+}
+
+// IsTopicKey reports whether topics have a setting of this name. Brokers store such a key without complaint.
+func IsTopicKey(key string) bool {
+	defaults, _, err := config.NewServer()
+	set := map[string]string{key: ""} // a hidden key is described only if it is set
+	return err == nil && len(defaults.DescribeTopic(set, []string{key})) > 0
 }

@@ -16,8 +16,8 @@ import (
 // The keys of a topic that concern replication.
 const (
 	MinISRKey       = "min.insync.replicas"
-	leaderListKey   = "leader.replication.throttled.replicas"
-	followerListKey = "follower.replication.throttled.replicas"
+	LeaderListKey   = "leader.replication.throttled.replicas"
+	FollowerListKey = "follower.replication.throttled.replicas"
 )
 
 // Replication has the values of those keys for one topic.
@@ -31,12 +31,12 @@ type Replication struct {
 
 // ReadReplication returns the settings of the topics that still exist. With an error, it returns those that it could read.
 func ReadReplication(ctx context.Context, c Cluster, from Target, topics []string) (map[string]Replication, error) {
-	described, err := describeSettings(ctx, c, from, topics, MinISRKey, leaderListKey, followerListKey)
+	described, err := describeSettings(ctx, c, from, topics, MinISRKey, LeaderListKey, FollowerListKey)
 	all := make(map[string]Replication, len(described))
 	for topic, keys := range described {
 		minISR, _ := strconv.Atoi(keys[MinISRKey].value)
 		all[topic] = Replication{minISR, keys[MinISRKey].own, map[string]string{
-			leaderListKey: keys[leaderListKey].value, followerListKey: keys[followerListKey].value,
+			LeaderListKey: keys[LeaderListKey].value, FollowerListKey: keys[FollowerListKey].value,
 		}}
 	}
 	return all, err

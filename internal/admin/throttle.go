@@ -17,10 +17,13 @@ import (
 	"gregor/internal/placement"
 )
 
+// The keys of a broker that limit the copying of throttled replicas.
 const (
-	leaderRateKey   = "leader.replication.throttled.rate"
-	followerRateKey = "follower.replication.throttled.rate"
+	LeaderRateKey   = "leader.replication.throttled.rate"
+	FollowerRateKey = "follower.replication.throttled.rate"
+)
 
+const (
 	// everyReplica as a topic's list is an operator's standing choice, which moves neither replace nor remove.
 	everyReplica = "*"
 
@@ -78,8 +81,8 @@ func throttledReplicas(moves []placement.Move) (lists map[string]map[string][]st
 	}
 	for _, m := range moves {
 		if added := m.Added(); len(added) > 0 {
-			add(m, leaderListKey, m.From)
-			add(m, followerListKey, added)
+			add(m, LeaderListKey, m.From)
+			add(m, FollowerListKey, added)
 		}
 	}
 	return lists, brokers
@@ -91,10 +94,15 @@ func Throttled(settings map[string]Replication) []string {
 	return slices.DeleteFunc(topics, func(topic string) bool { return len(settings[topic].removals()) == 0 })
 }
 
+// IsThrottleOfMoves reports whether a setting of a topic is to be removed when the moves have ended.
+func IsThrottleOfMoves(key, value string) bool {
+	return (key == LeaderListKey || key == FollowerListKey) && value != "" && value != everyReplica
+}
+
 func (r Replication) removals() map[string]*string {
 	values := map[string]*string{}
 	for key, list := range r.throttled {
-		if list != "" && list != everyReplica {
+		if IsThrottleOfMoves(key, list) {
 			values[key] = nil
 		}
 	}
@@ -133,7 +141,7 @@ func Unthrottle(ctx context.Context, c Cluster, running []int32) (removed bool, 
 }
 
 func setRates(ctx context.Context, c Cluster, brokers []int32, rate *string) error {
-	values := map[string]*string{leaderRateKey: rate, followerRateKey: rate}
+	values := map[string]*string{LeaderRateKey: rate, FollowerRateKey: rate}
 	for _, id := range brokers {
 		change := NewSettingsChange(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)), values)
 		if err := alterSettings(ctx, c, Target{Role: Owner, Broker: id}, change); err != nil {

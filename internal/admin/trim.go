@@ -72,9 +72,7 @@ func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error)
 		cut := Cut{Partition: p.Partition, OldStart: p.Start, NewStart: starts[i], End: p.End, of: p}
 		switch {
 		case cut.NewStart > cut.End: // an offset meant for another partition, or a Unix time, must not empty this one
-			return TrimPlan{}, errorf(kerr.InvalidRequest,
-				"%v ends at offset %d, before %d; choose other partitions, or give end to delete everything",
-				p.ID, cut.End, cut.NewStart)
+			return TrimPlan{}, invalid(FixBeyondEnd, "%v ends at offset %d, before %d", p.ID, cut.End, cut.NewStart)
 		case cut.Records() > 0, t.Token != "" && cut.NewStart > 0: // retention may have passed an offset of the token
 			plan.Cuts = append(plan.Cuts, cut)
 			plan.Records += cut.Records()
@@ -94,7 +92,7 @@ func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error)
 func (t Trim) check(ctx context.Context, c Cluster) (warnings []string, err error) {
 	const policyKey, deliverKey, groupsKey = "cleanup.policy", "gregor.deliver.to", "gregor.retention.groups"
 	if t.Before.Time().After(time.Now()) { // a mistyped year or time zone must not empty the topic
-		return nil, errorf(kerr.InvalidRequest, "%v is in the future; to delete everything, give end", t.Before)
+		return nil, invalid(FixFuture, "%v is in the future", t.Before)
 	}
 	topic := t.Partitions[0].Topic
 	if t.Partitions[0].Internal {

@@ -1,21 +1,22 @@
 package protocol
 
-// PreviewAccess asks what a change of ACLs or users would mean for the sender and for others. It changes nothing. Only
-// the broker can tell, because only it knows the sender's principal and address, and the super users.
-const PreviewAccess = Question[AccessChange, AccessPreview]("access.preview")
+// PreviewAccess asks for the warnings about a change, of which a sender who may not make it gets none. Only the broker
+// can tell, because only it knows the sender's principal and address, and the super users.
+const PreviewAccess = Question[AccessChange, []string]("access.preview")
 
-// AccessChange is a change of ACLs and users.
+// AccessChange is a change of ACLs, users and quotas.
 type AccessChange struct {
-	AddACLs     []ACL    `json:"add_acls,omitempty"`
-	RemoveACLs  []ACL    `json:"remove_acls,omitempty"`
-	RemoveUsers []string `json:"remove_users,omitempty"`
+	AddACLs     []ACL        `json:"add_acls,omitempty"`
+	RemoveACLs  []ACL        `json:"remove_acls,omitempty"`
+	RemoveUsers []string     `json:"remove_users,omitempty"`
+	SetQuota    *QuotaEntity `json:"set_quota,omitempty"`
 }
 
-// AccessPreview is empty for a sender who may not make the change.
-type AccessPreview struct {
-	Warnings []string `json:"warnings"`
-	// LocksOut reports that the sender could not undo the change.
-	LocksOut bool `json:"locks_out"`
+// QuotaEntity is whom quotas are for: a user, a client id, both, or an address. A name may be quota.Default.
+type QuotaEntity struct {
+	User   string `json:"user,omitempty"`
+	Client string `json:"client_id,omitempty"`
+	IP     string `json:"ip,omitempty"`
 }
 
 // ACL is one rule, with Kafka's names for its codes. It is never a filter: what is left out has one default value.

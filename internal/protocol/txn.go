@@ -1,9 +1,23 @@
 package protocol
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/placement"
+)
 
 // ExplainTxn asks any broker about a transactional id or, without one, about all transactions that hold something back.
 const ExplainTxn Question[Subject, TxnReport] = "explain.txn"
+
+// ConfirmHanging asks any broker which of some open transactions hang. Kafka's requests cannot tell for sure: they omit
+// the transactional ids that the user may not describe, and do not say that a log may have lost a marker.
+const ConfirmHanging Question[[]OpenTxn, []OpenTxn] = "txn.hanging"
+
+// OpenTxn names the open transaction of a producer in a partition.
+type OpenTxn struct {
+	placement.ID
+	ProducerID int64 `json:"producer_id,string"`
+}
 
 // TxnReport is an explanation of transactions.
 type TxnReport struct {

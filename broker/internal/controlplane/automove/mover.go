@@ -70,6 +70,8 @@ type run struct {
 	plan     plan
 	progress map[placement.ID]*progress
 	rate     string // that this controller has set for the throttle
+
+	throttledAt time.Time // the first step that saw the latest ConsoleThrottle
 }
 
 // Start returns a Mover whose goroutine runs.
@@ -146,7 +148,7 @@ func (r *run) step(ctx context.Context, now time.Time) error {
 	}
 	conf, brokers, requests := r.Settings(), r.controller.Brokers(), r.controller.TakeRequests()
 	sameBrokers := slices.Equal(brokers, r.brokers)
-	if conf == r.conf && sameBrokers && !requests.Any && len(r.state.Moves) == 0 && now.Before(r.nextLook) {
+	if conf == r.conf && sameBrokers && !requests.Any && !r.state.awaitsMoves() && now.Before(r.nextLook) {
 		return nil
 	}
 	if conf != r.conf {
@@ -160,6 +162,9 @@ func (r *run) step(ctx context.Context, now time.Time) error {
 	r.noteAbsences(v)
 	r.noteOperator(v, requests)
 	if err := r.settle(ctx, v); err != nil {
+		return err
+	}
+	if err := r.removeConsoleThrottles(ctx, v); err != nil {
 		return err
 	}
 	r.measure(ctx, v)

@@ -30,6 +30,7 @@ func (m *Mover) Register(r *relay.Registry) {
 	})
 	relay.AnswerWaiting(r, askControllerStatus, m.answerStatus)
 	relay.AnswerWaiting(r, askControllerOrder, m.answerOrder)
+	relay.AnswerWaiting(r, askRemoveLater, m.answerRemoveLater)
 }
 
 // ReadStatus asks the controller for the status, with the rights of the caller.
@@ -84,13 +85,17 @@ func (m *Mover) answerOrder(ctx context.Context, req api.Request, o Order) (none
 
 // order carries out an order between two steps, so that no move starts against it once it has returned.
 func (m *Mover) order(ctx context.Context, o Order, by slog.Attr) error {
+	return m.betweenSteps(ctx, func(ctx context.Context, r *run) error { return r.apply(ctx, o, by) })
+}
+
+func (m *Mover) betweenSteps(ctx context.Context, change func(context.Context, *run) error) error {
 	result := make(chan error, 1)
 	carryOut := func(ctx context.Context, r *run) {
 		if r == nil {
 			result <- errNoController()
 			return
 		}
-		err := r.apply(ctx, o, by)
+		err := change(ctx, r)
 		if err == nil {
 			r.nextLook = time.Time{}
 			r.tryStep(ctx, time.Now())

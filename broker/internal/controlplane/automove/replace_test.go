@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
+	"gregor/internal/admin"
 	"gregor/internal/placement"
 )
 
@@ -30,8 +31,8 @@ func TestReplacesAfterThirtyMinutesInBatches(t *testing.T) {
 	w.wantContains(w.configs, "/config/brokers/<default>:map[follower.replication.throttled.rate:52428800 "+
 		"leader.replication.throttled.rate:52428800]")
 	for _, m := range w.run.state.Moves {
-		w.wantContains(w.configs["/config/topics/t"][followerListKey], fmt.Sprint(m.Partition, ":", m.Added()[0]))
-		w.wantContains(w.configs["/config/topics/t"][leaderListKey], fmt.Sprint(m.Partition, ":0"))
+		w.wantContains(w.configs["/config/topics/t"][admin.FollowerListKey], fmt.Sprint(m.Partition, ":", m.Added()[0]))
+		w.wantContains(w.configs["/config/topics/t"][admin.LeaderListKey], fmt.Sprint(m.Partition, ":0"))
 	}
 	s, _ := w.mover.Status()
 	if m := s.Moves[0]; s.Queued != 4 || m.Reason != "broker 2 is gone" || m.Copied != gib/4 || m.Total != gib {
@@ -215,15 +216,15 @@ func TestAStalledMoveIsReported(t *testing.T) {
 func TestAnOperatorsThrottleStays(t *testing.T) {
 	w := newWorld(t, 4)
 	w.add(1, 0, 1, 2)
-	w.configs["/config/brokers/<default>"] = map[string]string{leaderRateKey: "52428800"}
-	w.configs["/config/topics/t"] = map[string]string{leaderListKey: "0:1,7:1", followerListKey: "*"}
+	w.configs["/config/brokers/<default>"] = map[string]string{admin.LeaderRateKey: "52428800"}
+	w.configs["/config/topics/t"] = map[string]string{admin.LeaderListKey: "0:1,7:1", admin.FollowerListKey: "*"}
 	before := fmt.Sprint(w.configs)
 	w.stop(2)
 	w.pass(defaultReplaceAfter)
-	w.wantContains(w.configs, followerListKey+":* "+leaderListKey+":0:1,7:1,0:0,0:2]")
+	w.wantContains(w.configs, admin.FollowerListKey+":* "+admin.LeaderListKey+":0:1,7:1,0:0,0:2]")
 	w.set(rateKey + "=5000")
 	w.pass(0)
-	w.wantContains(w.configs, followerRateKey+":5000 "+leaderRateKey+":52428800]")
+	w.wantContains(w.configs, admin.FollowerRateKey+":5000 "+admin.LeaderRateKey+":52428800]")
 	if w.work(time.Minute); fmt.Sprint(w.configs) != before {
 		t.Errorf("configurations %v, were %v", w.configs, before)
 	}

@@ -30,6 +30,8 @@ type state struct {
 	Moves    []move  `json:"moves,omitempty"`
 	// Rates are the keys that were added to the default configuration of the brokers.
 	Rates map[string]string `json:"rates,omitempty"`
+	// ConsoleThrottles are removed once nothing is moving.
+	ConsoleThrottles []ConsoleThrottle `json:"console_throttles,omitempty"`
 }
 
 // move is an automatic move that has started, or is about to.
@@ -42,6 +44,9 @@ type move struct {
 	// Throttled has the entries that were added to the topic's lists of throttled replicas, by key.
 	Throttled map[string][]string `json:"throttled,omitempty"`
 }
+
+// awaitsMoves reports whether something has to be cleaned up when moves end.
+func (s state) awaitsMoves() bool { return len(s.Moves)+len(s.ConsoleThrottles) > 0 }
 
 func (s state) encode() []byte {
 	data, _ := json.Marshal(s) // these types cannot fail

@@ -13,15 +13,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/meta"
-)
-
-// Moves are throttled with Kafka's keys. The rates go into the default configuration of the brokers, because the tools
-// of operators set theirs for each broker, which takes precedence. Only what was added here is ever removed.
-const (
-	leaderListKey   = "leader.replication.throttled.replicas"
-	followerListKey = "follower.replication.throttled.replicas"
-	leaderRateKey   = "leader.replication.throttled.rate"
-	followerRateKey = "follower.replication.throttled.rate"
+	"gregor/internal/admin"
 )
 
 // editConfig changes a configuration node, and writes it only if it has changed. A topic may have been deleted.
@@ -56,8 +48,8 @@ func (r *run) throttle(ctx context.Context, changes []Change) error {
 	for _, topic := range topics { // this pass only reads, so that the state is written once
 		if err := r.editConfig(ctx, meta.TopicConfigPath(topic), func(keys map[string]string) error {
 			for _, m := range byTopic[topic] {
-				m.claim(keys, leaderListKey, m.From) // any of the old replicas may come to lead
-				m.claim(keys, followerListKey, m.Added())
+				m.claim(keys, admin.LeaderListKey, m.From) // any of the old replicas may come to lead
+				m.claim(keys, admin.FollowerListKey, m.Added())
 			}
 			return nil
 		}); err != nil {
@@ -130,11 +122,13 @@ func (r *run) unthrottle(ctx context.Context, v *view, ended []move) error {
 
 // sharesThrottle reports whether someone else has throttled a new replica of the partition.
 func (m *move) sharesThrottle(keys map[string]string) bool {
-	others := without(entries(keys[followerListKey]), m.Throttled[followerListKey]...)
+	others := without(entries(keys[admin.FollowerListKey]), m.Throttled[admin.FollowerListKey]...)
 	return slices.ContainsFunc(others, func(entry string) bool { return strings.HasPrefix(entry, fmt.Sprint(m.Partition, ":")) })
 }
 
 // syncRates sets the rates while there are moves, and removes them afterwards. A rate that an operator has set stays.
+// They go into the default configuration of the brokers, because the tools of operators set theirs for each broker,
+// which takes precedence.
 func (r *run) syncRates(ctx context.Context) error {
 	wanted := ""
 	if len(r.state.Moves) > 0 {
@@ -154,7 +148,7 @@ func (r *run) syncRates(ctx context.Context) error {
 	}
 	maps.DeleteFunc(r.state.Rates, func(_, value string) bool { return value != wanted })
 	if err := r.editConfig(ctx, path, func(keys map[string]string) error {
-		for _, key := range []string{leaderRateKey, followerRateKey} {
+		for _, key := range []string{admin.LeaderRateKey, admin.FollowerRateKey} {
 			if _, set := keys[key]; !set && wanted != "" {
 				if r.state.Rates == nil {
 					r.state.Rates = map[string]string{}

@@ -31,7 +31,7 @@ func (r *run) look(now time.Time) *view {
 		v.live[b.ID], r.racks[b.ID] = b, b.Rack
 	}
 	v.members = r.Members()
-	if r.isOn() || len(r.state.Moves) > 0 {
+	if r.isOn() || r.state.awaitsMoves() {
 		v.partitions = r.controller.Partitions()
 	}
 	v.byID = make(map[placement.ID]*Partition, len(v.partitions))

@@ -258,20 +258,23 @@ func TestAdminChangesOnAnotherNode(t *testing.T) {
 	replicas(from)
 
 	throttle("null")
-	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1GB"}`).Want(200, "throttle stays")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(f.Get("/api/v1/moves").Body, `"total":0`) })
-	replicas(from, to)
+	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1KB"}`).Want(200)
 	awaitThrottle := func(list string, limited bool) {
 		kafkatest.WaitFor(t, func() bool {
 			rate := f.setting(fmt.Sprint("/brokers/", from), "leader.replication.throttled.rate")
 			return f.setting("/topics/a", "follower.replication.throttled.replicas") == list &&
-				(rate == "1000000000 dynamic_broker") == limited
+				(rate == "1000 dynamic_broker") == limited
 		})
 	}
 	awaitThrottle(fmt.Sprintf("0:%d topic", to), true)
-	f.Get("/moves/new?topics=a&to=replication_factor&value=1&throttle=1MiB").Want(200, "at most 1")
-	f.Form("/moves/cancel", "plan", planOf(f.Get("/moves")), "confirm", "cancel").Follow().Want(200, "Removed any throttle")
+	f.Do("DELETE", "/api/v1/moves", "").Want(200)
 	awaitThrottle(" default", false)
+	kafkatest.WaitFor(t, func() bool { // until this broker knows of the cancellation
+		return f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1GB"}`).Status == 200 &&
+			len(f.partitions("a", "").Items[0].ISR) == 2
+	})
+	awaitThrottle(" default", false)
+	f.Get("/moves/new?topics=a&to=replication_factor&value=1&throttle=1MiB").Want(200, "at most 1")
 	f.want(f.setting("/topics/a", "leader.replication.throttled.replicas"), "* topic")
 	f.kafka.MustAlter(kmsg.ConfigResourceTypeTopic, "a", kafkatest.Set("min.insync.replicas", "2"))
 	kafkatest.WaitFor(t, func() bool { return f.setting("/topics/a", "min.insync.replicas") == "2 topic" })

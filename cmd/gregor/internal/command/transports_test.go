@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/cluster"
+	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/quota"
 	"gregor/cmd/gregor/internal/command/topic"
@@ -98,19 +99,16 @@ func changeCases() []changeCase {
 			command: "replicas 1 @ --throttle 50", request: `POST /moves {"topics":["@"],"replicas":[1],"throttle":"50"}`,
 			fails: true, says: "at least 1KB",
 		},
-		{
-			prepare: running("topic alter @ -c leader.replication.throttled.replicas=0:1"),
-			command: "cluster cancel", request: "DELETE /moves",
-		},
+		{command: "cluster cancel", request: "DELETE /moves"},
 
 		{
 			command: "acl add --deny --user * --operation alter --cluster --dry-run",
 			request: "POST /acls?dry_run " + deny + `"resource_type":"CLUSTER"}`, says: "this locks you out",
 		},
-		{command: "user add .. --generate", request: `POST /users {"name":"..","password":"p"}`, fails: true, says: "meaning"},
+		{command: "user add * --generate", request: `POST /users {"name":"*","password":"p"}`, fails: true, says: "meaning"},
 		{
-			command: "quota set -u User:a request_percentage=5", fails: true, says: "is a principal",
-			request: `PATCH /quotas {"user":"User:a","values":{"request_percentage":5}}`,
+			command: "quota set --default user request_percentage=5 --dry-run", says: "can lock you out",
+			request: `PATCH /quotas?dry_run {"user":"<default>","values":{"request_percentage":5}}`,
 		},
 	}
 }
@@ -188,7 +186,6 @@ func TestCommandsRefuseAnOutdatedPreview(t *testing.T) {
 func TestACLsOfOneCommandAreJudgedTogether(t *testing.T) {
 	t.Parallel()
 	f := startChangeFixture(t)
-	f.gregor.Previews(words("acl add --user bob --operation all --cluster")...) // it asks only before a lock-out
 	for _, step := range []struct {
 		line     string
 		locksOut bool
@@ -200,6 +197,64 @@ func TestACLsOfOneCommandAreJudgedTogether(t *testing.T) {
 		if output, failed := f.command(step.line); failed || strings.Contains(output, "locks you out") != step.locksOut {
 			t.Errorf("%s:\n%s", step.line, output)
 		}
+	}
+}
+
+func TestCommandsNameTheirFlagsAndAcceptOddUsers(t *testing.T) {
+	t.Parallel()
+	f := startChangeFixture(t)
+	f.create("t")
+	f.gregor.Fails("with --before end", words("topic trim t --before 99")...)
+	f.gregor.Fails("omit --share", words("group reset t --share --to end")...)
+	if output, failed := f.command("user add .."); failed || !strings.Contains(output, "warning: the name") {
+		t.Error(output)
+	}
+}
+
+// Scripts may run on a terminal, and acl add has no --yes.
+func TestAddingACLsWarnsWithoutAsking(t *testing.T) {
+	t.Parallel()
+	f := startChangeFixture(t)
+	stdout, stderr, err := f.Command(func(s terminal.Streams) *cobra.Command {
+		s.InIsTerminal = true
+		return acl.Command(s)
+	}).Run(words("add --user bob --operation all --cluster")...)
+	if err != nil || !strings.Contains(stderr, "locks you out") {
+		t.Error(stdout, stderr, err)
+	}
+}
+
+func TestRoutesWarnOfLikelyMistakesThatCommandsRefuse(t *testing.T) {
+	t.Parallel()
+	f := startChangeFixture(t)
+	const set = `PATCH /brokers/default/settings {"settings":`
+	for _, c := range []struct{ command, request, says string }{
+		{"config set log.retension.ms=1", set + `{"log.retension.ms":1}}`, "did you mean log.retention.ms?"},
+		{"config set retention.ms=1", set + `{"retention.ms":1}}`, "is a setting of topics"},
+		{
+			"quota set -u User:a request_percentage=5",
+			`PATCH /quotas {"user":"User:a","values":{"request_percentage":5}}`, "is a principal",
+		},
+	} {
+		f.gregor.Fails(c.says, words(c.command)...)
+		if output, failed := f.request(c.request); failed || !strings.Contains(output, c.says) {
+			t.Errorf("%s: want success and %q, got:\n%s", c.request, c.says, output)
+		}
+	}
+}
+
+// ListTransactions leaves out the transactional ids that the user may not describe.
+func TestHiddenTransactionIsNotHanging(t *testing.T) {
+	t.Parallel()
+	f := startChangeFixture(t)
+	f.create("t")
+	f.beginTransaction("t")
+	f.gregor.Output(words("acl add --user bob --operation all --transactional-id t")...)
+	f.gregor.Prints("[]\n", words("txn list --format json")...)
+	f.gregor.Prints("[]\n", words("txn list --hanging --format json")...)
+	f.gregor.Fails("no hanging transaction", words("txn abort -t t -p 0 --start-offset 6")...)
+	if output, _ := f.request("POST /topics/t/partitions/0/abort"); !strings.Contains(output, "no hanging transaction") {
+		t.Error(output)
 	}
 }
 
@@ -216,7 +271,7 @@ func startChangeFixture(t *testing.T) *changeFixture {
 	gregor := b.Command(func(s terminal.Streams) *cobra.Command {
 		root := &cobra.Command{Use: "gregor"}
 		root.AddCommand(topic.Command(s), group.Command(s), txn.Command(s), cluster.Command(s), cluster.ReplicasCommand(s),
-			acl.Command(s), quota.Command(s), user.Command(s, onlineOnly{}))
+			acl.Command(s), configs.Command(s), quota.Command(s), user.Command(s, onlineOnly{}))
 		return root
 	})
 	gregor.Stdin = "secret\n"

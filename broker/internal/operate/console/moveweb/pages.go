@@ -17,8 +17,6 @@ type pages struct{ templates *ui.Templates }
 type listData struct {
 	moveview.Moves
 	Clustered bool
-	// Unthrottle is the plan that cancels no moves, which only removes the throttle. It is empty without the right.
-	Unthrottle string
 }
 
 func (p pages) list(w http.ResponseWriter, r *web.Request) error {
@@ -27,11 +25,7 @@ func (p pages) list(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	page := ui.BrokersPage(ui.MovesTab)
-	d := listData{Moves: moves, Clustered: len(r.Caller.Cluster().Brokers) > 1}
-	if d.Clustered && moveview.MayThrottle(r.Caller) {
-		d.Unthrottle = fingerprint(cancelChange, moveview.Plan{})
-	}
-	page.Silent, page.Refresh, page.Data = moves.Silent, true, d
+	page.Silent, page.Refresh, page.Data = moves.Silent, true, listData{moves, len(r.Caller.Cluster().Brokers) > 1}
 	return p.templates.Render(w, r, "list.html", page)
 }
 
@@ -110,9 +104,6 @@ func (p pages) submit(f form) web.Handler {
 		plan, err := f.plan(r)
 		if err = apply(r, f.change, plan, err); err != nil {
 			return p.render(w, r, f, err)
-		}
-		if f.change == cancelChange && len(plan.Moves) == 0 {
-			return web.Redirect(w, r, "/moves", "Removed any throttle that moves had left.")
 		}
 		return web.Redirect(w, r, "/moves", f.done+prose.Count(len(plan.Moves), "move")+".")
 	}

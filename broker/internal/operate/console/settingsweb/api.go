@@ -2,7 +2,9 @@ package settingsweb
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
+	"slices"
 
 	"gregor/broker/internal/operate/console/web"
 )
@@ -66,5 +68,14 @@ func changeSettings(w http.ResponseWriter, r *web.Request, s subject) error {
 	if err := s.change(r, changes, dryRun || body.DryRun); err != nil {
 		return err
 	}
-	return getSettings(w, r, s)
+	settings, err := s.settings(r)
+	if err != nil {
+		return err
+	}
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		if warning := s.Warning(key); warning != "" && changes[key] != nil {
+			settings.Warnings = append(settings.Warnings, warning)
+		}
+	}
+	return web.JSON(w, http.StatusOK, settings)
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/configview"
@@ -60,9 +59,7 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, s subject, planned 
 		if d.Value = *cmp.Or(d.Editing.Value, new("")); r.PostForm.Has("value") && !d.Editing.Sensitive {
 			d.Value = r.PostForm.Get("value")
 		}
-		if why := config.WithoutEffect(name); why != "" && s.IsBroker() {
-			d.Warning = "This setting has no effect: " + why
-		}
+		d.Warning = s.Warning(name)
 	}
 	if s.IsBroker() {
 		d.Brokers = brokerLinks(r, s.name)

@@ -40,15 +40,18 @@ func questionFrom(req api.Request) acl.Question {
 }
 
 // preview gives a command the warnings of the console. Its ACLs are judged together, since one may make up for another.
-func (c Config) preview(ctx context.Context, req api.Request, in protocol.AccessChange) (out protocol.AccessPreview, err error) {
+func (c Config) preview(ctx context.Context, req api.Request, in protocol.AccessChange) (warnings []string, err error) {
+	if in.SetQuota != nil && req.May(api.AlterConfigs, api.Cluster()) {
+		warnings = Entity(*in.SetQuota).warnings(req)
+	}
 	if !req.May(api.Alter, api.Cluster()) { // the change itself is denied and logged
-		return out, nil
+		return warnings, nil
 	}
 	if slices.ContainsFunc(in.RemoveUsers, func(name string) bool { return isSender(req, name) }) {
-		out = protocol.AccessPreview{Warnings: []string{ownUserWarning}, LocksOut: true}
+		warnings = append(warnings, ownUserWarning)
 	}
 	if c.ACLs == nil {
-		return out, nil
+		return warnings, nil
 	}
 	policy, before := c.ACLs.InForce()
 	after := before
@@ -56,7 +59,7 @@ func (c Config) preview(ctx context.Context, req api.Request, in protocol.Access
 	for i, a := range slices.Concat(in.AddACLs, in.RemoveACLs) {
 		rule, err := ACL(a).rule()
 		if err != nil || ctx.Err() != nil {
-			return out, cmp.Or(err, ctx.Err())
+			return nil, cmp.Or(err, ctx.Err())
 		}
 		e := edit{rule, i < len(in.AddACLs)}
 		if next, changed := e.applyTo(after); changed {
@@ -66,11 +69,9 @@ func (c Config) preview(ctx context.Context, req api.Request, in protocol.Access
 	}
 	for _, e := range edits {
 		change := e.compare(policy, before, after, questionFrom(req))
-		out.Warnings = append(out.Warnings, change.Warnings...)
-		out.LocksOut = out.LocksOut || change.LocksOut
+		warnings = append(warnings, change.Warnings...)
 	}
-	out.Warnings = api.Distinct(out.Warnings)
-	return out, nil
+	return api.Distinct(warnings), nil
 }
 
 // judge returns the warnings of a single edit.

@@ -17,14 +17,11 @@ import (
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/quota"
 	"gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
-// Entity is whom quotas are for: a user, a client id, both, or an address. A name may be quota.Default.
-type Entity struct {
-	User   string `json:"user,omitempty"`
-	Client string `json:"client_id,omitempty"`
-	IP     string `json:"ip,omitempty"`
-}
+// Entity is whom quotas are for.
+type Entity protocol.QuotaEntity
 
 func (e Entity) String() string { return quota.Entity(e).String() }
 
@@ -127,9 +124,8 @@ func ChangeQuotas(ctx context.Context, c relay.Caller, e Entity, values map[stri
 		change.Effects = append(change.Effects, quotaEffect(e, key, current, values[key]))
 	}
 	sets := slices.ContainsFunc(slices.Collect(maps.Values(values)), func(v *float64) bool { return v != nil })
-	if sets && e.covers(c.Request()) {
-		change.Warnings = append(change.Warnings, "This can lock you out: unless a more specific quota applies, "+
-			"it limits you too, and the console refuses all your requests while it is used up.")
+	if sets {
+		change.Warnings = append(change.Warnings, e.warnings(c.Request())...)
 	}
 	return change, nil
 }
@@ -143,9 +139,6 @@ func checkQuotas(e Entity, values map[string]*float64) error {
 		kind, known := quota.KindOf(key)
 		if !known {
 			return kafkaerr.New(kerr.InvalidRequest, "%.100q is not a quota; use one of %v", key, QuotaKeys())
-		}
-		if err := admin.CheckNotPrincipal(e.User); values[key] != nil && err != nil {
-			return err
 		}
 		if values[key] != nil && quota.Entity(e).CheckKind(kind) != nil {
 			return kafkaerr.New(kerr.InvalidRequest, "%s cannot be set for %.300s; %s is for IP addresses, and the "+
@@ -168,10 +161,17 @@ func quotaEffect(e Entity, key string, current map[string]float64, value *float6
 	return text + "."
 }
 
-// covers reports whether the quotas of e can apply to the sender of a request.
-func (e Entity) covers(req api.Request) bool {
+// warnings are for the sender of a request that sets quotas of e.
+func (e Entity) warnings(req api.Request) (warnings []string) {
 	fits := func(part, name string) bool { return part == "" || part == quota.Default || part == name }
-	return e.IP == "" && fits(e.User, req.Principal.Name) && fits(e.Client, req.ClientID)
+	if e.IP == "" && fits(e.User, req.Principal.Name) && fits(e.Client, req.ClientID) {
+		warnings = append(warnings, "This can lock you out: unless a more specific quota applies, "+
+			"it limits you too, and the console refuses all your requests while it is used up.")
+	}
+	if err := admin.CheckNotPrincipal(e.User); err != nil {
+		warnings = append(warnings, fmt.Sprintf("This may limit nobody: %v.", err))
+	}
+	return warnings
 }
 
 func alterQuotas(ctx context.Context, c relay.Caller, e Entity, values map[string]*float64, validateOnly bool) error {

@@ -100,7 +100,10 @@ func checkUserName(name string) error {
 	if name == "" || len(name) > maxUserName {
 		return kafkaerr.New(kerr.InvalidRequest, "the name %.100q must have from 1 to %d bytes", name, maxUserName)
 	}
-	return admin.CheckUserName(name)
+	if err := admin.CheckUserName(name); err != nil {
+		return err
+	}
+	return admin.CheckUserManageable(name)
 }
 
 // CheckPassword returns an error for a password that cannot be set. The error does not repeat it.

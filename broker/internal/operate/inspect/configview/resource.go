@@ -174,3 +174,15 @@ func (r Resource) Lookup(all Settings, key string) Setting {
 	}
 	return s
 }
+
+// Warning says why a key has no effect, or is empty. Only brokers accept such keys.
+func (r Resource) Warning(key string) string {
+	why := config.WithoutEffect(key)
+	if why == "" || !r.IsBroker() {
+		return ""
+	}
+	if admin.IsTopicKey(key) {
+		why = "it is a setting of topics"
+	}
+	return key + " has no effect: " + why
+}

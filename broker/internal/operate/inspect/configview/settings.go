@@ -80,6 +80,8 @@ type Settings struct {
 	Broker int32     `json:"broker"`
 	// Problem says why the stored configuration is not in effect.
 	Problem string `json:"problem,omitempty"`
+	// Warnings are about the keys of a change.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // NewSettings sorts the items, and removes the values of those that are sensitive.

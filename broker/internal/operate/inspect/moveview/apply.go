@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
@@ -24,6 +25,7 @@ type Plan struct {
 	Throttle int64               `json:"throttle,omitempty"` // bytes per second
 
 	cancel    bool
+	throttle  automove.ConsoleThrottle
 	throttled []placement.Move
 }
 
@@ -75,22 +77,23 @@ func (p Plan) Apply(ctx context.Context, c relay.Caller) error {
 	if p.cancel {
 		return p.cancelMoves(ctx, c)
 	}
-	if err := admin.Throttle(ctx, adminrelay.Cluster(c), p.Throttle, p.throttled, c.Cluster().IDs()); err != nil {
+	if len(p.throttled) == 0 {
+		return p.startMoves(ctx, c)
+	}
+	return p.throttle.RemoveAfter(ctx, c, func(ctx context.Context) error { return p.startMoves(ctx, c) })
+}
+
+func (p Plan) startMoves(ctx context.Context, c relay.Caller) error {
+	if err := admin.Throttle(ctx, adminrelay.Cluster(c), p.Throttle, p.throttled, p.throttle.Brokers); err != nil {
 		return kafkaerr.New(kafkaerr.Of(err), "no move was started, because setting the throttle failed: %v", err)
 	}
 	return p.withProgress(admin.StartMoves(ctx, adminrelay.Cluster(c), p.Assignments()))
 }
 
-// cancelMoves also removes the throttle if no move is left and the user may do that.
 func (p Plan) cancelMoves(ctx context.Context, c relay.Caller) error {
 	cancelled, err := admin.CancelMoves(ctx, adminrelay.Cluster(c), p.Assignments())
 	if err != nil {
 		return p.withProgress(cancelled, err)
-	}
-	if MayThrottle(c) {
-		if _, err := admin.Unthrottle(ctx, adminrelay.Cluster(c), c.Cluster().IDs()); err != nil {
-			return kafkaerr.New(kafkaerr.Of(err), "the moves have ended, but removing their throttle failed: %v", err)
-		}
 	}
 	if finished := len(p.Moves) - cancelled; finished > 0 {
 		return kafkaerr.New(kerr.NoReassignmentInProgress, "%s had just finished, so only %d could be cancelled",
@@ -98,9 +101,6 @@ func (p Plan) cancelMoves(ctx context.Context, c relay.Caller) error {
 	}
 	return nil
 }
-
-// MayThrottle reports whether the user may set and remove the rates of the brokers.
-func MayThrottle(c relay.Caller) bool { return c.Request().May(api.AlterConfigs, api.Cluster()) }
 
 func (p Plan) withProgress(accepted int, err error) error {
 	if err == nil || accepted == 0 {

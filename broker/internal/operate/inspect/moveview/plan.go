@@ -2,10 +2,13 @@ package moveview
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
@@ -62,7 +65,8 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 				"%v is already moving; wait for that move, cancel it, or leave the partition out", m.ID)
 		}
 	}
-	moves, err := t.moves(c, partitions)
+	brokers := t.candidates(c)
+	moves, err := t.moves(brokers, partitions)
 	if err != nil {
 		return Plan{}, kafkaerr.New(kerr.InvalidReplicaAssignment, "%v; start more brokers, or ask for fewer replicas", err)
 	}
@@ -70,8 +74,11 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := newPlan(ctx, c, moves)
+	if err := admin.CheckRacks(brokers); err != nil && len(t.Replicas) == 0 {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The replicas may share a rack: %v.", err))
+	}
 	if t.Throttle != "" {
-		err = plan.addThrottle(c.Request(), t.Throttle, running)
+		err = plan.addThrottle(c, t.Throttle, running)
 	}
 	return plan, err
 }
@@ -98,13 +105,17 @@ func (t Target) check() error {
 
 const maxBrokers = 100
 
-func (t Target) moves(c relay.Caller, partitions []placement.Partition) (moves []placement.Move, err error) {
-	var brokers []placement.Broker
+// candidates returns the brokers that may get replicas.
+func (t Target) candidates(c relay.Caller) (brokers []placement.Broker) {
 	for _, b := range c.Cluster().Brokers {
 		if !slices.Contains(t.AwayFrom, b.ID) {
 			brokers = append(brokers, placement.Broker{ID: b.ID, Rack: b.Node.Rack})
 		}
 	}
+	return brokers
+}
+
+func (t Target) moves(brokers []placement.Broker, partitions []placement.Partition) (moves []placement.Move, err error) {
 	switch {
 	case t.Factor != nil:
 		return placement.Resize(brokers, partitions, int(*t.Factor), func(string) bool { return true })
@@ -130,7 +141,7 @@ func newPlan(ctx context.Context, c relay.Caller, moves []placement.Move) Plan {
 }
 
 // addThrottle includes the running moves of the plan's topics, because a throttle replaces the lists of a topic.
-func (p *Plan) addThrottle(user api.Request, rate string, running []placement.Move) (err error) {
+func (p *Plan) addThrottle(c relay.Caller, rate string, running []placement.Move) (err error) {
 	if p.Throttle, err = admin.ParseRate(rate); err != nil {
 		return invalid("throttle=%.40q: %v", rate, err)
 	}
@@ -138,14 +149,10 @@ func (p *Plan) addThrottle(user api.Request, rate string, running []placement.Mo
 	for _, m := range p.Moves {
 		topics[m.Topic] = true
 	}
-	for topic := range topics {
-		if err := user.Check(api.AlterConfigs, api.Topic(topic)); err != nil {
-			return err
-		}
-	}
 	running = slices.DeleteFunc(running, func(m placement.Move) bool { return !topics[m.Topic] })
 	p.throttled = append(running, p.Assignments()...)
-	p.Warnings = append(p.Warnings, "The throttle stays after the moves, and then slows replicas that have to catch up. "+
-		"Remove it on the page of the moves, or with gregor cluster wait.")
-	return user.Check(api.AlterConfigs, api.Cluster())
+	p.throttle = automove.ConsoleThrottle{
+		Topics: slices.Sorted(maps.Keys(topics)), Brokers: c.Cluster().IDs(), Rate: p.Throttle,
+	}
+	return p.throttle.Authorize(c.Request())
 }

@@ -35,6 +35,10 @@ type Config struct {
 func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, askLeader, c.pinnedPartitions)
 	relay.Answer(r, askCoordinator, c.coordinated)
+	relay.AnswerWaiting(r, protocol.ConfirmHanging,
+		func(ctx context.Context, req api.Request, open []protocol.OpenTxn) ([]protocol.OpenTxn, error) {
+			return newSearch(r.Caller(req)).confirmHanging(ctx, open)
+		})
 	relay.AnswerWaiting(r, protocol.ExplainTxn, func(ctx context.Context, req api.Request, q Query) (Report, error) {
 		if q.Name == "" {
 			return Holding(ctx, r.Caller(req), Scope{})

@@ -6,8 +6,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/txn"
+	"gregor/internal/placement"
 	"gregor/internal/protocol"
 )
 
@@ -159,6 +163,46 @@ func (s *search) holding(ctx context.Context, scope Scope) ([]Transaction, error
 	}
 	slices.SortStableFunc(held, byUrgency)
 	return held, nil
+}
+
+// confirmHanging judges transactions that a command has found, which need not be the first of their partitions.
+func (s *search) confirmHanging(ctx context.Context, open []protocol.OpenTxn) (hanging []protocol.OpenTxn, err error) {
+	var scope Scope
+	var query coordinatorQuery
+	for _, t := range open {
+		scope.Topics = append(scope.Topics, t.Topic)
+		query.Producers = append(query.Producers, t.ProducerID)
+	}
+	pins, err := s.pins(ctx, scope)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.coordinators(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	for _, silent := range s.silent {
+		if !silent.Unsupported { // the command has asked Apache Kafka itself
+			return nil, silent
+		}
+	}
+	if len(s.silent) == 0 && !s.complete(all) {
+		return nil, kafkaerr.New(kerr.CoordinatorLoadInProgress, "a transaction coordinator is not ready; try again")
+	}
+	losses := make(map[TopicPartition]string)
+	for _, p := range pins {
+		losses[nameOf(p.Partition)] = p.Loss
+	}
+	suspects := make([]pin, len(open))
+	for i, t := range open {
+		at := Partition{Topic: t.Topic, Partition: t.Partition}
+		suspects[i] = pin{Partition: at, Producer: txn.Producer{ID: t.ProducerID}, Loss: losses[nameOf(at)]}
+	}
+	_, unclaimed := join(suspects, all.found)
+	for _, p := range unclaimed {
+		hanging = append(hanging, protocol.OpenTxn{ID: placement.ID(nameOf(p.Partition)), ProducerID: p.Producer.ID})
+	}
+	return hanging, nil
 }
 
 // join gives each pin to the transaction that has its producer and its partition. It returns the others separately,

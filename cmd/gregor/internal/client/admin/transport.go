@@ -55,3 +55,20 @@ func (s *Session) Select(ctx context.Context, selection changes.Selection) ([]ch
 	}
 	return partitions, err
 }
+
+// NameFlags rewords the fix in the error of a plan with the flags of the commands.
+func NameFlags(err error) error {
+	invalid, ok := errors.AsType[changes.RequestError](err)
+	if !ok {
+		return err
+	}
+	invalid.Fix = cmp.Or(fixesWithFlags[invalid.Fix], invalid.Fix)
+	return invalid
+}
+
+var fixesWithFlags = map[changes.Fix]changes.Fix{
+	changes.FixBeyondEnd: "choose partitions with -p, or delete everything with --before end",
+	changes.FixFuture:    "to delete everything, use --before end",
+	changes.FixNotShare:  "omit --share, or use another name",
+	changes.FixNoOffsets: "set some with --topic and --to",
+}

@@ -24,6 +24,11 @@ import (
 // ErrNotGregor means that no broker that was reached takes questions.
 var ErrNotGregor = errors.New("the cluster runs Apache Kafka or an older gregor, which cannot answer this")
 
+// IsUnknown reports whether an error means that the broker does not know the question, or knows none at all.
+func IsUnknown(err error) bool {
+	return errors.Is(err, ErrNotGregor) || errors.Is(err, kerr.UnsupportedVersion)
+}
+
 // Run is like s.Run, and connects with a client that can ask questions.
 func Run(s *admin.Session, run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {

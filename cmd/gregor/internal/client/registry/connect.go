@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -78,7 +77,7 @@ func (o *Options) Connect(ctx context.Context, cluster *connect.Options) (*Conne
 	session := &admin.Session{Client: client}
 	ask := func(ctx context.Context, in registryapi.Request) (out registryapi.Response, err error) {
 		_, err = question.Ask(ctx, session, registryapi.Question, in, &out)
-		if errors.Is(err, question.ErrNotGregor) || errors.Is(err, kerr.UnsupportedVersion) {
+		if question.IsUnknown(err) {
 			return out, fmt.Errorf("%s runs Apache Kafka or an older gregor, which has no schema registry; "+
 				"name one with --registry URL", target)
 		}

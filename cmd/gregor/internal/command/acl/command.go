@@ -42,7 +42,7 @@ denies overrides every ACL that allows.`,
 	}
 	var sel selection
 	sel.addFlags(c, "deny the operations instead of allowing them")
-	s.Destructive(c)
+	s.AddDryRunFlag(c)
 	var rules []rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
 		rules, err = sel.rules()
@@ -50,16 +50,11 @@ denies overrides every ACL that allows.`,
 	}
 	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		warnOfHostNames(s, rules)
-		count := terminal.Count(len(rules), "ACL")
-		preview := question.PreviewAccess(ctx, s, protocol.AccessChange{AddACLs: named(rules)})
-		change := admin.Change{
-			Plan: rules, Show: table(rules), Warnings: preview.Warnings, Done: "Added " + count + ".",
-			Apply: func(ctx context.Context) error { return create(ctx, s, rules) },
-		}
-		if preview.LocksOut {
-			change.Question = "Add " + count + "?"
-		}
-		return s.Execute(ctx, change)
+		return s.Execute(ctx, admin.Change{
+			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
+			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{AddACLs: named(rules)}),
+			Apply:    func(ctx context.Context) error { return create(ctx, s, rules) },
+		})
 	})
 	return c
 }
@@ -143,7 +138,7 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 		count := terminal.Count(len(rules), "ACL")
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Warnings: question.PreviewAccess(ctx, s, protocol.AccessChange{RemoveACLs: named(rules)}).Warnings,
+			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{RemoveACLs: named(rules)}),
 			Apply:    func(ctx context.Context) error { return remove(ctx, s, rules) },
 		})
 	})

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,20 +65,14 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 			terminal.Count(len(running), "move"))
 	}
 	m.usage = m.cluster.Usage(ctx, m.Session, nil)
-	disks := m.usage.Disks
-	var rackless []int32
 	for _, b := range m.cluster.Brokers {
-		switch {
-		case b.State != topology.Up || slices.Contains(excluded, b.ID):
-		case b.Rack == nil || *b.Rack == "":
-			m.brokers, rackless = append(m.brokers, placement.Broker{ID: b.ID, Disk: disks[b.ID]}), append(rackless, b.ID)
-		default:
-			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: *b.Rack, Disk: disks[b.ID]})
+		if b.State == topology.Up && !slices.Contains(excluded, b.ID) {
+			rack := *cmp.Or(b.Rack, new(""))
+			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: rack, Disk: m.usage.Disks[b.ID]})
 		}
 	}
-	if len(rackless) > 0 && len(rackless) < len(m.brokers) {
-		return fmt.Errorf("some brokers have a rack, but broker %d has none; set broker.rack on all brokers or on none",
-			rackless[0])
+	if err := changes.CheckRacks(m.brokers); err != nil {
+		return err
 	}
 	for _, p := range m.cluster.Partitions {
 		p.Bytes = m.usage.Sizes.Largest(p.ID, p.Replicas)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,7 +83,7 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 			return update, fmt.Errorf("%v has no setting %q%s", r, key, suggestion)
 		case !r.isBroker():
 			hint = cmp.Or(hint, suggestion)
-		case !known && isTopicSetting(key, values[key]):
+		case !known && changes.IsTopicKey(key):
 			return update, fmt.Errorf("%s is a setting of topics and has no effect on brokers; add --topic TOPIC", key)
 		case suggestion != "" && !config.IsOfListener(key): // Kafka would store the typo without complaint
 			return update, fmt.Errorf("there is no setting %q%s", key, suggestion)
@@ -105,11 +104,6 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		s.Warnf("%s", warning)
 	}
 	return update, nil
-}
-
-func isTopicSetting(key string, value *string) bool {
-	err := config.ValidateTopic(map[string]string{key: *cmp.Or(value, new(""))})
-	return err == nil || !strings.HasPrefix(err.Error(), "Unknown topic config name") // Kafka's own words
 }
 
 func (u *Update) add(key string, old, value *string, maybeSecret bool) {

@@ -75,7 +75,7 @@ func (o *reset) run(ctx context.Context, args []string) error {
 	}
 	plan, err := changes.PlanReset(ctx, o.Transport(), g, o.Reset, partitions)
 	if err != nil {
-		return err
+		return admin.NameFlags(err)
 	}
 	var moves []move
 	for _, m := range plan.Moves {

@@ -16,9 +16,11 @@ import (
 
 	"gregor/broker/quota"
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/protocol"
 )
 
 // difference is the change of one quota. Old or New is nil where there is no quota.
@@ -58,7 +60,7 @@ func setCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 	})
 	selected := addSelection(c)
-	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
 		values, err := parseValues(args)
 		if err != nil {
 			return err
@@ -154,9 +156,9 @@ func (s *selection) current(ctx context.Context, session *admin.Session) (kadm.C
 	return entity, values, err
 }
 
-// execute has the broker validate a plan, and carries it out. question and done have a verb for the number of quotas.
+// execute has the broker validate a plan, and carries it out. prompt and done have a verb for the number of quotas.
 func execute(
-	ctx context.Context, s *admin.Session, entity kadm.ClientQuotaEntity, plan []difference, question, done string,
+	ctx context.Context, s *admin.Session, entity kadm.ClientQuotaEntity, plan []difference, prompt, done string,
 ) error {
 	if len(plan) == 0 {
 		return s.Execute(ctx, admin.NothingToChange())
@@ -169,6 +171,13 @@ func execute(
 	if err := failure(s.Admin.ValidateAlterClientQuotas(ctx, request)); err != nil {
 		return err
 	}
+	var warnings []string
+	if plan[0].New != nil { // a plan only sets, or only removes
+		names := ownerOf(entity).cells()
+		warnings = question.AccessWarnings(ctx, s, protocol.AccessChange{
+			SetQuota: &protocol.QuotaEntity{User: names[0], Client: names[1], IP: names[2]},
+		})
+	}
 	count := terminal.Count(len(plan), "quota")
 	return s.Execute(ctx, admin.Change{
 		Plan: plan,
@@ -179,7 +188,8 @@ func execute(
 				p.Row(names[0], names[1], names[2], d.Key, number(d.Old), number(d.New))
 			}
 		},
-		Question: fmt.Sprintf(question, count),
+		Warnings: warnings,
+		Question: fmt.Sprintf(prompt, count),
 		Apply:    func(ctx context.Context) error { return failure(s.Admin.AlterClientQuotas(ctx, request)) },
 		Done:     fmt.Sprintf(done, count),
 	})

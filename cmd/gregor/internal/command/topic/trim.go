@@ -54,7 +54,7 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 	}
 	plan, err := o.plan(ctx, args[0], "")
 	if err != nil {
-		return err
+		return admin.NameFlags(err)
 	}
 	change := admin.NothingToChange()
 	if len(plan.Cuts) > 0 {

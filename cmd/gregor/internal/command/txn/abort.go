@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 )
@@ -33,7 +34,7 @@ start offset that txn list --hanging shows.`,
 	c.Flags().Int64Var(&at.StartOffset, "start-offset", 0, "first `OFFSET` of a hanging transaction")
 	c.MarkFlagsRequiredTogether("topic", "partition", "start-offset")
 	s.Connection.CompleteTopicFlag(c)
-	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
 		switch {
 		case len(args) == 1 && at.Topic == "":
 			return abortOpen(ctx, s, args[0])

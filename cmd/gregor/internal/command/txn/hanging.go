@@ -8,9 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 	"gregor/internal/txnabort"
 )
 
@@ -31,6 +33,10 @@ type openInLog struct {
 	described kadm.DescribedProducer
 }
 
+func (t openInLog) name() protocol.OpenTxn {
+	return protocol.OpenTxn{ID: placement.ID{Topic: t.Topic, Partition: t.Partition}, ProducerID: t.ProducerID}
+}
+
 func hangingTable(transactions []openInLog) func(*terminal.Page) {
 	return func(p *terminal.Page) {
 		p.Row("TOPIC", "PARTITION", "START-OFFSET", "PRODUCER", "EPOCH", "IDLE")
@@ -41,7 +47,7 @@ func hangingTable(transactions []openInLog) func(*terminal.Page) {
 }
 
 func listHanging(ctx context.Context, s *admin.Session) error {
-	hanging, err := findHanging(ctx, s.Admin, nil)
+	hanging, err := findHanging(ctx, s, nil)
 	if err != nil {
 		return err
 	}
@@ -50,12 +56,12 @@ func listHanging(ctx context.Context, s *admin.Session) error {
 
 // findHanging searches the given partitions, or all. It asks the partitions before and after the coordinators, so
 // that a transaction which begins or ends in between is not taken for a hanging one.
-func findHanging(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSet) ([]openInLog, error) {
-	before, err := findOpen(ctx, client, partitions)
+func findHanging(ctx context.Context, s *admin.Session, partitions kadm.TopicsSet) ([]openInLog, error) {
+	before, err := findOpen(ctx, s.Admin, partitions)
 	if err != nil || len(before) == 0 {
 		return before, err
 	}
-	known, err := describeInStates(ctx, client, openStates())
+	known, err := describeInStates(ctx, s.Admin, openStates())
 	if err != nil {
 		return nil, err
 	}
@@ -63,12 +69,32 @@ func findHanging(ctx context.Context, client *kadm.Client, partitions kadm.Topic
 	for _, t := range known {
 		coordinated[t.ProducerID] = t.Topics
 	}
+	var unknown []protocol.OpenTxn
+	for _, t := range before {
+		if !coordinated[t.ProducerID].Lookup(t.Topic, t.Partition) {
+			unknown = append(unknown, t.name())
+		}
+	}
+	if unknown, err = confirmHanging(ctx, s, unknown); err != nil {
+		return nil, err
+	}
 	suspects := map[location]bool{}
 	for _, t := range before {
-		suspects[t.location] = !coordinated[t.ProducerID].Lookup(t.Topic, t.Partition)
+		suspects[t.location] = slices.Contains(unknown, t.name())
 	}
-	after, err := findOpen(ctx, client, partitions)
+	after, err := findOpen(ctx, s.Admin, partitions)
 	return slices.DeleteFunc(after, func(t openInLog) bool { return !suspects[t.location] }), err
+}
+
+// confirmHanging leaves the decision to the broker, which also makes it for the console, if the broker can.
+func confirmHanging(ctx context.Context, s *admin.Session, open []protocol.OpenTxn) (hanging []protocol.OpenTxn, err error) {
+	if len(open) == 0 {
+		return nil, nil
+	}
+	if _, err = question.Ask(ctx, s, protocol.ConfirmHanging, open, &hanging); question.IsUnknown(err) {
+		return open, nil
+	}
+	return hanging, err
 }
 
 func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSet) ([]openInLog, error) {
@@ -89,8 +115,8 @@ func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSe
 }
 
 // hangingAt refuses a transaction that a coordinator knows: after a marker in one partition, the rest could commit.
-func hangingAt(ctx context.Context, client *kadm.Client, at location) (openInLog, error) {
-	hanging, err := findHanging(ctx, client, kadm.TopicsSet{at.Topic: {at.Partition: {}}})
+func hangingAt(ctx context.Context, s *admin.Session, at location) (openInLog, error) {
+	hanging, err := findHanging(ctx, s, kadm.TopicsSet{at.Topic: {at.Partition: {}}})
 	if err != nil {
 		return openInLog{}, err
 	}
@@ -107,7 +133,7 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 	if _, err := s.Select(ctx, changes.Selection{at.Topic: {fmt.Sprint(at.Partition)}}); err != nil {
 		return err
 	}
-	shown, err := hangingAt(ctx, s.Admin, at)
+	shown, err := hangingAt(ctx, s, at)
 	if err != nil {
 		return err
 	}
@@ -117,12 +143,12 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 		Show:     hangingTable(plan),
 		Question: "Abort this hanging transaction?",
 		Apply: func(ctx context.Context) error {
-			t, err := hangingAt(ctx, s.Admin, at)
+			t, err := hangingAt(ctx, s, at)
 			if err != nil {
 				return err
 			}
 			return changes.HangingTransaction{
-				ID: placement.ID{Topic: at.Topic, Partition: at.Partition}, Leader: t.described.Leader,
+				ID: t.name().ID, Leader: t.described.Leader,
 				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: t.described.CoordinatorEpoch,
 				Hanging: txnabort.Hanging{StartOffset: at.StartOffset, LastSequence: shown.described.LastSequence},
 			}.Abort(ctx, s.Transport())

@@ -14,6 +14,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -82,7 +83,7 @@ times out.`,
 	all := c.Flags().BoolP("all", "a", false, "include transactional IDs without an open transaction")
 	hanging := c.Flags().Bool("hanging", false, "search all partitions for hanging transactions")
 	c.MarkFlagsMutuallyExclusive("all", "hanging")
-	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		if *hanging {
 			return listHanging(ctx, s)
 		}

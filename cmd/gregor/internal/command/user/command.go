@@ -109,6 +109,9 @@ standard input. If the broker has an authorizer, grant access with gregor acl ad
 		if a, err = newAccount(args[0], *wanted); err != nil {
 			return err
 		}
+		if err := changes.CheckUserManageable(a.Name); err != nil {
+			s.Warnf("%v", err)
+		}
 		if *generate {
 			secret = password.Generate()
 			a.Password = secret
@@ -250,7 +253,7 @@ do their open connections until they have to log in again.`,
 		count := terminal.Count(len(toDelete), "user")
 		return s.Execute(ctx, admin.Change{
 			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Warnings: question.PreviewAccess(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}).Warnings,
+			Warnings: question.AccessWarnings(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}),
 			Apply: func(ctx context.Context) error {
 				for _, a := range toDelete {
 					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// codedError is a message for the user with Kafka's error code, from which the console derives its HTTP status.
+type codedError struct {
+	code *kerr.Error
+	text string
+}
+
+func (e codedError) Error() string { return e.text }
+func (e codedError) Unwrap() error { return e.code }
+
+func errorf(code *kerr.Error, format string, args ...any) error {
+	return codedError{code, fmt.Sprintf(format, args...)}
+}
+
+// responseError returns the error in a response, or nil. The broker's message is made safe for a terminal.
+func responseError(code int16, message *string) error {
+	if code == 0 || message == nil || *message == "" {
+		return kerr.ErrorForCode(code)
+	}
+	k := kerr.TypedErrorForCode(code)
+	printable := strings.FieldsFunc(*message, func(r rune) bool { return !unicode.IsPrint(r) })
+	return errorf(k, "%s (%s)", strings.TrimSuffix(strings.Join(printable, " "), "."), k.Message)
+}
+
+// Fix says how to correct a request.
+type Fix string
+
+// The fixes that a front end may reword, to name its own flags or fields.
+const (
+	FixBeyondEnd Fix = "choose other partitions, or write end to delete everything"
+	FixFuture    Fix = "to delete everything, write end"
+	FixNotShare  Fix = "omit share, or use another id"
+	FixNoOffsets Fix = "choose topics and a target other than a shift"
+)
+
+// RequestError is an INVALID_REQUEST with its fix.
+type RequestError struct {
+	Cause string
+	Fix   Fix
+}
+
+func (e RequestError) Error() string { return e.Cause + "; " + string(e.Fix) }
+func (RequestError) Unwrap() error   { return kerr.InvalidRequest }
+
+func invalid(fix Fix, format string, args ...any) error {
+	return RequestError{fmt.Sprintf(format, args...), fix}
+}
