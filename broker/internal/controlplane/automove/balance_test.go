@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // balanced returns three brokers that have been balanced, with four replicas each.
@@ -20,8 +21,8 @@ func balanced(t *testing.T) *world {
 func (w *world) wantRest() {
 	w.t.Helper()
 	w.wantClean()
-	before := w.mover.Ended(Balance, true)
-	if w.work(time.Hour); w.mover.Ended(Balance, true) != before {
+	before := w.mover.Ended(protocol.Balance, true)
+	if w.work(time.Hour); w.mover.Ended(protocol.Balance, true) != before {
 		w.t.Fatalf("more moves:\n%s", &w.log)
 	}
 }
@@ -61,7 +62,7 @@ func TestBalancesWhenADiskFills(t *testing.T) {
 
 func TestNoBalanceWhileABrokerIsAway(t *testing.T) {
 	w := balanced(t)
-	w.order(Order{Begin: []int32{1}})
+	w.order(protocol.MoveOrder{Begin: []int32{1}})
 	w.stop(1)
 	w.start(3)
 	w.wantRest()
@@ -78,7 +79,7 @@ func TestADrainedBrokerStaysEmpty(t *testing.T) {
 	w.start(3)
 	w.work(5 * time.Minute)
 	w.wantReplicas(4, 4, 0, 4)
-	w.order(Order{End: []int32{2}})
+	w.order(protocol.MoveOrder{End: []int32{2}})
 	w.work(5 * time.Minute)
 	w.wantReplicas(3, 3, 3, 3)
 }

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 const gib = 1 << 30
@@ -147,7 +148,7 @@ func (w *world) isLive(id int32) bool {
 	return slices.ContainsFunc(w.brokers, func(b Broker) bool { return b.ID == id })
 }
 
-func (w *world) order(o Order) { check(w.t, w.run.apply(w.t.Context(), o, slog.Attr{})) }
+func (w *world) order(o protocol.MoveOrder) { check(w.t, w.run.apply(w.t.Context(), o, slog.Attr{})) }
 
 // reassign is the request of an operator.
 func (w *world) reassign(n int, target ...int32) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -126,7 +127,7 @@ func (r *run) takeBack(ctx context.Context, v *view) {
 }
 
 func (r *run) whyTakeBack(v *view, m *move, p *Partition) string {
-	if m.Kind == Replace && len(without(m.From, p.ISR...)) == 0 {
+	if m.Kind == protocol.Replace && len(without(m.From, p.ISR...)) == 0 {
 		return fmt.Sprintf("broker %s is back in sync", join(p.Removing, " and broker "))
 	}
 	for _, id := range without(p.Adding, p.ISR...) {

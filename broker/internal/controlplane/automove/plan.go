@@ -11,12 +11,13 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // plan has the moves that have not started. It is made once and not for each batch, so that a balance ends even while
 // the sizes keep changing. It is not stored: the next controller makes its own.
 type plan struct {
-	kind  Kind
+	kind  protocol.MoveKind
 	queue []move
 	// gone and targets are the brokers that it was made for. It is dropped when they change.
 	gone, targets []int32
@@ -35,9 +36,9 @@ func (r *run) updatePlan(ctx context.Context, v *view) {
 	gone := where(r.state.Gone, func(id int32) bool {
 		return v.replicas[id] > 0 && v.lasted(r.absent, id, r.settings.gracePeriod())
 	})
-	kind := Balance
+	kind := protocol.Balance
 	if len(gone) > 0 {
-		kind = Replace
+		kind = protocol.Replace
 	}
 	if kind != r.plan.kind || !slices.Equal(gone, r.plan.gone) || !slices.Equal(r.targets(v), r.plan.targets) {
 		r.plan = plan{kind: kind, gone: gone, targets: r.targets(v)}
@@ -50,7 +51,7 @@ func (r *run) updatePlan(ctx context.Context, v *view) {
 	if len(r.plan.queue) > 0 || v.now.Before(r.plan.next) {
 		return
 	}
-	if kind == Replace {
+	if kind == protocol.Replace {
 		r.planReplacement(ctx, v)
 	} else if len(r.state.Moves) == 0 {
 		r.planBalance(ctx, v)
@@ -70,15 +71,15 @@ func (r *run) targets(v *view) (ids []int32) {
 // hold reports whether no move may start now, and why if that is worth showing.
 func (r *run) hold(v *view) (held bool, why string) {
 	quiet := r.settings.gracePeriod()
-	if r.plan.kind == Balance {
+	if r.plan.kind == protocol.Balance {
 		quiet = r.settings.interval
 	}
 	switch {
-	case r.state.Paused, r.plan.kind == Balance && !r.settings.balance:
+	case r.state.Paused, r.plan.kind == protocol.Balance && !r.settings.balance:
 		return true, ""
 	case v.now.Sub(r.operatorAt) < quiet:
 		return true, "an operator's reassignment is in progress or has just ended"
-	case r.plan.kind == Balance:
+	case r.plan.kind == protocol.Balance:
 		if r.mixesRacks() {
 			return true, "only some brokers have a rack; set broker.rack on all or on none"
 		}
@@ -148,10 +149,10 @@ func (v *view) partitionsForPlan(movable func(*Partition) bool) []placement.Part
 // mayMove reports whether a move of p could finish: it has a leader to copy from, and the replicas on running brokers
 // are in sync. A move in progress may be redirected only if it is an automatic one.
 func (r *run) mayMove(v *view, p *Partition) bool {
-	if !v.live[p.Leader].Fit && (r.plan.kind == Balance || !v.isLive(p.Leader)) || p.OldFormat {
+	if !v.live[p.Leader].Fit && (r.plan.kind == protocol.Balance || !v.isLive(p.Leader)) || p.OldFormat {
 		return false
 	}
-	if p.moving() && (r.plan.kind == Balance || r.ownMove(p) == nil) {
+	if p.moving() && (r.plan.kind == protocol.Balance || r.ownMove(p) == nil) {
 		return false
 	}
 	return !slices.ContainsFunc(p.Replicas, func(id int32) bool {
@@ -186,7 +187,7 @@ func (r *run) planReplacement(ctx context.Context, v *view) {
 	})
 	for _, m := range moves {
 		reason := fmt.Sprintf("broker %s is gone", join(without(m.From, m.To...), " and broker "))
-		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: Replace, Reason: reason})
+		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: protocol.Replace, Reason: reason})
 	}
 	r.plan.next = v.now.Add(r.settings.gracePeriod())
 	var causes []string
@@ -223,7 +224,7 @@ func (r *run) planBalance(ctx context.Context, v *view) {
 		return
 	}
 	for _, m := range placement.Balance(brokers, v.partitionsForPlan(func(p *Partition) bool { return r.mayMove(v, p) })) {
-		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: Balance, Reason: reason})
+		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: protocol.Balance, Reason: reason})
 	}
 	r.plan.incomplete = false
 	r.noteIfBalanced(v)
@@ -231,7 +232,7 @@ func (r *run) planBalance(ctx context.Context, v *view) {
 
 // noteIfBalanced records that the brokers have their share, once all moves of a balance have started.
 func (r *run) noteIfBalanced(v *view) {
-	if r.plan.kind == Balance && len(r.plan.queue) == 0 && !r.plan.incomplete {
+	if r.plan.kind == protocol.Balance && len(r.plan.queue) == 0 && !r.plan.incomplete {
 		r.state.Balanced = with(r.state.Balanced, r.targets(v)...)
 	}
 }

@@ -16,25 +16,27 @@ import (
 
 // Any broker passes the first two on to the controller, as the last two.
 const (
-	askControllerStatus = relay.Question[struct{}, Status]("moves.controller.status")
-	askControllerOrder  = relay.Question[Order, struct{}]("moves.controller.order")
+	askControllerStatus = relay.Question[struct{}, protocol.AutomaticMoves]("moves.controller.status")
+	askControllerOrder  = relay.Question[protocol.MoveOrder, struct{}]("moves.controller.order")
 )
 
 // Register answers the questions of the commands and the console. A single broker has a nil Mover.
 func (m *Mover) Register(r *relay.Registry) {
-	relay.AnswerWaiting(r, protocol.DescribeMoves, func(ctx context.Context, req api.Request, in struct{}) (Status, error) {
-		return askController(ctx, r.Caller(req), askControllerStatus, in)
-	})
-	relay.AnswerWaiting(r, protocol.OrderMoves, func(ctx context.Context, req api.Request, in Order) (struct{}, error) {
-		return askController(ctx, r.Caller(req), askControllerOrder, in)
-	})
+	relay.AnswerWaiting(r, protocol.DescribeMoves,
+		func(ctx context.Context, req api.Request, in struct{}) (protocol.AutomaticMoves, error) {
+			return askController(ctx, r.Caller(req), askControllerStatus, in)
+		})
+	relay.AnswerWaiting(r, protocol.OrderMoves,
+		func(ctx context.Context, req api.Request, in protocol.MoveOrder) (struct{}, error) {
+			return askController(ctx, r.Caller(req), askControllerOrder, in)
+		})
 	relay.AnswerWaiting(r, askControllerStatus, m.answerStatus)
 	relay.AnswerWaiting(r, askControllerOrder, m.answerOrder)
 	relay.AnswerWaiting(r, askRemoveLater, m.answerRemoveLater)
 }
 
 // ReadStatus asks the controller for the status, with the rights of the caller.
-func ReadStatus(ctx context.Context, c relay.Caller) (Status, error) {
+func ReadStatus(ctx context.Context, c relay.Caller) (protocol.AutomaticMoves, error) {
 	return askController(ctx, c, askControllerStatus, struct{}{})
 }
 
@@ -54,26 +56,27 @@ func errSingleBroker() error {
 	return kafkaerr.New(kerr.InvalidRequest, "this is a single broker, and only a cluster moves replicas")
 }
 
-func (m *Mover) answerStatus(ctx context.Context, req api.Request, _ struct{}) (Status, error) {
+func (m *Mover) answerStatus(ctx context.Context, req api.Request, _ struct{}) (protocol.AutomaticMoves, error) {
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
-		return Status{}, err
+		return protocol.AutomaticMoves{}, err
 	}
 	if m == nil {
-		return Status{}, errSingleBroker()
+		return protocol.AutomaticMoves{}, errSingleBroker()
 	}
 	if s, ok := m.Status(); ok {
 		return s, nil
 	}
-	if err := m.order(ctx, Order{}, req.Sender()); err != nil { // a new controller has not made its first step yet
-		return Status{}, err
+	// A new controller has not made its first step yet.
+	if err := m.order(ctx, protocol.MoveOrder{}, req.Sender()); err != nil {
+		return protocol.AutomaticMoves{}, err
 	}
 	if s, ok := m.Status(); ok {
 		return s, nil
 	}
-	return Status{}, errNoController()
+	return protocol.AutomaticMoves{}, errNoController()
 }
 
-func (m *Mover) answerOrder(ctx context.Context, req api.Request, o Order) (none struct{}, err error) {
+func (m *Mover) answerOrder(ctx context.Context, req api.Request, o protocol.MoveOrder) (none struct{}, err error) {
 	if err := req.Check(api.Alter, api.Cluster()); err != nil {
 		return none, err
 	}
@@ -84,7 +87,7 @@ func (m *Mover) answerOrder(ctx context.Context, req api.Request, o Order) (none
 }
 
 // order carries out an order between two steps, so that no move starts against it once it has returned.
-func (m *Mover) order(ctx context.Context, o Order, by slog.Attr) error {
+func (m *Mover) order(ctx context.Context, o protocol.MoveOrder, by slog.Attr) error {
 	return m.betweenSteps(ctx, func(ctx context.Context, r *run) error { return r.apply(ctx, o, by) })
 }
 
@@ -117,7 +120,7 @@ func (m *Mover) betweenSteps(ctx context.Context, change func(context.Context, *
 	}
 }
 
-func (r *run) apply(ctx context.Context, o Order, by slog.Attr) error {
+func (r *run) apply(ctx context.Context, o protocol.MoveOrder, by slog.Attr) error {
 	if err := r.load(ctx); err != nil {
 		return err
 	}

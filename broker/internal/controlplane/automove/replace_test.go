@@ -9,6 +9,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // lose returns five brokers, of which number 2 has just been found gone. Its partitions are moving.
@@ -43,7 +44,7 @@ func TestReplacesAfterThirtyMinutesInBatches(t *testing.T) {
 	w.wantClean()
 	w.wantContains(&w.log, `reason="broker 2 is gone" result=finished`)
 	w.wantContains(w.mover.Problems(), "run gregor cluster remove 2")
-	if n := w.mover.Ended(Replace, true); n != 6 {
+	if n := w.mover.Ended(protocol.Replace, true); n != 6 {
 		t.Errorf("%d moves counted", n)
 	}
 	w.members = without(w.members, 2)
@@ -112,17 +113,17 @@ func TestMaintenanceAndPauseHoldAReplacement(t *testing.T) {
 	w := newWorld(t, 4)
 	w.add(1, 0, 1, 2)
 	w.stop(2)
-	w.order(Order{Begin: []int32{2}})
+	w.order(protocol.MoveOrder{Begin: []int32{2}})
 	w.elect()
 	w.pass(time.Hour)
 	w.wantContains(w.mover.Problems(), "broker 2 is in maintenance")
-	w.order(Order{End: []int32{2}})
+	w.order(protocol.MoveOrder{End: []int32{2}})
 	w.pass(29 * time.Minute)
-	w.order(Order{Paused: new(true)})
+	w.order(protocol.MoveOrder{Paused: new(true)})
 	w.pass(time.Hour)
 	w.wantMoving(0)
 	w.wantContains(w.mover.Problems(), "gregor cluster resume")
-	w.order(Order{Paused: new(false)})
+	w.order(protocol.MoveOrder{Paused: new(false)})
 	w.pass(10 * time.Second)
 	w.wantMoving(1)
 }
@@ -133,7 +134,7 @@ func TestABrokerInMaintenanceKeepsItsRackAndHoldsNothingUp(t *testing.T) {
 		w.brokers[i].Rack = rack
 	}
 	w.add(2, 0, 1, 2)
-	w.order(Order{Begin: []int32{1}})
+	w.order(protocol.MoveOrder{Begin: []int32{1}})
 	w.pass(0)
 	w.stop(1)
 	w.stop(2)
@@ -250,7 +251,7 @@ func TestStoredState(t *testing.T) {
 		`"follower.replication.throttled.replicas":["0:3"],"leader.replication.throttled.replicas":["0:0","0:1","0:2"]}}],` +
 		`"rates":{"follower.replication.throttled.rate":"52428800","leader.replication.throttled.rate":"52428800"}}`
 	w := lose(t, 1)
-	w.order(Order{Paused: new(true), Begin: []int32{0}})
+	w.order(protocol.MoveOrder{Paused: new(true), Begin: []int32{0}})
 	if data, _, err := w.tree.Get(t.Context(), "/gregor/automatic-moves"); string(data) != stored {
 		t.Errorf("got %s, %v", data, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // Path is the node that holds the state. Apache Kafka and gregor up to 739ad72 ignore it.
@@ -37,8 +38,8 @@ type state struct {
 // move is an automatic move that has started, or is about to.
 type move struct {
 	placement.Move
-	Kind   Kind   `json:"kind"`
-	Reason string `json:"reason"`
+	Kind   protocol.MoveKind `json:"kind"`
+	Reason string            `json:"reason"`
 	// Earlier is the target that To replaces, if the move was redirected.
 	Earlier []int32 `json:"earlier,omitempty"`
 	// Throttled has the entries that were added to the topic's lists of throttled replicas, by key.

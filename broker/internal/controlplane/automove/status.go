@@ -9,13 +9,14 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 // report is what one step has published.
 type report struct {
 	controller Controller
 	at         time.Time
-	status     Status
+	status     protocol.AutomaticMoves
 	problems   []problem.Problem
 }
 
@@ -31,7 +32,7 @@ func (m *Mover) current() *report {
 }
 
 // Status returns the status if this broker is the active controller. It does not wait.
-func (m *Mover) Status() (s Status, ok bool) {
+func (m *Mover) Status() (s protocol.AutomaticMoves, ok bool) {
 	r := m.current()
 	if r == nil {
 		return s, false
@@ -53,11 +54,13 @@ func (m *Mover) Problems() []problem.Problem {
 }
 
 // Ended returns how many moves of a kind have finished, or have ended otherwise, while this broker was the controller.
-func (m *Mover) Ended(kind Kind, finished bool) int64 { return m.counter(kind, finished).Load() }
+func (m *Mover) Ended(kind protocol.MoveKind, finished bool) int64 {
+	return m.counter(kind, finished).Load()
+}
 
-func (m *Mover) counter(kind Kind, finished bool) *atomic.Int64 {
+func (m *Mover) counter(kind protocol.MoveKind, finished bool) *atomic.Int64 {
 	byResult := &m.ended[0]
-	if kind == Balance {
+	if kind == protocol.Balance {
 		byResult = &m.ended[1]
 	}
 	if finished {
@@ -67,10 +70,10 @@ func (m *Mover) counter(kind Kind, finished bool) *atomic.Int64 {
 }
 
 func (r *run) publish(v *view) {
-	s := Status{
+	s := protocol.AutomaticMoves{
 		Paused: r.state.Paused, Balancing: r.settings.balance, Queued: len(r.plan.queue), Waiting: r.plan.waiting,
 		Maintenance: append([]int32{}, r.state.Maintenance...), Drained: append([]int32{}, r.state.Drained...),
-		Absent: []Absence{}, Moves: []MoveStatus{},
+		Absent: []protocol.Absence{}, Moves: []protocol.AutomaticMove{},
 	}
 	if after := r.settings.replaceAfter; after > 0 {
 		s.ReplaceAfterMs = new(after.Milliseconds())
@@ -80,13 +83,14 @@ func (r *run) publish(v *view) {
 				left = 0
 			}
 			if v.replicas[id] > 0 {
-				s.Absent = append(s.Absent, Absence{Broker: id, Replicas: v.replicas[id], ReplaceInMs: left.Milliseconds()})
+				s.Absent = append(s.Absent,
+					protocol.Absence{Broker: id, Replicas: v.replicas[id], ReplaceInMs: left.Milliseconds()})
 			}
 		}
 	}
 	for _, m := range r.state.Moves {
 		pr := r.progressOf(v, m.ID)
-		s.Moves = append(s.Moves, MoveStatus{
+		s.Moves = append(s.Moves, protocol.AutomaticMove{
 			Move: m.Move, Kind: m.Kind, Reason: m.Reason, Copied: pr.copied, Total: pr.total,
 		})
 	}

@@ -76,8 +76,8 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 	registry := brokertest.Part[*relay.Registry](f.Broker)
 	caller := registry.NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
 	for latest, want := range map[bool]string{false: "[second first newest]", true: "[second newest]"} {
-		q := recordview.SearchQuery{
-			Source: recordview.Source{Topic: "t", Cut: 10}, Key: []byte("a"), Limit: 9, Latest: latest,
+		q := protocol.SearchQuery{
+			Source: protocol.Source{Topic: "t", Cut: 10}, Key: []byte("a"), Limit: 9, Latest: latest,
 		}
 		var values []string
 		for step := 0; step == 0 || q.After != ""; step++ {
@@ -93,7 +93,7 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 	}
 	f.Get(topicPath + "/records").Want(429)
 
-	q := recordview.Query{Source: recordview.Source{Topic: "t", Cut: 1}, Limit: 9}
+	q := recordview.Query{Source: protocol.Source{Topic: "t", Cut: 1}, Limit: 9}
 	p, err := recordview.Read(t.Context(), caller, q)
 	f.want([]any{len(p.Records), p.Partial, p.HasNewer, err}, "[1 true true <nil>]")
 }

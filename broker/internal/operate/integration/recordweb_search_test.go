@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -85,7 +86,7 @@ func TestASearchThatStopsAtItsLimitRemembersWhatItCouldNotRead(t *testing.T) {
 	}
 	f.kafka.SetQuota(relay.ConsoleClientID, quota.Consume, 1) // which leaves each step one batch
 	caller := brokertest.Part[*relay.Registry](f.Broker).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
-	q := recordview.SearchQuery{Source: recordview.Source{Topic: "t", Cut: 10}, Limit: 9}
+	q := protocol.SearchQuery{Source: protocol.Source{Topic: "t", Cut: 10}, Limit: 9}
 	q.Filter.Fields = [][]byte{[]byte("a")}
 	for _, want := range []string{"covered 33%", "covered 66%", "have been searched"} {
 		found, err := recordview.Search(t.Context(), caller, q)

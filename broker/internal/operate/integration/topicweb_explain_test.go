@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/protocol"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -35,19 +35,19 @@ func (f topicPages) says(sentences []string, texts ...string) {
 	}
 }
 
-func column[T any](p topicview.PartitionPlan, of func(topicview.Segment) T) (values []T) {
+func column[T any](p protocol.PartitionPlan, of func(protocol.Segment) T) (values []T) {
 	for _, s := range p.Segments {
 		values = append(values, of(s))
 	}
 	return values
 }
 
-func reasons(p topicview.PartitionPlan) any {
-	return column(p, func(s topicview.Segment) string { return string(s.Reason) })
+func reasons(p protocol.PartitionPlan) any {
+	return column(p, func(s protocol.Segment) string { return string(s.Reason) })
 }
 
-func texts(p topicview.PartitionPlan) []string {
-	return column(p, func(s topicview.Segment) string { return s.Text })
+func texts(p protocol.PartitionPlan) []string {
+	return column(p, func(s protocol.Segment) string { return s.Text })
 }
 
 func TestExplainRetention(t *testing.T) {
@@ -114,8 +114,8 @@ func TestExplainCompactionAndTransactions(t *testing.T) {
 	f.want(txn.Write(12, "t", 0, "v"), "0")
 	f.write("t", 0, now)
 	f.Broker.SetTopicConfig("t", "cleanup.policy", "compact", "min.compaction.lag.ms", "3600000")
-	stages := func(p topicview.PartitionPlan) any {
-		return column(p, func(s topicview.Segment) topicview.Stage { return s.Compaction })
+	stages := func(p protocol.PartitionPlan) any {
+		return column(p, func(s protocol.Segment) protocol.Stage { return s.Compaction })
 	}
 
 	e := f.explain("t", "")
@@ -156,7 +156,7 @@ func TestExplanationsAreBounded(t *testing.T) {
 	e := f.explain("t", "")
 	last := e.Partitions[len(e.Partitions)-1]
 	f.want([]any{len(e.Partitions), e.Omitted.Partitions, last.Partition, last.Bytes}, "[16 4 19 1400]")
-	f.want(column(last, func(s topicview.Segment) int { return s.Count }), "[1 1 1 1 1 1 1 1 1 1 8 1 1]")
+	f.want(column(last, func(s protocol.Segment) int { return s.Count }), "[1 1 1 1 1 1 1 1 1 1 8 1 1]")
 	f.want(len(f.explain("t", "partition=19").Partitions[0].Segments), "20")
 	f.Get("/topics/t/why").Want(200, "8 more segments", "leaves out 4 partitions")
 	f.Get(topicsAPI+"/t/explain?partition=20").Want(404, "0 to 19")

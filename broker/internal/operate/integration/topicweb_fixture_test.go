@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -87,7 +88,7 @@ func (f topicPages) partitions(topic, query string) (list topicview.Partitions) 
 	return list
 }
 
-func (f topicPages) explain(topic, query string) (e topicview.Explanation) {
+func (f topicPages) explain(topic, query string) (e protocol.TopicExplanation) {
 	f.T.Helper()
 	f.Get(topicsAPI + "/" + topic + "/explain?" + query).Want(200).JSON(&e)
 	return e

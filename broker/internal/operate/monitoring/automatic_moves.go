@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 // writeAutomaticMoves writes nothing for a single broker. The gauges are zero or empty unless this is the controller.
@@ -13,7 +14,7 @@ func writeAutomaticMoves(p *page, m *automove.Mover) {
 		return
 	}
 	ended := p.counter("gregor_automatic_moves_total", "Automatic moves that have ended under this controller.")
-	for _, kind := range []automove.Kind{automove.Replace, automove.Balance} {
+	for _, kind := range []protocol.MoveKind{protocol.Replace, protocol.Balance} {
 		ended.add(labels("kind", string(kind), "result", "finished"), m.Ended(kind, true))
 		ended.add(labels("kind", string(kind), "result", "cancelled"), m.Ended(kind, false))
 	}

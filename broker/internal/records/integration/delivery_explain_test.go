@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
@@ -28,7 +27,7 @@ func TestAWaitingRecordIsNotSaidToExpire(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).FirstUndelivered() == 1 })
 
 	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
-	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, topicview.Query{Name: source})
+	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, protocol.Subject{Name: source})
 	brokertest.Must(t, err)
 	for i, want := range []string{"expires in", "until its records have been delivered", "comes after segment 1"} {
 		s, expires := e.Partitions[0].Segments[i], i == 0

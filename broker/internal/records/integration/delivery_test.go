@@ -11,7 +11,6 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/records/delivery/duetime"
 	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"
@@ -266,7 +265,7 @@ func TestProgressGoesWithItsTopic(t *testing.T) {
 func wantExplained(t *testing.T, n *node, texts ...string) {
 	t.Helper()
 	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
-	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, topicview.Query{Name: source})
+	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, protocol.Subject{Name: source})
 	brokertest.Must(t, err)
 	for _, text := range texts {
 		if !strings.Contains(fmt.Sprint(e), text) {

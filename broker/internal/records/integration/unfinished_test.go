@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 const retentionGroups = "gregor.retention.groups"
@@ -94,7 +95,7 @@ func (j *jobs) wantExplained(want string) {
 	caller := brokertest.Part[*relay.Registry](j.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
 	j.T.Logf("waiting for %q", want)
 	kafkatest.WaitFor(j.T, func() bool { // a coordinator may still be loading
-		topic, err := topicview.Explain(j.T.Context(), caller, topicview.Query{Name: jobTopic})
+		topic, err := topicview.Explain(j.T.Context(), caller, protocol.Subject{Name: jobTopic})
 		brokertest.Must(j.T, err)
 		g, _ := groupexplain.Explain(j.T.Context(), caller, group) // it may not exist
 		return strings.Contains(fmt.Sprint(topic.Summary, g.Summary), want)

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/admin"
 )
 
-// maxResetBody has room for the plan of groupview.MaxMoves partitions in as many topics.
+// maxResetBody has room for the plan of adminrelay.MaxPartitions partitions in as many topics.
 const maxResetBody = 4 << 20
 
 //go:embed templates/*.html

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/operate/console/ui"
-	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 // The formats in which the page shows values. The automatic one is JSON, text or hex, whichever fits first.
@@ -25,7 +25,7 @@ const (
 )
 
 // oneLine returns the first limit bytes of a field on one line, as text or else as hex.
-func oneLine(limit int, f recordview.Field) string {
+func oneLine(limit int, f protocol.Field) string {
 	f.Data = f.Data[:min(len(f.Data), limit)]
 	line, ok := textOf(f)
 	if line = ui.Text(line); !ok {
@@ -38,7 +38,7 @@ func oneLine(limit int, f recordview.Field) string {
 }
 
 // formatValue returns a value as a pre element.
-func formatValue(format string, f recordview.Field) template.HTML {
+func formatValue(format string, f protocol.Field) template.HTML {
 	text, isText := textOf(f)
 	switch {
 	case format == hexFormat || format == autoFormat && !isText:

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/operate/console/ui"
-	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 func FuzzFormatValue(f *testing.F) {
@@ -21,7 +21,7 @@ func FuzzFormatValue(f *testing.F) {
 	}
 	ownTags := regexp.MustCompile(`^<pre class="(value|hex)">\n|<span class="json-[a-z]+">|</span>|</pre>$`)
 	f.Fuzz(func(t *testing.T, value []byte) {
-		field := recordview.Field{Data: value, Size: len(value)}
+		field := protocol.Field{Data: value, Size: len(value)}
 		for _, format := range []string{hexFormat, textFormat, autoFormat} {
 			shown := ownTags.ReplaceAllString(string(formatValue(format, field)), "")
 			if strings.ContainsAny(shown, "<>\u202e") || len(shown) > 100+40*len(value) {
@@ -40,10 +40,10 @@ func FuzzFormatValue(f *testing.F) {
 }
 
 func TestTextThatIsCutInACharacterStaysText(t *testing.T) {
-	if got := oneLine(4, recordview.Field{Data: []byte("ab€€"), Size: 8}); got != "ab…" {
+	if got := oneLine(4, protocol.Field{Data: []byte("ab€€"), Size: 8}); got != "ab…" {
 		t.Errorf("got %q", got)
 	}
-	if got := oneLine(4, recordview.Field{Data: []byte("ab\xe2\x82"), Size: 4}); got != "61 62 e2 82" {
+	if got := oneLine(4, protocol.Field{Data: []byte("ab\xe2\x82"), Size: 4}); got != "61 62 e2 82" {
 		t.Errorf("got %q", got)
 	}
 }

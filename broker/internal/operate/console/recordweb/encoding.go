@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/broker/internal/operate/console/web"
-	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 // The encodings of keys and values in JSON.
@@ -38,7 +38,7 @@ type recordJSON struct {
 	ValueDecoded *decodedJSON `json:"value_decoded,omitempty"`
 }
 
-func encodeRecords(records []recordview.Record) []recordJSON {
+func encodeRecords(records []protocol.Record) []recordJSON {
 	out := make([]recordJSON, len(records))
 	for i := range records {
 		out[i] = encodeRecord(&records[i])
@@ -46,7 +46,7 @@ func encodeRecords(records []recordview.Record) []recordJSON {
 	return out
 }
 
-func encodeRecord(r *recordview.Record) recordJSON {
+func encodeRecord(r *protocol.Record) recordJSON {
 	out := recordJSON{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: timeOf(r.Timestamp), Millis: r.Timestamp,
 		pairJSON: encodePair(r.Key, r.Value), ValueSize: r.Value.Size, Headers: make([]pairJSON, len(r.Headers)),
@@ -67,13 +67,13 @@ func encodeRecord(r *recordview.Record) recordJSON {
 	return out
 }
 
-func encodePair(key, value recordview.Field) (p pairJSON) {
+func encodePair(key, value protocol.Field) (p pairJSON) {
 	p.Key, p.KeyEncoding = encodeField(key)
 	p.Value, p.ValueEncoding = encodeField(value)
 	return p
 }
 
-func encodeField(f recordview.Field) (*string, string) {
+func encodeField(f protocol.Field) (*string, string) {
 	if f.Data == nil {
 		return nil, asText
 	}
@@ -85,7 +85,7 @@ func encodeField(f recordview.Field) (*string, string) {
 
 // textOf returns a field as text, without the character in which it was cut. It reports false for binary data: what
 // is not UTF-8, or has control characters that neither text files nor coloured logs have.
-func textOf(f recordview.Field) (string, bool) {
+func textOf(f protocol.Field) (string, bool) {
 	data := f.Data
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])

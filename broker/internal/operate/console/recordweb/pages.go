@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 	"gregor/internal/schema"
 )
 
@@ -32,7 +33,7 @@ type pages struct{ templates *ui.Templates }
 func newPages() pages {
 	return pages{ui.NewTemplates(files, template.FuncMap{
 		"oneLine":     oneLine,
-		"preview":     func(f recordview.Field) string { return oneLine(previewBytes, f) },
+		"preview":     func(f protocol.Field) string { return oneLine(previewBytes, f) },
 		"formatValue": formatValue,
 		"shownField":  shownField,
 		"subjectURL":  ui.SubjectURL,
@@ -45,10 +46,10 @@ type screen struct {
 	Topic      string
 	Format     string
 	Rows       []row
-	Gaps       recordview.Gaps
-	Partitions int               // 0 if unknown
-	Page       *recordview.Page  // set after a read
-	Found      *recordview.Found // set after a search
+	Gaps       protocol.Gaps
+	Partitions int              // 0 if unknown
+	Page       *recordview.Page // set after a read
+	Found      *protocol.Found  // set after a search
 	// KeepSearching says that a search has stopped only because its step was over.
 	KeepSearching bool
 	Latest        bool
@@ -64,7 +65,7 @@ type screen struct {
 
 // row is a record with what the template needs to show it.
 type row struct {
-	recordview.Record
+	protocol.Record
 	Time          *time.Time
 	Format        string
 	Alone         bool
@@ -212,7 +213,7 @@ func keptParams(r *web.Request, names ...string) url.Values {
 	return kept
 }
 
-func (s *screen) setRows(q recordview.Query, records []recordview.Record) {
+func (s *screen) setRows(q recordview.Query, records []protocol.Record) {
 	for _, record := range records {
 		link := fmt.Sprintf("%s?partition=%d&offset=%d&limit=1", ui.TopicURL(s.Topic), record.Partition, record.Offset)
 		if q.Uncommitted {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 // maxCut is the most bytes of a key or a value that a list of records has.
@@ -52,7 +53,7 @@ func offsetParam(r *web.Request) (*int64, error) {
 }
 
 // sourceOf reads the parameters that all reads share. Cut is the default of max_field_bytes.
-func sourceOf(r *web.Request, cut int64) (s recordview.Source, err error) {
+func sourceOf(r *web.Request, cut int64) (s protocol.Source, err error) {
 	if err := checkQuery(r); err != nil {
 		return s, err
 	}

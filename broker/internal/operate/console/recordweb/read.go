@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 // readMemory is what a read reserves until the size of its response is known: a full page as it is found, as the
@@ -27,12 +28,12 @@ type pageJSON struct {
 	Partial  bool   `json:"partial,omitempty"`
 	Held     int64  `json:"held_offsets,string"`
 	Expired  int64  `json:"deleted_offsets,string,omitempty"`
-	recordview.Gaps
+	protocol.Gaps
 }
 
 type foundJSON struct {
 	Items []recordJSON `json:"items"` // hides the records of Found
-	recordview.Found
+	protocol.Found
 }
 
 func readJSON(w http.ResponseWriter, r *web.Request) error {
@@ -88,7 +89,7 @@ func pointToNearest(err error, location func(offset string) string) error {
 }
 
 // valueURL returns the path at which a value is downloaded.
-func valueURL(s recordview.Source, partition int32, offset string) string {
+func valueURL(s protocol.Source, partition int32, offset string) string {
 	path := fmt.Sprintf("%s/%d/records/%s/value", apiURL(s.Topic), partition, offset)
 	if s.Uncommitted {
 		path += "?isolation=read_uncommitted"

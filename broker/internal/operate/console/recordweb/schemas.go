@@ -29,7 +29,7 @@ type decodedJSON struct {
 	Error     string           `json:"error,omitempty"`
 }
 
-func encodeDecoded(d *recordview.Decoded) *decodedJSON {
+func encodeDecoded(d *protocol.Decoded) *decodedJSON {
 	if d == nil {
 		return nil
 	}
@@ -38,7 +38,7 @@ func encodeDecoded(d *recordview.Decoded) *decodedJSON {
 }
 
 // shownField returns the JSON of a key or a value, or else its bytes.
-func shownField(stored recordview.Field, d *recordview.Decoded) recordview.Field {
+func shownField(stored protocol.Field, d *protocol.Decoded) protocol.Field {
 	if d == nil || d.Schema == nil {
 		return stored
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"gregor/broker/internal/operate/console/web"
-	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 // conditionsOf returns the parameters that make a request a search.
@@ -35,15 +35,15 @@ func filledIn(conditions url.Values) url.Values {
 }
 
 // search takes a step of the search that the conditions and the other parameters describe.
-func search(r *web.Request, conditions url.Values, d defaults) (recordview.Found, error) {
+func search(r *web.Request, conditions url.Values, d defaults) (protocol.Found, error) {
 	page, err := queryOf(r, d)
 	if err != nil {
-		return recordview.Found{}, err
+		return protocol.Found{}, err
 	}
 	if page.Offset != nil || !page.Time.IsZero() {
-		return recordview.Found{}, web.BadRequest("a search begins at the end and takes no offset or time; use since")
+		return protocol.Found{}, web.BadRequest("a search begins at the end and takes no offset or time; use since")
 	}
-	q := recordview.SearchQuery{Source: page.Source, Limit: page.Limit, After: r.Param("after")}
+	q := protocol.SearchQuery{Source: page.Source, Limit: page.Limit, After: r.Param("after")}
 	if conditions.Has("key") {
 		q.Key, err = decodeKey(r, conditions.Get("key"))
 	}
@@ -57,7 +57,7 @@ func search(r *web.Request, conditions url.Values, d defaults) (recordview.Found
 		q.Latest, err = r.Bool("latest")
 	}
 	if err != nil {
-		return recordview.Found{}, err
+		return protocol.Found{}, err
 	}
 	return recordview.Search(r.Context(), r.Caller, q)
 }
@@ -80,7 +80,7 @@ func decodeKey(r *web.Request, text string) ([]byte, error) {
 	return decodeText("the key", text, encoding)
 }
 
-func filterOf(r *web.Request, conditions url.Values) (f recordmatch.Filter, err error) {
+func filterOf(r *web.Request, conditions url.Values) (f protocol.Filter, err error) {
 	all := func(name string) (values [][]byte) {
 		for _, value := range conditions[name] {
 			values = append(values, []byte(value))

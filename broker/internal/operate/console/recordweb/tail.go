@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -49,7 +50,7 @@ func tail(w http.ResponseWriter, r *web.Request) error {
 		if step, err = t.Next(events.Context()); err != nil {
 			return events.Fail(err)
 		}
-		changed = !slices.EqualFunc(before, step.Unavailable, func(a, b recordview.Unavailable) bool {
+		changed = !slices.EqualFunc(before, step.Unavailable, func(a, b protocol.Unavailable) bool {
 			return a.Partition == b.Partition && a.Error == b.Error
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/protocol"
 )
 
 //go:embed templates
@@ -82,12 +83,12 @@ func partitions(r *web.Request) (topicview.Partitions, error) {
 	return topicview.ListPartitions(r.Context(), r.Caller, r.Name("topic"), q)
 }
 
-func explain(r *web.Request) (topicview.Explanation, error) {
+func explain(r *web.Request) (protocol.TopicExplanation, error) {
 	n, err := partitionOf(r)
 	if err != nil {
-		return topicview.Explanation{}, err
+		return protocol.TopicExplanation{}, err
 	}
-	return topicview.Explain(r.Context(), r.Caller, topicview.Query{Name: r.Name("topic"), Partition: n})
+	return topicview.Explain(r.Context(), r.Caller, protocol.Subject{Name: r.Name("topic"), Partition: n})
 }
 
 func create(r *web.Request, t topicview.NewTopic, dryRun bool) (topicview.NewTopic, error) {

@@ -5,10 +5,11 @@ import (
 
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/protocol"
 )
 
 // Moves is the state of the automatic moves.
-type Moves = automove.Status
+type Moves = protocol.AutomaticMoves
 
 // ReadMoves returns nil for a single broker, and if the controller does not answer or the user may not ask it.
 func ReadMoves(ctx context.Context, c relay.Caller) *Moves {

@@ -16,9 +16,6 @@ import (
 	"gregor/internal/admin"
 )
 
-// MaxMoves limits the partitions of one reset.
-const MaxMoves = adminrelay.MaxPartitions
-
 // loadTimeout is how long a reset waits for a coordinator that is being elected or is loading.
 const loadTimeout = 3 * time.Second
 

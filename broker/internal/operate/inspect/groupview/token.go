@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/internal/admin"
 )
 
@@ -34,7 +35,7 @@ func encodePlan(id string, share bool, moves []admin.OffsetMove) string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// decodePlan returns from 1 to MaxMoves moves in ascending order, with only their partitions and offsets set.
+// decodePlan returns the moves of one change in ascending order, with only their partitions and offsets set.
 func decodePlan(id, token string) (share bool, moves []admin.OffsetMove, ok bool) {
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	r := kbin.Reader{Src: b}
@@ -49,7 +50,7 @@ func decodePlan(id, token string) (share bool, moves []admin.OffsetMove, ok bool
 			m.Topic = last.Topic
 		}
 		ascending := m.Topic > last.Topic || m.Topic == last.Topic && m.Partition > last.Partition
-		if !r.Ok() || !ascending || m.Topic == "" || m.Partition < 0 || m.New < 0 || len(moves) == MaxMoves {
+		if !r.Ok() || !ascending || m.Topic == "" || m.Partition < 0 || m.New < 0 || len(moves) == adminrelay.MaxPartitions {
 			return false, nil, false
 		}
 		last, moves = m, append(moves, m)

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/internal/admin"
 )
 
@@ -28,11 +29,11 @@ func TestOnlyAWholePlanIsAccepted(t *testing.T) {
 			t.Errorf("the first %d characters give %+v", n, moves)
 		}
 	}
-	many := make([]admin.OffsetMove, MaxMoves+1)
+	many := make([]admin.OffsetMove, adminrelay.MaxPartitions+1)
 	for i := range many {
 		many[i] = admin.OffsetMove{Topic: "a", Partition: int32(i)}
 	}
-	for n, want := range map[int]bool{0: false, MaxMoves: true, MaxMoves + 1: false} {
+	for n, want := range map[int]bool{0: false, adminrelay.MaxPartitions: true, adminrelay.MaxPartitions + 1: false} {
 		if _, _, ok := decodePlan("g", encodePlan("g", false, many[:n])); ok != want {
 			t.Errorf("a plan of %d moves is accepted: %v", n, ok)
 		}

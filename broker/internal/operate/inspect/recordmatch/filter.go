@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -31,7 +32,7 @@ type Matcher struct {
 }
 
 // Compile returns the Matcher of a filter, or says what is wrong with it.
-func Compile(f Filter) (m Matcher, err error) {
+func Compile(f protocol.Filter) (m Matcher, err error) {
 	if f.IgnoreCase && len(f.Texts) == 0 {
 		return m, errors.New("case can be ignored only in a search for text in the value; add a text, or match case")
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -19,7 +20,7 @@ func conditions(texts ...string) (all [][]byte) {
 	return all
 }
 
-func compile(t *testing.T, f Filter) *Matcher {
+func compile(t *testing.T, f protocol.Filter) *Matcher {
 	t.Helper()
 	m, err := Compile(f)
 	if err != nil {
@@ -52,7 +53,7 @@ func TestFields(t *testing.T) {
 		},
 	} {
 		for _, fields := range all {
-			m := compile(t, Filter{Fields: conditions(strings.Split(fields, " & ")...)})
+			m := compile(t, protocol.Filter{Fields: conditions(strings.Split(fields, " & ")...)})
 			if got := m.Match(valued(order)); got != want || m.NotJSON() {
 				t.Errorf("%s: got %t, and %t for NotJSON", fields, got, m.NotJSON())
 			}
@@ -78,7 +79,7 @@ func TestValuesOfEveryShape(t *testing.T) {
 		{"a=1", false, true},
 		{"\x00\x00\x00\x00\x01\x02a", false, true},
 	} {
-		m := compile(t, Filter{Fields: conditions("a=1")})
+		m := compile(t, protocol.Filter{Fields: conditions("a=1")})
 		if got := m.Match(valued(test.value)); got != test.match || m.NotJSON() != test.notJSON {
 			t.Errorf("%.40q: got %t, and %t for NotJSON", test.value, got, m.NotJSON())
 		}
@@ -107,7 +108,7 @@ func TestText(t *testing.T) {
 		{`\ud83d \x \u00fc\u00`, `\ud83d \x ü\u00`, true, true},
 	} {
 		for ignoreCase, want := range map[bool]bool{false: test.exact, true: test.folded} {
-			m := compile(t, Filter{Texts: conditions(test.text), IgnoreCase: ignoreCase})
+			m := compile(t, protocol.Filter{Texts: conditions(test.text), IgnoreCase: ignoreCase})
 			// The paddings move the value across the end of the first part that is folded.
 			for padding := foldBytes - len(test.value); padding <= foldBytes; padding++ {
 				if got := m.Match(valued(strings.Repeat(".", padding) + test.value)); got != want {
@@ -141,7 +142,7 @@ func TestHeaders(t *testing.T) {
 		false: {"Hop", "hop=", "hop=b", "null=", "absent", "absent=", "empty=a"},
 	} {
 		for _, header := range all {
-			if got := compile(t, Filter{Headers: conditions(header)}).Match(record); got != want {
+			if got := compile(t, protocol.Filter{Headers: conditions(header)}).Match(record); got != want {
 				t.Errorf("%q: got %t", header, got)
 			}
 		}
@@ -149,7 +150,7 @@ func TestHeaders(t *testing.T) {
 }
 
 func TestRefusedFilters(t *testing.T) {
-	for want, filters := range map[string][]Filter{
+	for want, filters := range map[string][]protocol.Filter{
 		"is empty":          {{Texts: conditions("")}, {Fields: conditions("")}, {Headers: conditions("")}},
 		"at most 8":         {{Fields: slices.Repeat(conditions("a"), MaxConditions+1)}},
 		"shorten it":        {{Texts: conditions(strings.Repeat("a", MaxConditionBytes+1))}},
@@ -172,7 +173,7 @@ func TestRefusedFilters(t *testing.T) {
 
 func TestMatchingDoesNotAllocate(t *testing.T) {
 	record := withHeaders(t, order, batch.RecordHeader{Key: "h", Value: []byte("v")})
-	m := compile(t, Filter{
+	m := compile(t, protocol.Filter{
 		Texts: conditions("OSLO"), IgnoreCase: true, Headers: conditions("h=v"),
 		Fields: conditions("total=12.5", "items.1.sku=B", "café"),
 	})
@@ -187,7 +188,7 @@ func FuzzField(f *testing.F) {
 	f.Add([]byte("items.1.sku=B"), []byte(order))
 	f.Add([]byte(`a="\u00fc"`), []byte(`[{"a":"ü"},]`))
 	f.Fuzz(func(t *testing.T, condition, value []byte) {
-		m, err := Compile(Filter{Fields: [][]byte{condition}})
+		m, err := Compile(protocol.Filter{Fields: [][]byte{condition}})
 		if err != nil {
 			return
 		}
@@ -204,7 +205,7 @@ func FuzzField(f *testing.F) {
 func FuzzEscapedText(f *testing.F) {
 	f.Add("a<ü", "\u2028\\u0041\n", true)
 	f.Fuzz(func(t *testing.T, before, text string, ignoreCase bool) {
-		m, err := Compile(Filter{Texts: conditions(text), IgnoreCase: ignoreCase})
+		m, err := Compile(protocol.Filter{Texts: conditions(text), IgnoreCase: ignoreCase})
 		if err != nil {
 			return
 		}

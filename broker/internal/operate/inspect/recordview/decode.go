@@ -25,7 +25,7 @@ const (
 
 var errOutOfTime = errors.New("decoding the records before it took too long; open this one by itself")
 
-func decodedSize(d *Decoded) int {
+func decodedSize(d *protocol.Decoded) int {
 	switch {
 	case d == nil:
 		return 0
@@ -78,15 +78,15 @@ func (d *decoder) valueAsJSON(r batch.Record) []byte {
 }
 
 // copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that names no schema.
-func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) *Decoded {
+func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) *protocol.Decoded {
 	text, schema, err := d.decode(r, part)
 	switch {
 	case err != nil:
-		return &Decoded{Problem: fmt.Sprintf("%.500v", err)}
+		return &protocol.Decoded{Problem: fmt.Sprintf("%.500v", err)}
 	case text == nil:
 		return nil
 	}
-	return &Decoded{JSON: copyField(text, cut), Schema: &protocol.Schema{
+	return &protocol.Decoded{JSON: copyField(text, cut), Schema: &protocol.Schema{
 		ID: schema.ID, GUID: schema.GUID, Type: string(schema.Type), Subject: schema.Subject, Version: schema.Version,
 	}}
 }

@@ -11,13 +11,14 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 )
 
 // gathered is one step on all leaders.
 type gathered struct {
-	Gaps
-	records    []Record   // in the order of reading
-	partitions []progress // by number
+	protocol.Gaps
+	records    []protocol.Record // in the order of reading
+	partitions []progress        // by number
 	bytes      int64
 	exhausted  bool
 	notJSON    bool
@@ -66,15 +67,15 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 	selected.putBack(out.partitions)
 	slices.SortFunc(out.partitions, func(a, b progress) int { return cmp.Compare(a.Partition, b.Partition) })
 
-	out.records = make([]Record, len(selected.records))
+	out.records = make([]protocol.Record, len(selected.records))
 	for i, r := range selected.records {
 		out.records[i] = r.Record
 	}
-	out.Gaps = Gaps{Unavailable: []Unavailable{}, Silent: silent}
+	out.Gaps = protocol.Gaps{Unavailable: []protocol.Unavailable{}, Silent: silent}
 	for _, p := range out.partitions {
 		if k := kerr.TypedErrorForCode(p.Code); k != nil {
 			out.Unavailable = append(out.Unavailable,
-				Unavailable{Partition: p.Partition, Error: k.Message, Detail: p.Message})
+				protocol.Unavailable{Partition: p.Partition, Error: k.Message, Detail: p.Message})
 		}
 	}
 	return out, nil

@@ -69,7 +69,7 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, protocol.SearchFiltered, s.search)
 }
 
-func (s *server) search(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {
+func (s *server) search(ctx context.Context, req api.Request, q protocol.SearchQuery) (protocol.Found, error) {
 	return Search(ctx, s.registry.Caller(req), q)
 }
 

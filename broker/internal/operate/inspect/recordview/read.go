@@ -11,12 +11,13 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/protocol"
 )
 
 // pageScanBytes is how much of its logs a broker reads for one page.
 const pageScanBytes = 256 << 20
 
-func isolationOf(s Source) committed.Isolation {
+func isolationOf(s protocol.Source) committed.Isolation {
 	if s.Uncommitted {
 		return committed.ReadUncommitted
 	}
@@ -26,7 +27,7 @@ func isolationOf(s Source) committed.Isolation {
 // Query asks for a page. It begins at the first of From, Offset and Time that is set, or else with the oldest or the
 // newest record.
 type Query struct {
-	Source
+	protocol.Source
 	NewestFirst bool
 	Limit       int
 	From        Cursor
@@ -36,8 +37,8 @@ type Query struct {
 
 // Page is consecutive records of each partition, merged by time.
 type Page struct {
-	Gaps
-	Records []Record // in the order that was asked for
+	protocol.Gaps
+	Records []protocol.Record // in the order that was asked for
 	// Older and Newer are the positions at both ends of the page.
 	Older, Newer       Cursor
 	HasOlder, HasNewer bool
@@ -172,7 +173,7 @@ func (p *progress) checkOffset(offset int64, forward bool) error {
 }
 
 // Value returns the whole value of the record at an offset of s.Partition. It is nil if the value is null.
-func Value(ctx context.Context, c relay.Caller, s Source, offset int64) (value []byte, found bool, err error) {
+func Value(ctx context.Context, c relay.Caller, s protocol.Source, offset int64) (value []byte, found bool, err error) {
 	l, err := layoutOf(ctx, c, s.Topic, toDownload)
 	if err != nil {
 		return nil, false, err

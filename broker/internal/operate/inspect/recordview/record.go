@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -15,8 +16,8 @@ const (
 )
 
 // copyRecord copies at most cut bytes each of the key, the value and all headers together.
-func copyRecord(partition int32, from *batch.Record, outcome committed.Outcome, cut int) Record {
-	r := Record{
+func copyRecord(partition int32, from *batch.Record, outcome committed.Outcome, cut int) protocol.Record {
+	r := protocol.Record{
 		Partition: partition, Offset: from.Offset, Timestamp: from.Timestamp, Transaction: string(outcome),
 		Key: copyField(from.Key, cut), Value: copyField(from.Value, cut), HeaderCount: from.Headers.Len(),
 	}
@@ -26,18 +27,18 @@ func copyRecord(partition int32, from *batch.Record, outcome committed.Outcome, 
 		}
 		key := copyField([]byte(h.Key), cut)
 		value := copyField(h.Value, cut-len(key.Data))
-		r.Headers = append(r.Headers, Header{Key: key, Value: value})
+		r.Headers = append(r.Headers, protocol.Header{Key: key, Value: value})
 		cut -= len(key.Data) + len(value.Data)
 	}
 	return r
 }
 
-func copyField(data []byte, cut int) Field {
-	return Field{Data: bytes.Clone(data[:min(len(data), cut)]), Size: len(data)}
+func copyField(data []byte, cut int) protocol.Field {
+	return protocol.Field{Data: bytes.Clone(data[:min(len(data), cut)]), Size: len(data)}
 }
 
 // recordSize is what the record counts in a page's bytes.
-func recordSize(r *Record) int {
+func recordSize(r *protocol.Record) int {
 	n := overhead + len(r.Key.Data) + len(r.Value.Data) + decodedSize(r.DecodedKey) + decodedSize(r.DecodedValue)
 	for _, h := range r.Headers {
 		n += overhead + len(h.Key.Data) + len(h.Value.Data)

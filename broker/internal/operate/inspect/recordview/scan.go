@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/protocol"
 	"gregor/internal/schemaclient"
 	"gregor/log"
 	"gregor/log/batch"
@@ -166,7 +167,7 @@ func (s *scan) partitionFull() bool {
 	return len(s.found) >= s.Records || len(s.found) > 0 && s.foundSize >= s.Bytes
 }
 
-func (s *scan) copy(from *batch.Record) Record {
+func (s *scan) copy(from *batch.Record) protocol.Record {
 	r := copyRecord(s.at.Partition, from, s.reader.Outcome(), s.Cut)
 	if s.Decode && s.decoder != nil {
 		r.DecodedValue = s.decoder.copyDecoded(from, schemaclient.Value, s.Cut)
@@ -175,7 +176,7 @@ func (s *scan) copy(from *batch.Record) Record {
 	return r
 }
 
-func (s *scan) keep(record Record, rank int64) {
+func (s *scan) keep(record protocol.Record, rank int64) {
 	s.found = append(s.found, ranked{record, rank})
 	s.foundSize += recordSize(&record)
 }
@@ -289,7 +290,7 @@ func (s *scan) keepMatches() (more bool) {
 
 // copyMatches copies matches of the current batch. It drops the oldest while the others overfill a page, because
 // decoded records can be far larger than their batch.
-func (s *scan) copyMatches(matches []match) (copies []Record) {
+func (s *scan) copyMatches(matches []match) (copies []protocol.Record) {
 	if len(matches) == 0 {
 		return nil
 	}

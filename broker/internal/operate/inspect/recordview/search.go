@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/records/produce"
+	"gregor/internal/protocol"
 )
 
 // notJSONMark ends Found.Next once NotJSON is set, so that the last step can still say it.
@@ -18,20 +19,20 @@ const notJSONMark = "-"
 
 // Search takes one step of a search, in which each leader scans its partitions from their newest segment backward, for
 // at most a second. It ends early with ctx.
-func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
+func Search(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (protocol.Found, error) {
 	l, err := layoutOf(ctx, c, q.Topic, toSearch)
 	if err != nil {
-		return Found{}, err
+		return protocol.Found{}, err
 	}
 	in, err := searchRequest(q, l)
 	if err != nil {
-		return Found{}, err
+		return protocol.Found{}, err
 	}
 	g, err := gather(ctx, c, l, in)
 	if err != nil {
-		return Found{}, err
+		return protocol.Found{}, err
 	}
-	found := Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
+	found := protocol.Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
 	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
 	for _, p := range g.partitions {
 		found.Total += p.Readable.Len()
@@ -57,7 +58,7 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 	return found, nil
 }
 
-func searchRequest(q SearchQuery, l layout) (stepRequest, error) {
+func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 	in := stepRequest{
 		Backward: true, Isolation: isolationOf(q.Source), Key: q.Key, Filter: q.Filter, Latest: q.Latest, Decode: q.Decode,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: maxScanBytes,
@@ -96,7 +97,7 @@ func searchRequest(q SearchQuery, l layout) (stepRequest, error) {
 }
 
 // summarize says what a step has found and what it has not looked at.
-func summarize(q SearchQuery, f Found) string {
+func summarize(q protocol.SearchQuery, f protocol.Found) string {
 	scope := ""
 	if q.Partition != nil {
 		scope += fmt.Sprintf(" in partition %d", *q.Partition)

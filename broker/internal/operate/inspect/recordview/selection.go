@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"gregor/internal/protocol"
 )
 
 // ranked is a record with its place in the order of reading: a lower rank comes first.
 type ranked struct {
-	Record
+	protocol.Record
 	Rank int64
 }
 

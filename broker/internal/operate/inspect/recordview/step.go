@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/protocol"
 )
 
 // The limits of one step on one broker. A batch that has been begun is finished.
@@ -47,7 +48,7 @@ type stepRequest struct {
 	Live       bool // do not wait for syncs
 	Decode     bool // see Source
 
-	Filter recordmatch.Filter `json:",omitzero"` // only records that meet it; needs Backward
+	Filter protocol.Filter `json:",omitzero"` // only records that meet it; needs Backward
 
 	Key    []byte // only records with this key, unless it is nil; needs Backward
 	Since  int64  // only records with this timestamp or a later one, unless it is 0
@@ -62,7 +63,7 @@ type stepRequest struct {
 func (in *stepRequest) isSearch() bool { return in.Key != nil || !in.Filter.Empty() }
 
 // compile returns the matcher of a filter that a client has sent.
-func compile(f recordmatch.Filter) (recordmatch.Matcher, error) {
+func compile(f protocol.Filter) (recordmatch.Matcher, error) {
 	matcher, err := recordmatch.Compile(f)
 	if err != nil {
 		return matcher, kafkaerr.New(kerr.InvalidRequest, "%v", err)

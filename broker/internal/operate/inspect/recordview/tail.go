@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/protocol"
 )
 
 // The limits of a tail, which keep its cost the same however fast the topic grows.
@@ -33,7 +34,7 @@ const (
 // Tail follows the end of a topic. It holds nothing between calls, so it needs no closing.
 type Tail struct {
 	caller   relay.Caller
-	source   Source
+	source   protocol.Source
 	layout   layout
 	cursor   Cursor
 	due      time.Time // of the next step
@@ -43,10 +44,10 @@ type Tail struct {
 
 // TailStep is what has happened since the step before. It may be nothing.
 type TailStep struct {
-	Gaps
+	protocol.Gaps
 	Expired int64 // the offsets that were deleted before the tail got to them
 	Before  Cursor
-	Records []Record
+	Records []protocol.Record
 	// Skipped counts the offsets after Records that were passed over, because the tail is too far behind. That is the
 	// number of lost records, unless some were markers, aborted or removed by compaction.
 	Skipped int64
@@ -55,7 +56,7 @@ type TailStep struct {
 
 // NewTail returns a tail that begins at from or, if that is nil, at the end. A partition that from lacks is taken to
 // be new, and is read from its start.
-func NewTail(ctx context.Context, c relay.Caller, s Source, from Cursor) (*Tail, error) {
+func NewTail(ctx context.Context, c relay.Caller, s protocol.Source, from Cursor) (*Tail, error) {
 	l, err := layoutOf(ctx, c, s.Topic, toTail)
 	if err != nil {
 		return nil, err

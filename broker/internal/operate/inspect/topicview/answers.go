@@ -48,11 +48,12 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, partitionsQuestion, l.partitions)
 	relay.AnswerLocally(registry, settingsQuestion, l.settings)
 	relay.Answer(registry, segmentsQuestion, l.segments)
-	relay.AnswerWaiting(registry, tieringQuestion, func(ctx context.Context, req api.Request, q Query) (*Tiering, error) {
-		return GetTiering(ctx, registry.Caller(req), q.Name)
-	})
+	relay.AnswerWaiting(registry, tieringQuestion,
+		func(ctx context.Context, req api.Request, q protocol.Subject) (*Tiering, error) {
+			return GetTiering(ctx, registry.Caller(req), q.Name)
+		})
 	relay.AnswerWaiting(registry, protocol.ExplainTopic,
-		func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+		func(ctx context.Context, req api.Request, q protocol.Subject) (protocol.TopicExplanation, error) {
 			return Explain(ctx, registry.Caller(req), q)
 		})
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/operate/inspect/mirrorview"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 )
 
 // The limits of an explanation.
@@ -22,7 +23,7 @@ const (
 )
 
 // Explain says why the segments of a topic are still there. It needs DESCRIBE and DESCRIBE_CONFIGS on the topic.
-func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) {
+func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.TopicExplanation, error) {
 	set := partitionSet{Topic: q.Name}
 	if q.Partition != nil {
 		set.Numbers = []int32{*q.Partition}
@@ -32,18 +33,18 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 		err = c.Request().Check(api.DescribeConfigs, api.Topic(q.Name))
 	}
 	if err != nil {
-		return Explanation{}, err
+		return protocol.TopicExplanation{}, err
 	}
 
 	var held txnview.Report
 	var mirror []string
-	e, scope := Explanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
+	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
 	); err != nil {
-		return Explanation{}, err
+		return protocol.TopicExplanation{}, err
 	}
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
@@ -53,7 +54,7 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 }
 
 // chooseLargest returns the partitions to explain, and counts the others as omitted.
-func chooseLargest(ctx context.Context, e *Explanation, c relay.Caller, all []Partition) ([]Partition, error) {
+func chooseLargest(ctx context.Context, e *protocol.TopicExplanation, c relay.Caller, all []Partition) ([]Partition, error) {
 	silent, err := askLeaders(ctx, c, e.Topic, all)
 	e.Silent = relay.JoinUnreachable(e.Silent, silent)
 	slices.SortStableFunc(all, func(a, b Partition) int { return cmp.Compare(b.figures().Bytes, a.figures().Bytes) })
@@ -66,7 +67,7 @@ func chooseLargest(ctx context.Context, e *Explanation, c relay.Caller, all []Pa
 	return chosen, err
 }
 
-func addPlans(ctx context.Context, e *Explanation, c relay.Caller, partitions []Partition) (err error) {
+func addPlans(ctx context.Context, e *protocol.TopicExplanation, c relay.Caller, partitions []Partition) (err error) {
 	if len(partitions) > MaxExplained {
 		if partitions, err = chooseLargest(ctx, e, c, partitions); err != nil {
 			return err
@@ -79,7 +80,7 @@ func addPlans(ctx context.Context, e *Explanation, c relay.Caller, partitions []
 	e.Silent = relay.JoinUnreachable(e.Silent, silent)
 	for _, p := range partitions {
 		plan := newPlan(p.Partition, p.Leader)
-		switch i := slices.IndexFunc(plans, func(plan PartitionPlan) bool { return plan.Partition == p.Partition }); {
+		switch i := slices.IndexFunc(plans, func(plan protocol.PartitionPlan) bool { return plan.Partition == p.Partition }); {
 		case i >= 0:
 			plan = plans[i]
 		case p.Leader == replica.NoLeader:
@@ -96,7 +97,7 @@ func addPlans(ctx context.Context, e *Explanation, c relay.Caller, partitions []
 const maxWarnings = 3
 
 // summarize puts what is wrong first, then what happens next, then the rules.
-func summarize(e *Explanation, held txnview.Report) {
+func summarize(e *protocol.TopicExplanation, held txnview.Report) {
 	e.Summary = warningsOf(e)
 	if len(held.Transactions) > 0 {
 		e.Summary = append(e.Summary, held.Summary...)
@@ -106,7 +107,7 @@ func summarize(e *Explanation, held txnview.Report) {
 			e.Summary = append(e.Summary, fmt.Sprintf("Partition %d: %s", next.Partition, sentence))
 		}
 		e.Summary = append(e.Summary, next.Policy...)
-		differs := func(p PartitionPlan) bool { return len(p.Policy) > 0 && !slices.Equal(p.Policy, next.Policy) }
+		differs := func(p protocol.PartitionPlan) bool { return len(p.Policy) > 0 && !slices.Equal(p.Policy, next.Policy) }
 		if i := slices.IndexFunc(e.Partitions, differs); i >= 0 {
 			e.Summary = append(e.Summary, fmt.Sprintf("These are the settings on broker %d; those on broker %d differ.",
 				next.Leader, e.Partitions[i].Leader))
@@ -123,7 +124,7 @@ func summarize(e *Explanation, held txnview.Report) {
 }
 
 // warningsOf returns the first warnings of the partitions, each of them once.
-func warningsOf(e *Explanation) (sentences []string) {
+func warningsOf(e *protocol.TopicExplanation) (sentences []string) {
 	var order []string
 	partitions := make(map[string][]int32)
 	for _, p := range e.Partitions {
@@ -147,8 +148,8 @@ func warningsOf(e *Explanation) (sentences []string) {
 }
 
 // nextToChange returns the partition that loses a segment first, or else the largest. It is nil if none is known.
-func nextToChange(e *Explanation) (next *PartitionPlan) {
-	goesAt := func(p *PartitionPlan) int64 {
+func nextToChange(e *protocol.TopicExplanation) (next *protocol.PartitionPlan) {
+	goesAt := func(p *protocol.PartitionPlan) int64 {
 		switch oldest := p.Segments[0]; {
 		case oldest.Due:
 			return 0

@@ -16,13 +16,14 @@ import (
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
 // segmentsQuestion is put to the leader of at most MaxExplained partitions.
-const segmentsQuestion = relay.Question[partitionSet, []PartitionPlan]("topics.segments")
+const segmentsQuestion = relay.Question[partitionSet, []protocol.PartitionPlan]("topics.segments")
 
-func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (plans []PartitionPlan, err error) {
+func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (plans []protocol.PartitionPlan, err error) {
 	if err := req.Check(api.DescribeConfigs, api.Topic(s.Topic)); err != nil {
 		return nil, err
 	}
@@ -46,20 +47,22 @@ func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (
 	return plans, ctx.Err()
 }
 
-func newPlan(partition, leader int32) PartitionPlan {
-	return PartitionPlan{
+func newPlan(partition, leader int32) protocol.PartitionPlan {
+	return protocol.PartitionPlan{
 		Partition: partition, Leader: leader,
 		Warnings: []string{}, Policy: []string{}, Summary: []string{},
-		Segments: []Segment{}, Deleted: []DeletedSegment{},
+		Segments: []protocol.Segment{}, Deleted: []protocol.DeletedSegment{},
 	}
 }
 
-func warn(p *PartitionPlan, format string, args ...any) {
+func warn(p *protocol.PartitionPlan, format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 // plan explains one partition, and lists at most limit of its segments.
-func (l *local) plan(ctx context.Context, p *replica.Partition, settings configview.Settings, limit int) PartitionPlan {
+func (l *local) plan(
+	ctx context.Context, p *replica.Partition, settings configview.Settings, limit int,
+) protocol.PartitionPlan {
 	plan := newPlan(p.Index, settings.Broker)
 	var f maintenance.Forecast
 	err := p.CheckLeader()
@@ -91,7 +94,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		plan.Bytes += s.Bytes
 	}
 	if c := f.Compaction; c != nil {
-		plan.Compaction = &Compaction{
+		plan.Compaction = &protocol.Compaction{
 			State: string(c.State), FirstDirty: c.First, DirtyBytes: c.DirtyBytes, DirtyRatio: c.Ratio(),
 		}
 	}
@@ -110,12 +113,12 @@ type narrator struct {
 const newestListed = 2
 
 // listSegments returns the oldest segments and the newest, with one row for all between them.
-func (n *narrator) listSegments(limit int) []Segment {
+func (n *narrator) listSegments(limit int) []protocol.Segment {
 	from, to := len(n.Segments), len(n.Segments)
 	if len(n.Segments) > limit+1 {
 		from, to = limit-newestListed, len(n.Segments)-newestListed
 	}
-	var rows []Segment
+	var rows []protocol.Segment
 	for i := range n.Segments[:from] {
 		rows = append(rows, n.segment(i))
 	}
@@ -128,7 +131,7 @@ func (n *narrator) listSegments(limit int) []Segment {
 	return rows
 }
 
-func (n *narrator) segment(i int) Segment {
+func (n *narrator) segment(i int) protocol.Segment {
 	s := n.Segments[i]
 	row := sumOf(n.Segments[i : i+1])
 	row.Active, row.Reason = i == len(n.Segments)-1, string(s.Verdict)
@@ -137,7 +140,7 @@ func (n *narrator) segment(i int) Segment {
 	return row
 }
 
-func (n *narrator) sum(segments []log.SegmentForecast) Segment {
+func (n *narrator) sum(segments []log.SegmentForecast) protocol.Segment {
 	row := sumOf(segments)
 	row.Text = prose.Count(row.Count, "more segment") + "."
 	if row.Due {
@@ -149,9 +152,9 @@ func (n *narrator) sum(segments []log.SegmentForecast) Segment {
 }
 
 // sumOf returns a row for consecutive segments. They are gone when the last one is.
-func sumOf(segments []log.SegmentForecast) Segment {
+func sumOf(segments []log.SegmentForecast) protocol.Segment {
 	last, newest := segments[len(segments)-1], int64(-1)
-	row := Segment{Count: len(segments), Base: segments[0].Base, Next: last.Next, Due: last.Verdict.Deletes()}
+	row := protocol.Segment{Count: len(segments), Base: segments[0].Base, Next: last.Next, Due: last.Verdict.Deletes()}
 	for _, s := range segments {
 		row.Bytes, newest = row.Bytes+s.Bytes, max(newest, s.NewestMs)
 	}
@@ -162,25 +165,25 @@ func sumOf(segments []log.SegmentForecast) Segment {
 }
 
 // stage places a segment among the offsets that the cleaner has found.
-func (n *narrator) stage(s log.SegmentForecast, active bool) Stage {
+func (n *narrator) stage(s log.SegmentForecast, active bool) protocol.Stage {
 	switch c := n.Compaction; {
 	case c == nil || c.Failure != nil || c.State == maintenance.CompactionDisabled:
 		return ""
 	case active:
-		return StageActive
+		return protocol.StageActive
 	case s.Next <= c.First:
-		return StageClean
+		return protocol.StageClean
 	case s.Base < c.End:
-		return StageDirty
+		return protocol.StageDirty
 	case s.Base < c.StableEnd:
-		return StageLag
+		return protocol.StageLag
 	}
-	return StageUnstable
+	return protocol.StageUnstable
 }
 
 // listDeleted returns the first deleted segments, and one row for the rest.
-func (n *narrator) listDeleted(limit int) []DeletedSegment {
-	rows := []DeletedSegment{}
+func (n *narrator) listDeleted(limit int) []protocol.DeletedSegment {
+	rows := []protocol.DeletedSegment{}
 	for rest := n.Deleted; len(rest) > 0; {
 		group := rest[:1]
 		if len(rows) == limit {
@@ -188,7 +191,7 @@ func (n *narrator) listDeleted(limit int) []DeletedSegment {
 		}
 		rest = rest[len(group):]
 		last := group[len(group)-1]
-		row := DeletedSegment{Count: len(group), Base: group[0].Base, RemovedAt: timeOf(last.RemoveMs)}
+		row := protocol.DeletedSegment{Count: len(group), Base: group[0].Base, RemovedAt: timeOf(last.RemoveMs)}
 		for _, d := range group {
 			row.Bytes += d.Bytes
 		}

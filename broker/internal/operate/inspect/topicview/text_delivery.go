@@ -6,11 +6,12 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/records/delivery"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
 // addDelivery says what waits in a partition that delivers its records.
-func (n *narrator) addDelivery(p *PartitionPlan, s delivery.Status) {
+func (n *narrator) addDelivery(p *protocol.PartitionPlan, s delivery.Status) {
 	to := n.Config.Delivery.To
 	if n.limits.Ms >= 0 || n.limits.Bytes >= 0 {
 		p.Policy = append(p.Policy, fmt.Sprintf("Retention deletes neither a record that waits for delivery to %s, "+

@@ -7,10 +7,11 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/protocol"
 )
 
 // addHolds says what the groups of gregor.retention.groups keep.
-func (n *narrator) addHolds(p *PartitionPlan, logStart int64) {
+func (n *narrator) addHolds(p *protocol.PartitionPlan, logStart int64) {
 	if len(n.Holds) == 0 {
 		return
 	}

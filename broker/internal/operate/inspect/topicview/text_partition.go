@@ -8,13 +8,14 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
 // clockSkew is how far ahead a producer's clock may be, in milliseconds, without a warning.
 const clockSkew = 60_000
 
-func (n *narrator) addWarnings(p *PartitionPlan) {
+func (n *narrator) addWarnings(p *protocol.PartitionPlan) {
 	if n.settings.Problem != "" {
 		warn(p, "The stored settings are not valid, so not all of them are in effect: %s.", n.settings.Problem)
 	}
@@ -164,8 +165,8 @@ func (n *narrator) nextCompaction() string {
 // whyIdle describes the first segment that is not clean.
 func (n *narrator) whyIdle() string {
 	for i, s := range n.Segments {
-		if stage := n.stage(s, i == len(n.Segments)-1); stage != StageClean && s.Bytes > 0 {
-			if stage == StageActive {
+		if stage := n.stage(s, i == len(n.Segments)-1); stage != protocol.StageClean && s.Bytes > 0 {
+			if stage == protocol.StageActive {
 				return "Only the active segment has new records, and it is not compacted before it has rolled."
 			}
 			return fmt.Sprintf("Compaction waits for segment %d. %s", s.Base, n.describeStage(s, stage))

@@ -8,11 +8,12 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
 // describe says why a segment is there. A new verdict of package log needs only a sentence in n.verdict.
-func (n *narrator) describe(s log.SegmentForecast, row Segment) string {
+func (n *narrator) describe(s log.SegmentForecast, row protocol.Segment) string {
 	var sentences []string
 	if row.Active && s.Bytes > 0 && !row.Due {
 		sentences = append(sentences, n.roll())
@@ -97,15 +98,15 @@ func (n *narrator) roll() string {
 		room, prose.Millis(n.RollAfterMs-n.now))
 }
 
-func (n *narrator) describeStage(s log.SegmentForecast, stage Stage) string {
+func (n *narrator) describeStage(s log.SegmentForecast, stage protocol.Stage) string {
 	switch stage {
-	case StageActive:
+	case protocol.StageActive:
 		return "It is not compacted before it has rolled."
-	case StageUnstable:
+	case protocol.StageUnstable:
 		return "It is not compacted until the last stable offset has passed it."
-	case StageDirty:
+	case protocol.StageDirty:
 		return "It is dirty, and is part of the next compaction."
-	case StageClean:
+	case protocol.StageClean:
 		return "It is compacted. Its records stay until newer ones with the same keys replace them."
 	}
 	if left := n.Config.MinCompactionLagMs - (n.now - s.NewestMs); s.Base == n.Compaction.End && left > 0 {
@@ -114,7 +115,7 @@ func (n *narrator) describeStage(s log.SegmentForecast, stage Stage) string {
 	return fmt.Sprintf("It is not compacted while min.compaction.lag.ms protects it or segment %d.", n.Compaction.End)
 }
 
-func (n *narrator) describeDeleted(d DeletedSegment, removeMs int64) string {
+func (n *narrator) describeDeleted(d protocol.DeletedSegment, removeMs int64) string {
 	text := "It is deleted."
 	if d.Count > 1 {
 		text = prose.Count(d.Count, "more segment") + " are deleted."

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/status"
+	"gregor/internal/protocol"
 )
 
 // smallSegment is the size below which the requests to a store start to cost more than the bytes.
@@ -22,7 +23,7 @@ func describeRemote(u status.Usage) string {
 }
 
 // addTiering completes the plan of a tiered partition, whose rows are the local segments.
-func (l *local) addTiering(plan *PartitionPlan, p *replica.Partition, n *narrator) {
+func (l *local) addTiering(plan *protocol.PartitionPlan, p *replica.Partition, n *narrator) {
 	remote, err := l.remote(p)
 	if err != nil {
 		warn(plan, "Tiering fails, and what is not copied stays on the disk: %v.", err)

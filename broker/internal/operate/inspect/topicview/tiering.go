@@ -13,7 +13,7 @@ import (
 )
 
 // tieringQuestion is GetTiering for gregor topic describe.
-const tieringQuestion = relay.Question[Query, *Tiering](protocol.DescribeTiering)
+const tieringQuestion = relay.Question[protocol.Subject, *Tiering](protocol.DescribeTiering)
 
 // Remote is the part of a tiered partition that is in the remote store.
 type Remote struct {

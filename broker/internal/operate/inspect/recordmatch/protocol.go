@@ -1,8 +1,0 @@
-package recordmatch
-
-import "gregor/internal/protocol"
-
-// The types that this package shares with the commands.
-type (
-	Filter = protocol.Filter
-)
