@@ -32,7 +32,7 @@ func TestReprints(t *testing.T) {
 		{decimal + `1}`, decimal + `2}`, false, false},
 		{enum + `["A","B"]}`, enum + `["B","A"]}`, false, false},
 		{enum + `["A"],"default":"A"}`, enum + `["A"]}`, false, false},
-		{enum + `["A"],"aliases":[".F"]}`, enum + `["A"],"aliases":["F"]}`, false, false},
+		{enum + `["A"],"aliases":[".F"]}`, enum + `["A"],"aliases":["F"]}`, false, true},
 	} {
 		a, b := parse(t, Avro, withField(c.a)).Reprint(), parse(t, Avro, withField(c.b)).Reprint()
 		if a == nil || b == nil || a.Matches(b, false) != c.plain || a.Matches(b, true) != c.normalized {

@@ -162,3 +162,11 @@ func (s *Schema) CanRead(writer *Schema, opts Options) (problems []string, err e
 	}
 	return problems, err
 }
+
+// Warnings describes changes since old that CanRead accepts, although they can alter the values that a reader sees.
+func (s *Schema) Warnings(old *Schema) []string {
+	if s.typ != Avro || old.typ != Avro {
+		return nil
+	}
+	return s.parsed.(*avro.Schema).ChangedScales(old.parsed.(*avro.Schema))
+}

@@ -15,7 +15,7 @@ type form int
 const (
 	textForm       form = iota // for clients
 	identityForm               // with sorted aliases, and numbers as precise as Java holds them
-	normalizedForm             // also without the defaults that Confluent's normalization drops
+	normalizedForm             // also without what Confluent's normalization loses, such as useless defaults
 	definitionForm             // only what must be equal in two definitions of one name
 )
 
@@ -112,7 +112,7 @@ func (p *printer) schema(t written, namespace string, depth int) {
 		if t.namespace != namespace {
 			p.member("namespace", t.namespace)
 		}
-		p.docAndAliases(t.attributes, func(alias string) string { return typeAlias(t.namespace, alias) })
+		p.docAndAliases(t.attributes, func(alias string) string { return p.typeAlias(t.namespace, alias) })
 	}
 	p.content(t, depth+1)
 	p.properties(t.attributes, custom)
@@ -185,9 +185,16 @@ func (p *printer) docAndAliases(attributes map[string]any, spell func(alias stri
 }
 
 // typeAlias returns the shortest spelling of an alias of a type in a namespace.
-func typeAlias(namespace, alias string) string {
+func (p *printer) typeAlias(namespace, alias string) string {
 	if namespaceOf(alias) == namespace {
 		return shortName(alias)
+	}
+	// Java prints ".A" as "A", which names another type. That affects only which other schemas this one can read.
+	if strings.LastIndexByte(alias, '.') == 0 {
+		p.normalizes = true
+		if p.form == normalizedForm {
+			return shortName(alias)
+		}
 	}
 	return alias
 }

@@ -51,7 +51,7 @@ func isInteger(number json.Number) bool { return !strings.ContainsAny(string(num
 func (p *printer) fieldDefault(t written, value any) {
 	value, parses := unquote(t.kind, value)
 	useless := !parses || p.isUseless(t, value)
-	p.hasUselessDefault = p.hasUselessDefault || useless
+	p.normalizes = p.normalizes || useless
 	if p.form == textForm && !parses || p.form == normalizedForm && useless {
 		return
 	}

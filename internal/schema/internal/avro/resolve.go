@@ -33,7 +33,7 @@ func (s *Schema) Reprint() *Reprint {
 	var r Reprint
 	r.plain = sha256.Sum256(src.print(src.root, identityForm))
 	r.normalized = r.plain
-	if src.hasUselessDefault {
+	if src.normalizes {
 		r.normalized = sha256.Sum256(src.print(src.root, normalizedForm))
 	}
 	if src.failure() != nil {
@@ -57,12 +57,12 @@ func resolve(texts []string) (string, error) {
 // source is the JSON of a schema and its references. Unlike the library's tree, it has the numbers as they were written,
 // since 1 and 1.0 have different types in Java. It keeps its first error.
 type source struct {
-	root              written
-	named             map[string]written
-	repeated          []written
-	hasUselessDefault bool // set by print
-	budget            limit.Budget
-	err               error
+	root       written
+	named      map[string]written
+	repeated   []written
+	normalizes bool // print has met something that differs in normalizedForm
+	budget     limit.Budget
+	err        error
 }
 
 // written is a type in a source.

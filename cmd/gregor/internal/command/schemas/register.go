@@ -114,6 +114,9 @@ func (s *session) check(ctx context.Context, target string, schema schemaclient.
 	if err != nil {
 		return err
 	}
+	for _, warning := range s.registry.Warnings(ctx, v, schema) {
+		s.Warnf("%s", warning)
+	}
 	result.Messages = append([]string{}, result.Messages...) // never null
 	err = s.Print(result, func(p *terminal.Page) {
 		for _, message := range result.Messages {
