@@ -2,13 +2,9 @@ package registry
 
 import (
 	"fmt"
-	"path/filepath"
-	"strings"
 	"testing"
 
-	"gregor/compat/harness"
 	"gregor/compat/internal/long"
-	"gregor/compat/jars"
 	"gregor/internal/schema/schematest"
 )
 
@@ -29,7 +25,7 @@ func knownDifferences() []pair {
 	}
 }
 
-func TestAvroVerdictsAgreeWithJava(t *testing.T) {
+func (p avroProof) verdicts(t *testing.T) {
 	count := uint64(500)
 	if long.Enabled() {
 		count = 10_000
@@ -39,32 +35,21 @@ func TestAvroVerdictsAgreeWithJava(t *testing.T) {
 		reader, writer := schematest.Pair(seed, schematest.Avro)
 		pairs = append(pairs, pair{reader: reader, writer: writer})
 	}
-	var input strings.Builder
-	for _, p := range pairs {
-		fmt.Fprintf(&input, "%s\t%s\n", p.reader, p.writer)
-	}
-	classPath, err := jars.Avro().Compile(t.Context(), filepath.Join(harness.CompatDir(t), "java", "AvroVerdicts.java"))
-	check(t, err)
-	java := strings.Split(run(t, input.String(), jars.Java(t.Context(), classPath, "AvroVerdicts").Args...), "\n")
-
-	_, url := start(t)
 	compatible := 0
-	for i, p := range pairs {
-		subject := fmt.Sprintf("/subjects/pair%d/versions", i)
-		var registered, found struct{ ID int }
-		call(t, url+subject, map[string]string{"schema": p.writer}, &registered)
-		want, printed, _ := strings.Cut(java[i], "\t")
+	for i, c := range pairs {
+		subject := fmt.Sprint("pair", i, "/versions")
 		// Java's serializers send a schema as their library prints it.
-		if call(t, url+subject, map[string]string{"schema": printed}, &found); found != registered {
-			t.Errorf("these have different ids:\n%s\n%s", p.writer, printed)
+		if printed := p.java(t, "print", c.writer); p.post(t, subject, c.writer, nil) != p.post(t, subject, printed, nil) {
+			t.Errorf("these have different ids:\n%s\n%s", c.writer, printed)
 		}
+		want := p.java(t, "verdict", c.reader, c.writer)
 		var verdict struct {
 			Compatible bool `json:"is_compatible"`
 			Messages   []string
 		}
-		call(t, url+"/compatibility"+subject+"/1?verbose=true", map[string]string{"schema": p.reader}, &verdict)
-		if agrees := verdict.Compatible == (want == "COMPATIBLE"); agrees == p.differs {
-			t.Errorf("Java says %s, and gregor says %v\nreader %s\nwriter %s", want, verdict, p.reader, p.writer)
+		call(t, p.url+"/compatibility/subjects/"+subject+"/1?verbose=true", map[string]string{"schema": c.reader}, &verdict)
+		if agrees := verdict.Compatible == (want == "COMPATIBLE"); agrees == c.differs {
+			t.Errorf("Java says %s, and gregor says %v\nreader %s\nwriter %s", want, verdict, c.reader, c.writer)
 		}
 		if verdict.Compatible {
 			compatible++
