@@ -85,7 +85,7 @@ func TestEncodeNamesWhatIsWrong(t *testing.T) {
 		`#/properties/a`:    {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
 		`"extra"`:           {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
 		`exactly one`:       {JSON, `{"oneOf":[{},{}]}`, `1`},
-		`RE2`:               {JSON, `{"pattern":"(?=a)"}`, `"a"`},
+		`cannot check`:      {JSON, `{"pattern":"(?=a"}`, `"a"`},
 		`duplicate`:         {JSON, `{}`, `{"a":1,"a":2}`},
 	} {
 		if _, err := parse(t, c.typ, c.text).Encode(nil, nil, []byte(c.value)); err == nil || !strings.Contains(err.Error(), want) {

@@ -45,6 +45,8 @@ type Resolver struct {
 	known  *lru.Cache[lookup, *resolved]
 	misses map[Part]int // apart, so that binary keys do not keep values from being decoded
 	outage *resolved    // stands in for new lookups until it expires, so that each does not wait in turn
+
+	subjects subjects
 }
 
 // lookup includes the topic, because one id can name different schemas in different contexts.

@@ -94,6 +94,14 @@ func TestProducingWithASchema(t *testing.T) {
 	f.Get("/topics/t?format=hex").Want(200, "00 01 2a").Without("version 1")
 }
 
+func TestARecordWithoutItsSchemaIsMarked(t *testing.T) {
+	f := startWithRegistry(t)
+	f.write(0, at(1, "k", `{"n":1}`))
+	f.Get("/topics/t").Want(200).Without("Not decoded")
+	f.register("t-value", "n", "int")
+	f.Get("/topics/t").Want(200, "Not decoded</span>", "expect one of t-value").Without("one of t-key")
+}
+
 func TestPagesOfRecordsThatExpandLoseNone(t *testing.T) {
 	f := startWithRegistry(t)
 	f.register("t-value", "n", "string")

@@ -163,9 +163,21 @@ func TestDecodeTakesAnyRecord(t *testing.T) {
 	for _, want := range []string{
 		`"value":"\u009b","value_schema":{"id":1,"guid":"` + registered.GUID + `","type":"AVRO","subject":"t-value"`,
 		`"value":"plain"}`, `"value_base64":"AAAAAAn/"`, `"value_error":"Schema 9`, "offset 3 of t-0 is not decoded",
+		"offset 1 of t-0 is not decoded: it names no schema",
 	} {
 		if err != nil || !strings.Contains(out+warnings, want) {
 			t.Errorf("the output lacks %s: %v\n%s%s", want, err, out, warnings)
+		}
+	}
+}
+
+func TestProduceWarnsOfAMissingSchema(t *testing.T) {
+	b := clitest.StartBroker(t, withRegistry)
+	register(b, "t-value", `"int"`)
+	for args, want := range map[string]int{"t -k k": 1, "t -k k --schema t-value": 0, "other": 0} {
+		_, warnings, err := piped(b, "1\n2\n").Run(strings.Fields(args)...)
+		if err != nil || strings.Count(warnings, "warning") != want || strings.Count(warnings, "add --schema t-value") != want {
+			t.Errorf("%s: got %q, %v", args, warnings, err)
 		}
 	}
 }

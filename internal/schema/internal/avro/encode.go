@@ -66,6 +66,8 @@ func describe(n *node) string {
 	switch {
 	case n.precision > 0:
 		return fmt.Sprintf("decimal with precision %d and scale %d", n.precision, n.scale)
+	case n.time.name != "":
+		return fmt.Sprintf("%s; write a number, or a text such as %q", n.time.name, n.time.example())
 	case n.kind == "fixed":
 		return fmt.Sprintf("%s of %d bytes", n.name, n.size)
 	case n.kind == "enum":
@@ -145,6 +147,13 @@ func (e *encoder) text(n *node, text string) bool {
 		e.long(len(text))
 		e.out = append(e.out, text...)
 		return true
+	case "int", "long":
+		if n.time.name == "" || e.inDefault || !e.budget.Spend(8) {
+			return false
+		}
+		count, ok := n.time.parse(text)
+		e.out = binary.AppendVarint(e.out, count)
+		return ok
 	case "enum":
 		i := slices.Index(n.symbols, text)
 		e.long(i)
@@ -245,7 +254,7 @@ func (e *encoder) union(n *node, value any, depth int) *mismatch {
 	start := len(e.out)
 	for rank := range 3 {
 		for i, branch := range n.children {
-			if e.rank(branch) != rank {
+			if e.rank(branch, value) != rank {
 				continue
 			}
 			e.long(i)
@@ -263,11 +272,12 @@ func (e *encoder) union(n *node, value any, depth int) *mismatch {
 }
 
 // rank puts the branches last that round a number or reinterpret a string.
-func (e *encoder) rank(branch *node) int {
+func (e *encoder) rank(branch *node, value any) int {
+	_, isText := value.(string)
 	switch {
 	case e.inDefault:
 		return 0
-	case branch.kind == "float":
+	case branch.kind == "float", isText && branch.time.name != "":
 		return 2
 	case branch.kind == "double", branch.kind == "bytes", branch.kind == "fixed":
 		return 1

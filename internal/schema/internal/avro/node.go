@@ -20,6 +20,7 @@ type node struct {
 
 	fieldNames       map[string]bool
 	precision, scale int // of a decimal; other types have no precision
+	time             timeType
 }
 
 type field struct {
@@ -110,6 +111,7 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 	}
 	n.kind, n.aliases = t.Type, t.Aliases
 	n.precision, n.scale = decimalOf(t)
+	n.time = timeTypeOf(t)
 	switch t.Type {
 	case "enum":
 		n.symbols = t.Symbols

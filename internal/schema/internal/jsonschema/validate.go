@@ -1,11 +1,14 @@
 package jsonschema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/dlclark/regexp2/v2"
 
 	"gregor/internal/schema/internal/limit"
 )
@@ -15,18 +18,27 @@ func (s *Schema) validate(value any) error {
 	if err != nil {
 		return err
 	}
-	r := rehearsal{patterns: v.patterns, offStep: map[*node][]any{}}
+	r := rehearsal{patterns: v.patterns, backtracking: v.backtracking, offStep: map[*node][]any{}, visits: map[*node]int{}}
 	r.visit(s.root, measure(value), 0)
 	for _, numbers := range r.offStep {
 		r.budget.Spend(len(numbers) * r.divisions)
 	}
-	if err := r.budget.Err("validating the record"); err != nil {
+	for _, texts := range r.matches.refused {
+		r.budget.Spend(len(texts) * r.matches.count)
+	}
+	for use, names := range r.matches.names {
+		r.budget.Spend(len(names) * r.visits[use.node])
+	}
+	if err := cmp.Or(r.matches.err, r.budget.Err("validating the record")); err != nil {
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for n, forbidden := range v.offStep {
 		forbidden.Enum = append([]any{}, r.offStep[n]...)
+	}
+	for _, fill := range v.fillers {
+		fill(&r.matches)
 	}
 	if err := v.resolved.Validate(value); err != nil {
 		return v.explain(err)
@@ -49,6 +61,10 @@ func (v *validator) explain(err error) error {
 		reason = "it must match one of the alternatives"
 	case "oneOf":
 		reason = "it must match exactly one of the alternatives"
+	case "pattern":
+		if start, ok := strings.CutSuffix(reason, strconv.Quote(matchesNothing)); ok {
+			reason = start + strconv.Quote(at.pattern)
+		}
 	case "not":
 		reason = "the schema excludes it"
 		if at.rules != nil && at.multipleOf != nil && at.not == nil {
@@ -61,7 +77,7 @@ func (v *validator) explain(err error) error {
 // instance is a JSON value with the size of each of its parts.
 type instance struct {
 	size       int
-	text       int // the length of a string
+	text       *string
 	number     float64
 	items      []instance
 	properties map[string]instance
@@ -73,7 +89,7 @@ func measure(value any) instance {
 	case float64:
 		in.number = value
 	case string:
-		in.size, in.text = in.size+len(value), len(value)
+		in.size, in.text = in.size+len(value), &value
 	case []any:
 		in.items = make([]instance, len(value))
 		for i, item := range value {
@@ -97,6 +113,10 @@ type rehearsal struct {
 
 	offStep   map[*node][]any // the numbers that violate each multipleOf
 	divisions int
+
+	backtracking map[string]*regexp2.Regexp
+	matches      matchResults
+	visits       map[*node]int // of nodes with patternProperties
 }
 
 func (r *rehearsal) visit(n *node, in instance, depth int) {
@@ -121,8 +141,14 @@ func (r *rehearsal) visit(n *node, in instance, depth int) {
 			r.offStep[n] = append(r.offStep[n], in.number)
 		}
 	}
-	if n.pattern != "" {
-		r.budget.Spend(r.patterns[n.pattern].size * in.text / 64)
+	if n.pattern != "" && in.text != nil {
+		r.budget.Spend(r.patterns[n.pattern].size * len(*in.text) / 64)
+	}
+	if expression := r.backtracking[n.pattern]; expression != nil {
+		r.matches.checkText(n, expression, in.text)
+	}
+	if len(n.patterns) > 0 {
+		r.visits[n]++
 	}
 	for i, item := range in.items {
 		r.visit(n.item(i), item, depth+1)
@@ -139,6 +165,9 @@ func (r *rehearsal) property(n *node, name string, value instance, depth int) {
 	r.visit(own, value, depth)
 	for pattern, schema := range n.patterns {
 		matches, known := r.patterns.match(pattern, name, &r.budget)
+		if expression := r.backtracking[pattern]; expression != nil && r.budget.Spend(1) {
+			matches, known = r.matches.matchName(patternUse{n, pattern}, expression, name), true
+		}
 		if !known {
 			return // the budget is spent
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/dlclark/regexp2/v2"
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"gregor/internal/schema/internal/limit"
@@ -24,6 +25,9 @@ type validator struct {
 	// forbidden numbers, which is filled from the record under mu.
 	mu      sync.Mutex
 	offStep map[*node]*jsonschema.Schema
+
+	backtracking map[string]*regexp2.Regexp // the patterns that Go cannot compile
+	fillers      []func(*matchResults)      // pass their results to the library, under mu
 }
 
 const defsPath = "/$defs/"
@@ -35,23 +39,35 @@ func newValidator(root *node) (*validator, error) {
 	var budget limit.Budget
 	for i := 0; i < len(v.nodes); i++ {
 		n := v.nodes[i]
+		if err := v.compilePatterns(n, &budget); err != nil {
+			return nil, err
+		}
 		top.Defs[strconv.Itoa(i)] = v.translate(n)
-		if n.rules == nil {
-			continue
-		}
-		for _, pattern := range append(sortedKeys(n.patterns), n.pattern) {
-			compiled := v.patterns.compile(pattern, &budget)
-			if !budget.Spend(4*compiled.size + len(pattern)) { // the library compiles every occurrence
-				return nil, budget.Err("compiling the patterns")
-			}
-			if compiled.expression == nil {
-				return nil, fmt.Errorf("%s: cannot check the pattern %q, which is not in RE2 syntax", n.at, pattern)
-			}
-		}
 	}
 	var err error
 	v.resolved, err = top.Resolve(nil)
 	return v, err
+}
+
+func (v *validator) compilePatterns(n *node, budget *limit.Budget) error {
+	if n.rules == nil {
+		return nil
+	}
+	for _, pattern := range append(sortedKeys(n.patterns), n.pattern) {
+		compiled := v.patterns.compile(pattern, budget)
+		if !budget.Spend(4*compiled.size + len(pattern)) { // the library compiles every occurrence
+			return budget.Err("compiling the patterns")
+		}
+		if compiled.expression != nil || v.backtracking[pattern] != nil {
+			continue
+		}
+		expression, err := compileBacktracking(pattern)
+		if err != nil {
+			return fmt.Errorf("%s: cannot check the pattern %.200q: %w", n.at, pattern, err)
+		}
+		put(&v.backtracking, pattern, expression)
+	}
+	return nil
 }
 
 func (v *validator) ref(n *node) *jsonschema.Schema {
@@ -97,15 +113,13 @@ func (v *validator) translate(n *node) *jsonschema.Schema {
 		return &jsonschema.Schema{AllOf: v.list(n.all), AnyOf: v.list(n.alternatives)}
 	}
 	s := &jsonschema.Schema{
-		Pattern: goSyntax(n.pattern), UniqueItems: n.unique, Required: sortedKeys(n.required),
+		UniqueItems: n.unique, Required: sortedKeys(n.required),
 		PrefixItems: v.list(n.prefix), Items: v.ref(n.items), Contains: v.ref(n.contains),
 		Properties:           v.byName(n.properties),
 		AdditionalProperties: v.ref(n.additional), PropertyNames: v.ref(n.names), DependentSchemas: v.byName(n.dependent),
 		Not: v.ref(n.not), If: v.ref(n.condition), Then: v.ref(n.then), Else: v.ref(n.otherwise),
 	}
-	for pattern, schema := range n.patterns {
-		put(&s.PatternProperties, goSyntax(pattern), v.member(schema))
-	}
+	v.translatePatterns(n, s)
 	for i, name := range typeNames() {
 		if n.types&(1<<i) != 0 {
 			s.Types = append(s.Types, name)
@@ -120,7 +134,7 @@ func (v *validator) translate(n *node) *jsonschema.Schema {
 	}
 	if n.multipleOf != nil {
 		v.offStep[n] = &jsonschema.Schema{}
-		s.AllOf = []*jsonschema.Schema{{Not: v.offStep[n]}}
+		s.AllOf = append(s.AllOf, &jsonschema.Schema{Not: v.offStep[n]})
 	}
 	for i, field := range []**int{&s.MinContains, &s.MaxContains} {
 		if count, err := strconv.Atoi(n.containsRange[i]); err == nil {

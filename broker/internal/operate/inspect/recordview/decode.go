@@ -17,6 +17,8 @@ const (
 	// lookupTime is how long a step waits for one schema. A registry without a leader must not make this broker look
 	// silent, so with stepTime it stays below relay.GatherTimeout.
 	lookupTime = 750 * time.Millisecond
+	// subjectTime is how long a step waits to learn whether its topic has a schema.
+	subjectTime = 250 * time.Millisecond
 	// maxUnknownIDs limits the lookups that a step wastes on binary data that only happens to begin with a zero.
 	maxUnknownIDs = 64
 	// decodeTime ends the decoding within a batch, whose small records may each expand to megabytes.
@@ -57,12 +59,17 @@ func (s *server) newDecoder(ctx context.Context, req api.Request, in stepRequest
 	return &decoder{ctx, in.Topic, resolver, time.Now().Add(decodeTime)}
 }
 
-func (d *decoder) decode(r *batch.Record, part schemaclient.Part) ([]byte, *schemaclient.Identity, error) {
+func (d *decoder) field(r *batch.Record, part schemaclient.Part) schemaclient.Field {
 	field := schemaclient.Field{Topic: d.topic, Part: part, Data: r.Value}
 	if part == schemaclient.Key {
 		field.Data = r.Key
 	}
-	switch field.Header, _ = r.Headers.Lookup(part.Header()); {
+	field.Header, _ = r.Headers.Lookup(part.Header())
+	return field
+}
+
+func (d *decoder) decode(field schemaclient.Field) ([]byte, *schemaclient.Identity, error) {
+	switch {
 	case !field.NamesSchema():
 		return nil, nil, nil
 	case time.Now().After(d.deadline):
@@ -73,13 +80,17 @@ func (d *decoder) decode(r *batch.Record, part schemaclient.Part) ([]byte, *sche
 
 // valueAsJSON is for recordmatch.Matcher.Decode.
 func (d *decoder) valueAsJSON(r batch.Record) []byte {
-	text, _, _ := d.decode(&r, schemaclient.Value) // the search reports values that are not JSON
+	text, _, _ := d.decode(d.field(&r, schemaclient.Value)) // the search reports values that are not JSON
 	return text
 }
 
-// copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that names no schema.
+// copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that needs no schema.
 func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) *protocol.Decoded {
-	text, schema, err := d.decode(r, part)
+	field := d.field(r, part)
+	if err := d.resolver.MissingSchema(d.ctx, field, subjectTime); err != nil {
+		return &protocol.Decoded{Problem: err.Error()}
+	}
+	text, schema, err := d.decode(field)
 	switch {
 	case err != nil:
 		return &protocol.Decoded{Problem: fmt.Sprintf("%.500v", err)}

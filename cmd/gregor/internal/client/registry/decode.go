@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +18,9 @@ import (
 
 // maxWarnings is the number of records that a command names because it cannot decode them.
 const maxWarnings = 10
+
+// WarningTime is how long a command waits for the registry only to warn of a record without a schema.
+const WarningTime = 2 * time.Second
 
 // DecodeOptions are the flags --decode and --registry.
 type DecodeOptions struct {
@@ -63,9 +67,11 @@ type decoder struct {
 	resolver *schemaclient.Resolver
 	warnings io.Writer
 	failures int
+	missing  int // the fields that should name a schema
 }
 
-func (d *decoder) decode(ctx context.Context, r *kgo.Record, part schemaclient.Part) (recordio.Decoded, error) {
+// FieldOf returns the key or the value of a record.
+func FieldOf(r *kgo.Record, part schemaclient.Part) schemaclient.Field {
 	field := schemaclient.Field{Topic: r.Topic, Part: part, Data: r.Value}
 	if part == schemaclient.Key {
 		field.Data = r.Key
@@ -75,16 +81,32 @@ func (d *decoder) decode(ctx context.Context, r *kgo.Record, part schemaclient.P
 			field.Header = h.Value
 		}
 	}
+	return field
+}
+
+func (d *decoder) decode(ctx context.Context, r *kgo.Record, part schemaclient.Part) (recordio.Decoded, error) {
+	field := FieldOf(r, part)
+	if d.missing <= maxWarnings {
+		if err := d.resolver.MissingSchema(ctx, field, WarningTime); err != nil {
+			d.missing++
+			d.warn(d.missing, r, part, err, "more records name no schema")
+		}
+	}
 	text, schema, err := d.resolver.Decode(ctx, field)
 	if err == nil || errors.Is(err, schemaclient.ErrUnavailable) {
 		return recordio.Decoded{JSON: text, Schema: schema}, err
 	}
-	switch d.failures++; {
-	case d.failures <= maxWarnings:
+	d.failures++
+	d.warn(d.failures, r, part, err, "more records are not decoded; --format json has the reason for each")
+	return recordio.Decoded{Problem: err.Error()}, nil
+}
+
+func (d *decoder) warn(count int, r *kgo.Record, part schemaclient.Part, err error, summary string) {
+	switch {
+	case count <= maxWarnings:
 		fmt.Fprintln(d.warnings, terminal.Escape(fmt.Sprintf(
 			"gregor: warning: the %s at offset %d of %s-%d is not decoded: %v", part, r.Offset, r.Topic, r.Partition, err)))
-	case d.failures == maxWarnings+1:
-		fmt.Fprintln(d.warnings, "gregor: warning: more records are not decoded; --format json has the reason for each")
+	case count == maxWarnings+1:
+		fmt.Fprintln(d.warnings, "gregor: warning:", summary)
 	}
-	return recordio.Decoded{Problem: err.Error()}, nil
 }

@@ -160,6 +160,7 @@ func (o *options) send(sender *Sender, r *kgo.Record) error {
 		}
 		return err
 	}
+	o.schemas.watch(r)
 	return sender.Send(r, nil)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -20,6 +21,10 @@ type schemas struct {
 	schemaclient.Choice
 	registry registry.Options
 	encoder  schemaclient.Encoder
+
+	// unchecked has the parts that no record has had without a schema so far. check is called for the first that does.
+	unchecked []schemaclient.Part
+	check     func(schemaclient.Field)
 }
 
 func (s *schemas) addFlags(c *cobra.Command) {
@@ -60,6 +65,36 @@ func (s *schemas) load(ctx context.Context, cluster *connect.Options, topic stri
 		return fmt.Errorf("%w; a schema must be registered first, with gregor schema register", err)
 	}
 	return err
+}
+
+// warnOfMissing makes watch warn of the first key and the first value that lack the schema of their topic.
+func (s *schemas) warnOfMissing(ctx context.Context, cluster *connect.Options, topic string, warnings io.Writer) {
+	flags := map[schemaclient.Part]string{schemaclient.Key: "--key-schema", schemaclient.Value: "--schema"}
+	s.unchecked = []schemaclient.Part{schemaclient.Key, schemaclient.Value}
+	s.check = func(f schemaclient.Field) {
+		ctx, cancel := context.WithTimeout(ctx, registry.WarningTime)
+		defer cancel()
+		connection, err := s.registry.Connect(ctx, cluster)
+		if err != nil {
+			return // plain records need no registry
+		}
+		defer connection.Close()
+		f.Topic = topic
+		resolver := schemaclient.NewResolver(connection.Client, schemaclient.NewCache())
+		if err := resolver.MissingSchema(ctx, f, registry.WarningTime); err != nil {
+			fmt.Fprintf(warnings, "gregor: warning: a %s is sent as it is: %v; to encode it, add %s %s\n",
+				f.Part, err, flags[f.Part], f.Part.Subject(topic))
+		}
+	}
+}
+
+func (s *schemas) watch(r *kgo.Record) {
+	for i, part := range slices.Backward(s.unchecked) {
+		if f := registry.FieldOf(r, part); f.LacksSchema() {
+			s.unchecked = slices.Delete(s.unchecked, i, i+1)
+			s.check(f)
+		}
+	}
 }
 
 func (s *schemas) encode(r *kgo.Record) (err error) {
