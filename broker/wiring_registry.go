@@ -22,7 +22,7 @@ func (b *Broker) startRegistry(ctx context.Context, s *services) error {
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
 		ClusterID: b.ClusterID(), Version: b.version,
 	})
-	ambiguities := registry.NewAmbiguities(s.registry)
+	ambiguities := registry.NewAmbiguities(s.registry, b.logger)
 	b.checks.Add(ambiguities.Problems)
 	b.onStop(ambiguities.Start(b.jobs))
 	testhook.Visit(ctx, &ambiguities)

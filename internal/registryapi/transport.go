@@ -41,6 +41,9 @@ type Request struct {
 // Protobuf messages in its own way. As part of the path, it reaches the leader and keeps cached responses apart.
 const FromJavaScript = "fromJavaScript"
 
+// FromGo is the same for the schemas that Confluent's Go client sends.
+const FromGo = "fromGo"
+
 // Response is a REST response. Unless the status is 200, the body is {"error_code":N,"message":"..."}.
 type Response struct {
 	Status int    `json:"status"`

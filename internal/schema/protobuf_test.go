@@ -73,11 +73,51 @@ func TestIndexesCountWrittenMessages(t *testing.T) {
 		`repeated AEntry a = 1; message AEntry { option map_entry = true; int32 key = 1; M value = 2; }`: `{"credit":100}`,
 	} {
 		text := parse(t, Protobuf, message(body+events))
-		for _, s := range []*Schema{text, parse(t, Protobuf, text.Serialized())} {
-			if got, err := s.Decode([]int{0, 1}, []byte{8, 100}, 0); string(got) != want {
-				t.Errorf("%s: got %s, %v", s.Text(), got, err)
-			}
+		printed := parse(t, Protobuf, text.Serialized())
+		if got, err := printed.Decode([]int{0, 1}, []byte{8, 100}, 0); string(got) != want {
+			t.Errorf("%s: got %s, %v", printed.Text(), got, err)
 		}
+		if got, err := text.Decode([]int{0, 1}, []byte{8, 100}, 0); err == nil || strings.Count(err.Error(), `:100}`) != 2 {
+			t.Errorf("%s: got %s, %v, want an error with both readings", body, got, err)
+		}
+	}
+}
+
+func TestMessageThatOthersWouldMisreadIsNotWritten(t *testing.T) {
+	const labels, events = `map<int32, M> a = 1;`, `message Credited {} message Debited {}`
+	for body, refused := range map[string]bool{labels + events: true, events + labels: false} {
+		if _, err := parse(t, Protobuf, message(body)).Message("M.Debited"); (err != nil) != refused {
+			t.Errorf("%s: got %v", body, err)
+		}
+	}
+}
+
+func TestUnknownOptionsCountInTheFingerprint(t *testing.T) {
+	with := func(option string) *Schema {
+		return parse(t, Protobuf, message(`option (m) = true; int32 a = 1 [deprecated = true, `+option+`];
+enum E { X = 0 [(v) = -1.5]; }`)+`option (scalapb.options).name = "x";`)
+	}
+	s := with(`(validate.rules).int32 = {gt: 1 lt: 5}`)
+	roundTrip(t, s, `{"a":3}`)
+	for option, same := range map[string]bool{
+		`(validate.rules).int32 = { gt: 1, lt: 5 }`: true, `(validate.rules).int32 = {gt: 5 lt: 1}`: false, `(x) = 1`: false,
+	} {
+		if o := with(option); (o.Fingerprint(false) == s.Fingerprint(false)) != same || s.Indexes().SameFile(o.Indexes()) != same {
+			t.Errorf("%s: want same = %v", option, same)
+		}
+	}
+	if !s.Indexes().CanStandFor(parse(t, Protobuf, s.Serialized()).Indexes(), false) {
+		t.Error("the served descriptor is not found")
+	}
+}
+
+func TestEnumsOfTwoFilesShareAValue(t *testing.T) {
+	ref := Reference{Name: "a.proto", Text: `package p; enum A { NONE = 0; X = 1; }`}
+	s := parse(t, Protobuf, `package p; import "a.proto"; enum B { X = 0; NONE = 1; }
+message M { optional A a = 1 [default = X]; optional B b = 2; }`, ref)
+	roundTrip(t, s, `{"a":"X","b":"NONE"}`)
+	if printed := parse(t, Protobuf, s.Serialized(), ref); printed.Fingerprint(false) != s.Fingerprint(false) {
+		t.Errorf("got %s", printed.Text())
 	}
 }
 

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -22,14 +23,16 @@ type Ambiguities struct {
 	health.Latest
 	service  *Service
 	comparer *compare.Comparer
+	logger   *slog.Logger
 
 	mu       sync.Mutex
 	verdicts map[*model.Schema]bool // of the last check, so that each schema is parsed once
+	warned   map[*model.Schema]bool
 }
 
 // NewAmbiguities returns a check that has found nothing yet.
-func NewAmbiguities(s *Service) *Ambiguities {
-	return &Ambiguities{service: s, comparer: compare.New(s.memory / 8)}
+func NewAmbiguities(s *Service, logger *slog.Logger) *Ambiguities {
+	return &Ambiguities{service: s, comparer: compare.New(s.memory / 8), logger: logger}
 }
 
 // Start checks at intervals until stop is called.
@@ -52,10 +55,14 @@ func (a *Ambiguities) Check(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	state := a.service.config.Store.Loaded()
-	verdicts := map[*model.Schema]bool{}
+	verdicts, warned := map[*model.Schema]bool{}, map[*model.Schema]bool{}
 	var problems []problem.Problem
 	for _, subject := range state.Subjects(model.Live, func(string) bool { return true }) {
 		for _, v := range state.Versions(subject, model.Live) {
+			if v.Schema.SentWithMapsFirst.Load() {
+				a.warnOnce(v)
+				warned[v.Schema] = true
+			}
 			if schema.Type(v.Schema.Type) != schema.Protobuf || len(problems) == maxAmbiguous {
 				continue
 			}
@@ -69,10 +76,19 @@ func (a *Ambiguities) Check(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() == nil {
-		a.verdicts = verdicts
+		a.verdicts, a.warned = verdicts, warned
 		a.Set(problems)
 	}
 	return ctx.Err()
+}
+
+// warnOnce only logs, because the harm depends on files and settings of producers that the registry never sees.
+func (a *Ambiguities) warnOnce(v *model.Version) {
+	if !a.warned[v.Schema] {
+		a.logger.Warn("a client has sent a Protobuf schema with a map above nested messages, which clients count differently; "+
+			"if one of them is the type of records, check that the file of every producer has its maps below them",
+			"subject", v.Subject, "version", v.Number, "id", v.Schema.ID)
+	}
 }
 
 func ambiguity(v *model.Version) problem.Problem {
@@ -80,7 +96,8 @@ func ambiguity(v *model.Version) problem.Problem {
 		Kind: problem.AmbiguousSchema, Subject: problem.Topic(model.TopicOf(v.Subject)),
 		Cause: fmt.Sprintf("schema id %d, version %d of subject %q, has a map or a group before a nested message, "+
 			"so clients can read a record of that message as another one", v.Schema.ID, v.Number, v.Subject),
-		Fix: "move such fields below the nested messages, register that file and build the producers from it, " +
+		Fix: "move such fields below the nested messages, register that file and build the producers from it " +
+			"(Go producers must not register it themselves), " +
 			"and then hide this version with gregor schema delete, without --permanent",
 	}
 }

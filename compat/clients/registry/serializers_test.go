@@ -57,6 +57,7 @@ func call(t *testing.T, url string, request, response any) {
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	check(t, err)
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "Java/21") // the registry treats the Protobuf schemas of Go differently
 	res, err := http.DefaultClient.Do(req)
 	check(t, err)
 	defer res.Body.Close()

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"path"
@@ -42,8 +43,11 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	target := *r.URL
-	if strings.HasPrefix(r.Header.Get("Confluent-Client-Version"), "javascript/") {
+	client, _, _ := strings.Cut(cmp.Or(r.Header.Get("Confluent-Client-Version"), r.UserAgent()), "/")
+	if client == "javascript" {
 		target.RawQuery += "&" + registryapi.FromJavaScript + "=true"
+	} else if r.Method == http.MethodPost && (client == "go" || client == "Go-http-client") {
+		target.RawQuery += "&" + registryapi.FromGo + "=true"
 	}
 	in := registryapi.Request{Method: r.Method, Path: target.RequestURI(), Body: body}
 	if r.Method == http.MethodHead {

@@ -29,6 +29,10 @@ type Candidate struct {
 	state    *model.State
 	// placesMaps says that the author of a .proto file has chosen where its maps are.
 	placesMaps bool
+	// hidesMaps says that the sender counts maps, and does not tell where they are.
+	hidesMaps bool
+	// movedMaps says that Suit has moved maps that were above the message of a record.
+	movedMaps bool
 
 	// These are set by Parse.
 	parsed       *schema.Schema

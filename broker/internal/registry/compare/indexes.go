@@ -12,6 +12,8 @@ import (
 type Writer struct {
 	// JavaScript never counts the entries of maps.
 	JavaScript bool
+	// Go counts them where its source file has them, but always sends a text with the maps first.
+	Go bool
 	// Normalizes is set by the request's own parameter. Java then sends the entries, but does not count them.
 	Normalizes bool
 }
@@ -23,6 +25,7 @@ func (c *Candidate) Suit(w Writer) error {
 	}
 	writesEntries := strings.Contains(c.Text, "map_entry")
 	c.placesMaps = !w.Normalizes && !writesEntries && strings.Contains(c.Text, "{")
+	c.hidesMaps = w.Go
 	skipsEntries := w.JavaScript || w.Normalizes && writesEntries
 	if !skipsEntries || c.Parse() != nil { // a text that does not parse may still equal a stored one
 		return nil
@@ -31,32 +34,65 @@ func (c *Candidate) Suit(w Writer) error {
 	if text == "" || err != nil {
 		return err
 	}
+	c.movedMaps = c.fingerprints.Indexes.ShiftsRecords()
 	c.Text, c.parsed = text, nil
 	return c.Parse()
 }
 
-// corrects reports whether the candidate may be a stored schema with its maps moved to end an ambiguity. That needs an id
-// of its own, although Java takes both texts for the same.
-func (c *Candidate) corrects(stored *model.Fingerprints) bool {
-	return c.placesMaps && stored.Indexes.Ambiguous && !c.fingerprints.Indexes.Ambiguous
+// Disambiguate prints a new schema with placeholders if it spells out map entries above the message of a record.
+// JavaScript would misread that text, and Go cannot parse it. A text that printing would change is kept, and reported.
+func (c *Candidate) Disambiguate() {
+	if c.parsed == nil || !c.fingerprints.Indexes.Ambiguous || !strings.Contains(c.Text, "map_entry") {
+		return
+	}
+	printed := *c
+	printed.Text, printed.parsed = c.parsed.Serialized(), nil
+	if printed.Parse() == nil && printed.fingerprints.Plain == c.fingerprints.Plain {
+		*c = printed
+	}
 }
 
-// Substitute returns the newest version whose id a client may use that cannot register its own Protobuf schema, or nil.
-// Find must have searched the versions.
-func (c *Candidate) Substitute(versions []*model.Version, normalize bool) (newest *model.Version) {
+// corrects reports whether one of two texts may be the other with its maps moved to end an ambiguity. They need ids of
+// their own, although Java takes them for the same.
+func (c *Candidate) corrects(stored *model.Fingerprints) bool {
+	if c.fingerprints.Indexes.Ambiguous {
+		return c.hidesMaps && c.placesMaps && !stored.Indexes.Ambiguous
+	}
+	return c.placesMaps && stored.Indexes.Ambiguous
+}
+
+// Substitute returns the newest version whose id a client may use that cannot register its own Protobuf schema. Both
+// results are nil if no version has the file. Find must have searched the versions.
+func (c *Candidate) Substitute(versions []*model.Version, normalize bool) (newest *model.Version, refusal error) {
 	if schema.Type(c.Type) != schema.Protobuf || c.fingerprints == nil {
-		return nil
+		return nil, nil
 	}
 	for _, v := range versions {
 		content := c.Content
 		content.Inherit(&v.Schema.Content)
 		stored := v.Schema.Fingerprints.Load()
-		if stored != nil && content.EqualButForText(&v.Schema.Content) &&
-			stored.Indexes.CanStandFor(c.fingerprints.Indexes, normalize) {
-			newest = v
+		if stored == nil || !content.EqualButForText(&v.Schema.Content) {
+			continue
+		}
+		if stored.Indexes.CanStandFor(c.fingerprints.Indexes, normalize) {
+			newest, refusal = v, nil
+		} else if newest == nil && stored.Indexes.SameFile(c.fingerprints.Indexes) {
+			refusal = model.SchemaNotFound.Errorf("Schema not found: version %d has this file, but counts its maps "+
+				"differently, so nested messages would be misread; run this client once with auto.register.schemas=true", v.Number)
 		}
 	}
-	return newest
+	return newest, refusal
+}
+
+// NoteUse marks the version that the sender gets, if its request shows a risk that the stored text does not.
+func (c *Candidate) NoteUse(v *model.Version) {
+	if v == nil || c.fingerprints == nil {
+		return
+	}
+	sent, stored := c.fingerprints.Indexes, v.Schema.Fingerprints.Load()
+	if c.movedMaps || sent.ShiftsRecords() || stored != nil && stored.Indexes.Confuses(sent) {
+		v.Schema.SentWithMapsFirst.Store(true)
+	}
 }
 
 // Padded returns the descriptor of a Protobuf schema for JavaScript.
@@ -74,7 +110,7 @@ func (c *Comparer) Padded(ctx context.Context, state *model.State, s *model.Sche
 // Ambiguous reports whether clients read different indexes from a Protobuf schema. Most schemas need no parser for that.
 func (c *Comparer) Ambiguous(ctx context.Context, state *model.State, s *model.Schema) (ambiguous bool) {
 	fields := s.Text[:max(0, strings.LastIndex(s.Text, "message"))]
-	if !strings.Contains(fields, "<") && !strings.Contains(fields, "group ") {
+	if !strings.Contains(fields, "<") && !strings.Contains(fields, "group ") && !strings.Contains(fields, "map_entry") {
 		return false
 	}
 	err := c.inTurn(ctx, func() error {

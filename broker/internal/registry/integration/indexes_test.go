@@ -3,14 +3,17 @@ package integration_test
 import (
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"gregor/broker"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/schema"
 )
 
@@ -48,8 +51,40 @@ func TestWritersShareAnIDOnlyIfTheyCountAlike(t *testing.T) {
 		POST /subjects/one/versions $ONE_FILE -> 200 "id":3,
 		POST /subjects/one $ONE_PYTHON -> 200 "id":3,
 		POST /subjects/two/versions $TWO_FILE -> 200 "id":4,
-		POST /subjects/two $TWO_PYTHON -> 40403
+		POST /subjects/two $TWO_PYTHON -> 200 "id":4,
 		POST /subjects/two?normalize=true $TWO_PYTHON -> 200 "id":4,`))
+}
+
+func TestGoDoesNotRegisterUnderTheIDOfAnotherOrder(t *testing.T) {
+	c := start(t)
+	printed := protobuf(account(mapField + events))
+	c.Do("POST", "/subjects/a/versions", protobuf(account(events+mapField))).Want(200, `"id":1,`)
+	c.With("User-Agent", "Java/21").Do("POST", "/subjects/a/versions", printed).Want(200, `"id":1,`)
+	c = c.With("User-Agent", "Go-http-client/1.1")
+	c.Do("POST", "/subjects/a", printed).Want(200, `"id":1,`)
+	c.Do("POST", "/subjects/a/versions", printed).Want(200, `"id":2,`)
+}
+
+func TestJavaRegistersATextThatAllCanRead(t *testing.T) {
+	c := start(t)
+	java := protobuf(account(entryField + events))
+	c.Do("POST", "/subjects/a/versions", protobuf(account(mapField+events))).Want(200)
+	c.Do("POST", "/subjects/a", java).Want(404, "version 1 has this file", "auto.register.schemas")
+	c.Do("POST", "/subjects/a/versions", java).Want(200, `"id":2,`)
+	c.Do("POST", "/subjects/a", java).Want(200, `"id":2,`, "LabelsEntry_Placeholder").Without("map_entry")
+}
+
+func TestAFileWithItsMapsFirstIsLoggedOnce(t *testing.T) {
+	var log kafkatest.LogBuffer
+	config := broker.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	c := clientOf(brokertest.New(t, config, t.TempDir(), on()...).MustStart())
+	for i, body := range []string{events + entryField, entryField + events, entryField + events} {
+		c.Do("POST", "/subjects/a/versions", descriptor(t, account(body))).Want(200)
+		brokertest.Must(t, brokertest.Part[*registry.Ambiguities](c.Broker).Check(t.Context()))
+		if strings.Count(log.String(), "a map above nested messages") != min(i, 1) {
+			t.Fatalf("after request %d:\n%s", i, log.String())
+		}
+	}
 }
 
 func TestJavaScriptDoesNotCountEntries(t *testing.T) {
@@ -90,4 +125,7 @@ func TestAmbiguousSchemaIsReportedUntilItIsReplaced(t *testing.T) {
 	c.Do("POST", "/subjects/a/versions", protobuf(account(events+mapField))).Want(200, `"version":2`)
 	c.Do("DELETE", "/subjects/a/versions/1", "").Want(200)
 	want(0)
+	c.Do("PUT", "/mode/old", `{"mode":"IMPORT"}`).Want(200)
+	c.Do("POST", "/subjects/old/versions", `{"id":9,`+protobuf(account(entryField + events))[1:]).Want(200, "map_entry")
+	want(1)
 }

@@ -84,6 +84,8 @@ type Schema struct {
 	GUID    GUID
 	// Fingerprints is kept for whoever parses the schema, so that it is parsed only once to be compared.
 	Fingerprints atomic.Pointer[Fingerprints]
+	// SentWithMapsFirst says that a client has shown a Protobuf file in which other clients count other indexes.
+	SentWithMapsFirst atomic.Bool
 
 	storesGUID bool       // its records have the field md5
 	words      uint64     // see hashWords

@@ -43,7 +43,9 @@ func (c *call) propose(subject string) (*proposal, error) {
 		MayImport: c.checkRead,
 	})
 	if err == nil && p.id == 0 && !completed { // the records of an imported id exist already
-		err = p.Suit(compare.Writer{JavaScript: c.flag(registryapi.FromJavaScript), Normalizes: c.flag("normalize")})
+		err = p.Suit(compare.Writer{
+			JavaScript: c.flag(registryapi.FromJavaScript), Go: c.flag(registryapi.FromGo), Normalizes: c.flag("normalize"),
+		})
 	}
 	return p, err
 }
@@ -133,8 +135,9 @@ func (c *call) findReadable(subject string) (*model.Version, error) {
 		v, err = p.find(versions)
 	}
 	if v == nil && err == nil {
-		v = p.Substitute(versions, p.rules.Normalize || c.flag("normalize"))
+		v, err = p.Substitute(versions, p.rules.Normalize || c.flag("normalize"))
 	}
+	p.NoteUse(v)
 	if v == nil && err == nil {
 		err = model.SchemaNotFound.Errorf("Schema not found")
 	}

@@ -55,8 +55,12 @@ func (c *call) register() (any, error) {
 func (c *call) tryToRegister() (*model.Version, error) {
 	// The checks may take long, so other changes go on meanwhile.
 	v, r, err := c.prepare()
-	if v != nil || err != nil {
-		return v, err
+	if err != nil {
+		return nil, err
+	}
+	if v != nil {
+		r.NoteUse(v)
+		return v, nil
 	}
 	err = c.change(func(ids store.IDs) (records []model.Record, err error) {
 		if v, records, err = c.plan(r, ids); err == nil {
@@ -68,6 +72,7 @@ func (c *call) tryToRegister() (*model.Version, error) {
 		return nil, err
 	}
 	if stored, err := c.state.Version(v.VersionKey, model.Live); err == nil && stored.Schema.ID == v.Schema.ID {
+		r.NoteUse(stored)
 		return stored, nil // with its timestamp
 	}
 	return v, nil
@@ -108,6 +113,7 @@ func (c *call) prepare() (_ *model.Version, r registration, err error) {
 	if r.rules.Mode == model.Import {
 		err = c.checkImport(&r)
 	} else {
+		r.Disambiguate()
 		err = c.checkNew(&r)
 	}
 	return nil, r, err

@@ -25,7 +25,7 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte {
 }
 
 // serialize sets the served descriptor and the fingerprints. It changes file.
-func (s *Schema) serialize(file *descriptorpb.FileDescriptorProto, printed bool) (err error) {
+func (s *Schema) serialize(file *descriptorpb.FileDescriptorProto, unknownOptions []string, printed bool) (err error) {
 	for _, service := range file.Service {
 		for _, method := range service.Method {
 			if proto.Size(method.Options) == 0 {
@@ -41,7 +41,11 @@ func (s *Schema) serialize(file *descriptorpb.FileDescriptorProto, printed bool)
 	}
 	x := &s.indexes
 	x.positions = sha256.Sum256(positions(file))
-	indexed := func(sum [32]byte) [32]byte { return sha256.Sum256(append(sum[:], x.positions[:]...)) }
+	slices.Sort(unknownOptions)
+	x.unknownOptions = sha256.Sum256([]byte(strings.Join(unknownOptions, "\n")))
+	indexed := func(sum [32]byte) [32]byte {
+		return sha256.Sum256(slices.Concat(sum[:], x.positions[:], x.unknownOptions[:]))
+	}
 
 	sortAsPrinted(file)
 	s.plain = indexed(digest())

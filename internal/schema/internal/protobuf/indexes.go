@@ -31,24 +31,38 @@ const (
 
 // Indexes describes how records name the messages of a schema.
 type Indexes struct {
-	// Ambiguous says that Java and protoc read different indexes from the text for a message that is no part.
+	// Ambiguous says that clients read different indexes from the text for a message that is no part.
 	Ambiguous bool
 
-	shift     shift
-	positions [32]byte
+	shift shift
+	// disputed says that clients read different indexes from the text for any message.
+	disputed                  bool
+	positions, unknownOptions [32]byte
 	// content is the normalized fingerprint without the positions. For a schema that was given as a descriptor, bare also
 	// lacks the custom options, which Confluent does not store.
 	content, bare [32]byte
 }
 
+// SameFile reports whether the stored schema x declares what wanted does, at whatever indexes.
+func (x Indexes) SameFile(wanted Indexes) bool {
+	return x.content == wanted.content && x.unknownOptions == wanted.unknownOptions || x.content == wanted.bare
+}
+
 // CanStandFor reports whether a lookup of wanted may fall back to the stored schema x. Refusing it stops a producer, so
-// the indexes may differ where no record can be misread. With normalize they may differ for all parts, as in Confluent.
+// the indexes may differ where no record can be misread. They may differ for all parts with normalize, as in Confluent,
+// and if the stored text leaves their indexes open anyway.
 func (x Indexes) CanStandFor(wanted Indexes, normalize bool) bool {
-	if x.content != wanted.content && x.content != wanted.bare {
-		return false
-	}
 	worst := max(x.shift, wanted.shift)
-	return x.positions == wanted.positions || worst == shiftsOnePart || normalize && worst == shiftsParts
+	return x.SameFile(wanted) &&
+		(x.positions == wanted.positions || worst == shiftsOnePart || worst == shiftsParts && (normalize || x.disputed))
+}
+
+// ShiftsRecords reports whether a map is above a message that is no part.
+func (x Indexes) ShiftsRecords() bool { return x.shift == shiftsRecords }
+
+// Confuses reports whether one index can name different messages in two forms of a file.
+func (x Indexes) Confuses(other Indexes) bool {
+	return x.positions != other.positions && max(x.shift, other.shift) >= shiftsParts
 }
 
 // Indexes returns what tells the schema from other spellings of the same file.
@@ -200,6 +214,17 @@ func (s *Schema) messageAt(indexes []int, order counting) (m protoreflect.Messag
 	return m, nil
 }
 
+// rival returns the message that other clients find at the indexes of m, or nil if they find the same or none.
+func (s *Schema) rival(m protoreflect.MessageDescriptor, indexes []int) protoreflect.MessageDescriptor {
+	if !s.indexes.disputed {
+		return nil
+	}
+	if other, _ := s.messageAt(indexes, s.otherOrder); other != m {
+		return other
+	}
+	return nil
+}
+
 func (s *Schema) findShifts(file *descriptorpb.FileDescriptorProto) {
 	parts := map[string]bool{}
 	eachField(file, func(f *field) { parts[strings.TrimPrefix(f.GetTypeName(), ".")] = true })
@@ -226,8 +251,9 @@ func (s *Schema) findShiftsIn(m protoreflect.MessageDescriptor, parts map[string
 		}
 	}
 	s.indexes.shift = max(s.indexes.shift, own)
-	if own == shiftsRecords && s.declared[m.FullName()] != nil {
-		s.indexes.Ambiguous = true
+	if own != noShift && (s.declared[m.FullName()] != nil || !s.placeholders) {
+		s.indexes.disputed = true
+		s.indexes.Ambiguous = s.indexes.Ambiguous || own == shiftsRecords
 	}
 	return onlyParts
 }

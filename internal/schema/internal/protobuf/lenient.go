@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"regexp"
@@ -12,7 +13,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/runtime/protoimpl"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
@@ -89,20 +89,32 @@ func unmarkFile(file *descriptorpb.FileDescriptorProto) {
 	editOptions(file, func(protoreflect.Message) {}) // markDefault leaves empty ones
 }
 
-// adapt makes an unlinked file acceptable to the compiler.
-func adapt(file *descriptorpb.FileDescriptorProto) {
-	editQualifiedNames(file, markPackage)
-	importMeta(file)
-	marked := map[string]string{}
-	markValues(&message{EnumType: file.EnumType, NestedType: file.MessageType, Extension: file.Extension}, marked)
-	eachMessage(file.MessageType, func(m *message) {
-		markValues(m, marked)
-		markFields(m)
-	})
-	eachField(file, func(f *field) { markDefault(f, marked) })
-	if file.GetSyntax() == "proto3" { // Confluent's normalization puts negative values first
-		eachEnum(file, func(e *enum) { moveLast(e.Value, func(v *enumValue) bool { return v.GetNumber() != 0 }) })
+// adapt makes unlinked files acceptable to the compiler. It returns the unknown options of the first.
+func adapt(files []*descriptorpb.FileDescriptorProto) (unknownOptions []string) {
+	packages, extensions, marked := map[string]*message{}, map[string]bool{}, map[string]string{}
+	for _, file := range files {
+		scope := cmp.Or(packages[file.GetPackage()], &message{})
+		scope.EnumType = append(scope.EnumType, file.EnumType...)
+		scope.NestedType = append(scope.NestedType, file.MessageType...)
+		scope.Extension = append(scope.Extension, file.Extension...)
+		packages[file.GetPackage()] = scope
+		addExtensions(extensions, file.GetPackage(), file.Extension, file.MessageType)
 	}
+	for name, scope := range packages {
+		markValues(scope, name, marked)
+		eachMessage(scope.NestedType, func(m *message) {
+			markValues(m, name, marked)
+			markFields(m)
+		})
+	}
+	for _, file := range slices.Backward(files) {
+		unknownOptions = dropUnknownOptions(file.ProtoReflect(), "", extensions)
+		eachField(file, func(f *field) { markDefault(f, file.GetPackage(), marked) })
+		if file.GetSyntax() == "proto3" { // Confluent's normalization puts negative values first
+			eachEnum(file, func(e *enum) { moveLast(e.Value, func(v *enumValue) bool { return v.GetNumber() != 0 }) })
+		}
+	}
+	return unknownOptions
 }
 
 // importMeta lets a file use Confluent's options without an import, and from a package such as io.confluent.
@@ -160,8 +172,8 @@ func markFields(m *message) {
 }
 
 // markValues marks the enum values that collide in a scope: protoc declares them beside their enum, and Java inside it.
-// It adds their new names to marked, by "Enum.VALUE".
-func markValues(scope *message, marked map[string]string) {
+// It adds their new names to marked, by "package Enum.VALUE".
+func markValues(scope *message, pkg string, marked map[string]string) {
 	uses := map[string]int{}
 	count := func(d interface{ GetName() string }) { uses[d.GetName()]++ }
 	for _, m := range scope.NestedType {
@@ -184,7 +196,7 @@ func markValues(scope *message, marked map[string]string) {
 	}
 	for _, e := range scope.EnumType {
 		for _, v := range e.Value {
-			if key := e.GetName() + "." + v.GetName(); uses[v.GetName()] > 1 || uses[folded(e, v)] > 1 {
+			if key := pkg + " " + e.GetName() + "." + v.GetName(); uses[v.GetName()] > 1 || uses[folded(e, v)] > 1 {
 				marked[key] = v.GetName() + markFor(key)
 				v.Name = proto.String(marked[key])
 			}
@@ -192,13 +204,13 @@ func markValues(scope *message, marked map[string]string) {
 	}
 }
 
-func markDefault(f *field, marked map[string]string) {
+func markDefault(f *field, pkg string, marked map[string]string) {
 	value, options := f.GetDefaultValue(), f.GetOptions().GetUninterpretedOption()
 	i := findOption(options, "default")
 	if i >= 0 {
 		value = options[i].GetIdentifierValue()
 	}
-	if name, ok := marked[shortTypeName(f)+"."+value]; ok {
+	if name, ok := marked[pkg+" "+shortTypeName(f)+"."+value]; ok {
 		f.DefaultValue = &name
 		if i >= 0 {
 			f.Options.UninterpretedOption = slices.Delete(options, i, i+1)
@@ -208,7 +220,7 @@ func markDefault(f *field, marked map[string]string) {
 
 // registerMarked validates a linked file with its marks, and registers it without them. Only the builder behind generated
 // code accepts the original names.
-func registerMarked(files *protoregistry.Files, linked *descriptorpb.FileDescriptorProto) (protoreflect.FileDescriptor, error) {
+func registerMarked(files *fileRegistry, linked *descriptorpb.FileDescriptorProto) (protoreflect.FileDescriptor, error) {
 	if _, err := (protodesc.FileOptions{AllowUnresolvable: true}).New(linked, nil); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
@@ -60,22 +59,22 @@ func Parse(text string, refs map[string]string) (*Schema, string, error) {
 			return nil, "", err
 		}
 	}
-	var files protoregistry.Files
+	files := fileRegistry{enums: map[protoreflect.FullName]protoreflect.Descriptor{}}
 	if s.file, err = register(&files, file.File, file.marked); err != nil {
 		return nil, "", err
 	}
-	s.types, s.arrangement = resolver{dynamicpb.NewTypes(&files)}, file.arrangement
+	s.types, s.arrangement = resolver{dynamicpb.NewTypes(&files.Files)}, file.arrangement
 	descriptor := proto.CloneOf(protoutil.ProtoFromFileDescriptor(file.File))
 	if file.marked {
 		unmarkFile(descriptor)
 	}
 	s.findShifts(descriptor)
-	return s, text, s.serialize(descriptor, printed)
+	return s, text, s.serialize(descriptor, file.unknownOptions, printed)
 }
 
 // register rebuilds a file and its imports as the runtime's descriptors. Those have an index of their fields, whereas
 // the linker's search a list.
-func register(files *protoregistry.Files, file protoreflect.FileDescriptor, marked bool) (protoreflect.FileDescriptor, error) {
+func register(files *fileRegistry, file protoreflect.FileDescriptor, marked bool) (protoreflect.FileDescriptor, error) {
 	if known, err := files.FindFileByPath(file.Path()); err == nil {
 		return known, nil
 	}
@@ -93,7 +92,7 @@ func register(files *protoregistry.Files, file protoreflect.FileDescriptor, mark
 			return nil, err
 		}
 	}
-	return file, files.RegisterFile(file)
+	return file, files.Files.RegisterFile(file)
 }
 
 // decodeBase64 tells the two forms apart: every declaration in a .proto file has a character that base64 lacks.
@@ -110,7 +109,8 @@ func encodeBase64(file *descriptorpb.FileDescriptorProto) (string, error) {
 type compiled struct {
 	linker.File
 	arrangement
-	marked bool // see markPrefix
+	marked         bool // see markPrefix
+	unknownOptions []string
 }
 
 // compile tries the rules of protoc, and then those of Java.
@@ -131,6 +131,7 @@ func link(text string, refs map[string]string, lenient bool) (*compiled, error) 
 	if err := l.load(rootName, text); err != nil {
 		return nil, err
 	}
+	unknownOptions := adapt(l.unlinked)
 	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(&l), MaxParallelism: 1}
 	if l.files[rootName].Proto.GetSourceCodeInfo() != nil {
 		compiler.SourceInfoMode = protocompile.SourceInfoStandard
@@ -139,7 +140,7 @@ func link(text string, refs map[string]string, lenient bool) (*compiled, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &compiled{files[0], l.root, lenient}, nil
+	return &compiled{files[0], l.root, lenient, unknownOptions}, nil
 }
 
 // loader parses a file and its imports, so that all limits are checked before the linker runs.
@@ -148,6 +149,7 @@ type loader struct {
 	files       map[string]protocompile.SearchResult
 	publicPaths map[string]int
 	lenient     bool
+	unlinked    []*descriptorpb.FileDescriptorProto // if lenient, beginning with the root
 	root        arrangement
 }
 
@@ -171,7 +173,9 @@ func (l *loader) load(name, text string) error {
 		descriptor = file.ParseResult.FileDescriptorProto()
 	}
 	if l.lenient {
-		adapt(descriptor)
+		editQualifiedNames(descriptor, markPackage)
+		importMeta(descriptor)
+		l.unlinked = append(l.unlinked, descriptor)
 	}
 	paths := 0
 	for i, path := range descriptor.Dependency {

@@ -25,33 +25,46 @@ func (s *Schema) Message(name string) (indexes []int, err error) {
 		return []int{0}, nil
 	}
 	local := strings.TrimPrefix(strings.TrimPrefix(name, "."), string(s.file.Package())+".")
+	var m protoreflect.MessageDescriptor
 	for part := range strings.SplitSeq(local, ".") {
-		m := messages.ByName(protoreflect.Name(part))
+		m = messages.ByName(protoreflect.Name(part))
 		if m == nil || m.IsMapEntry() {
 			return nil, fmt.Errorf("the schema has no message %.200q; its first is %s", name, s.file.Messages().Get(0).FullName())
 		}
 		indexes, messages = append(indexes, m.Index()), m.Messages()
 	}
+	if rival := s.rival(m, indexes); rival != nil {
+		return nil, fmt.Errorf("some clients would read %s as %s; register the file with its maps below the nested messages",
+			m.FullName(), rival.FullName())
+	}
 	return indexes, nil
 }
 
-// Decode returns a message in Protobuf's JSON form, with the field names of the schema and with zero values. If the indexes
-// lead to no message that the payload fits, its writer may have counted maps in another way.
-func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, error) {
-	text, err := s.decode(indexes, ownOrder, payload, maxSize)
-	if err != nil && s.indexes.shift != noShift && !errors.Is(err, limit.ErrTooLarge) {
-		if text, err := s.decode(indexes, s.otherOrder, payload, maxSize); err == nil {
-			return text, nil
-		}
+// Decode returns a message in Protobuf's JSON form, with the field names of the schema and with zero values. Where
+// writers count maps in different ways, the payload must fit exactly one of the messages that the indexes can mean.
+func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) (text []byte, _ error) {
+	m, err := s.messageAt(indexes, ownOrder)
+	if err == nil {
+		text, err = s.decode(m, payload, maxSize)
 	}
-	return text, err
+	rival := s.rival(m, indexes)
+	if rival == nil || errors.Is(err, limit.ErrTooLarge) {
+		return text, err
+	}
+	other, otherErr := s.decode(rival, payload, maxSize)
+	switch {
+	case errors.Is(otherErr, limit.ErrTooLarge):
+		return nil, otherErr
+	case otherErr != nil:
+		return text, err
+	case err != nil:
+		return other, nil
+	}
+	return nil, fmt.Errorf("clients count the schema's maps differently, so depending on its writer it is %s %.1000s or %s %.1000s",
+		m.FullName(), text, rival.FullName(), other)
 }
 
-func (s *Schema) decode(indexes []int, order counting, payload []byte, maxSize int) ([]byte, error) {
-	descriptor, err := s.messageAt(indexes, order)
-	if err != nil {
-		return nil, err
-	}
+func (s *Schema) decode(descriptor protoreflect.MessageDescriptor, payload []byte, maxSize int) ([]byte, error) {
 	check := inspection{types: s.types, maxSize: maxSize}
 	if err := check.message(descriptor, payload, 0); err != nil {
 		return nil, err
