@@ -35,6 +35,9 @@ func declaredKey(declaration setting.Declaration) key {
 	if d.Int32 {
 		k.typ = Int
 	}
+	if d.OneOf != nil {
+		k.rule = oneOf(d.OneOf)
+	}
 	if d.Size {
 		k.rule = memorySize{}
 	}

@@ -19,8 +19,8 @@ func registryKeys() []key {
 func topicRegistryKeys() []key {
 	return []key{
 		{name: keyValidationKey, typ: Boolean, def: "false", hidden: true,
-			doc: "Reject records whose key is not null and names no schema of the subject TOPIC-key."},
+			doc: "Reject records whose key is not null and names no schema of its subject, by default TOPIC-key."},
 		{name: valueValidationKey, typ: Boolean, def: "false", hidden: true,
-			doc: "Reject records whose value is not null and names no schema of the subject TOPIC-value."},
+			doc: "Reject records whose value is not null and names no schema of its subject, by default TOPIC-value."},
 	}
 }

@@ -68,7 +68,7 @@ func (r *Resolver) partEncoder(
 	}
 	v.Version = found.Version
 	e := &partEncoder{part: part, version: v, id: schemaid.ID{Number: int32(found.ID)}}
-	if e.schema, err = r.parse(ctx, v.Subject, found); err == nil {
+	if e.schema, err = r.parse(ctx, cmp.Or(found.Subject, v.Subject), found); err == nil {
 		e.indexes, err = e.schema.Message(message)
 	}
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/registry/compare"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/rest"
 	"gregor/broker/internal/registry/store"
@@ -49,6 +50,7 @@ type Service struct {
 	config    Config
 	memory    int64
 	api       *rest.API
+	comparer  *compare.Comparer
 	validator *validation.Validator
 	cache     *lru.Cache[string, cached] // by path
 	responses [6]atomic.Int64            // by the first digit of the status
@@ -64,7 +66,8 @@ type cached struct {
 func New(c Config) *Service {
 	memory, _ := strconv.ParseInt(c.Settings.Lookup("", "", "gregor.registry.memory.bytes").Value, 10, 64) // it is checked
 	s := &Service{config: c, memory: memory, cache: lru.New[string, cached](memory / 16)}
-	s.api = rest.New(memory, rest.Server{ClusterID: c.ClusterID, Version: c.Version}, c.Audit)
+	s.comparer = compare.New(memory / 8)
+	s.api = rest.New(memory, rest.Server{ClusterID: c.ClusterID, Version: c.Version}, s.comparer, c.Audit)
 	s.validator = validation.New(s.subjectIDs, memory/16, c.Now)
 	return s
 }

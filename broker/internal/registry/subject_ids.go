@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"net/netip"
+	"slices"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
@@ -37,12 +38,34 @@ func (s *Service) answerSubject(
 
 func (s *Service) listSubject(ctx context.Context, q validation.Query) (reply[[]validation.ID], error) {
 	return withView(ctx, s, func(ctx context.Context, view store.View) (ids []validation.ID, err error) {
-		for _, v := range view.State().Versions(q.Subject, model.Live) {
-			ids = append(ids, validation.ID{Number: v.Schema.ID, GUID: v.Schema.GUID})
+		for _, schema := range s.schemasFor(ctx, view.State(), q) {
+			ids = append(ids, validation.ID{Number: schema.ID, GUID: schema.GUID})
+		}
+		if err := ctx.Err(); err != nil { // the list may be incomplete
+			return nil, err
 		}
 		if q.Confirm {
 			err = view.Confirm(ctx)
 		}
 		return ids, err
+	})
+}
+
+func (s *Service) schemasFor(ctx context.Context, state *model.State, q validation.Query) (schemas []*model.Schema) {
+	if q.Subject != "" {
+		for _, v := range state.Versions(q.Subject, model.Live) {
+			schemas = append(schemas, v.Schema)
+		}
+		return schemas
+	}
+	for _, id := range q.Numbers {
+		schemas = append(schemas, state.ByID(model.DefaultContext, id))
+	}
+	for _, guid := range q.GUIDs {
+		schemas = append(schemas, state.ByGUID(guid)...)
+	}
+	return slices.DeleteFunc(schemas, func(schema *model.Schema) bool {
+		return schema == nil || schema.Context != model.DefaultContext ||
+			!s.comparer.NamedAfterRecord(ctx, state, schema, q.Prefix)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 )
 
@@ -18,6 +19,9 @@ import (
 
 // RegistryCapability is what a broker registers while its schema registry is on; see meta.BrokerNode.
 const RegistryCapability = "registry"
+
+// StrategiesCapability is what a broker that knows the settings for subject name strategies registers.
+const StrategiesCapability = "subject-name-strategies"
 
 // holdsRegistry reports whether a topic belongs to a registry that is on.
 func (a *Admin) holdsRegistry(name string) bool {
@@ -34,6 +38,9 @@ func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t c
 	conf, err := a.settings().Topic(givenKeys(t))
 	if err != nil {
 		return nil // the creation reports it
+	}
+	if err := a.checkStrategies(ctx, t.Name, nil, givenKeys(t)); err != nil {
+		return err
 	}
 	return a.checkSchemaSettings(ctx, req, t.Name, new(config.Topic), &conf)
 }
@@ -64,4 +71,20 @@ func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name s
 		}
 	}
 	return err
+}
+
+// checkStrategies refuses a subject name strategy while a broker would reject the topic's configuration for it.
+func (a *Admin) checkStrategies(ctx context.Context, topic string, before, after map[string]string) error {
+	for _, key := range []string{setting.KeySubjectStrategy.Name, setting.ValueSubjectStrategy.Name} {
+		if after[key] == "" || after[key] == before[key] {
+			continue
+		}
+		id, found, err := a.findBrokerWithout(ctx, StrategiesCapability, topic)
+		if found {
+			return kafkaerr.New(kerr.InvalidConfig,
+				"broker %d runs Apache Kafka or an older gregor: upgrade it before you set %s", id, key)
+		}
+		return err
+	}
+	return nil
 }

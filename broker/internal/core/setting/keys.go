@@ -15,6 +15,7 @@ var BrokerKeys = [...]Declaration{
 var TopicKeys = [...]Declaration{
 	&RemoteStorageEnable, &RemoteCopyDisable, &RemoteDeleteOnDisable, &LocalRetentionMs, &LocalRetentionBytes,
 	&RemoteCopyLagMs, &RemoteCopyLagBytes,
+	&KeySubjectStrategy, &ValueSubjectStrategy,
 }
 
 // GroupKeys lists every Group.

@@ -20,6 +20,8 @@ type Key struct {
 	Inherits string
 	// Min is the smallest valid number.
 	Min int64
+	// OneOf lists the valid values of a string, if they are limited.
+	OneOf []string
 	// Size allows only -1, which lets the broker choose, and 1 MiB or more. It replaces Min.
 	Size bool
 	// Int32 marks a duration that Kafka declares as an INT.

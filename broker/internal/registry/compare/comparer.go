@@ -74,6 +74,24 @@ func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Sche
 	return text, err
 }
 
+// NamedAfterRecord reports whether a schema is live in a subject that consists of prefix and the name of its record.
+func (c *Comparer) NamedAfterRecord(ctx context.Context, state *model.State, s *model.Schema, prefix string) (named bool) {
+	err := c.inTurn(ctx, func() error {
+		for _, v := range state.VersionsOf(s, model.Live) {
+			name, ok := strings.CutPrefix(v.Subject, prefix)
+			if !ok {
+				continue
+			}
+			parsed, err := c.parseStored(ctx, state, s)
+			if named = err == nil && parsed.HasRecordName(name); named || err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err == nil && named
+}
+
 // parseStored must run in a turn.
 func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model.Schema) (*schema.Schema, error) {
 	key := weak.Make(s)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry"
@@ -71,4 +73,35 @@ func TestADeposedLeaderDeniesNoSchema(t *testing.T) {
 	answer, err := relay.Ask(t.Context(), callerOf(q.Brokers[1]), 0, question, registryapi.Request{Method: "GET", Path: "/schemas/ids/1"})
 	brokertest.Must(t, err)
 	wantText(t, string(answer), "is changing")
+}
+
+func TestAForwardedRequestFollowsANewLeader(t *testing.T) {
+	t.Parallel()
+	q := brokertest.StartQuorum(t, 3, on()...)
+	q.CreateTopic("_schemas", []int32{0, 1}, "cleanup.policy", "compact", "min.insync.replicas", "1")
+	old, c := q.WaitForISR("_schemas", 0, 0, 1), clientOf(q.Brokers[2])
+	arrived, thaw := make(chan struct{}), make(chan struct{})
+	defer close(thaw)
+	arrive := sync.OnceFunc(func() { close(arrived) })
+	hang := func(context.Context, api.Request, registryapi.Request) (any, error) {
+		arrive()
+		<-thaw
+		return nil, nil
+	}
+	relay.AnswerWaiting(brokertest.Part[*relay.Registry](old), "registry.leader.request", hang)
+	done := make(chan bool, 1)
+	go func() {
+		_, ok := tryToRegister(t, c.HTTP, c.Broker.RegistryAddr(), "s", `"int"`)
+		done <- ok
+	}()
+	<-arrived
+	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: "_schemas", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1 - old.NodeID()}}},
+	}}
+	moved := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](q.Controller().Dial(), 0, move)
+	wantCode(t, moved.Topics[0].Partitions[0].ErrorCode, nil)
+	if !<-done {
+		t.Error("the registration has waited for the former leader")
+	}
 }

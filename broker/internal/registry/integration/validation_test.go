@@ -106,3 +106,46 @@ func TestValidationIsGivenOrRefused(t *testing.T) {
 	setTopic(k, "t", validateValues, "false")
 	wantCode(t, produce(k, "k", "v"), nil)
 }
+
+func TestValidationKnowsTheSubjectNameStrategies(t *testing.T) {
+	const strategy = "gregor.value.subject.name.strategy"
+	var wall clock
+	b := brokertest.New(t, broker.Config{Now: wall.now}, t.TempDir(), on()...).MustStart()
+	c, k := clientOf(b), b.Dial()
+	k.CreateTopic("t", 1, validateValues, "true")
+	proto := field(`syntax = "proto3"; package my-p; message A {} message B { message C {} }`)
+	play(c, `POST /subjects/t-value/versions {$A} -> 200
+		POST /subjects/n.R/versions {`+record("n.R", "")+`} -> 200
+		POST /subjects/t-R/versions {$B} -> 200
+		POST /subjects/t-other-R/versions {$AB} -> 200
+		POST /subjects/my-p.B.C/versions {"schemaType":"PROTOBUF",`+proto+`} -> 200
+		POST /subjects/t-J/versions {"schemaType":"JSON",`+field(`{"title":"J"}`)+`} -> 200 "id":6`)
+	wantPassing := func(name, want string) {
+		t.Helper()
+		setTopic(k, "t", strategy, name)
+		var passing []byte
+		for id := range byte(8) {
+			if code := produce(k, "k", framed(id)); code == 0 {
+				passing = append(passing, id)
+			} else {
+				wantCode(t, code, kerr.InvalidRecord)
+			}
+		}
+		wantText(t, fmt.Sprint(passing), want)
+	}
+	wantPassing("TopicNameStrategy", "[1]")
+	wantPassing("RecordNameStrategy", "[2 5]")
+	setTopic(k, "t", strategy, "TopicRecordNameStrategy")
+	guid := md5.Sum([]byte(`{"title":"J"}`))
+	wantCode(t, produce(k, "k", "\x01"+string(guid[:])), nil)
+	wantPassing("TopicRecordNameStrategy", "[3 6]")
+	play(c, "DELETE /subjects/t-R -> 200")
+	wall.expireCaches()
+	wantPassing("TopicRecordNameStrategy", "[6]")
+	wantText(t, setTopic(k, "t", strategy, "other"), "TopicRecordNameStrategy")
+
+	setTopic(k, "t", "gregor.key.schema.validation", "true")
+	setTopic(k, "t", "gregor.key.subject.name.strategy", "RecordNameStrategy")
+	wantCode(t, produce(k, framed(2), framed(6)), nil)
+	wantCode(t, produce(k, framed(6), framed(6)), kerr.InvalidRecord)
+}

@@ -38,8 +38,8 @@ type API struct {
 }
 
 // New returns an API that lets the state grow to so many bytes.
-func New(memory int64, server Server, audit *audit.Log) *API {
-	a := &API{routes: append(routes(), server.routes()...), comparer: compare.New(memory / 8), memory: memory, audit: audit}
+func New(memory int64, server Server, comparer *compare.Comparer, audit *audit.Log) *API {
+	a := &API{routes: append(routes(), server.routes()...), comparer: comparer, memory: memory, audit: audit}
 	a.working.Limit = memory / 4
 	for i := range a.retrying {
 		a.retrying[i] = make(chan struct{}, 1)

@@ -7,6 +7,9 @@ import (
 	"gregor/internal/schema/schemaid"
 )
 
+// maxUnknown limits the ids of one batch about which the registry is asked.
+const maxUnknown = 10_000
+
 // prefix is the start of a key or value that names its schema by number.
 type prefix [5]byte
 
@@ -26,9 +29,10 @@ type part struct {
 	passed bool   // whether last is set
 	last   prefix // has passed; most batches have only one id
 
-	failed, unknown bool        // whether any record was rejected, and any for an id that is not in ids
-	id              schemaid.ID // of the current record
-	hasID           bool
+	failed  bool                 // whether any record was rejected
+	unknown map[schemaid.ID]bool // the ids of those records
+	id      schemaid.ID          // of the current record
+	hasID   bool
 }
 
 func newCheck() *check {
@@ -69,7 +73,13 @@ func (p *part) accepts(b []byte) bool {
 		p.passed, p.last = !p.id.IsGUID, prefix(b)
 		return true
 	}
-	p.failed, p.unknown = true, p.unknown || p.hasID
+	p.failed = true
+	if p.hasID && len(p.unknown) < maxUnknown {
+		if p.unknown == nil {
+			p.unknown = map[schemaid.ID]bool{}
+		}
+		p.unknown[p.id] = true
+	}
 	return false
 }
 

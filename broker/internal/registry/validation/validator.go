@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/setting"
 	"gregor/internal/lru"
 	"gregor/internal/recordhook"
 	"gregor/internal/schema/schemaid"
@@ -25,13 +26,6 @@ const (
 
 	setOverhead, idOverhead = 600, 60
 )
-
-// Query asks for the live versions of a subject.
-type Query struct {
-	Subject string `json:"subject"`
-	// Confirm asks the leader to make sure that it still leads, because the answer may reject a record.
-	Confirm bool `json:"confirm,omitempty"`
-}
 
 // ID has both names of a schema.
 type ID struct {
@@ -51,10 +45,6 @@ type Validator struct {
 	outage   atomic.Pointer[outage]
 	rejected atomic.Int64
 }
-
-type subject struct{ topic, part string }
-
-func (s subject) String() string { return s.topic + "-" + s.part }
 
 // idSet holds the schemas of a subject. Its map never changes.
 type idSet struct {
@@ -92,8 +82,8 @@ func (v *Validator) Validate(
 	c := v.checks.Get().(*check)
 	defer v.checks.Put(c)
 	c.parts = [...]part{
-		{subject: subject{topic, "key"}, required: conf.KeySchemaValidation},
-		{subject: subject{topic, "value"}, required: conf.ValueSchemaValidation},
+		{subject: subject{topic, "key", setting.KeySubjectStrategy.Of(conf)}, required: conf.KeySchemaValidation},
+		{subject: subject{topic, "value", setting.ValueSubjectStrategy.Of(conf)}, required: conf.ValueSchemaValidation},
 	}
 	for i := range c.parts {
 		if p := &c.parts[i]; p.required {
@@ -101,10 +91,10 @@ func (v *Validator) Validate(
 		}
 	}
 	err := walk(&c.inspector)
-	if c.parts[0].unknown || c.parts[1].unknown {
+	if c.parts[0].unknown != nil || c.parts[1].unknown != nil {
 		for i := range c.parts {
-			if p := &c.parts[i]; p.unknown {
-				if p.ids, err = v.ask(p.subject, true, unlocked); err != nil {
+			if p := &c.parts[i]; p.unknown != nil {
+				if p.ids, err = v.ask(p.subject, p.subject.query(p.ids, p.unknown), unlocked); err != nil {
 					return retriable(err)
 				}
 				p.failed, p.passed = false, false
@@ -129,20 +119,20 @@ func (v *Validator) recent(s subject, unlocked func(func())) idSet {
 		known.at = now
 		v.keep(s, known)
 	}
-	if current, err := v.ask(s, false, unlocked); err == nil {
+	if current, err := v.ask(s, s.query(known, nil), unlocked); err == nil {
 		return current
 	}
 	return known
 }
 
-func (v *Validator) ask(s subject, confirm bool, unlocked func(func())) (set idSet, err error) {
+func (v *Validator) ask(s subject, q Query, unlocked func(func())) (set idSet, err error) {
 	if o := v.outage.Load(); o != nil && time.Now().Before(o.until) {
 		return set, o.err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
 	var ids []ID
-	unlocked(func() { ids, err = v.source(ctx, Query{s.String(), confirm}) })
+	unlocked(func() { ids, err = v.source(ctx, q) })
 	if err != nil {
 		v.outage.Store(&outage{err, time.Now().Add(pause)})
 		return set, err

@@ -23,6 +23,9 @@ type node struct {
 	time             timeType
 }
 
+// Name returns the full name of a named type, and otherwise its kind.
+func (s *Schema) Name() string { return s.root.name }
+
 type field struct {
 	name       string
 	typ        *node
