@@ -249,11 +249,12 @@ func TestAnImportOverAVersionKeepsTheMeaningOfEveryID(t *testing.T) {
 		POST /subjects/:.x:s/versions {$B,"id":5,"version":1} -> 200
 		GET /subjects/:.x:s/versions/1 -> 200 $B
 		GET /schemas/ids/1?subject=s -> 200 $A
-		GET /contexts/.x/subjects -> 200 [":.x:s"]
+		GET /subjects/:.x:s/versions -> 200 [1]
 		POST /subjects/:.x:t/versions {$B,"id":1} -> 42205 another schema
 		DELETE /subjects/:.x:s -> 200
 		POST /subjects/:.x:s/versions {$AB,"id":6,"version":1} -> 200
-		GET /subjects/:.x:__replaced-s/versions?deleted=true -> 200 [1,2]
+		POST /subjects/:.x:s/versions {$B,"id":5,"version":2} -> 200
+		GET /schemas/ids/1?subject=s -> 200 $A & "version":4 & "deleted":true
 		POST /subjects/:.x:s/versions {`+user+`,"id":7,"version":1} -> 42206
 		POST /subjects/:.x:u/versions {`+user+`,"id":7} -> 200
 		DELETE /subjects/:.x:u -> 200

@@ -92,8 +92,7 @@ func (s *State) Resolve(id int32, subject string) *Schema {
 }
 
 func (s *State) uses(subject string, schema *Schema) bool {
-	has := func(v *Version) bool { return v.Schema == schema }
-	return slices.ContainsFunc(s.subjects[subject], has) || slices.ContainsFunc(s.subjects[replacedIn(subject)], has)
+	return slices.ContainsFunc(s.subjects[subject], func(v *Version) bool { return v.Schema == schema })
 }
 
 // InOtherContexts returns the sorted subjects for which a plain name can stand if the default context lacks it.

@@ -60,7 +60,7 @@ func (s *State) PlanVersion(k VersionKey, id int32, c Content) (*Version, []Reco
 }
 
 // planReplacement keeps the meaning of every id when v takes the place of another schema. Records may carry the id of
-// that schema, so it becomes a soft-deleted version of a subject of its own. s.mu is held.
+// that schema, so it stays in the subject, soft-deleted and with the next number. s.mu is held.
 func (s *State) planReplacement(v *Version) ([]Record, error) {
 	old := s.find(v.VersionKey)
 	if old == nil || old.Schema == v.Schema {
@@ -72,10 +72,9 @@ func (s *State) planReplacement(v *Version) ([]Record, error) {
 		return nil, StillReferenced.Errorf("version %d of subject %q is referenced, so replacing it would change "+
 			"other schemas; delete those permanently, or import into another context", v.Number, v.Subject)
 	}
-	subject := replacedIn(v.Subject)
-	kept := Version{VersionKey: VersionKey{subject, NextNumber(s.subjects[subject])}, Schema: old.Schema}
+	kept := Version{VersionKey: VersionKey{v.Subject, NextNumber(s.subjects[v.Subject])}, Schema: old.Schema}
 	if kept.Number < 1 {
-		return nil, InvalidVersion.Errorf("subject %q has reached the highest version; delete it permanently", subject)
+		return nil, InvalidVersion.Errorf("subject %q has reached the highest version; use another", v.Subject)
 	}
 	return append(s.removeHidden(s.conflicts[old.Schema.key()]), kept.record(true)), nil
 }

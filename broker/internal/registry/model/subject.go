@@ -11,8 +11,6 @@ const (
 	DefaultContext = "."
 	// globalScope holds the settings that apply to all contexts.
 	globalScope = ":.__GLOBAL:"
-	// replacedPrefix begins the name of the subject that keeps what imports have replaced in another.
-	replacedPrefix = "__replaced-"
 
 	maxSubject = 1024 // bytes, with the context
 	maxContext = 100
@@ -55,18 +53,12 @@ func IsDefaults(scope string) bool {
 // TopicOf returns the topic whose ACLs apply to a subject.
 func TopicOf(subject string) string {
 	_, name := Split(subject)
-	name = strings.TrimPrefix(name, replacedPrefix)
 	for _, suffix := range [...]string{"-key", "-value"} {
 		if topic, ok := strings.CutSuffix(name, suffix); ok && topic != "" {
 			return topic
 		}
 	}
 	return name
-}
-
-func replacedIn(subject string) string {
-	context, name := Split(subject)
-	return Qualify(context, replacedPrefix+strings.TrimPrefix(name, replacedPrefix))
 }
 
 // CheckScope returns why no setting can be stored for a subject or a context.
