@@ -87,11 +87,11 @@ func TestTopicACLsApply(t *testing.T) {
 		POST /subjects/t/versions {$USER,"references":[{"name":"R","subject":"secret-value","version":1}]} -> 200`)
 	play(c.As("writer"), `POST /subjects/:.new:t/versions {$A} -> 200
 		POST /compatibility/subjects/t/versions?verbose=true {$B} -> 200 false & cannot read`)
-	checkRightsToReferences(c)
+	checkRightsToReferences(c, s.For(b))
 	wantText(t, log.String(), `change="delete subject" subject=t-value versions=[1]`)
 }
 
-func checkRightsToReferences(c *webtest.Client) {
+func checkRightsToReferences(c, console *webtest.Client) {
 	to := func(subject, version string) string {
 		return `"references":[{"name":"R","subject":"` + subject + `","version":` + version + `}]`
 	}
@@ -117,6 +117,9 @@ func checkRightsToReferences(c *webtest.Client) {
 		POST /subjects/t/versions {$USER,`+to("base", "2")+`} -> 40301
 		POST /subjects/t/versions {$USER,`+to("base", "-1")+`} -> 40301
 		POST /subjects/:.new:t/versions {$USER,`+to("base", "1")+`} -> 40301`)
+	console.As("writer").Get("/api/v1/schemas/base?version=1").Want(200).Without("BACKWARD")
+	console.As("writer").Get("/schemas/base?version=1").Want(200).Without("Compatibility")
+	console.As("writer").Get("/api/v1/schemas/base?version=2").Want(403)
 	play(c.As("owner"), `DELETE /subjects/t-value -> 200
 		GET /schemas/ids/3 -> 200
 		DELETE /subjects/t-value?permanent=true -> 200

@@ -80,6 +80,7 @@ func Describe(ctx context.Context, c relay.Caller, subject string, version int) 
 	if err != nil {
 		return Subject{}, kafkaError(err)
 	}
+	subject = found.Subject // which may be in another context
 	out := Subject{
 		Summary: summaryOf(subject, found), GUID: found.GUID, Schema: found.Text,
 		References: append([]sr.SchemaReference{}, found.References...),
@@ -89,6 +90,9 @@ func Describe(ctx context.Context, c relay.Caller, subject string, version int) 
 	}
 	if err == nil {
 		out.Compatibility, out.Mode, err = client.Settings(ctx, subject)
+	}
+	if schemaclient.Missing(err) { // the user may read only this version, as a reference
+		out.Versions, err = []int{found.Version}, nil
 	}
 	return out, kafkaError(err)
 }
