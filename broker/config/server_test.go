@@ -28,7 +28,9 @@ func TestDefaults(t *testing.T) {
 		Compression: Compression{Codec: CodecProducer}, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3600000, MinInsyncReplicas: 1,
 		Magic: 2, DownConversion: true,
 	}
-	want.topicValues = topicValues{false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1)}
+	want.topicValues = topicValues{
+		false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1), "TopicNameStrategy", "TopicNameStrategy",
+	}
 	if s.Defaults != want {
 		t.Errorf("got  %+v\nwant %+v", s.Defaults, want)
 	}

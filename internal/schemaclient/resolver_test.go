@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/registryapi"
+	"gregor/internal/schema"
 )
 
 // script is a registry with a fixed response for each path.
@@ -126,7 +127,7 @@ func TestReferencesEnd(t *testing.T) {
 			return fmt.Sprintf(`{"schema":"\"A\"","references":[{"name":"A","subject":"a","version":%d}]}`, next(s.requests)), nil
 		}
 		_, _, err := s.resolver(NewCache()).Decode(t.Context(), one(1))
-		if err == nil || errors.Is(err, ErrUnavailable) || s.requests > 110 {
+		if err == nil || errors.Is(err, ErrUnavailable) || s.requests > schema.MaxReferences+10 {
 			t.Errorf("%s: got %v after %d requests", name, err, s.requests)
 		}
 	}
