@@ -12,5 +12,5 @@
 //
 // The formats are in internal/schema, and the HTTP listener is in operate/console.
 //
-// A forwarded request has a goroutine that watches for a new leader.
+// A forwarded request that takes long has a goroutine that watches for a new leader.
 package registry

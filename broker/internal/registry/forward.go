@@ -86,7 +86,7 @@ func whileLeading[T any](
 ) (reply[T], error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() {
+	watch := time.AfterFunc(leaderCheck, func() { // most requests end before they need a goroutine
 		for ctxtime.Sleep(ctx, leaderCheck) == nil {
 			if current, err := s.Leader(); err != nil || current == leader {
 				continue
@@ -95,7 +95,8 @@ func whileLeading[T any](
 				cancel(store.ErrUncertain)
 			}
 		}
-	}()
+	})
+	defer watch.Stop()
 	r, err := ask(ctx)
 	if cause := context.Cause(ctx); err != nil && errors.Is(cause, store.ErrUncertain) {
 		return reply[T]{Retry: cause.Error(), Uncertain: true}, nil
