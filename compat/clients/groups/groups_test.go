@@ -102,7 +102,8 @@ func newRuns(t *testing.T, b *harness.Broker, clients []client) []*run {
 		}
 	}
 	for _, r := range runs {
-		go r.feed(b.Client(t, quickRetry(), kgo.RetryTimeout(2*time.Minute), kgo.ProducerLinger(0)))
+		uncompressed := kgo.ProducerBatchCompression(kgo.NoCompression()) // KafkaJS cannot read Snappy
+		go r.feed(b.Client(t, quickRetry(), kgo.RetryTimeout(2*time.Minute), kgo.ProducerLinger(0), uncompressed))
 	}
 	return runs
 }
