@@ -12,7 +12,7 @@ import (
 
 // startMirror builds what copies topics from other clusters. It does nothing until a link exists.
 func (b *Broker) startMirror(ctx context.Context, s *services) error {
-	sources := link.NewSources(b.store.Tree, b.settings.Current)
+	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network)
 	b.onStop(sources.Close)
 	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),

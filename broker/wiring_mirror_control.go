@@ -29,6 +29,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Audit:      b.audit,
 		Jobs:       b.jobs,
 		Logger:     b.logger,
+		Network:    b.listeners.Hosts().Network,
 	}
 	testhook.Visit(ctx, &c)
 	manager := control.New(c)

@@ -143,6 +143,7 @@ func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *backlog.W
 func (b *Broker) openHTTP(s *services) error {
 	return b.http.Open(b.settings.Subscribe, console.Config{
 		Settings:     b.settings.Current,
+		Network:      b.listeners.Hosts(),
 		Certificates: b.listeners.TLS(),
 		Users:        b.listeners.SASL().Users(),
 		Relay:        s.inspection.questions,

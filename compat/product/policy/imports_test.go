@@ -88,7 +88,7 @@ func stateMachines() []string {
 func pagesMayImport() []string {
 	return append(
 		below(brokerAreas, "operate/inspect", "core/relay", "operate/console", "operate/headerlimit",
-			"core/api", "core/kafkaerr", "core/loglimit", "core/prose", "storage/committed",
+			"core/api", "core/kafkaerr", "core/loglimit", "core/network", "core/prose", "storage/committed",
 			"security/audit", "security/sasl/scram", "security/tlsconfig"),
 		"broker/config", "internal", "log/batch")
 }

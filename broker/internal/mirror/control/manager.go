@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
@@ -58,6 +59,7 @@ type Config struct {
 	Audit    *audit.Log
 	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
+	Network  network.Network
 }
 
 // Manager runs the links while this broker is the controller.

@@ -147,6 +147,7 @@ func (c *Config) connect(l link.Link) (*remote.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	source.SetNetwork(c.Network)
 	return remote.New(source), nil
 }
 

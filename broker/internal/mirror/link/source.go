@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -62,6 +63,9 @@ func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
 	s.dialer = peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security}
 	return s, nil
 }
+
+// SetNetwork makes s connect through n, and not through the operating system. It must precede Dial.
+func (s *Source) SetNetwork(n network.Network) { s.dialer.DialContext = n.DialContext }
 
 // CertificateProblems reports the certificates of the link that have expired or soon will.
 func (s *Source) CertificateProblems() []problem.Problem {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/meta"
 )
 
@@ -15,6 +16,7 @@ import (
 type Sources struct {
 	tree     meta.Tree
 	settings func() *config.Server
+	network  network.Network
 	life     context.Context
 	stop     context.CancelFunc
 	watches  sync.WaitGroup
@@ -24,9 +26,9 @@ type Sources struct {
 }
 
 // NewSources returns the sources of the links in a tree.
-func NewSources(tree meta.Tree, settings func() *config.Server) *Sources {
+func NewSources(tree meta.Tree, settings func() *config.Server, n network.Network) *Sources {
 	life, stop := context.WithCancel(context.Background())
-	return &Sources{tree: tree, settings: settings, life: life, stop: stop, byName: map[string]*Source{}}
+	return &Sources{tree: tree, settings: settings, network: n, life: life, stop: stop, byName: map[string]*Source{}}
 }
 
 // Get returns the source of a link: the same one until its Outdated channel is closed.
@@ -69,7 +71,12 @@ func (s *Sources) read(ctx context.Context, name string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return NewSource(l, settings)
+	source, err := NewSource(l, settings)
+	if err != nil {
+		return nil, err
+	}
+	source.SetNetwork(s.network)
+	return source, nil
 }
 
 // watch drops the cached Source when its link's settings change.

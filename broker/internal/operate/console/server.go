@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/headerlimit"
@@ -40,6 +41,7 @@ const (
 // Config is what a Server needs. All fields are required.
 type Config struct {
 	Settings     func() *config.Server // those in effect
+	Network      network.Network
 	Certificates *tlsconfig.Set
 	Users        *scram.Users
 	Relay        *relay.Registry
@@ -92,7 +94,7 @@ func listen(c Config, site site) (*Server, error) {
 	if err := conf.CheckHTTP(); err != nil {
 		return nil, err
 	}
-	l, err := site.bind(conf)
+	l, err := site.bind(c.Network, conf)
 	if err != nil {
 		return nil, err
 	}
@@ -144,9 +146,9 @@ func (s *Server) unlessRevoked(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func (s site) bind(conf *config.Server) (net.Listener, error) {
+func (s site) bind(n network.Network, conf *config.Server) (net.Listener, error) {
 	setting := conf.Lookup("", "", s.key)
-	l, err := net.Listen("tcp", s.in(conf).Address)
+	l, err := n.Listen(context.Background(), "tcp", s.in(conf).Address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, setting.Errorf("the port is in use; stop the process that has it, or choose another port")

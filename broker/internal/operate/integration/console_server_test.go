@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/console/web"
@@ -30,6 +31,7 @@ func serve(c *webtest.Client, routes ...web.Route) *console.Server {
 	c.T.Helper()
 	bound := brokertest.Part[*listeners.Set](c.Broker)
 	s, err := console.Listen(console.Config{
+		Network:  network.System{},
 		Settings: c.Broker.Settings, Certificates: bound.TLS(), Users: bound.SASL().Users(),
 		Relay:  brokertest.Part[*relay.Registry](c.Broker),
 		Routes: func() []web.Route { return routes },
