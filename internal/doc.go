@@ -3,6 +3,7 @@
 // Start with the rules that the broker and the commands share:
 //
 //	problem      the catalogue of what can be wrong
+//	inventory    the kinds of state that an application has, and what each way of moving it carries
 //	protocol     the private requests and tagged fields; mirrorapi, registryapi and txnabort have further ones
 //	admin        plans and applies administrative changes, for the commands and the console
 //	placement    plans which brokers hold each partition

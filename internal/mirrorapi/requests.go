@@ -22,6 +22,11 @@ type LinkRequest struct {
 	Exclude *string `json:"exclude,omitempty"` // the topics to leave out, although they match
 	ACLs    *bool   `json:"acls,omitempty"`
 	Rate    *int64  `json:"rate,omitempty"` // bytes a second for each broker; 0 is no limit
+	// Credentials copies the users of a gregor.
+	Credentials *bool `json:"credentials,omitempty"`
+	// These patterns add keys to the list of topic settings that are not copied, and take keys from it.
+	ExcludeSettings *string `json:"exclude_settings,omitempty"`
+	IncludeSettings *string `json:"include_settings,omitempty"`
 	// Adopt turns the matching topics that exist here into mirrors, for the way back. Without it, they are an error.
 	Adopt bool `json:"adopt,omitempty"`
 	// IgnoreSpace turns a lack of disk space into a warning.

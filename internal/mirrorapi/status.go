@@ -28,6 +28,9 @@ type Link struct {
 	ExcludePattern  string   `json:"exclude_pattern,omitempty"`
 	GroupPattern    string   `json:"group_pattern"`
 	ACLs            bool     `json:"acls"`
+	Credentials     bool     `json:"credentials,omitempty"`
+	ExcludeSettings string   `json:"exclude_settings,omitempty"`
+	IncludeSettings string   `json:"include_settings,omitempty"`
 	Rate            int64    `json:"rate"`
 	Paused          bool     `json:"paused"`
 	Stopped         bool     `json:"stopped"` // promoted or failed over as a whole, so it adds no topics

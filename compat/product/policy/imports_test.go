@@ -24,6 +24,7 @@ func mayImport() map[string][]string {
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
 
 		"internal/atomicfile": {"log/vfs"},
+		"internal/mirrorapi":  {"internal/inventory"},
 		"internal/problem":    {"internal/problem"},
 		"internal/protocol":   {"internal/placement", "internal/problem"},
 		"internal/txnabort":   {"internal/protocol"},

@@ -49,9 +49,9 @@ func (c *Config) readACLs(ctx context.Context, source *remote.Client) (copied []
 
 func followsACLs(s *stored) bool { return s.ACLs && !s.Stopped && !s.Paused }
 
-func (r *round) copyACLs(ctx context.Context) error {
+func (r *round) copyACLs(ctx context.Context, _ []topic) error {
 	if !followsACLs(r.stored()) {
-		return r.note(aboutACLs, nil)
+		return nil
 	}
 	source, warnings, err := r.readACLs(ctx, r.client)
 	if err == nil {
@@ -64,7 +64,8 @@ func (r *round) copyACLs(ctx context.Context) error {
 	if err != nil {
 		err = fmt.Errorf("ACLs are not copied: %w", err)
 	}
-	return r.note(aboutACLs, err, warnings...)
+	r.notice(warnings...)
+	return err
 }
 
 // applyACLs is called with changing held.

@@ -60,9 +60,7 @@ func (m *Manager) setState(
 				result.Warnings = append(result.Warnings, "these topics of the source were not copied, so their records "+
 					"are missing here: "+listed(lacking))
 			}
-			w.mu.Lock()
-			result.Warnings = append(result.Warnings, w.lastDifferences...)
-			w.mu.Unlock()
+			result.Warnings = append(result.Warnings, sentences(w.knownGaps())...)
 		}
 		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
 	})

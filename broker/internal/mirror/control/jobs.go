@@ -15,6 +15,7 @@ const graceRounds = 12
 
 // superviseSubjects gives a job to each subject that stands for work.
 func (w *worker) superviseSubjects() {
+	w.jobs = map[subject]*jobs.Job{}
 	add := func(about subject, kind problem.Kind, rounds time.Duration, symptom string) {
 		grace := rounds * w.Interval
 		w.jobs[about] = w.Jobs.Job(jobs.Spec{
@@ -30,9 +31,9 @@ func (w *worker) superviseSubjects() {
 	add(aboutTopics, problem.MirrorTopicMissing, graceRounds, "lacks topics of its source")
 	add(aboutStates, problem.MirrorStalled, graceRounds, "cannot store the states of its topics")
 	add(aboutRecords, problem.MirrorStalled, graceRounds, "does not copy all records")
-	add(aboutSettings, problem.MirrorStalled, graceRounds, "does not copy the settings of topics")
-	add(aboutGroups, problem.MirrorStalled, graceRounds, "does not copy all group offsets")
-	add(aboutACLs, problem.MirrorStalled, graceRounds, "does not copy ACLs")
+	for _, c := range carriers() {
+		add(subject(c.kind), problem.MirrorStalled, graceRounds, "does not copy all "+c.kind.Noun())
+	}
 }
 
 // isMoot reports whether a subject is not meant to work at present, or an unreadable source explains why it does not.

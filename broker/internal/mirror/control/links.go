@@ -113,6 +113,10 @@ func (m *Manager) define(s *stored, r mirrorapi.LinkRequest) (_ *stored, err err
 	l := s.Link
 	l.Topics, l.Groups = *cmp.Or(r.Topics, &l.Topics), *cmp.Or(r.Groups, &l.Groups)
 	l.Exclude = *cmp.Or(r.Exclude, &l.Exclude)
+	l.Revision = link.CurrentRevision
+	l.Credentials = *cmp.Or(r.Credentials, &l.Credentials)
+	l.ExcludeSettings = *cmp.Or(r.ExcludeSettings, &l.ExcludeSettings)
+	l.IncludeSettings = *cmp.Or(r.IncludeSettings, &l.IncludeSettings)
 	l.ACLs, l.Rate, l.Stopped = *cmp.Or(r.ACLs, &l.ACLs), *cmp.Or(r.Rate, &l.Rate), l.Stopped && r.Topics == nil
 	if source := r.Source; source != nil {
 		l.Servers, l.Protocol, l.Mechanism = source.Servers, cmp.Or(source.Protocol, "PLAINTEXT"), source.Mechanism

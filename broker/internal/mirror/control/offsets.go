@@ -15,32 +15,35 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
 
 // offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.
 const offsetBytesPerRequest = 256 << 10
 
-// copyOffsets copies what the matching groups have committed for the topics. With exact, anything less is an error.
-func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) error {
-	if r.stored().Groups == "" || len(topics) == 0 {
+// copyOffsets copies what the matching groups have committed for the topics. In the final round, less is an error.
+func (r *round) copyOffsets(ctx context.Context, topics []topic) error {
+	if len(topics) == 0 {
 		r.groups = nil
-		return r.note(aboutGroups, nil)
+		return nil
 	}
 	began := time.Now()
-	committed, readErr := r.readOffsets(ctx, topics, exact)
+	committed, readErr := r.readOffsets(ctx, topics, r.final)
 	groups, complete := r.capOffsets(ctx, topics, committed)
-	var warnings []string
 	if len(r.shareGroups) > 0 {
-		warnings = append(warnings, "share groups are not copied; let these finish at the source, or set their start "+
-			"here: "+listed(r.shareGroups))
+		r.notice("share groups are not copied; let these finish at the source, or set their start " +
+			"here: " + listed(r.shareGroups))
 	}
+	var differences []string
 	if readErr == nil {
-		r.differences, readErr = r.findOrphans(ctx, topics, committed, exact)
+		differences, readErr = r.findOrphans(ctx, topics, committed, r.final)
 	}
 	refused, err := r.sendOffsets(ctx, groups)
-	r.differences = append(r.differences, refused...)
-	if err = cmp.Or(readErr, err); err == nil && exact && !complete {
+	for _, text := range append(differences, refused...) {
+		r.lacks(inventory.Gap{Level: inventory.Differs, What: text})
+	}
+	if err = cmp.Or(readErr, err); err == nil && r.final && !complete {
 		err = errors.New("a leader has changed")
 	}
 	if err != nil {
@@ -48,10 +51,10 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 	}
 	r.mu.Lock()
 	if r.groupCount = len(r.groups); err == nil && complete {
-		r.copiedAt, r.lastDifferences = began, firstFew(r.differences)
+		r.offsetsRead = began
 	}
 	r.mu.Unlock()
-	return r.note(aboutGroups, err, append(warnings, r.differences...)...)
+	return err
 }
 
 // keepOffsets renews the offsets that a round could not copy. A failover needs them however long the source is gone.

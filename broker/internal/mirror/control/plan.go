@@ -43,7 +43,9 @@ func (p *plan) attrs() []any {
 	l := p.next.Link
 	return []any{
 		"link", l.Name, "servers", listed(l.Servers), "protocol", l.Protocol, "topics", l.Topics, "groups", l.Groups,
-		"exclude", l.Exclude, "acls", l.ACLs, "rate", l.Rate, "adopted", listed(slices.Sorted(maps.Keys(p.adopted))),
+		"exclude", l.Exclude, "acls", l.ACLs, "credentials", l.Credentials, "rate", l.Rate,
+		"exclude_settings", l.ExcludeSettings, "include_settings", l.IncludeSettings,
+		"adopted", listed(slices.Sorted(maps.Keys(p.adopted))),
 	}
 }
 
@@ -56,6 +58,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	}
 	// A change of the rate, or one that only copies less, must work while the source is down.
 	if r.Source == nil && r.Topics == nil && r.Exclude == nil && !r.Adopt &&
+		r.ExcludeSettings == nil && r.IncludeSettings == nil && (r.Credentials == nil || !*r.Credentials) &&
 		(r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
 		return p, nil
 	}
@@ -65,7 +68,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	defer p.source.Close()
 	for _, check := range []func(context.Context) error{
 		m.checkCapable, p.checkSource, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
-		p.checkGroups, p.checkACLs,
+		p.checkGroups, p.checkACLs, p.compare,
 	} {
 		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
 			return p, noController()
@@ -74,6 +77,23 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 		}
 	}
 	return p, nil
+}
+
+// compare names what the link is going to leave behind.
+func (p *plan) compare(ctx context.Context) error {
+	c := comparison{here: &p.manager.Config, definition: p.next, client: p.source, listing: p.listing, planning: true}
+	for _, name := range slices.Sorted(maps.Keys(p.listing)) {
+		if _, added := p.added[name]; added || p.manager.isMirroring(p.next.Name, name) {
+			c.names = append(c.names, name)
+		}
+	}
+	for _, of := range carriers() {
+		if err := c.compareKind(ctx, of); err != nil {
+			return err
+		}
+	}
+	p.Warnings = append(p.Warnings, sentences(c.gaps)...)
+	return nil
 }
 
 func (p *plan) checkSource(ctx context.Context) (err error) {

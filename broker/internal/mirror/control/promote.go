@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
 
@@ -84,12 +85,16 @@ func (p *promotion) attempt(ctx context.Context) error {
 			p.decided = true
 			return r.clash
 		}
-		if len(r.differences) > 0 && !p.acceptsOffsets {
+		if missing := sentences(atLevel(r.gaps, inventory.Missing)); len(missing) > 0 {
+			p.decided = true
+			return refuse("%s", strings.Join(missing, "; "))
+		}
+		if differences := sentences(atLevel(r.gaps, inventory.Differs)); len(differences) > 0 && !p.acceptsOffsets {
 			p.decided = true
 			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
-				"right, add --keep-offsets", strings.Join(firstFew(r.differences), "; "))
+				"right, add --keep-offsets", strings.Join(differences, "; "))
 		}
-		warnings := p.warnings(aboutTopics)
+		warnings := append(p.warnings(aboutTopics), sentences(r.gaps)...)
 		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {
 			warnings = append(warnings, "these groups still have members at the source, and what they commit there from "+
 				"now on is not copied: "+listed(active))

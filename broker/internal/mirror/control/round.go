@@ -39,19 +39,20 @@ func (w *worker) followSource() {
 // round is one comparison of a link with its source. Its caller holds worker.reading.
 type round struct {
 	*worker
-	client      *remote.Client
-	listing     map[string]remote.Topic
+	comparison
+	final       bool          // the last round of a promotion, which must be exact
+	offsetsRead time.Time     // zero unless all group offsets were copied
 	incapable   error         // why no topic may be added
 	clash       error         // names the matching topics whose names are taken here
 	readers     remote.Groups // the groups whose offsets this round has read
 	shareGroups []string      // that match, and are not copied
-	differences []string      // about the groups whose offsets here are not those of the source
 }
 
 // beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after
 // an error, and for a link that is paused.
 func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *round, err error) {
-	r := &round{worker: w, client: source, incapable: w.checkCapable(ctx)}
+	r := &round{worker: w, incapable: w.checkCapable(ctx)}
+	r.comparison = comparison{here: w.Config, definition: w.stored(), client: source}
 	_ = w.note(aboutBrokers, cmp.Or(r.incapable, w.reseal(ctx)))
 	topics := inState(w.topics(), mirrorapi.Mirroring)
 	if w.stored().Paused && len(topics) == 0 {
@@ -102,15 +103,19 @@ func (r *round) failReplaced(ctx context.Context, topics []topic) error {
 
 // copyAll copies everything but records. Each step notes its own error.
 func (r *round) copyAll(ctx context.Context) {
-	_ = r.addTopics(ctx, cmp.Or(r.incapable, r.copyACLs(ctx))) // no record is readable before its ACLs are here
-	topics := inState(r.topics(), mirrorapi.Mirroring)
-	_ = r.copySettings(ctx, topics, r.dueForSettings(topics))
-	_ = r.copyOffsets(ctx, topics, false)
+	err := r.carryAll(ctx, true, inState(r.topics(), mirrorapi.Mirroring))
+	_ = r.addTopics(ctx, cmp.Or(r.incapable, err)) // no record is readable before its ACLs are here
+	_ = r.carryAll(ctx, false, inState(r.topics(), mirrorapi.Mirroring))
+	r.publishGaps()
 }
 
 // copyFinally is the last copy for topics that are about to be promoted. For the whole link, no topic may be missing.
 func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) error {
-	if err := r.copyACLs(ctx); err != nil {
+	r.final = true
+	if whole {
+		defer r.publishGaps()
+	}
+	if err := r.carryAll(ctx, true, topics); err != nil {
 		return err
 	}
 	if whole {
@@ -118,10 +123,7 @@ func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) err
 			return err
 		}
 	}
-	if err := r.copySettings(ctx, topics, topics); err != nil {
-		return err
-	}
-	return r.copyOffsets(ctx, topics, true)
+	return r.carryAll(ctx, false, topics)
 }
 
 // watchForks warns of producers that still write to the source of a promoted topic.

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/inventory"
 )
 
 // settingsPerRound limits the work that a link with many topics causes at its source.
@@ -28,7 +29,11 @@ func (r *round) dueForSettings(all []topic) []topic {
 }
 
 // copySettings copies the partition counts of all the topics, and the keys of those that are due.
-func (r *round) copySettings(ctx context.Context, all, due []topic) error {
+func (r *round) copySettings(ctx context.Context, all []topic) error {
+	due := all
+	if !r.final {
+		due = r.dueForSettings(all)
+	}
 	wanted, err := r.changedKeys(ctx, due)
 	changed := slices.DeleteFunc(slices.Clone(all), func(t topic) bool { return wanted[t.name] == nil && !r.hasGrown(t) })
 	if len(changed) > 0 && err == nil {
@@ -41,7 +46,10 @@ func (r *round) copySettings(ctx context.Context, all, due []topic) error {
 		t, ok := r.topic(name)
 		return !ok || t.record.Stop != nil
 	})
-	return r.note(aboutSettings, err, slices.Sorted(maps.Values(r.settingsNotes))...)
+	for name, note := range r.settingsNotes {
+		r.lacks(inventory.Gap{Level: inventory.Notice, Topic: name, What: note})
+	}
+	return err
 }
 
 func (r *round) hasGrown(t topic) bool {

@@ -84,7 +84,9 @@ func (w *worker) describe(req api.Request) mirrorapi.Link {
 		Name: w.name, Servers: append([]string{}, s.Servers...), Protocol: s.Protocol, Mechanism: s.Mechanism,
 		SourceClusterID: s.ClusterID, TopicPattern: s.Topics, GroupPattern: s.Groups, ACLs: s.ACLs, Rate: s.Rate,
 		ExcludePattern: s.Exclude, Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1,
-		Warnings: w.warnings(aboutStates), Topics: []mirrorapi.Topic{},
+		Credentials: s.Credentials, ExcludeSettings: s.ExcludeSettings, IncludeSettings: s.IncludeSettings,
+		Warnings: append(w.warnings(aboutStates, aboutBrokers, aboutForks, aboutTopics), sentences(w.knownGaps())...),
+		Topics:   []mirrorapi.Topic{},
 	}
 	if n := len(l.Warnings); n > 0 && !req.May(api.Alter, api.Cluster()) { // they name topics and groups
 		l.Warnings = []string{"a user with ALTER on the cluster can see " + prose.Count(n, "warning")}
@@ -181,8 +183,8 @@ func (m *Manager) Problems() (problems []problem.Problem) {
 			add(problem.MirrorFailed, "has "+prose.Count(n, "failed topic"))
 		}
 		w.mu.Lock()
-		if w.client != nil && w.client.Source.Serves(w.state.Link) && (!w.state.Stopped || len(unpromoted(topics)) > 0) {
-			problems = append(problems, w.client.Source.CertificateProblems()...)
+		if w.connection != nil && w.connection.Source.Serves(w.state.Link) && (!w.state.Stopped || len(unpromoted(topics)) > 0) {
+			problems = append(problems, w.connection.Source.CertificateProblems()...)
 		}
 		if len(w.notes[aboutBrokers]) > 0 {
 			add(problem.MirrorBroker, "does not work on every broker")

@@ -19,6 +19,8 @@ type stored struct {
 	link.Link
 	matchTopic, matchGroup func(string) bool
 	records                map[string]link.Record
+
+	excludesSetting, includesSetting func(key string) bool
 }
 
 // with returns s with another definition of the link.
@@ -26,9 +28,12 @@ func (s stored) with(l link.Link) (*stored, error) {
 	included, topicsErr := compile("--topics", l.Topics)
 	excluded, excludeErr := compile("--exclude", l.Exclude)
 	groups, groupsErr := compile("--groups", l.Groups)
+	excludedKeys, excludedKeysErr := compile("--exclude-settings", l.ExcludeSettings)
+	includedKeys, includedKeysErr := compile("--include-settings", l.IncludeSettings)
+	s.excludesSetting, s.includesSetting = excludedKeys, includedKeys
 	s.Link, s.matchGroup = l, groups
 	s.matchTopic = func(name string) bool { return included(name) && !excluded(name) }
-	return &s, cmp.Or(topicsErr, excludeErr, groupsErr)
+	return &s, cmp.Or(topicsErr, excludeErr, groupsErr, excludedKeysErr, includedKeysErr)
 }
 
 // compile returns a function that matches whole names. An empty pattern matches none.

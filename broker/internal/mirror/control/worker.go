@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/inventory"
 )
 
 // worker runs one link under one controller epoch.
@@ -26,7 +27,7 @@ type worker struct {
 	running sync.WaitGroup
 
 	sourceDue, leadersDue signal
-	jobs                  [subjects]*jobs.Job // nil for a subject that only has warnings
+	jobs                  map[subject]*jobs.Job // nil for a subject that only has warnings
 
 	reading       chan struct{}   // a lock that can be given up on; it guards this block
 	missing       map[string]bool // the topics that the source called unknown in the last round
@@ -38,17 +39,17 @@ type worker struct {
 
 	changing sync.Mutex
 
-	mu              sync.Mutex
-	state           *stored // replaced as a whole, under changing too
-	outdated        bool    // state must be read again, because a write has failed or none was read yet
-	client          *remote.Client
-	lastListing     map[string]remote.Topic // of the last round that tried to add topics
-	ends            map[string]rules.Ends   // of the topics that promote was asked for
-	notes           map[subject][]string
-	afterStop       map[string][]int64 // the source's ends of promoted topics
-	groupCount      int
-	copiedAt        time.Time // of the last complete copy of group offsets
-	lastDifferences []string  // round.differences at that time
+	mu          sync.Mutex
+	state       *stored // replaced as a whole, under changing too
+	outdated    bool    // state must be read again, because a write has failed or none was read yet
+	connection  *remote.Client
+	lastListing map[string]remote.Topic // of the last round that tried to add topics
+	ends        map[string]rules.Ends   // of the topics that promote was asked for
+	notes       map[subject][]string
+	afterStop   map[string][]int64 // the source's ends of promoted topics
+	groupCount  int
+	copiedAt    time.Time       // of the last complete copy of group offsets
+	lastGaps    []inventory.Gap // replaced as a whole
 }
 
 // signal wakes a loop.
@@ -94,8 +95,8 @@ func (w *worker) stop() {
 	defer w.changing.Unlock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.client != nil {
-		w.client.Close()
+	if w.connection != nil {
+		w.connection.Close()
 	}
 }
 
@@ -124,17 +125,17 @@ func (w *worker) source(ctx context.Context) (*remote.Client, error) {
 	if w.life.Err() != nil {
 		return nil, noController()
 	}
-	if w.client != nil && w.client.Source.Serves(w.state.Link) {
-		return w.client, nil
+	if w.connection != nil && w.connection.Source.Serves(w.state.Link) {
+		return w.connection, nil
 	}
 	client, err := w.connect(w.state.Link)
 	if err != nil {
 		return nil, err
 	}
-	if w.client != nil {
-		w.client.Close()
+	if w.connection != nil {
+		w.connection.Close()
 	}
-	w.client = client
+	w.connection = client
 	return client, nil
 }
 
@@ -151,20 +152,16 @@ func (c *Config) connect(l link.Link) (*remote.Client, error) {
 	return remote.New(source), nil
 }
 
-// subject is the part of a link's work that a warning is about.
-type subject int
+// subject is the part of a link's work that a warning is about. The kind of each carrier is one too.
+type subject string
 
 const (
-	aboutSource subject = iota
-	aboutStates
-	aboutBrokers
-	aboutForks
-	aboutTopics
-	aboutRecords
-	aboutSettings
-	aboutGroups
-	aboutACLs
-	subjects
+	aboutSource  subject = "source"
+	aboutStates  subject = "states"
+	aboutBrokers subject = "brokers"
+	aboutForks   subject = "forks"
+	aboutTopics  subject = "topics"
+	aboutRecords subject = "fetchers"
 )
 
 // note replaces the warnings about a subject, and logs them when the subject begins to have some, or has more. Their
@@ -192,12 +189,15 @@ func (w *worker) note(about subject, err error, warnings ...string) error {
 	return err
 }
 
-// warnings returns the notes about the subjects from first on.
-func (w *worker) warnings(first subject) (all []string) {
+// warnings returns the notes about the subjects, and then those of the carriers.
+func (w *worker) warnings(subjects ...subject) (all []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for about := first; about < subjects; about++ {
+	for _, about := range subjects {
 		all = append(all, w.notes[about]...)
+	}
+	for _, c := range carriers() {
+		all = append(all, w.notes[subject(c.kind)]...)
 	}
 	return all
 }

@@ -37,7 +37,20 @@ type Link struct {
 	Rate    int64  `json:"rate,omitempty"` // bytes a second for each broker; 0 is no limit
 	Paused  bool   `json:"paused,omitempty"`
 	Stopped bool   `json:"stopped,omitempty"`
+
+	// Revision is the CurrentRevision of the gregor that created the link, or last updated it.
+	Revision    int  `json:"revision,omitempty"`
+	Credentials bool `json:"credentials,omitempty"`
+	// These patterns add keys to the list of topic settings that are not copied, and take keys from it.
+	ExcludeSettings string `json:"exclude_settings,omitempty"`
+	IncludeSettings string `json:"include_settings,omitempty"`
 }
+
+// CurrentRevision grows when links begin to copy more, so that an upgrade does not change what a link does.
+const CurrentRevision = 1
+
+// Legacy reports whether the link copies only records, a fixed list of topic settings, group offsets and ACLs.
+func (l Link) Legacy() bool { return l.Revision == 0 }
 
 // Names returns the names of the links, sorted.
 func Names(ctx context.Context, tree meta.Tree) ([]string, error) {

@@ -62,6 +62,9 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		return nil
 	})
 	acls := f.Bool("acls", false, "copy the ACLs of topics, groups and transactional ids")
+	credentials := f.Bool("credentials", false, "copy the users of a gregor, with their credentials")
+	f.Func("exclude-settings", "leave out the topic settings that match this `PATTERN`", addPattern(&request.ExcludeSettings))
+	f.Func("include-settings", "copy the machine's topic settings that match this `PATTERN`", addPattern(&request.IncludeSettings))
 	f.BoolVar(&request.Adopt, "adopt", false, "turn matching topics that exist here into mirrors")
 	f.BoolVar(&request.IgnoreSpace, "ignore-space", false, "go ahead although the disks seem too small")
 	s.AddDryRunFlag(c)
@@ -69,10 +72,16 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		if request.Link = args[0]; f.Changed("acls") {
 			request.ACLs = acls
 		}
+		if f.Changed("credentials") {
+			request.Credentials = credentials
+		}
+		changes := []string{
+			"source", "topics", "exclude", "groups", "rate", "acls", "adopt", "credentials", "exclude-settings", "include-settings",
+		}
 		switch {
 		case name == mirrorapi.Create && (s.sourceFile == "" || request.Topics == nil):
 			return errors.New("a flag is missing; a link needs --source FILE and --topics PATTERN, where '.*' is every topic")
-		case !slices.ContainsFunc([]string{"source", "topics", "exclude", "groups", "rate", "acls", "adopt"}, f.Changed):
+		case !slices.ContainsFunc(changes, f.Changed):
 			return errors.New("a flag is missing; give --source, --topics, --groups, --acls or --rate")
 		case f.Changed("source"):
 			request.Source, err = s.readSource()

@@ -1,0 +1,118 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/peers"
+	"gregor/internal/inventory"
+)
+
+// comparison collects what the source has and this side lacks. It is not safe for concurrent use.
+type comparison struct {
+	here       *Config
+	definition *stored
+	client     *remote.Client
+	listing    map[string]remote.Topic
+	names      []string // of the topics that are compared, sorted
+	// planning says that the link is not stored yet, so what it is going to copy is no gap.
+	planning bool
+
+	kind       inventory.Kind // whose carrier is running
+	gaps       []inventory.Gap
+	unfinished []inventory.Kind // of which there may be more gaps
+}
+
+// lacks adds a gap of the kind whose carrier is running.
+func (c *comparison) lacks(gap inventory.Gap) {
+	gap.Kind = c.kind
+	c.gaps = append(c.gaps, gap)
+}
+
+// notice adds gaps that are only named.
+func (c *comparison) notice(sentences ...string) {
+	for _, sentence := range sentences {
+		c.lacks(inventory.Gap{Level: inventory.Notice, What: sentence})
+	}
+}
+
+// leftOut names state that the source has, of a kind that the link does not carry. The inventory has the advice.
+func (c *comparison) leftOut(names ...string) {
+	gap := inventory.Gap{Level: inventory.Notice, What: "this cluster lacks " + c.kind.Noun() + " of the source"}
+	if cell := inventory.Of(c.kind, inventory.Promote); cell.Carries(c.definition.flags()...) {
+		gap.Fix = "an earlier gregor created the link, so run gregor mirror update " + c.definition.Name
+	} else {
+		gap.Fix = cell.Sentence
+	}
+	for _, name := range names {
+		gap.Name = name
+		c.lacks(gap)
+	}
+}
+
+// unknownIfRefused turns a right or a request that the source lacks into a gap, and returns any other error.
+func (c *comparison) unknownIfRefused(err error) error {
+	if !errors.As(err, new(remote.Denial)) && !errors.Is(err, peers.ErrUnsupported) {
+		return err
+	}
+	c.unknown(err)
+	return nil
+}
+
+func (c *comparison) unknown(cause error) {
+	c.lacks(inventory.Gap{
+		Level: inventory.Unknown, What: fmt.Sprintf("the source's %s cannot be compared: %v", c.kind.Noun(), cause),
+	})
+}
+
+// compareKind returns an error only for a kind that the link carries.
+func (c *comparison) compareKind(ctx context.Context, of carrier) error {
+	if of.compare == nil {
+		return nil
+	}
+	c.kind = of.kind
+	err := c.unknownIfRefused(of.compare(c, ctx))
+	if err == nil {
+		return nil
+	}
+	c.unfinished = append(c.unfinished, of.kind)
+	if c.planning || !c.definition.carries(of.kind) {
+		c.unknown(err)
+		return nil
+	}
+	return err
+}
+
+func atLevel(gaps []inventory.Gap, levels ...inventory.Level) []inventory.Gap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(g inventory.Gap) bool { return !slices.Contains(levels, g.Level) })
+}
+
+// sentences describes gaps, with a limited number of sentences for each kind.
+func sentences(gaps []inventory.Gap) (all []string) {
+	names := map[inventory.Gap][]string{}
+	for _, g := range gaps {
+		shared := inventory.Gap{Kind: g.Kind, What: g.What, Fix: g.Fix}
+		names[shared] = append(names[shared], g.Name)
+	}
+	byKind := map[inventory.Kind][]string{}
+	for g, list := range names {
+		slices.Sort(list)
+		list = slices.DeleteFunc(slices.Compact(list), func(name string) bool { return name == "" })
+		text := g.What
+		if len(list) > 0 {
+			text += ": " + listed(list)
+		}
+		if g.Fix != "" {
+			text += "; " + g.Fix
+		}
+		byKind[g.Kind] = append(byKind[g.Kind], text)
+	}
+	for _, kind := range inventory.Kinds() {
+		slices.Sort(byKind[kind])
+		all = append(all, firstFew(byKind[kind])...)
+	}
+	return all
+}

@@ -1,0 +1,13 @@
+package inventory
+
+func onCopyBack(k Kind) Cell {
+	switch k {
+	case Records, Offsets, StreamsGroups, Transactions, Schemas:
+		return carried("")
+	case ShareProgress, ReplayProgress, Deliveries:
+		return named("the progress of queues and delays is not returned; let them finish here first")
+	case TopicSettings, GroupSettings, Users, ACLs, Quotas:
+		return named("changes of settings, users, ACLs and quotas are not returned; repeat them at the source")
+	}
+	return Cell{}
+}

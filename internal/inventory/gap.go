@@ -1,0 +1,27 @@
+package inventory
+
+// Level says what follows from a Gap. Every level is named to the user.
+type Level string
+
+// The levels.
+const (
+	// Missing state should be here. It stops a promotion, fails a verification and is a problem of health.
+	Missing Level = "missing"
+	// Differs is for progress that both sides have. Only the operator knows which is right, so a promotion asks.
+	Differs Level = "differs"
+	// Unknown says that the source did not tell what it has.
+	Unknown Level = "unknown"
+	// Notice is for state that the user has not asked for, or that the path cannot carry.
+	Notice Level = "notice"
+)
+
+// Gap is something that the source has and this side lacks. Gaps that differ only in Name and Topic make one sentence,
+// "What: names; Fix". They are stored when they change, so their texts have no counts or times.
+type Gap struct {
+	Kind  Kind   `json:"kind"`
+	Level Level  `json:"level"`
+	Name  string `json:"name,omitempty"`  // of the topic, group or user; empty if What says it all
+	Topic string `json:"topic,omitempty"` // whose move it concerns; empty if it may concern any
+	What  string `json:"what"`
+	Fix   string `json:"fix,omitempty"`
+}

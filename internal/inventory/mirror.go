@@ -1,0 +1,62 @@
+package inventory
+
+// The flags of a mirror link that ask for kinds of state.
+const (
+	GroupsFlag      = "--groups"
+	ACLsFlag        = "--acls"
+	CredentialsFlag = "--credentials"
+)
+
+func withGroups() Cell {
+	return whenAsked(GroupsFlag, "no group offsets are copied; add --groups '.*' if consumers are to go on where they are")
+}
+
+func onPromote(k Kind) Cell {
+	switch k {
+	case Records, TopicSettings, Schemas:
+		return carried("")
+	case Offsets, GroupSettings, ShareProgress, ReplayProgress, StreamsGroups:
+		return withGroups()
+	case Deliveries:
+		return carried("")
+	case Transactions:
+		return carried("The outcome of each transaction is carried. Producers get new ids when they restart.")
+	case Users:
+		return whenAsked(CredentialsFlag, "users are not copied; add --credentials, or create them with gregor user add")
+	case ACLs:
+		return whenAsked(ACLsFlag, "ACLs are not copied; add --acls, or create them with gregor acl add")
+	case Quotas:
+		return carried("")
+	}
+	return Cell{}
+}
+
+func onFailover(k Kind) Cell {
+	switch k {
+	case Records:
+		return carried("What the source accepted after the last contact is missing.")
+	case Offsets, ShareProgress, ReplayProgress, Deliveries:
+		return onPromote(k).noting("Work that was done after the last copy is done again.")
+	case Transactions:
+		return named("open transactions are aborted, and the last ones may be committed in only some of their partitions")
+	case TopicSettings, GroupSettings, StreamsGroups, Schemas, Users, ACLs, Quotas:
+		return onPromote(k)
+	}
+	return Cell{}
+}
+
+func fromKafka(k Kind) Cell {
+	switch k {
+	case ShareProgress:
+		return withGroups().noting("Kafka shows only the start offset, so finished jobs above it are delivered again.")
+	case ReplayProgress, Deliveries:
+		return carried("Only gregor has this state.")
+	case Schemas:
+		return carried("The registry must keep them in the topic `_schemas`.")
+	case Users:
+		return named("Kafka does not reveal passwords; create the users with gregor user add")
+	case Records, TopicSettings, GroupSettings, Offsets, StreamsGroups, Transactions, ACLs, Quotas:
+		return onPromote(k)
+	}
+	return Cell{}
+}
