@@ -35,9 +35,11 @@ type Options struct {
 	// Progress is told how much of a step is done, one call at a time. A step that succeeds ends with done == total.
 	// It may be nil.
 	Progress func(step string, done, total int)
+	// Waiting is told every few seconds why the restore waits for the bucket. It may be nil.
+	Waiting func(cause error)
 }
 
-// Config is what a restore needs. Only Logger and Progress may be nil.
+// Config is what a restore needs. Only Logger, Progress and Waiting may be nil.
 type Config struct {
 	Options
 	// Settings are those of the new broker.
@@ -70,7 +72,10 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer store.Close()
-	return run(ctx, c, store)
+	if c.Waiting == nil {
+		c.Waiting = func(error) {}
+	}
+	return run(ctx, c, objectstore.Retrying(store, c.Waiting))
 }
 
 func run(ctx context.Context, c Config, store objectstore.Store) (err error) {

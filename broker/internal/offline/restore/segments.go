@@ -89,7 +89,7 @@ func unreadable(err error, name layout.Name) error { return withDryRun(layout.Un
 
 // withDryRun completes the advice of layout.Unreadable.
 func withDryRun(err error) error {
-	if err == nil || errors.Is(err, context.Canceled) {
+	if !layout.MayBeDamage(err) {
 		return err
 	}
 	return fmt.Errorf("%w and see with --dry-run what remains", err)

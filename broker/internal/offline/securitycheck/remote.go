@@ -34,6 +34,9 @@ func (c *checker) checkRemoteStore(ctx context.Context) {
 	if isOwned || errors.Is(err, objectstore.ErrNotFound) {
 		err = objectstore.Probe(ctx, store, rand.Text())
 	}
+	if err == nil {
+		err = store.ProbeUploads(ctx, rand.Text())
+	}
 	switch {
 	case err == nil && isOwned:
 		add(&c.Notes, fmt.Sprintf("%s works, and belongs to cluster %.64q", location, o.ClusterID))

@@ -27,10 +27,11 @@ func TestRemoteStore(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	dir := t.TempDir()
 	for url, want := range map[string]struct{ failure, remark string }{
-		"file://" + dir:                                 {remark: "works"},
-		"file://" + dir + "/absent":                     {failure: "mount or create it"},
-		"s3://tier/NoSuchBucket?endpoint=" + server.URL: {failure: "does not exist"},
-		"s3://tier/Maintenance?endpoint=" + server.URL:  {remark: "is unavailable"},
+		"file://" + dir:                                         {remark: "works"},
+		"file://" + dir + "/absent":                             {failure: "mount or create it"},
+		"s3://tier/NoSuchBucket?endpoint=" + server.URL:         {failure: "does not exist"},
+		"s3://tier/RequestTimeTooSkewed?endpoint=" + server.URL: {failure: "clocks"},
+		"s3://tier/Maintenance?endpoint=" + server.URL:          {remark: "is unavailable"},
 	} {
 		r := check("gregor.remote.url=" + url)
 		if has(r.Errors, want.failure) != (want.failure != "") || !strings.Contains(fmt.Sprint(r.Notes, r.Warnings), want.remark) {

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 )
 
-// Op is a kind of call. Create counts as Put.
+// Op is a kind of call. Create and Replace count as Put.
 type Op int
 
 // The calls.
@@ -60,6 +60,7 @@ type Store struct {
 type object struct {
 	data     []byte
 	modified time.Time
+	archived bool
 }
 
 // New returns an empty store without faults.
@@ -160,7 +161,7 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader, size int64)
 		return err
 	}
 	return s.change(ctx, Put, key, func() error {
-		s.objects[key] = object{data, time.Now()}
+		s.objects[key] = object{data: data, modified: time.Now()}
 		return nil
 	})
 }
@@ -172,9 +173,30 @@ func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 		if _, ok := s.objects[key]; ok {
 			return objectstore.ErrExists
 		}
-		s.objects[key] = object{data, time.Now()}
+		s.objects[key] = object{data: data, modified: time.Now()}
 		return nil
 	})
+}
+
+// Replace implements objectstore.Store.
+func (s *Store) Replace(ctx context.Context, key string, old, data []byte) error {
+	old, data = slices.Clone(old), slices.Clone(data)
+	return s.change(ctx, Put, key, func() error {
+		if current := s.objects[key].data; !bytes.Equal(current, old) && !bytes.Equal(current, data) {
+			return objectstore.ErrChanged
+		}
+		s.objects[key] = object{data: data, modified: time.Now()}
+		return nil
+	})
+}
+
+// Archive makes an object unreadable until it is stored again, as a lifecycle rule can.
+func (s *Store) Archive(key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := s.objects[key]
+	o.archived = true
+	s.objects[key] = o
 }
 
 // Delete implements objectstore.Store.
@@ -202,6 +224,9 @@ func (s *Store) Get(ctx context.Context, key string, from, n int64) (io.ReadClos
 	if !ok {
 		return nil, fmt.Errorf("%s: %w", key, objectstore.ErrNotFound)
 	}
+	if o.archived {
+		return nil, fmt.Errorf("%s: %w", key, objectstore.ErrArchived)
+	}
 	size := int64(len(o.data))
 	if n < 0 {
 		n = size - from
@@ -224,7 +249,7 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[objectstore.O
 		}
 		for _, key := range s.Keys() {
 			o, ok := s.lookup(key)
-			entry := objectstore.Object{Key: key, Size: int64(len(o.data)), Modified: o.modified}
+			entry := objectstore.Object{Key: key, Size: int64(len(o.data)), Modified: o.modified, Cold: o.archived}
 			if ok && strings.HasPrefix(key, prefix) && !yield(entry, nil) {
 				return
 			}

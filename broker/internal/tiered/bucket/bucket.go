@@ -70,6 +70,14 @@ func (b *Bucket) FindAbove(ctx context.Context, key string) (string, error) {
 	return "", nil
 }
 
+// ProbeUploads begins and aborts a multipart upload, for the rights that objectstore.Probe does not need.
+func (b *Bucket) ProbeUploads(ctx context.Context, name string) error {
+	if s, ok := b.Store.(*s3); ok {
+		return s.probeUploads(ctx, objectstore.ProbeKey(name))
+	}
+	return nil
+}
+
 func rejected(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", objectstore.ErrRejected, fmt.Errorf(format, args...))
 }

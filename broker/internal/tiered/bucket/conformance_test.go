@@ -26,6 +26,7 @@ func TestConformance(t *testing.T) {
 	} {
 		for name, test := range map[string]func(*testing.T, objectstore.Store){
 			"ranges": testRanges, "listing": testListing, "broken put": testBrokenPut, "races": testRaces,
+			"replace": testReplace,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) { test(t, open(t)) })
 		}
@@ -155,4 +156,29 @@ func testRaces(t *testing.T, s objectstore.Store) {
 		t.Errorf("%d calls created the object", winners.Load())
 	}
 	wantKeys(t, s, "", "owner")
+}
+
+func testReplace(t *testing.T, s objectstore.Store) {
+	wantError(t, s.Replace(t.Context(), "owner", []byte("a"), []byte("b")), objectstore.ErrChanged)
+	var current []byte
+	for round := range byte(2) {
+		var group sync.WaitGroup
+		var winners atomic.Int32
+		for i := range byte(4) {
+			group.Go(func() {
+				if err := s.Replace(t.Context(), "owner", current, []byte{round, i}); err == nil {
+					winners.Add(1)
+				} else {
+					wantError(t, err, objectstore.ErrChanged)
+				}
+			})
+		}
+		group.Wait()
+		if winners.Load() != 1 {
+			t.Errorf("%d calls replaced %v", winners.Load(), current)
+		}
+		stored, err := read(t, s, "owner", 0, -1)
+		must(t, errors.Join(err, s.Replace(t.Context(), "owner", current, stored)))
+		current = stored
+	}
 }

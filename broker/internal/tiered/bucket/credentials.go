@@ -2,8 +2,12 @@ package bucket
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +26,7 @@ func credentialsOf(c setting.Store) (*credentials.Credentials, error) {
 	case c.AccessKeyID != "":
 		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken), nil
 	case c.Credentials == "instance":
-		return credentials.New(instanceRole(c.Region)), nil
+		return credentials.New(checkedRole{instanceRole(c.Region)}), nil
 	}
 	keys := &accessKeys{load: keysFromEnvironment}
 	if c.CredentialsFile != "" {
@@ -79,6 +83,35 @@ func instanceRole(region string) *credentials.IAM {
 		role.Endpoint = strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
 	}
 	return role
+}
+
+// checkedRole tells a role that is refused from a service that is away.
+type checkedRole struct{ *credentials.IAM }
+
+func (r checkedRole) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	v, err := r.IAM.RetrieveWithCredContext(cc)
+	if err == nil {
+		return v, nil
+	}
+	if cause, refused := roleRefusal(err); refused {
+		return v, rejected("credentials=instance gets no role (%s); give the pod or the machine a role, and check that "+
+			"role's trust policy", cause)
+	}
+	return v, fmt.Errorf("getting the credentials of the role: %w", err)
+}
+
+func roleRefusal(err error) (cause string, refused bool) {
+	if response, ok := errors.AsType[credentials.ErrorResponse](err); ok {
+		code := response.STSError.Code
+		return code, slices.Contains([]string{
+			"AccessDenied", "InvalidIdentityToken", "ExpiredTokenException", "IDPRejectedClaim", "ValidationError",
+			"RegionDisabledException",
+		}, code)
+	}
+	// Of the other services, minio-go returns only the status line. 401 can follow a request for a token that was slow.
+	status, _, _ := strings.Cut(err.Error(), " ")
+	_, badTokenFile := errors.AsType[*fs.PathError](err)
+	return err.Error(), badTokenFile || slices.Contains([]string{"400", "403", "404"}, status)
 }
 
 // keysFromFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's

@@ -93,3 +93,32 @@ func TestInstanceCredentialsAreRenewed(t *testing.T) {
 		wantCredentials(t, source, id)
 	}
 }
+
+func TestWrongRoleIsNoOutage(t *testing.T) {
+	token := filepath.Join(t.TempDir(), "token")
+	must(t, os.WriteFile(token, []byte("token"), 0o600))
+	for _, c := range []struct {
+		tokenFile, code string
+		status          int
+		refused         bool
+	}{
+		{"", "", http.StatusNotFound, true},
+		{"", "", http.StatusServiceUnavailable, false},
+		{token, "AccessDenied", http.StatusForbidden, true},
+		{token, "Throttling", http.StatusBadRequest, false},
+		{token + "-absent", "", http.StatusOK, true},
+	} {
+		mock := serve(t, func(w http.ResponseWriter, _ *http.Request) { fail(w, c.status, c.code) }).Endpoint
+		clearEnvironment(t)
+		t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", c.tokenFile)
+		t.Setenv("AWS_ENDPOINT_URL_STS", mock)
+		t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", mock)
+		if endpoint := instanceRole("").Endpoint; endpoint != mock {
+			t.Fatalf("the endpoint is %q, not the mock", endpoint)
+		}
+		_, err := read(t, open(t, setting.Store{Endpoint: mock, Bucket: "tier", Credentials: "instance"}), "a", 0, -1)
+		if objectstore.IsOutage(err) == c.refused || !strings.Contains(fmt.Sprint(err), "role") {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

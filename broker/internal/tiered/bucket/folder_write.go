@@ -12,6 +12,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,14 +48,37 @@ func (f *folder) Put(ctx context.Context, key string, body io.Reader, size int64
 	return <-done
 }
 
-// Create uses its unfinished file as a lock, because not every network file system has locks or hard links.
 func (f *folder) Create(ctx context.Context, key string, data []byte) error {
+	return f.putIf(ctx, key, data, func() error {
+		if _, err := f.fs.Stat(f.path(key)); !errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(err, objectstore.ErrExists)
+		}
+		return nil
+	})
+}
+
+func (f *folder) Replace(ctx context.Context, key string, old, data []byte) error {
+	accepted := []string{string(old), string(data)} // the condition may outlive this call
+	return f.putIf(ctx, key, data, func() error {
+		current, err := vfs.ReadFile(f.fs, f.path(key), blockBytes)
+		if ignoreMissing(err) != nil {
+			return err
+		}
+		if !slices.Contains(accepted, string(current)) {
+			return fmt.Errorf("%s: %w", key, objectstore.ErrChanged)
+		}
+		return nil
+	})
+}
+
+// putIf uses its unfinished file as a lock, because not every network file system has locks or hard links.
+func (f *folder) putIf(ctx context.Context, key string, data []byte, condition func() error) error {
 	body, lock := bytes.NewReader(bytes.Clone(data)), uploadName(key)
 	return f.run(ctx, key, func(w *watchdog) error {
 		for w.err() == nil {
 			err := f.store(w, key, lock, func(file vfs.File) error {
-				if _, err := f.fs.Stat(f.path(key)); !errors.Is(err, fs.ErrNotExist) {
-					return cmp.Or(err, objectstore.ErrExists)
+				if err := condition(); err != nil {
+					return err
 				}
 				return f.fill(w, file, body, body.Size())
 			})

@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,7 +10,6 @@ import (
 	"iter"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -41,15 +39,11 @@ func openS3(c setting.Store) (*s3, error) {
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil && !c.FromPlugin {
 		return nil, rejected("%w", err)
 	}
-	// For AWS, minio-go replaces this host with that of the region.
-	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
-	if err != nil {
-		return nil, err
-	}
 	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption,
 		parts: &sync.Pool{New: func() any { return new([partBytes]byte) }},
 		// The signature covers Content-MD5, so a second hash of the body would add little.
 		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
+	var err error
 	switch c.Encryption {
 	case "AES256":
 		s.options.ServerSideEncryption = encrypt.NewSSE()
@@ -65,11 +59,7 @@ func openS3(c setting.Store) (*s3, error) {
 	if err != nil && !c.FromPlugin {
 		return nil, err
 	}
-	styles := map[string]minio.BucketLookupType{"true": minio.BucketLookupPath, "false": minio.BucketLookupDNS}
-	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: credentials, Secure: endpoint.Scheme == "https", Transport: s.transport, MaxRetries: 3,
-		Region: cmp.Or(c.Region, s3utils.GetRegionFromURL(*endpoint), "us-east-1"), BucketLookup: styles[c.PathStyle],
-	})
+	s.client, err = newClient(c, credentials, s.transport)
 	return s, err
 }
 
@@ -161,9 +151,11 @@ func (s *s3) List(ctx context.Context, prefix string) iter.Seq2[objectstore.Obje
 				if w.pause(); o.Err != nil {
 					return o.Err
 				}
-				key := strings.TrimPrefix(o.Key, s.prefix)
+				entry := objectstore.Object{
+					Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified, Cold: isCold(o.StorageClass),
+				}
 				isFolder := strings.HasSuffix(o.Key, "/")
-				if !isFolder && !yield(objectstore.Object{Key: key, Size: o.Size, Modified: o.LastModified}, nil) {
+				if !isFolder && !yield(entry, nil) {
 					return nil
 				}
 				w.progress()
@@ -174,4 +166,13 @@ func (s *s3) List(ctx context.Context, prefix string) iter.Seq2[objectstore.Obje
 			yield(objectstore.Object{}, err)
 		}
 	}
+}
+
+// isCold names the classes that are always readable, because each provider has its own names for the others.
+func isCold(class string) bool {
+	switch class {
+	case "", "STANDARD", "STANDARD_IA", "ONEZONE_IA", "REDUCED_REDUNDANCY", "GLACIER_IR", "EXPRESS_ONEZONE":
+		return false
+	}
+	return true
 }

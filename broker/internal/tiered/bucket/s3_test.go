@@ -141,14 +141,14 @@ func TestRetries(t *testing.T) {
 
 func TestBrokenUploadsAreAborted(t *testing.T) {
 	s := open(t, serve(t, fakeS3(t))).Store.(*s3)
-	for _, key := range []string{"crashed", "crashed-not"} {
+	for _, key := range []string{"crashed.log", "crashed.log-not"} {
 		_, err := s.client.NewMultipartUpload(t.Context(), s.bucket, s.prefix+key, s.options)
 		must(t, err)
 	}
 	wantError(t, s.Put(t.Context(), "short", bytes.NewReader(content(partBytes+1)), 2*partBytes), io.ErrUnexpectedEOF)
-	must(t, s.Delete(t.Context(), "crashed"))
+	must(t, s.Delete(t.Context(), "crashed.log"))
 	left, err := s.client.ListMultipartUploads(t.Context(), s.bucket, "", "", "", "", 10)
-	if len(left.Uploads) != 1 || left.Uploads[0].Key != s.prefix+"crashed-not" {
+	if len(left.Uploads) != 1 || left.Uploads[0].Key != s.prefix+"crashed.log-not" {
 		t.Errorf("uploads: %+v, %v", left.Uploads, err)
 	}
 }
@@ -156,7 +156,8 @@ func TestBrokenUploadsAreAborted(t *testing.T) {
 func TestMistakesAndOutages(t *testing.T) {
 	for code, isMistake := range map[string]bool{
 		"NoSuchBucket": true, "SignatureDoesNotMatch": true, "AccessDenied": true, "AuthorizationHeaderMalformed": true,
-		"SlowDown": false, "InternalError": false, "RequestTimeTooSkewed": false,
+		"SlowDown": false, "InternalError": false, "KMS.ThrottlingException": false,
+		"RequestTimeTooSkewed": true, "ExpiredToken": true, "KMS.DisabledException": true,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := openOnPipes(t, func(w http.ResponseWriter, r *http.Request) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -32,29 +31,22 @@ func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) er
 	if _, err := io.ReadFull(body, data); err != nil {
 		return fmt.Errorf("reading the content of %s: %w", key, err)
 	}
-	err := s.request(ctx, key, func(w *watchdog, object string) error { return s.putWhole(w, object, data, s.options) })
+	err := s.request(ctx, key, func(w *watchdog, object string) error {
+		return s.putWhole(w, object, data, s.optionsFor(key))
+	})
 	if err != nil || s.encryption == "" {
 		return err
 	}
 	return s.verify(ctx, key, size)
 }
 
-// Create is only atomic on servers that have conditional writes.
-func (s *s3) Create(ctx context.Context, key string, data []byte) error {
-	if body, err := s.Get(ctx, key, 0, -1); err == nil {
-		return errors.Join(objectstore.ErrExists, body.Close())
-	} else if !errors.Is(err, objectstore.ErrNotFound) {
-		return err
+// optionsFor gives the storage class only to bulk objects. The cheaper classes bill a minimum size and a minimum age.
+func (s *s3) optionsFor(key string) minio.PutObjectOptions {
+	options := s.options
+	if !objectstore.IsBulk(key) {
+		options.StorageClass = ""
 	}
-	return s.request(ctx, key, func(w *watchdog, object string) error {
-		conditional := s.options
-		conditional.SetMatchETagExcept("*")
-		err := s.putWhole(w, object, data, conditional)
-		if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
-			return s.putWhole(w, object, data, s.options)
-		}
-		return err
-	})
+	return options
 }
 
 func (s *s3) putWhole(w *watchdog, object string, data []byte, options minio.PutObjectOptions) error {
@@ -76,7 +68,7 @@ func (s *s3) putParts(ctx context.Context, key string, body io.Reader, size int6
 	}
 	var upload string
 	err := s.request(ctx, key, func(w *watchdog, object string) (err error) {
-		upload, err = s.client.NewMultipartUpload(w.ctx, s.bucket, object, s.options)
+		upload, err = s.client.NewMultipartUpload(w.ctx, s.bucket, object, s.optionsFor(key))
 		return err
 	})
 	if err != nil {
@@ -136,22 +128,53 @@ func (s *s3) verify(ctx context.Context, key string, size int64) error {
 	})
 }
 
-// Delete aborts uploads first, so that none of them can complete afterwards.
+// Delete aborts uploads first, so that none of them can complete afterwards. Without the right to do so, it leaves
+// them to the bucket's lifecycle rule, because copying stops while failed copies cannot be deleted.
 func (s *s3) Delete(ctx context.Context, key string) error {
 	return s.request(ctx, key, func(w *watchdog, object string) error {
-		found, err := s.client.ListMultipartUploads(w.ctx, s.bucket, object, "", "", "", 1000)
-		for _, u := range found.Uploads {
-			if w.progress(); u.Key == object && ignoreGone(err) == nil {
-				err = s.client.AbortMultipartUpload(w.ctx, s.bucket, object, u.UploadID)
+		if objectstore.IsBulk(key) {
+			if err := s.abortUploads(w, object); err != nil && !isDenied(err) {
+				return err
 			}
-		}
-		if ignoreGone(err) != nil && minio.ToErrorResponse(err).StatusCode != http.StatusNotImplemented {
-			return err
 		}
 		w.progress()
 		return ignoreGone(s.client.RemoveObject(w.ctx, s.bucket, object, minio.RemoveObjectOptions{}))
 	})
 }
+
+func (s *s3) abortUploads(w *watchdog, object string) error {
+	found, err := s.client.ListMultipartUploads(w.ctx, s.bucket, object, "", "", "", 1000)
+	for _, u := range found.Uploads {
+		w.progress()
+		if u.Key == object && ignoreGone(err) == nil {
+			err = s.client.AbortMultipartUpload(w.ctx, s.bucket, object, u.UploadID)
+		}
+	}
+	if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
+		return nil
+	}
+	return ignoreGone(err)
+}
+
+func (s *s3) probeUploads(ctx context.Context, key string) error {
+	return s.request(ctx, key, func(w *watchdog, object string) error {
+		upload, err := s.client.NewMultipartUpload(w.ctx, s.bucket, object, s.optionsFor(key))
+		if err != nil {
+			return err
+		}
+		err = ignoreGone(s.client.AbortMultipartUpload(w.ctx, s.bucket, object, upload))
+		if err == nil {
+			err = s.abortUploads(w, object)
+		}
+		if isDenied(err) {
+			return rejected("the credentials may not list or abort multipart uploads, so the parts of failed uploads " +
+				"would stay in the bucket; allow s3:ListBucketMultipartUploads and s3:AbortMultipartUpload")
+		}
+		return err
+	})
+}
+
+func isDenied(err error) bool { return minio.ToErrorResponse(err).Code == "AccessDenied" }
 
 func ignoreGone(err error) error {
 	if code := minio.ToErrorResponse(err).Code; code == "NoSuchUpload" || code == "NoSuchKey" {

@@ -85,9 +85,15 @@ func ConflictError(a, b *Segment) error {
 		"you do not want out of the bucket", a.Log(), b.Log())
 }
 
+// MayBeDamage reports whether the error of reading a segment can be a reason to give that segment up.
+func MayBeDamage(err error) bool {
+	return err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) &&
+		!errors.Is(err, objectstore.ErrRejected) && !errors.Is(err, objectstore.ErrArchived)
+}
+
 // Unreadable adds advice to the error of reading a segment, which may be nil.
 func Unreadable(err error, name Name) error {
-	if err == nil || errors.Is(err, context.Canceled) {
+	if !MayBeDamage(err) {
 		return err
 	}
 	return fmt.Errorf("%w; if the segment is damaged, move %s out of the bucket", err, name.Manifest())

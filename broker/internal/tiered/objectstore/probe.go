@@ -7,10 +7,13 @@ import (
 	"fmt"
 )
 
+// ProbeKey returns the key of a probe. It is a bulk key, so that the probe meets all options and rights.
+func ProbeKey(name string) string { return "gregor-check-" + name + ".log" }
+
 // Probe writes, reads, lists and deletes a small object, to find a missing right before records depend on it. Probes
 // that run at the same time need different names.
 func Probe(ctx context.Context, s Store, name string) (err error) {
-	key, content := "gregor-check-"+name, rand.Text()
+	key, content := ProbeKey(name), rand.Text()
 	if err := PutBytes(ctx, s, key, []byte(content)); err != nil {
 		return err
 	}

@@ -186,6 +186,11 @@ func (g *Guard) Create(ctx context.Context, key string, data []byte) error {
 	return g.change(ctx, func() error { return g.c.Store.Create(ctx, key, data) })
 }
 
+// Replace implements objectstore.Store.
+func (g *Guard) Replace(ctx context.Context, key string, old, data []byte) error {
+	return g.change(ctx, func() error { return g.c.Store.Replace(ctx, key, old, data) })
+}
+
 // Delete implements objectstore.Store.
 func (g *Guard) Delete(ctx context.Context, key string) error {
 	if _, ofSegment := layout.ParseKey(key); ofSegment {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,7 @@ there. If the command is interrupted, run it again.`,
 		steps := &stepProgress{streams: t, printed: time.Now()}
 		defer steps.close()
 		options.Progress = steps.set
+		options.Waiting = steps.wait
 		return run(c.Context(), given, options)
 	}
 	f := c.Flags()
@@ -61,11 +63,15 @@ there. If the command is interrupted, run it again.`,
 // stepProgress shows a bar for each step. Where there is no terminal, it prints a line now and then.
 type stepProgress struct {
 	streams terminal.Streams
+
+	mu      sync.Mutex
 	bar     *progress.Bar
 	printed time.Time
 }
 
 func (p *stepProgress) set(step string, done, total int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.bar == nil {
 		p.bar = progress.New(p.streams, step, progress.Partitions)
 	}
@@ -77,6 +83,13 @@ func (p *stepProgress) set(step string, done, total int) {
 	if done == total {
 		p.close()
 	}
+}
+
+func (p *stepProgress) wait(cause error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.close()
+	fmt.Fprintf(p.streams.Err, "Waiting for the bucket, until it responds or you interrupt this: %v\n", cause)
 }
 
 func (p *stepProgress) close() {
