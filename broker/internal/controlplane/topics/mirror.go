@@ -23,16 +23,6 @@ const (
 	mirrorsPerWrite = 100
 )
 
-// MirroredKeys returns the keys that a mirror topic takes from its source. Those for syncing and replication are not
-// among them, because they decide how safe this cluster's copy is.
-func MirroredKeys() []string {
-	return []string{
-		"retention.ms", "retention.bytes", "cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms",
-		"max.compaction.lag.ms", "segment.bytes", "segment.ms", "max.message.bytes", "message.timestamp.type",
-		retentionGroupsKey,
-	}
-}
-
 // checkMirrorKeys refuses a user's change of the keys that belong to a link.
 func checkMirrorKeys(topic string, before, after map[string]string) error {
 	if before[mirrorKey] == "" {
@@ -44,7 +34,7 @@ func checkMirrorKeys(topic string, before, after map[string]string) error {
 	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring", "gregor.archive"}
 	// A copy that stands still may be the last one, so its retention can be raised before a failover.
 	if state := before[mirrorKey]; !strings.Contains(state, "/paused/") && !strings.Contains(state, "/failed/") {
-		fixed = append(MirroredKeys(), fixed...)
+		fixed = append(CopiedKeys(before), fixed...)
 	}
 	for _, key := range fixed {
 		old, had := before[key]

@@ -46,6 +46,9 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 	switch {
 	case err != nil:
 		return err
+	case wasTiered && !isTiered && next.Mirror != "":
+		return invalidTiering("topic %s is a mirror, and would not copy again what it has in the store: turn tiering "+
+			"off after gregor mirror promote", name)
 	case wasTiered && !isTiered && !setting.RemoteDeleteOnDisable.Of(next):
 		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
@@ -63,6 +66,9 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 	if err := checkLocalRetention(next); err != nil || wasTiered {
 		return err
 	}
+	if next.Mirror != "" {
+		return a.checkTieredMirror(ctx, name)
+	}
 	return a.checkClusterTiers(ctx, name)
 }
 
@@ -74,8 +80,6 @@ func whyNotTiered(name string, c *config.Topic) string {
 		return "the archive takes only local segments: remove gregor.archive, and raise retention.ms instead"
 	case c.Restoring:
 		return "it is being restored from the archive: turn tiering on afterwards"
-	case c.Mirror != "":
-		return "it is a mirror: turn tiering on after gregor mirror promote"
 	case c.Delivery.To != "":
 		return "delayed delivery reads only local segments: remove gregor.deliver.to"
 	case c.KeyIndex:

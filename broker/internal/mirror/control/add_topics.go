@@ -9,11 +9,9 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/mirrorapi"
 )
 
@@ -72,18 +70,6 @@ func (c *Config) firstState(linkName string, source remote.Topic) link.Topic {
 	return link.Topic{Link: linkName, State: mirrorapi.Mirroring, SourceID: source.ID, Generation: now, Since: now}
 }
 
-func (c *Config) newMirror(linkName string, source remote.Topic, settings remote.Settings) controller.NewTopic {
-	keys, _ := rules.Settings(settings.Values)
-	c.firstState(linkName, source).Store(keys)
-	t := controller.NewTopic{
-		Name: source.Name, Partitions: int32(len(source.Leaders)), Replication: -1, Config: map[string]*string{},
-	}
-	for key, value := range keys {
-		t.Config[key] = &value
-	}
-	return t
-}
-
 // addTopics creates the mirrors that are missing, unless there is an obstacle.
 func (r *round) addTopics(ctx context.Context, obstacle error) error {
 	s := r.stored()
@@ -128,22 +114,26 @@ func (r *round) noteTopics(err error) error {
 
 // createAll goes on after the error of a single topic.
 func (r *round) createAll(ctx context.Context, s *stored, names []string) (last error) {
-	settings, err := r.client.Settings(ctx, names, topics.MirroredKeys())
+	settings, err := r.client.Settings(ctx, names, nil)
 	if err != nil {
 		return err
 	}
-	var mirrors []controller.NewTopic
-	for _, name := range names {
-		if err := settings[name].Err; err != nil {
-			last = fmt.Errorf("topic %s: %w", name, err)
-		} else {
-			mirrors = append(mirrors, r.newMirror(r.name, r.listing[name], settings[name]))
+	planner := r.newKeyPlanner(s)
+	for _, stage := range targetsFirst(settings) {
+		var mirrors []controller.NewTopic
+		for _, name := range stage {
+			keys, _, err := planner.plan(ctx, name, planner.firstKeys(r.listing[name]), settings[name])
+			if err != nil {
+				last = fmt.Errorf("topic %s: %w", name, err)
+			} else {
+				mirrors = append(mirrors, newMirror(r.listing[name], keys))
+			}
 		}
-	}
-	for step := range creationSteps(mirrors) {
-		r.jobs[aboutSource].Progress()
-		if err := r.change(ctx, func(ctx context.Context) error { return r.create(ctx, s, step) }); err != nil {
-			last = err
+		for step := range creationSteps(mirrors) {
+			r.jobs[aboutSource].Progress()
+			if err := r.change(ctx, func(ctx context.Context) error { return r.create(ctx, s, step) }); err != nil {
+				last = err
+			}
 		}
 	}
 	return last

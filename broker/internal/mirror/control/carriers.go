@@ -26,7 +26,7 @@ func carriers() []carrier {
 		{kind: inventory.ACLs, early: true, copy: (*round).copyACLs},
 
 		// Topics.
-		{kind: inventory.TopicSettings, copy: (*round).copySettings},
+		{kind: inventory.TopicSettings, copy: (*round).copySettings, compare: (*comparison).compareSettings},
 
 		// The progress of their readers.
 		{kind: inventory.Offsets, copy: (*round).copyOffsets},

@@ -11,10 +11,9 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/topics"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/internal/mirrorapi"
 )
@@ -31,6 +30,8 @@ type plan struct {
 
 	added   map[string]remote.Topic // includes adopted
 	adopted map[string]remote.Topic
+	tiered  map[string]remote.Topic      // the added topics that are tiered at the source
+	keys    map[string]map[string]string // of the added topics
 	acls    []acl.Rule
 }
 
@@ -173,7 +174,6 @@ func (p *plan) checkAdoptable(source remote.Topic) error {
 
 // checkTopics checks the rights on the link's old and new topics, and that the new ones can be created here.
 func (p *plan) checkTopics(ctx context.Context) error {
-	const deliveryKey = "gregor.deliver.to"
 	names := slices.Sorted(maps.Keys(p.added))
 	var old []string
 	for name := range p.next.records {
@@ -187,12 +187,12 @@ func (p *plan) checkTopics(ctx context.Context) error {
 	if _, err := p.source.Ends(ctx, p.added); err != nil { // reaches each leader at its advertised address
 		return err
 	}
-	settings, err := p.source.Settings(ctx, names, append(topics.MirroredKeys(), link.TopicKey, deliveryKey))
+	settings, err := p.source.Settings(ctx, names, nil)
 	if err != nil {
 		return err
 	}
-	var mirrors []controller.NewTopic
-	var delayed, forgetful []string
+	p.tiered = map[string]remote.Topic{}
+	var forgetful []string
 	for _, name := range names {
 		switch _, adopted := p.adopted[name]; {
 		case settings[name].Err != nil:
@@ -200,11 +200,9 @@ func (p *plan) checkTopics(ctx context.Context) error {
 		case adopted && settings[name].Values[link.TopicKey] != "":
 			return fmt.Errorf("topic %s is still a mirror at the source, so neither side would take writes; promote it "+
 				"there first", name)
-		case !adopted:
-			mirrors = append(mirrors, p.manager.newMirror(p.next.Name, p.added[name], settings[name]))
 		}
-		if settings[name].Values[deliveryKey] != "" {
-			delayed = append(delayed, name)
+		if settings[name].Values[rules.TieringKey] == "true" {
+			p.tiered[name] = p.added[name]
 		}
 		if dropsTombstonesEarly(settings[name].Values) {
 			forgetful = append(forgetful, name)
@@ -214,8 +212,20 @@ func (p *plan) checkTopics(ctx context.Context) error {
 		p.warn("these compacted topics keep tombstones for less than an hour, and fail if the copy is behind for longer "+
 			"than they do: %s; raise their delete.retention.ms at the source", listed(forgetful))
 	}
-	if len(delayed) > 0 {
-		p.warn("%s is not copied, so these topics will not deliver here: %s", deliveryKey, listed(delayed))
+	return p.checkCreation(ctx, settings)
+}
+
+func (p *plan) checkCreation(ctx context.Context, settings map[string]remote.Settings) error {
+	planner := p.manager.newKeyPlanner(p.next)
+	if _, err := planner.preview(ctx, p.listing, settings); err != nil {
+		return err
+	}
+	p.keys = planner.planned
+	var mirrors []controller.NewTopic
+	for _, name := range slices.Sorted(maps.Keys(p.added)) {
+		if _, adopted := p.adopted[name]; !adopted {
+			mirrors = append(mirrors, newMirror(p.added[name], p.keys[name]))
+		}
 	}
 	for step := range creationSteps(mirrors) {
 		if err := p.manager.createMirrors(ctx, p.next.Name, step, true); err != nil {
@@ -242,32 +252,6 @@ func (p *plan) checkOverlap(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-func (p *plan) checkSpace(ctx context.Context) error {
-	sizes, needed, unknown := p.source.Sizes(ctx, p.added), int64(0), false
-	replicas := min(int(p.manager.Settings().DefaultReplicationFactor), len(p.manager.Self().Cluster().Brokers))
-	for _, name := range slices.Sorted(maps.Keys(p.added)) {
-		_, adopted := p.adopted[name]
-		p.Topics = append(p.Topics,
-			mirrorapi.PlannedTopic{Name: name, Partitions: len(p.added[name].Leaders), Bytes: sizes[name], Adopted: adopted})
-		if !adopted {
-			needed, unknown = needed+max(sizes[name], 0)*int64(replicas), unknown || sizes[name] < 0
-		}
-	}
-	if unknown {
-		p.warn("the disk space was not checked, because the source does not tell its sizes without DESCRIBE on the cluster")
-	}
-	if p.room < 0 || needed <= p.room {
-		return nil
-	}
-	lack := fmt.Sprintf("the topics need %s of disk space with %s, and %s is free below the watermark",
-		prose.Bytes(needed), prose.Count(replicas, "replica"), prose.Bytes(p.room))
-	if !p.request.IgnoreSpace {
-		return errors.New(lack + "; add space, narrow --topics, or use --ignore-space")
-	}
-	p.warn("%s", lack)
-	return nil
 }
 
 func (p *plan) checkGroups(ctx context.Context) error {

@@ -3,12 +3,11 @@ package control
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"maps"
 	"slices"
-	"strings"
 
-	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
@@ -35,19 +34,51 @@ func (r *round) copySettings(ctx context.Context, all []topic) error {
 		due = r.dueForSettings(all)
 	}
 	wanted, err := r.changedKeys(ctx, due)
-	changed := slices.DeleteFunc(slices.Clone(all), func(t topic) bool { return wanted[t.name] == nil && !r.hasGrown(t) })
+	changed := slices.DeleteFunc(slices.Clone(all), func(t topic) bool { return wanted[t.name].after == nil && !r.hasGrown(t) })
 	if len(changed) > 0 && err == nil {
 		changed, err = r.sameAtSource(ctx, changed)
 	}
 	if len(changed) > 0 && err == nil {
 		err = r.change(ctx, func(ctx context.Context) error { return r.applySettings(ctx, changed, wanted) })
 	}
-	maps.DeleteFunc(r.settingsNotes, func(name, _ string) bool {
+	maps.DeleteFunc(r.settingGaps, func(name string, gaps []inventory.Gap) bool {
 		t, ok := r.topic(name)
-		return !ok || t.record.Stop != nil
+		return !ok || t.record.Stop != nil || len(gaps) == 0
 	})
-	for name, note := range r.settingsNotes {
-		r.lacks(inventory.Gap{Level: inventory.Notice, Topic: name, What: note})
+	if !r.final {
+		all = unpromoted(r.topics())
+	}
+	for _, t := range all {
+		for _, gap := range r.settingGaps[t.name] {
+			r.lacks(gap)
+		}
+	}
+	return err
+}
+
+// compareSettings names the settings that a planned link is not going to copy. In a round, copySettings does.
+func (c *comparison) compareSettings(ctx context.Context) error {
+	if !c.planning {
+		return nil
+	}
+	settings, err := c.client.Settings(ctx, c.names, nil)
+	if err != nil {
+		return err
+	}
+	gaps, err := c.here.newKeyPlanner(c.definition).preview(ctx, c.listing, settings)
+	for _, gap := range gaps {
+		c.lacks(gap)
+	}
+	for name, s := range settings {
+		for key := range s.Own {
+			chosen := c.definition.includesSetting(key) || c.definition.excludesSetting(key)
+			if rules.IsMachineKey(key) && !chosen && systemtopic.Named(name) == nil {
+				c.lacks(inventory.Gap{
+					Level: inventory.Notice, Name: key, What: "these topic settings describe the source's machines, and are not copied",
+					Fix: "to copy one, name it in --include-settings",
+				})
+			}
+		}
 	}
 	return err
 }
@@ -56,34 +87,26 @@ func (r *round) hasGrown(t topic) bool {
 	return len(r.listing[t.name].Leaders) > len(t.local.Partitions())
 }
 
-// changedKeys returns the copied keys of the topics whose own differ.
-func (r *round) changedKeys(ctx context.Context, due []topic) (map[string]map[string]string, error) {
-	settings, err := r.client.Settings(ctx, namesOf(due), topics.MirroredKeys())
+// keyChange replaces all keys of a topic.
+type keyChange struct{ before, after map[string]string }
+
+// changedKeys returns the changes that the topics need.
+func (r *round) changedKeys(ctx context.Context, due []topic) (map[string]keyChange, error) {
+	settings, err := r.client.Settings(ctx, namesOf(due), nil)
 	if err != nil {
 		return nil, err
 	}
-	wanted := map[string]map[string]string{}
+	planner, wanted := r.newKeyPlanner(r.definition), map[string]keyChange{}
 	for _, t := range due {
-		keys, refused := rules.Settings(settings[t.name].Values)
-		// A source that does not know this key is no reason to drop it, unless the two would be in conflict.
-		if len(t.local.Config().RetentionGroups()) > 0 && strings.Contains(keys["cleanup.policy"], "compact") {
-			keys["gregor.retention.groups"] = ""
+		before := t.local.Overrides()
+		after, gaps, err := planner.plan(ctx, t.name, before, settings[t.name])
+		if err != nil {
+			gaps = settingsFailure(t.name, err)
+		} else if !maps.Equal(before, after) {
+			wanted[t.name] = keyChange{before, after}
+			planner.planned[t.name] = after
 		}
-		next, err := maps.Clone(t.local.Overrides()), settings[t.name].Err
-		if maps.Copy(next, keys); err == nil && !maps.Equal(next, t.local.Overrides()) {
-			if err = r.Settings().ValidateTopic(next); err == nil {
-				wanted[t.name] = keys
-			}
-		}
-		switch {
-		case err != nil:
-			r.settingsNotes[t.name] = fmt.Sprintf("the settings of topic %s are not copied: %v", t.name, err)
-		case len(refused) > 0:
-			r.settingsNotes[t.name] = fmt.Sprintf("topic %s has values of %s at the source that gregor does not accept; "+
-				"set them here after the promotion", t.name, listed(refused))
-		default:
-			delete(r.settingsNotes, t.name)
-		}
+		r.settingGaps[t.name] = gaps
 	}
 	return wanted, nil
 }
@@ -108,11 +131,18 @@ func continues(t topic, source remote.Topic, reports rules.Reports, ends []int64
 }
 
 // applySettings is called with changing held.
-func (r *round) applySettings(ctx context.Context, changed []topic, wanted map[string]map[string]string) error {
+func (r *round) applySettings(ctx context.Context, changed []topic, wanted map[string]keyChange) error {
 	changed = slices.DeleteFunc(changed, func(t topic) bool { return !r.unchanged(t) })
+	var overtaken error
 	if err := r.wrote(r.Topics.ConfigureMirrors(ctx, namesOf(changed), func(name string, keys map[string]string) {
-		if keys[link.TopicKey] != "" {
-			maps.Copy(keys, wanted[name])
+		switch change, ok := wanted[name]; {
+		case !ok:
+		case maps.Equal(keys, change.before):
+			clear(keys)
+			maps.Copy(keys, change.after)
+		default: // the checks no longer hold
+			delete(wanted, name)
+			overtaken = errors.New("the settings of topic " + name + " have just been changed here")
 		}
 	})); err != nil {
 		return err
@@ -120,12 +150,12 @@ func (r *round) applySettings(ctx context.Context, changed []topic, wanted map[s
 	tooLarge := checkSize(r.stored(), r.listing)
 	var first error
 	for _, t := range changed {
-		if wanted[t.name] != nil {
-			r.logger.Info("settings copied from the source", "topic", t.name, "settings", wanted[t.name])
+		if change, ok := wanted[t.name]; ok {
+			r.logger.Info("settings copied from the source", "topic", t.name, "settings", change.after)
 		}
 		if r.hasGrown(t) && tooLarge == nil {
 			first = cmp.Or(first, r.Topics.GrowMirror(ctx, r.name, t.name, len(r.listing[t.name].Leaders)))
 		}
 	}
-	return cmp.Or(tooLarge, first)
+	return cmp.Or(tooLarge, first, overtaken)
 }

@@ -29,13 +29,13 @@ type worker struct {
 	sourceDue, leadersDue signal
 	jobs                  map[subject]*jobs.Job // nil for a subject that only has warnings
 
-	reading       chan struct{}   // a lock that can be given up on; it guards this block
-	missing       map[string]bool // the topics that the source called unknown in the last round
-	nextSettings  int             // the topic from which the next round compares settings
-	settingsNotes map[string]string
-	sealChecked   string        // the Link.Source that needs no new encryption
-	groups        remote.Groups // those that had offsets to copy
-	standstill    rules.Standstill
+	reading      chan struct{}              // a lock that can be given up on; it guards this block
+	missing      map[string]bool            // the topics that the source called unknown in the last round
+	nextSettings int                        // the topic from which the next round compares settings
+	settingGaps  map[string][]inventory.Gap // by topic, as of its last turn
+	sealChecked  string                     // the Link.Source that needs no new encryption
+	groups       remote.Groups              // those that had offsets to copy
+	standstill   rules.Standstill
 
 	changing sync.Mutex
 
@@ -78,7 +78,7 @@ func startWorker(m *Manager, name string) *worker {
 		Config: &m.Config, manager: m, name: name, epoch: m.epoch, logger: m.Logger.With("link", name),
 		sourceDue: make(signal, 1), leadersDue: make(signal, 1), reading: make(chan struct{}, 1),
 		state: &stored{Link: link.Link{Name: name}}, outdated: true,
-		settingsNotes: map[string]string{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
+		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
 	}
 	w.life, w.end = context.WithCancel(m.life)
 	w.superviseSubjects()

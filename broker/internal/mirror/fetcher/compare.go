@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/mirrorlog"
+	"gregor/internal/tierlog"
 	"gregor/log/batch"
 )
 
@@ -51,7 +52,7 @@ func (f *fetcher) compare(c *cursor, batches []byte) (done bool, err error) {
 
 // endRange is called when the source has no more records in the range that is being compared.
 func (f *fetcher) endRange(c *cursor) {
-	start, end := max(c.Log.StartOffset(), c.currentStatus().sourceStart), c.Log.EndOffset()
+	start, end := max(tierlog.Of(c.Log).LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
 		f.compareRange(c, max(start, from-(end-from)), from)
 	} else {

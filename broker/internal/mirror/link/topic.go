@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/internal/mirrorapi"
 )
 
@@ -66,5 +67,7 @@ func (t Topic) Store(keys map[string]string) {
 		delete(keys, writeKey)
 		return
 	}
+	copied := topics.CopiedKeys(keys)
 	keys[TopicKey], keys[writeKey] = t.String(), "false"
+	topics.SetCopiedKeys(keys, copied)
 }

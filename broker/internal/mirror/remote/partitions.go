@@ -60,9 +60,12 @@ func (c *Client) listOffsets(ctx context.Context, topics map[string]Topic, at in
 			}
 			req.Topics = append(req.Topics, t)
 		}
-		resp, err := request[*kmsg.ListOffsetsResponse](ctx, c, broker, req, 7)
+		resp, err := request[*kmsg.ListOffsetsResponse](ctx, c, broker, req, 8)
 		if err != nil {
 			return err
+		}
+		if at == earliestLocal && resp.Version < 8 { // the source has taken it for a time
+			return nil
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
@@ -75,8 +78,8 @@ func (c *Client) listOffsets(ctx context.Context, topics map[string]Topic, at in
 	})
 }
 
-// Sizes returns the bytes that the leaders of each topic have. It is -1 if the source does not tell, as hosted ones and
-// those that deny DESCRIBE on the cluster do not.
+// Sizes returns the bytes that the leaders of each topic have on their disks. It is -1 if the source does not tell, as
+// hosted ones and those that deny DESCRIBE on the cluster do not.
 func (c *Client) Sizes(ctx context.Context, topics map[string]Topic) map[string]int64 {
 	sizes, _ := c.askLeaders(topics, func(broker int32, led map[string][]int32, set func(string, int32, int64)) error {
 		req := kmsg.NewPtrDescribeLogDirsRequest()

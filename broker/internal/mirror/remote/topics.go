@@ -93,10 +93,11 @@ func (c *Client) Deleted(ctx context.Context, names []string) ([]string, error) 
 // Settings is the effective values of some keys of a topic, or why they cannot be read.
 type Settings struct {
 	Values map[string]string
+	Own    map[string]bool // the keys that are set on the topic itself
 	Err    error
 }
 
-// Settings returns an entry for each of the topics.
+// Settings returns an entry for each of the topics. Without keys, it reads all.
 func (c *Client) Settings(ctx context.Context, names, keys []string) (map[string]Settings, error) {
 	found := make(map[string]Settings, len(names))
 	for chunk := range slices.Chunk(names, topicsPerRequest) {
@@ -112,18 +113,27 @@ func (c *Client) Settings(ctx context.Context, names, keys []string) (map[string
 			return nil, err
 		}
 		for _, r := range resp.Resources {
-			s := Settings{map[string]string{}, refusal(r.ErrorCode, "DESCRIBE_CONFIGS on topic "+r.ResourceName)}
-			for _, entry := range r.Configs {
-				if entry.Value != nil && slices.Contains(keys, entry.Name) {
-					s.Values[entry.Name] = *entry.Value
-				}
-			}
 			if _, asked := found[r.ResourceName]; asked {
-				found[r.ResourceName] = s
+				found[r.ResourceName] = settingsOf(&r, keys)
 			}
 		}
 	}
 	return found, nil
+}
+
+func settingsOf(r *kmsg.DescribeConfigsResponseResource, keys []string) Settings {
+	s := Settings{Values: map[string]string{}, Own: map[string]bool{}}
+	s.Err = refusal(r.ErrorCode, "DESCRIBE_CONFIGS on topic "+r.ResourceName)
+	for _, entry := range r.Configs {
+		if entry.Value == nil || keys != nil && !slices.Contains(keys, entry.Name) {
+			continue
+		}
+		s.Values[entry.Name] = *entry.Value
+		if entry.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			s.Own[entry.Name] = true
+		}
+	}
+	return s
 }
 
 // refusal returns the error for a code. For a denial it names the right that is missing.

@@ -1,31 +1,207 @@
 package rules
 
 import (
+	"errors"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/mirror/link"
+	"gregor/log/batch"
 )
 
-// Settings returns the keys of a mirror, given the effective ones of its source, and the keys whose values gregor does
-// not accept. Where a value is missing or refused, the mirror deletes nothing by it: a local default might delete what
-// the source keeps.
-func Settings(source map[string]string) (keys map[string]string, refused []string) {
+// The keys on which others depend.
+const (
+	DeliveryKey = "gregor.deliver.to"
+	TieringKey  = "remote.storage.enable"
+)
+
+const (
+	groupsKey     = "gregor.retention.groups"
+	maxValueBytes = 4096
+)
+
+// IsMachineKey reports whether a key describes the source's brokers and disks, and not its application.
+func IsMachineKey(key string) bool {
+	switch key {
+	case "flush.messages", "flush.ms", "min.insync.replicas", "unclean.leader.election.enable",
+		"leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
+		"preallocate", "file.delete.delay.ms", "message.format.version", "remote.log.copy.disable":
+		return true
+	}
+	return false
+}
+
+// isStateKey reports whether a key records what an operator is doing to the topic at the source, such as closing it.
+func isStateKey(key string) bool {
+	switch key {
+	case "gregor.write.enabled", "gregor.read.enabled", "gregor.restoring", "remote.log.delete.on.disable":
+		return true
+	}
+	return strings.HasPrefix(key, link.TopicKey)
+}
+
+// mainKey returns the key without which a key means nothing. They are copied together or not at all.
+func mainKey(key string) string {
+	switch {
+	case strings.HasPrefix(key, "gregor.deliver."):
+		return DeliveryKey
+	case strings.HasPrefix(key, "local.retention."), strings.HasPrefix(key, "remote.copy.lag."):
+		return TieringKey
+	}
+	return key
+}
+
+// Settings decides the keys of one mirror topic.
+type Settings struct {
+	Source map[string]string // the effective values at the source
+	Own    map[string]bool   // the keys that the source's topic does not inherit from its brokers
+	// Defaults has the values of a topic without keys here.
+	Defaults map[string]string
+	// Excludes adds keys to those of the machine, and Includes takes keys from both.
+	Excludes, Includes func(key string) bool
+	// Check returns why the topic cannot have a set of keys here.
+	Check func(keys map[string]string) error
+}
+
+// Copies reports whether the link wants a key.
+func (s Settings) Copies(key string) bool {
+	chosen := func(key string) bool { return s.Includes(key) || !s.Excludes(key) && !IsMachineKey(key) }
+	return !isStateKey(key) && chosen(key) && chosen(mainKey(key))
+}
+
+// Apply returns the next keys of a topic, and why some of the source's are not among them.
+func (s Settings) Apply(local map[string]string) (next map[string]string, refused map[string]error, err error) {
+	refused = map[string]error{}
+	next = s.base(local, refused)
+	groups := s.optional(refused)
+	all := maps.Clone(next)
+	for _, group := range groups {
+		all = withCopied(all, group)
+	}
+	if maps.Equal(all, local) || s.Check(all) == nil {
+		return all, refused, nil
+	}
+	if err := s.Check(next); err != nil {
+		return nil, nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		candidate := withCopied(next, groups[key])
+		if err := s.Check(candidate); err != nil {
+			refused[key] = err
+			candidate = withCopied(next, lastCopy(local, key))
+			if s.Check(candidate) != nil {
+				continue
+			}
+		}
+		next = candidate
+	}
+	return next, refused, nil
+}
+
+// base returns the keys that users have set here, with the source's topics.MirroredKeys. Where one of those is missing
+// or refused, the mirror deletes nothing by it: a local default might delete what the source keeps.
+func (s Settings) base(local map[string]string, refused map[string]error) map[string]string {
 	const centuryMs = "3153600000000"
-	keys = map[string]string{
+	keys := map[string]string{
 		"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "", "delete.retention.ms": centuryMs,
 	}
-	for _, key := range topics.MirroredKeys() {
-		switch value, ok := source[key]; {
-		case !ok:
-		case len(value) <= 100 && config.ValidateTopic(map[string]string{key: value}) == nil:
+	copied := slices.DeleteFunc(topics.MirroredKeys(), func(key string) bool { return !s.Copies(key) })
+	for _, key := range copied {
+		value, ok := s.Source[key]
+		if !ok {
+			continue
+		}
+		if err := checkValue(key, value); err != nil {
+			refused[key] = err
+		} else {
 			keys[key] = value
-		default:
-			refused = append(refused, key)
 		}
 	}
-	if slices.Contains(refused, "gregor.retention.groups") {
+	if refused[groupsKey] != nil {
 		keys["retention.ms"], keys["retention.bytes"] = "-1", "-1"
 	}
-	return keys, refused
+	// A source that does not know this key is no reason to drop it, unless the two would be in conflict.
+	if local[groupsKey] != "" && strings.Contains(keys["cleanup.policy"], "compact") {
+		keys[groupsKey] = ""
+	}
+	next := maps.Clone(local)
+	for _, key := range topics.CopiedKeys(local) {
+		// Tiering stays on, because the store may have the only copy of some records.
+		if s.Copies(key) && !slices.Contains(copied, key) && key != TieringKey {
+			delete(next, key)
+		}
+	}
+	maps.DeleteFunc(keys, func(key, _ string) bool { return !s.Copies(key) })
+	maps.Copy(next, keys)
+	topics.SetCopiedKeys(next, copied)
+	return next
+}
+
+func checkValue(key, value string) error {
+	if len(value) > maxValueBytes {
+		return errors.New("its value is too long")
+	}
+	if size, err := strconv.Atoi(value); key == "max.message.bytes" && err == nil && size <= batch.HeaderSize {
+		return errors.New("its value closes the topic to every producer")
+	}
+	return config.ValidateTopic(map[string]string{key: value})
+}
+
+// optional returns the wanted keys other than topics.MirroredKeys, by their main key.
+func (s Settings) optional(refused map[string]error) map[string]map[string]string {
+	mirrored, groups := topics.MirroredKeys(), map[string]map[string]string{}
+	for key, value := range s.Source {
+		main := mainKey(key)
+		switch {
+		case !s.Own[key] && !s.inherits(key), slices.Contains(mirrored, key), !s.Copies(key):
+		case main == TieringKey && s.Source[TieringKey] != "true":
+		case len(value) > maxValueBytes:
+			refused[key] = checkValue(key, value)
+		case groups[main] == nil:
+			groups[main] = map[string]string{key: value}
+		default:
+			groups[main][key] = value
+		}
+	}
+	return groups
+}
+
+// inherits reports whether a default of the source's brokers is copied. Those of the machine never are, even if the
+// link includes the key: Kafka's would turn syncing off.
+func (s Settings) inherits(key string) bool {
+	const difference, before, after = "message.timestamp.difference.max.ms", "message.timestamp.before.max.ms",
+		"message.timestamp.after.max.ms"
+	const asRetention = "-2"
+	here, known := s.Defaults[key]
+	switch {
+	case key == difference && s.Source[after] == "": // before Kafka 3.6 it is the only limit
+		return true
+	case (key == before || key == after) && s.Own[difference]:
+		return false
+	case mainKey(key) == TieringKey && s.Source[key] == asRetention:
+		return false
+	}
+	return known && here != s.Source[key] && !IsMachineKey(key)
+}
+
+// lastCopy returns the values that the link has copied earlier for a main key.
+func lastCopy(local map[string]string, main string) map[string]string {
+	group := map[string]string{}
+	for _, key := range topics.CopiedKeys(local) {
+		if value, ok := local[key]; ok && mainKey(key) == main {
+			group[key] = value
+		}
+	}
+	return group
+}
+
+func withCopied(keys, group map[string]string) map[string]string {
+	next := maps.Clone(keys)
+	maps.Copy(next, group)
+	topics.SetCopiedKeys(next, slices.AppendSeq(topics.CopiedKeys(keys), maps.Keys(group)))
+	return next
 }

@@ -127,7 +127,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		capabilities = append(capabilities, topics.RegistryCapability)
 	}
 	if setting.Tiering.Of(s.config.Initial) {
-		capabilities = append(capabilities, topics.TieredCapability)
+		capabilities = append(capabilities, topics.TieredCapability, topics.TieredMirrorCapability)
 	}
 	return controller.Config{
 		BrokerID:        s.NodeID,

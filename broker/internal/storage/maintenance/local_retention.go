@@ -83,13 +83,22 @@ func (m *Manager) deleteCopied(p *replica.Partition, below int64, reason string)
 	if below <= tier.LocalStart() {
 		return d, nil
 	}
-	d.Segments, d.Bytes, err = tier.DeleteCopied(func() int64 { return min(below, m.copied(p)) })
+	d.Segments, d.Bytes, err = tier.DeleteCopied(func() int64 { return min(below, m.offloadable(p)) })
 	if d.Segments > 0 {
 		m.logger.Info("local segments deleted, their records are in the remote store", "topic", p.Topic.Name,
 			"partition", p.Index, "reason", reason, "segments", d.Segments, "bytes", d.Bytes,
 			"local_log_start_offset", tier.LocalStart())
 	}
 	return d, err
+}
+
+// offloadable returns the offset below which segments may leave the disk. A mirror keeps its last batch, which it
+// compares with the source's after every interruption.
+func (m *Manager) offloadable(p *replica.Partition) int64 {
+	if p.Topic.Config().Mirror != "" {
+		return min(m.copied(p), p.Log.HighWatermark()-1)
+	}
+	return m.copied(p)
 }
 
 // Copied returns the oldest segments of p, as far as the remote store has their records.
@@ -101,7 +110,7 @@ func (m *Manager) Copied(ctx context.Context, p *replica.Partition) ([]log.Segme
 	if err != nil {
 		return nil, err
 	}
-	below := min(m.copied(p), p.Log.HighWatermark())
+	below := min(m.offloadable(p), p.Log.HighWatermark())
 	closed := f.Segments[:len(f.Segments)-1]
 	return slices.DeleteFunc(closed, func(s log.SegmentForecast) bool { return s.Next > below }), nil
 }

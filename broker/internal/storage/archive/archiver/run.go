@@ -62,7 +62,7 @@ func (a *Archiver) plan(ctx context.Context) (due []*job, err error) {
 	current := map[*replica.Partition]*job{}
 	for _, t := range a.config.Catalog.All() {
 		conf := t.Config()
-		if !conf.Archive {
+		if !conf.Archive || conf.Mirror != "" { // nothing expires in a mirror
 			continue
 		}
 		for _, p := range t.Partitions() {
