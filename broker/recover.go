@@ -14,8 +14,8 @@ func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func
 	return offline.Tools(*m).Recover(ctx, out, confirm)
 }
 
-// RestoreOptions has the flags of gregor restore as the fields Force, AcceptMissing, IgnoreLogStart, NoRetention and
-// NodeIDs, and an optional Progress function. The zero value is the most careful.
+// RestoreOptions has the flags of gregor restore as the fields Force, ReadOnly, AcceptMissing, IgnoreLogStart,
+// NoRetention and NodeIDs, and the optional functions Progress and Waiting. The zero value is the most careful.
 type RestoreOptions = restore.Options
 
 // Restore fills an empty data directory from the bucket that gregor.remote.url names, and takes that bucket over

@@ -48,7 +48,9 @@ func (b *Broker) startSteps() []step {
 		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
 		b.openMonitor,
 		b.createServer,
+		b.openBucket,
 		b.openStore,
+		b.checkDrill,
 		b.createFileWatcher,
 
 		// Build the areas. The server takes two steps: the control plane must not change topics before the stored

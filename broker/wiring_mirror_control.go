@@ -23,6 +23,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Self:       asking.Self,
 		Members:    b.knownBrokers,
 		Room:       s.storage.disks.Room,
+		Drill:      s.tiered.drill,
 		MayLogIn:   b.listeners.SASL().MayLogIn,
 		Interval:   control.DefaultInterval,
 		Now:        b.clock.Now,

@@ -35,7 +35,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	b.checks.Add(b.jobs.Check(b.store.NodeID))
 	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
-	s.storage.archiver = b.startArchiver()
+	s.storage.archiver = b.startArchiver(s.tiered.drill)
 	s.storage.scrubber = scrub.New(scrub.Config{
 		Replicas: b.replicas, Cluster: b.cluster, Peers: b.newPeerPool(), FS: b.fs, Settings: b.settings.Current,
 		Checks: &b.checks, Jobs: b.jobs, Logger: b.logger,
@@ -121,8 +121,9 @@ func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
 }
 
 // startArchiver must come before the start of retention, which would otherwise delete what is not archived.
-func (b *Broker) startArchiver() *archiver.Archiver {
+func (b *Broker) startArchiver(disabled bool) *archiver.Archiver {
 	a := archiver.Start(archiver.Config{
+		Disabled:       disabled,
 		Catalog:        b.replicas.Catalog(),
 		Settings:       b.conf,
 		FS:             b.fs,

@@ -2,11 +2,14 @@ package broker
 
 import (
 	"context"
+	"fmt"
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
@@ -14,26 +17,75 @@ import (
 
 // tieredParts holds tiered storage. They are nil while it is off.
 type tieredParts struct {
+	drill   bool
+	bucket  objectstore.Store // without the checks of store
 	store   *owner.Guard
 	service *remotelog.Service
 	reader  *reader.Reader
 }
 
-// startTiered opens the object store, and builds the service that serve starts.
-func (b *Broker) startTiered(ctx context.Context, s *services) error {
+// openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
+// so that gregor restore accepts it. An empty node of a cluster may be joining, which only the metadata tells.
+func (b *Broker) openBucket(ctx context.Context, s *services) error {
 	if !setting.Tiering.Of(b.conf) {
 		return nil
 	}
-	objects, err := bucket.Open(ctx, setting.RemoteStore.Of(b.conf))
+	location := setting.RemoteStore.Of(b.conf)
+	objects, err := bucket.Open(ctx, location)
 	if err != nil {
 		return err
 	}
 	b.onStop(objects.Close)
-	own := owner.Config{
-		Store: objects, Location: setting.RemoteStore.Of(b.conf), Tree: b.store.Tree, ClusterID: b.ClusterID(),
-		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck,
+	s.tiered.bucket = objects
+	testhook.Visit(ctx, &s.tiered.bucket)
+	if b.conf.InCluster() || !b.bucketMayHoldCluster() || !b.hasEmptyDisk() {
+		return nil
 	}
-	testhook.Visit(ctx, &own.Store)
+	if err := owner.CheckVacant(ctx, objectstore.Retrying(s.tiered.bucket, b.reportWaitForBucket)); err != nil {
+		return fmt.Errorf("gregor.remote.url=%s: %w", location, err)
+	}
+	return nil
+}
+
+// bucketMayHoldCluster is false for a file that was written for Kafka's plugin, with which gregor has always started.
+func (b *Broker) bucketMayHoldCluster() bool {
+	return !setting.RemoteStore.Of(b.conf).FromPlugin || setting.RemoteBackup.Of(b.conf)
+}
+
+func (b *Broker) hasEmptyDisk() bool {
+	if metadatadir.First(b.fs, b.conf) != "" {
+		return false
+	}
+	empty, _ := metadatadir.Empty(b.fs, metadatadir.SearchPath(b.conf)) // openStore reports the error
+	return empty
+}
+
+func (b *Broker) reportWaitForBucket(cause error) {
+	b.reportProgress("waiting for the remote store")
+	b.logger.Warn("waiting for the remote store, which may have the data that this empty broker lacks",
+		"store", setting.RemoteStore.Of(b.conf).String(), "error", cause)
+}
+
+// checkDrill finds out whether the broker was restored with --read-only. That holds without tiered storage too.
+func (b *Broker) checkDrill(ctx context.Context, s *services) (err error) {
+	s.tiered.drill, err = owner.IsDrill(ctx, b.store.Tree)
+	if err != nil || !s.tiered.drill {
+		return err
+	}
+	return owner.CheckDrill(b.conf)
+}
+
+// startTiered claims the bucket, and builds the service that serve starts.
+func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
+	if s.tiered.bucket == nil {
+		return nil
+	}
+	own := owner.Config{
+		Store: s.tiered.bucket, Location: setting.RemoteStore.Of(b.conf), Tree: b.store.Tree, ClusterID: b.ClusterID(),
+		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck, ReadOnly: s.tiered.drill,
+		Empty: len(b.store.Topics) == 0 && b.bucketMayHoldCluster(), Waiting: b.reportWaitForBucket,
+	}
+	testhook.Visit(ctx, &own)
 	if s.tiered.store, err = owner.Start(ctx, own); err != nil {
 		return err
 	}
@@ -42,7 +94,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) error {
 	c := remotelog.Config{
 		Config: metastore.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree, Self: b.newRelay().Self},
 		Store:  s.tiered.store, Current: b.settings.Current, Maintenance: b.maintenance, NodeID: b.store.NodeID,
-		CheckpointStarts: b.store.Dirs.CheckpointStarts,
+		CheckpointStarts: b.store.Dirs.CheckpointStarts, ReadOnly: s.tiered.drill,
 	}
 	testhook.Visit(ctx, &c, &s.tiered.service, &s.tiered.store, &s.tiered.reader)
 	s.tiered.service = remotelog.New(ctx, c)

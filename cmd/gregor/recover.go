@@ -61,7 +61,11 @@ func restoreCommand(s streams) *cobra.Command {
 			return err
 		}
 		tools.Layers = append([]config.Layer{given}, tools.Layers...)
-		return consent.run(s, "Take over the bucket and restore this?", func(confirm func() error) error {
+		question := "Take over the bucket and restore this?"
+		if o.ReadOnly {
+			question = "Restore this for a drill?"
+		}
+		return consent.run(s, question, func(confirm func() error) error {
 			return tools.Restore(ctx, o, s.out, confirm)
 		})
 	})

@@ -14,6 +14,7 @@ var (
 	RemoteCopyLate = Kind{
 		Name: "remote_copy_late", Impact: WorkStalled, Page: "operations/tiered-storage.md", Strict: true,
 	}
+	RemoteReadOnly      = Kind{Name: "remote_read_only", Impact: AtRisk, Page: "operations/restore.md"}
 	RemoteObjectDamaged = Kind{
 		Name: "remote_object_damaged", Impact: ClientsFail, Page: "operations/tiered-storage.md", Strict: true,
 	}

@@ -99,7 +99,7 @@ func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, d
 	if err := move.Idle(ctx); err != nil {
 		return done, err
 	}
-	id, err := owner(ctx, i.conf, i.shared)
+	id, err := ownerID(ctx, i.conf, i.shared)
 	if err != nil {
 		return done, err
 	}

@@ -43,5 +43,8 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 	if err == nil {
 		err = do(&adopt.Leave{FS: fsys, Dirs: dirs, Tree: tree, Now: time.Now(), Release: kafka})
 	}
+	if err == nil {
+		err = saveClaim(ctx, fsys, location.Dir, tree)
+	}
 	return errors.Join(err, tree.Close())
 }

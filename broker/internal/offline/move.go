@@ -75,9 +75,9 @@ func allOn(ctx context.Context, tree meta.Tree, id int32, fix string) error {
 	return nil
 }
 
-// owner returns the id of the broker that the log directories belong to. They must be of the cluster in ZooKeeper, or
+// ownerID returns the id of the broker that the log directories belong to. They must be of the cluster in ZooKeeper, or
 // its topics would be without their records.
-func owner(ctx context.Context, conf *config.Server, shared meta.Tree) (int32, error) {
+func ownerID(ctx context.Context, conf *config.Server, shared meta.Tree) (int32, error) {
 	cluster, err := clusterID(ctx, shared)
 	if errors.Is(err, meta.ErrNoNode) {
 		return -1, fmt.Errorf("%w in %s", metamove.ErrNoCluster, zooKeeperName(conf))

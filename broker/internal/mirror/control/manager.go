@@ -53,6 +53,8 @@ type Config struct {
 	// Room returns the bytes that this broker can still take, or -1.
 	Room     func() int64
 	MayLogIn func(user string) bool
+	// Drill refuses links, through which a broker that was restored for a trial could change their source.
+	Drill bool
 	// Interval is the time between two rounds with a source.
 	Interval time.Duration
 	Now      func() time.Time

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/mirrorapi"
 )
@@ -55,6 +56,10 @@ func onController[In, Out any](
 		relay.AnswerWaiting(m.Questions, q, func(ctx context.Context, req api.Request, in In) (out Out, err error) {
 			if err := req.Check(right, api.Cluster()); err != nil {
 				return out, err
+			}
+			if m.Drill && right == api.Alter {
+				return out, kafkaerr.New(kerr.PolicyViolation, "this broker was restored with --read-only, and has no "+
+					"mirror links, because they can change their source; use another broker")
 			}
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/replication/ledger"
@@ -164,6 +165,10 @@ func (s *Store) planLogs(
 		return err
 	}
 	if plan.kafkaMetadataDir, err = s.finishHandover(ctx, topics); err != nil {
+		return err
+	}
+	err = offline.ResumeClaim(ctx, s.config.FS, metadatadir.SearchPath(s.config.Initial), s.Tree, d.ClusterID())
+	if err != nil {
 		return err
 	}
 	d.SetParallel(s.config.Settings.RecoveryThreads())

@@ -11,7 +11,7 @@
 //   - Leader epochs, producer ids and schema ids jump past those that the old cluster can have used. The result is stored
 //     as a backup before any broker can start on it, so another restore jumps further.
 //   - The metadata is marked as unfinished until the last step. No broker starts on it, and the restore can be repeated.
-//   - Nothing is deleted from the bucket.
+//   - Nothing is deleted from the bucket. With Options.ReadOnly nothing is stored there either, and the owner stays.
 //
 // No goroutine outlives a call.
 package restore

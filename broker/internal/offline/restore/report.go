@@ -109,6 +109,10 @@ func (t *topic) describe() string {
 func (p *plan) nextStep() string {
 	text := fmt.Sprintf("Restored into %s, as the new cluster %s.\nRun gregor serve with the same settings, including "+
 		"gregor.remote.url, and restart your clients.", strings.Join(p.Settings.LogDirs, ","), p.clusterID)
+	if p.ReadOnly {
+		return fmt.Sprintf("Restored into %s for a drill. The bucket keeps its owner, and this broker never changes it.\n"+
+			"Run gregor serve with the same settings, including gregor.remote.url.", strings.Join(p.Settings.LogDirs, ","))
+	}
 	if p.Settings.InQuorum() {
 		text += "\nStart the other nodes with empty data directories, and without a restore."
 	}

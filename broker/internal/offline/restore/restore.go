@@ -24,6 +24,8 @@ import (
 type Options struct {
 	// Force takes the bucket from a cluster that may still run.
 	Force bool
+	// ReadOnly makes a broker for a drill, which leaves the bucket to its owner and never changes it.
+	ReadOnly bool
 	// AcceptMissing goes on although segments are missing from the bucket.
 	AcceptMissing bool
 	// IgnoreLogStart also restores the records below the log starts of the backup.
@@ -55,6 +57,7 @@ type restorer struct {
 	Config
 	store     objectstore.Store
 	nodes     nodes
+	ownership owner.Ownership
 	manifests map[layout.Name]*layout.Manifest // those that have been read
 }
 
@@ -66,6 +69,11 @@ func Run(ctx context.Context, c Config) error {
 	case c.Settings.ZooKeeper.Connect != "":
 		return errors.New("zookeeper.connect is set, and a restore writes only to the data directory; restore a single " +
 			"broker without it, and then move the metadata with gregor meta export")
+	}
+	if c.ReadOnly {
+		if err := owner.CheckDrill(c.Settings); err != nil {
+			return err
+		}
 	}
 	store, err := bucket.Open(ctx, setting.RemoteStore.Of(c.Settings))
 	if err != nil {
@@ -107,10 +115,8 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
 			listed(p.incomplete))
 	}
-	// The time of the plan counts, because the question may have been open for long.
-	if old := p.backup; !c.Force && old.ClusterID != clusterID && p.made.Before(old.AliveUntil) {
-		return fmt.Errorf("cluster %s used this bucket at %s and may still run; stop it for good, and then add --force or "+
-			"wait until %s. Of a new cluster, only one node is restored", old.ClusterID, moment(old.Time), moment(old.AliveUntil))
+	if r.ownership, err = p.checkOwner(ctx, clusterID); err != nil {
+		return err
 	}
 	if p, err = r.carryOut(ctx); err != nil {
 		return fmt.Errorf("%w; the restore is not complete, so run it again", err)
@@ -128,8 +134,10 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, t.tree.Close()) }()
-	if err := owner.TakeOver(ctx, r.store, t.clusterID); err != nil {
-		return nil, err
+	if !r.ReadOnly {
+		if err := r.ownership.TakeOver(ctx, r.store, t.clusterID); err != nil {
+			return nil, err
+		}
 	}
 	if p, err = r.plan(ctx); err != nil { // the old cluster could change the bucket until now
 		return nil, err
@@ -137,6 +145,9 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 	p.clusterID = t.clusterID
 	if err := p.writeLogs(ctx, t.location.Dir); err != nil {
 		return nil, err
+	}
+	if r.ReadOnly {
+		return p, t.finish(ctx, p.drillTree())
 	}
 	// This backup keeps the old assignments, in case the restore is repeated for other nodes.
 	first := *p.backup

@@ -29,6 +29,7 @@ func rareKinds(v variant) map[string]func(*scene) {
 		"gregor-meta.location":             (*scene).moveMetadata,
 		"partition:gregor-missing-offsets": (*scene).loseSegment,
 
+		"gregor-remote-store.json":       plant("gregor-remote-store.json"),
 		"gregor-settings-lost.txt":       plant("gregor-settings-lost.txt"),
 		"N-N.unreplayed":                 plant("1798222583000-0.unreplayed"),
 		"partition:N-N.damaged":          plant(saved + ".damaged"),

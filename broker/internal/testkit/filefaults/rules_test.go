@@ -72,6 +72,7 @@ func rules() map[string]rule {
 		"gregor-handover.json":             refusesStart,
 		"gregor-meta.location":             staysWhole,
 		"gregor-quorum.oldN:raft.db":       staysWhole,
+		"gregor-remote-store.json":         staysWhole,
 		"gregor-settings-lost.txt":         keepsWarning,
 		"N-N.unreplayed":                   staysWhole,
 		"partition:gregor-missing-offsets": namesOffsets,

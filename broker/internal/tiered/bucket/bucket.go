@@ -78,6 +78,11 @@ func (b *Bucket) ProbeUploads(ctx context.Context, name string) error {
 	return nil
 }
 
+// DeleteBatch implements objectstore.BatchDeleter.
+func (b *Bucket) DeleteBatch(ctx context.Context, keys []string) ([]string, error) {
+	return objectstore.DeleteBatch(ctx, b.Store, keys)
+}
+
 func rejected(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", objectstore.ErrRejected, fmt.Errorf(format, args...))
 }

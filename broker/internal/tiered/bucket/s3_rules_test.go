@@ -108,3 +108,14 @@ func TestAWSHosts(t *testing.T) {
 		})
 	}
 }
+
+func TestDeleteAll(t *testing.T) {
+	for _, lacking := range []string{http.MethodDelete, http.MethodPost} {
+		store := failing(t, http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool { return r.Method == lacking })
+		for _, key := range []string{"a", "b", "c"} {
+			must(t, objectstore.PutBytes(t.Context(), store, key, content(1)))
+		}
+		must(t, objectstore.DeleteAll(t.Context(), store, []string{"a", "c", "d"}))
+		wantKeys(t, store, "", "b")
+	}
+}

@@ -186,11 +186,11 @@ func TestEncryptionIsGivenOrRefused(t *testing.T) {
 	store := open(t, c)
 	for _, size := range []int{1, partBytes + 1} {
 		ignore.Store(false)
-		must(t, objectstore.PutBytes(t.Context(), store, "encrypted", content(size)))
+		must(t, objectstore.PutBytes(t.Context(), store, "encrypted.log", content(size)))
 		ignore.Store(true)
-		wantError(t, objectstore.PutBytes(t.Context(), store, "plain", content(size)), objectstore.ErrRejected)
+		wantError(t, objectstore.PutBytes(t.Context(), store, "plain.log", content(size)), objectstore.ErrRejected)
 	}
-	wantKeys(t, store, "", "encrypted")
+	wantKeys(t, store, "", "encrypted.log")
 }
 
 func TestPrivateCA(t *testing.T) {

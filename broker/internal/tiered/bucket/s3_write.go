@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,23 +19,31 @@ import (
 
 const (
 	// partBytes is the smallest part that S3 accepts, and all the memory that an upload takes.
-	partBytes = 5 << 20
-	maxParts  = 10000
-	abortTime = 2 * time.Second
+	partBytes      = 5 << 20
+	minPooledBytes = 256 << 10
+	maxParts       = 10000
+	abortTime      = 2 * time.Second
 )
 
 func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if size > partBytes {
 		return s.putParts(ctx, key, body, size)
 	}
-	data := make([]byte, size)
+	var data []byte
+	if size < minPooledBytes {
+		data = make([]byte, size)
+	} else {
+		buffer := s.parts.Get().(*[partBytes]byte)
+		defer s.parts.Put(buffer)
+		data = buffer[:size]
+	}
 	if _, err := io.ReadFull(body, data); err != nil {
 		return fmt.Errorf("reading the content of %s: %w", key, err)
 	}
 	err := s.request(ctx, key, func(w *watchdog, object string) error {
 		return s.putWhole(w, object, data, s.optionsFor(key))
 	})
-	if err != nil || s.encryption == "" {
+	if err != nil || s.encryption == "" || !objectstore.IsBulk(key) { // the probe at the start stands for the others
 		return err
 	}
 	return s.verify(ctx, key, size)
@@ -140,6 +149,28 @@ func (s *s3) Delete(ctx context.Context, key string) error {
 		w.progress()
 		return ignoreGone(s.client.RemoveObject(w.ctx, s.bucket, object, minio.RemoveObjectOptions{}))
 	})
+}
+
+// DeleteBatch leaves the keys that the server does not confirm, because not every server has this request.
+func (s *s3) DeleteBatch(ctx context.Context, keys []string) (left []string, err error) {
+	objects := make([]minio.ObjectInfo, len(keys))
+	for i, key := range keys {
+		if err := objectstore.CheckKey(key); err != nil {
+			return keys, err
+		}
+		objects[i].Key = s.prefix + key
+	}
+	w := watch(ctx)
+	defer w.stop()
+	results, err := s.client.RemoveObjectsWithIter(w.ctx, s.bucket, slices.Values(objects), minio.RemoveObjectsOptions{})
+	if err != nil {
+		return keys, err
+	}
+	deleted := map[string]bool{}
+	for result := range results {
+		deleted[result.ObjectName] = result.Err == nil
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return deleted[s.prefix+key] }), w.err()
 }
 
 func (s *s3) abortUploads(w *watchdog, object string) error {

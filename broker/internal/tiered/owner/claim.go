@@ -25,6 +25,7 @@ type record struct {
 	// Seen is where each node last found the marker.
 	Seen       map[int32]string `json:"seen,omitempty"`
 	Generation int64            `json:"generation,omitempty"`
+	ReadOnly   bool             `json:"read_only,omitempty"`
 }
 
 func (r *record) encode() []byte {
@@ -40,6 +41,7 @@ func (g *Guard) connect(ctx context.Context) (*record, error) {
 			return nil, err
 		}
 		first := r.Marker == ""
+		g.hasStore.Store(!first)
 		g.seen.Store(r.Seen[g.c.NodeID] == g.c.Location.String())
 		if err := g.claim(ctx, &r); err != nil || g.seen.Load() {
 			return &r, err
@@ -85,13 +87,15 @@ func (g *Guard) claim(ctx context.Context, r *record) error {
 	}
 	o, err := Read(ctx, g.c.Store)
 	if errors.Is(err, objectstore.ErrNotFound) {
-		o, err = g.createOwner(ctx, r.Token)
+		o, err = g.createOwner(ctx, r)
 	}
 	switch {
 	case err != nil:
 		return err
 	case !g.owns(o, r.Token) && r.Marker != "":
 		return takenOver(o)
+	case !g.owns(o, r.Token) && g.c.Empty:
+		return occupiedBy(o)
 	case !g.owns(o, r.Token) && o.ClusterID == g.c.ClusterID:
 		return fmt.Errorf("%w: it belongs to another cluster with the same id; choose another prefix, or continue that "+
 			"cluster with gregor restore; if it was this one, which has lost its metadata since, delete the object %s",
@@ -124,7 +128,7 @@ func (g *Guard) checkMarker(ctx context.Context, marker string) error {
 	if marker == "" {
 		return nil
 	}
-	_, err := objectstore.ReadAll(ctx, g.c.Store, marker, 64<<10)
+	_, err := objectstore.ReadAll(ctx, g.c.Store, marker, maxObjectBytes)
 	if errors.Is(err, objectstore.ErrNotFound) {
 		return fmt.Errorf("%w, because it lacks the object %s; mount the folder, or give all nodes the same "+
 			"gregor.remote.url (to give the old store up and use this one, create that object)", errNoMarker, marker)
@@ -132,10 +136,19 @@ func (g *Guard) checkMarker(ctx context.Context, marker string) error {
 	return err
 }
 
-func (g *Guard) createOwner(ctx context.Context, token string) (Owner, error) {
+func (g *Guard) createOwner(ctx context.Context, r *record) (Owner, error) {
+	if g.c.Empty && r.Marker == "" {
+		if refusal := CheckVacant(ctx, g.c.Store); refusal != nil {
+			o, err := Read(ctx, g.c.Store) // another node of this cluster may just have claimed it
+			if errors.Is(err, objectstore.ErrNotFound) {
+				err = refusal
+			}
+			return o, err
+		}
+	}
 	err := g.checkNesting(ctx)
 	if err == nil {
-		err = g.c.Store.Create(ctx, Key, Owner{ClusterID: g.c.ClusterID, Token: token}.encode())
+		err = g.c.Store.Create(ctx, Key, Owner{ClusterID: g.c.ClusterID, Token: r.Token}.encode())
 	}
 	if err != nil && !errors.Is(err, objectstore.ErrExists) {
 		return Owner{}, err

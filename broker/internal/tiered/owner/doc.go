@@ -4,9 +4,12 @@
 // copy it with their configuration. In the other direction, the metadata names a marker object with a random key. A
 // node that does not find the marker is looking at another store, or at an empty mount point.
 //
-// A Guard reads the owner object around every change. After TakeOver, no Put of the former owner succeeds and it starts
-// no Delete. A request that was already on its way may still arrive. An outdated copy of the cluster's own data is
-// fenced in the same way; see generation.go.
+// A Guard changes the store only if it has read the owner object recently; see schedule.go. After TakeOver, the former
+// owner completes no segment and starts no Delete. A request that was already on its way may still arrive, and for some
+// seconds it may store other objects, so two clusters must never use the same key. An outdated copy of the cluster's
+// own data is fenced in the same way; see generation.go.
 //
-// Guard.connecting is the only lock. It is held over calls to the store and the metadata, while a node connects.
+// Locks, outermost first. Both are held over calls to the store and the metadata:
+//   - Guard.checking, while one call checks the store for all
+//   - Guard.connecting, while a node connects
 package owner

@@ -5,24 +5,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/backoff"
 )
 
 const (
 	// startTime is how long a store that does not respond delays the start.
-	startTime     = 5 * time.Second
-	checkInterval = 10 * time.Second
-	// quietRaiseInterval bounds how long a snapshot of a running cluster can pass for that cluster.
-	quietRaiseInterval = 30 * time.Second
+	startTime = 5 * time.Second
+	// tick is how often Run looks whether a check or a new generation is due, and outageTick the same in an outage.
+	tick       = 10 * time.Second
+	outageTick = 2 * time.Second
 )
 
 // Config is what a Guard uses.
@@ -33,21 +32,34 @@ type Config struct {
 	ClusterID string
 	NodeID    int32
 	Logger    *slog.Logger
-	// InitialDelay is log.initial.task.delay.ms. It can shorten objectionTime.
+	// InitialDelay is log.initial.task.delay.ms. Below its default, it shortens the wait for an objection.
 	InitialDelay time.Duration
+	// ReadOnly is set for a drill.
+	ReadOnly bool
+	// Empty says that the cluster has no topics, and so may be one that has lost its disks. Until it has claimed a store,
+	// Start then waits out an outage, and tells Waiting the cause.
+	Empty   bool
+	Waiting func(cause error)
 }
 
 // Guard is a store that changes nothing unless this cluster owns it. It reports an object as missing only then, too.
 type Guard struct {
-	c Config
-	// connecting is a lock that a context can give up on.
-	connecting chan struct{}
-	claimed    atomic.Pointer[record] // nil until connect succeeds
-	claimedAt  atomic.Pointer[time.Time]
-	seen       atomic.Bool  // this node has used the store at this location before
-	generation atomic.Int64 // the metadata has at least this one
-	changed    atomic.Bool  // the store has changed since the generation was raised
-	outage     atomic.Pointer[outage]
+	c        Config
+	schedule schedule
+	// These are locks that a context can give up on.
+	checking, connecting chan struct{}
+
+	claimed   atomic.Pointer[record] // nil until connect succeeds
+	claimedAt atomic.Pointer[time.Time]
+	checkedAt atomic.Pointer[time.Time] // when the last check began, or nil if it or a later call has failed
+	hasStore  atomic.Bool               // the cluster had claimed a store before
+	seen      atomic.Bool               // this node has used the store at this location before
+	outage    atomic.Pointer[outage]
+
+	generation  atomic.Int64 // the metadata has at least this one
+	stored      atomic.Pointer[storedGeneration]
+	changed     atomic.Bool // segments have changed since this node raised the generation
+	raiseFailed atomic.Bool
 }
 
 type outage struct {
@@ -57,10 +69,21 @@ type outage struct {
 
 // Start claims or checks the store. It fails if the settings are wrong, but not if the store is only unavailable.
 func Start(ctx context.Context, c Config) (*Guard, error) {
-	g := &Guard{c: c, connecting: make(chan struct{}, 1)}
-	ctx, cancel := context.WithTimeout(ctx, startTime)
+	g := &Guard{
+		c: c, schedule: scheduleFor(c.Location), checking: make(chan struct{}, 1), connecting: make(chan struct{}, 1),
+	}
+	g.stored.Store(new(storedGeneration))
+	first, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	err := g.verify(ctx)
+	err := g.verify(first)
+	var delay backoff.Backoff
+	for err != nil && !g.isMistake(err) && c.Empty && !c.ReadOnly && !g.hasStore.Load() {
+		c.Waiting(err)
+		if err := ctxtime.Sleep(ctx, delay.Next(tick/50, tick)); err != nil {
+			return nil, err
+		}
+		err = g.verify(ctx)
+	}
 	if g.isMistake(err) {
 		return nil, fmt.Errorf("gregor.remote.url=%s: %w", c.Location, err)
 	}
@@ -70,7 +93,7 @@ func Start(ctx context.Context, c Config) (*Guard, error) {
 
 func (g *Guard) isMistake(err error) bool {
 	switch {
-	case g.c.Location.FromPlugin: // releases without tiered storage started with these settings
+	case g.c.Location.FromPlugin && !g.c.Empty: // releases without tiered storage started with these settings
 		return false
 	case g.seen.Load(): // a bare mount point may be missing, empty or closed to the broker
 		return g.c.Location.Dir == "" && errors.Is(err, objectstore.ErrRejected)
@@ -81,19 +104,20 @@ func (g *Guard) isMistake(err error) bool {
 // Run checks the store until the context ends, so that Outage is current on a node that has nothing to copy. It
 // raises the generation after changes, and less often without any.
 func (g *Guard) Run(ctx context.Context) {
-	for raised := time.Now(); ; {
-		wait := checkInterval
+	for {
+		wait := tick
 		if g.outage.Load() != nil {
-			wait /= 5
+			wait = outageTick
 		}
-		select {
-		case <-ctx.Done():
+		if ctxtime.Sleep(ctx, wait) != nil {
 			return
-		case <-time.After(wait):
-			if g.Check(ctx) == nil && (g.changed.Load() || time.Since(raised) >= quietRaiseInterval) {
-				g.raiseGeneration(ctx)
-				raised = time.Now()
-			}
+		}
+		maxAge := g.schedule.idleAge
+		if g.raiseDue() { // another node may have been first
+			maxAge = g.schedule.strictAge
+		}
+		if g.checkIfOlder(ctx, maxAge) == nil && g.raiseDue() {
+			g.raiseGeneration(ctx)
 		}
 	}
 }
@@ -108,7 +132,13 @@ func (g *Guard) Outage() (since time.Time, err error) {
 
 // Check returns nil if the store responds and belongs to this cluster. Its error is never objectstore.ErrNotFound.
 func (g *Guard) Check(ctx context.Context) error {
+	began := time.Now()
 	err := g.verify(ctx)
+	if err == nil {
+		g.checkedAt.Store(&began)
+	} else {
+		g.checkedAt.Store(nil)
+	}
 	if errors.Is(err, objectstore.ErrNotFound) {
 		err = fmt.Errorf("the store has lost an object (%v); check its mount and its lifecycle rules", err)
 	}
@@ -116,6 +146,35 @@ func (g *Guard) Check(ctx context.Context) error {
 		g.record(err)
 	}
 	return err
+}
+
+// checkIfOlder is Check unless one has succeeded within maxAge. Calls that arrive together share one.
+func (g *Guard) checkIfOlder(ctx context.Context, maxAge time.Duration) error {
+	if maxAge == 0 {
+		return g.Check(ctx)
+	}
+	oldest, before := time.Now().Add(-maxAge), g.outage.Load()
+	if g.checkedAfter(oldest) {
+		return nil
+	}
+	select {
+	case g.checking <- struct{}{}:
+		defer func() { <-g.checking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if now := g.outage.Load(); now != nil && now != before {
+		return now.err
+	}
+	if g.checkedAfter(oldest) {
+		return nil
+	}
+	return g.Check(ctx)
+}
+
+func (g *Guard) checkedAfter(t time.Time) bool {
+	at := g.checkedAt.Load()
+	return at != nil && at.After(t)
 }
 
 func (g *Guard) record(err error) {
@@ -126,13 +185,22 @@ func (g *Guard) record(err error) {
 		return
 	}
 	since, _ := g.Outage()
-	if g.outage.Swap(&outage{cmp.Or(since, time.Now()), err}) == nil {
+	before := g.outage.Swap(&outage{cmp.Or(since, time.Now()), err})
+	switch {
+	case g.isMistake(err) && (before == nil || !g.isMistake(before.err)):
+		g.c.Logger.Error("the remote store refuses this broker; segments stay on the local disk",
+			"store", g.c.Location.String(), "error", err)
+	case before == nil:
 		g.c.Logger.Warn("the remote store is unavailable; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
 	}
 }
 
 func (g *Guard) verify(ctx context.Context) error {
+	if g.c.ReadOnly {
+		_, err := Read(ctx, g.c.Store) // whoever owns it
+		return err
+	}
 	claimed := g.claimed.Load()
 	if claimed == nil {
 		select {
@@ -162,68 +230,4 @@ func (g *Guard) verify(ctx context.Context) error {
 		return g.checkGeneration(ctx, claimed)
 	}
 	return err
-}
-
-// change checks afterwards as well, because the store may have been taken over or unmounted meanwhile.
-func (g *Guard) change(ctx context.Context, apply func() error) error {
-	if err := g.Check(ctx); err != nil {
-		return err
-	}
-	defer g.changed.Store(true)
-	if err := apply(); err != nil {
-		return err
-	}
-	return g.Check(ctx)
-}
-
-// Put implements objectstore.Store.
-func (g *Guard) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	return g.change(ctx, func() error { return g.c.Store.Put(ctx, key, body, size) })
-}
-
-// Create implements objectstore.Store.
-func (g *Guard) Create(ctx context.Context, key string, data []byte) error {
-	return g.change(ctx, func() error { return g.c.Store.Create(ctx, key, data) })
-}
-
-// Replace implements objectstore.Store.
-func (g *Guard) Replace(ctx context.Context, key string, old, data []byte) error {
-	return g.change(ctx, func() error { return g.c.Store.Replace(ctx, key, old, data) })
-}
-
-// Delete implements objectstore.Store.
-func (g *Guard) Delete(ctx context.Context, key string) error {
-	if _, ofSegment := layout.ParseKey(key); ofSegment {
-		if err := g.awaitObjection(ctx); err != nil {
-			return err
-		}
-	}
-	return g.change(ctx, func() error { return g.c.Store.Delete(ctx, key) })
-}
-
-// Get implements objectstore.Store. An object that exists needs no check, because the keys of segments are unique.
-func (g *Guard) Get(ctx context.Context, key string, from, n int64) (io.ReadCloser, error) {
-	body, err := g.c.Store.Get(ctx, key, from, n)
-	if errors.Is(err, objectstore.ErrNotFound) {
-		return nil, cmp.Or(g.Check(ctx), err)
-	}
-	return body, err
-}
-
-// List implements objectstore.Store.
-func (g *Guard) List(ctx context.Context, prefix string) iter.Seq2[objectstore.Object, error] {
-	return func(yield func(objectstore.Object, error) bool) {
-		err := g.Check(ctx)
-		if err == nil {
-			for o, err := range g.c.Store.List(ctx, prefix) {
-				if !yield(o, err) || err != nil {
-					return
-				}
-			}
-			err = g.Check(ctx)
-		}
-		if err != nil {
-			yield(objectstore.Object{}, err)
-		}
-	}
 }

@@ -15,7 +15,8 @@ const (
 	// Node is where the metadata records its store. A restored cluster starts without it.
 	Node = "/gregor/remote-store"
 
-	markerPrefix = "gregor-store-"
+	markerPrefix   = "gregor-store-"
+	maxObjectBytes = 64 << 10
 )
 
 // ErrTakenOver means that the store was this cluster's, and that another one has been restored from it.
@@ -36,15 +37,17 @@ func (o Owner) encode() []byte {
 }
 
 // Read returns the owner of a store, or objectstore.ErrNotFound.
-func Read(ctx context.Context, store objectstore.Store) (o Owner, err error) {
-	data, err := objectstore.ReadAll(ctx, store, Key, 64<<10)
-	if err == nil && (json.Unmarshal(data, &o) != nil || o.Version != 1) {
-		err = fmt.Errorf("%s is damaged or from a newer release; if it is damaged, delete it", Key)
+func Read(ctx context.Context, store objectstore.Store) (Owner, error) {
+	data, err := objectstore.ReadAll(ctx, store, Key, maxObjectBytes)
+	if err != nil {
+		return Owner{}, err
 	}
-	return o, err
+	return decode(data)
 }
 
-// TakeOver gives the store to a restored cluster, which must have a new and random id.
-func TakeOver(ctx context.Context, store objectstore.Store, clusterID string) error {
-	return objectstore.PutBytes(ctx, store, Key, Owner{ClusterID: clusterID}.encode())
+func decode(data []byte) (o Owner, err error) {
+	if json.Unmarshal(data, &o) != nil || o.Version != 1 {
+		return Owner{}, fmt.Errorf("%s is damaged or from a newer release; if it is damaged, delete it", Key)
+	}
+	return o, nil
 }

@@ -161,7 +161,7 @@ func TestTakeOverDuringPut(t *testing.T) {
 	running := start(t, old)
 	store.SetFaults(func(_ memstore.Op, key string) memstore.Fault {
 		if key == "in-flight" {
-			must(t, TakeOver(t.Context(), store, restored.ClusterID))
+			must(t, inspect(t, old).TakeOver(t.Context(), store, restored.ClusterID))
 		}
 		return memstore.None
 	})
@@ -225,15 +225,15 @@ func TestOlderCopyOnlyReads(t *testing.T) {
 		beforeStart, original := backUp(t, c), start(t, c)
 		go original.Run(t.Context())
 		beforeChange := backUp(t, c)
-		must(t, put(t, original, "segment"))
+		must(t, errors.Join(put(t, original, "segment"), put(t, original, layout.Name{Topic: "t"}.Manifest())))
 		wantFenced(start(t, beforeStart))
-		time.Sleep(2 * checkInterval)
+		time.Sleep(2 * tick)
 		stale := start(t, beforeChange)
 		advice := wantFenced(stale).Error()
 		must(t, errors.Join(original.Check(t.Context()), peer.Check(t.Context())))
 
 		whileQuiet := backUp(t, c)
-		time.Sleep(quietRaiseInterval + checkInterval)
+		time.Sleep(original.schedule.quietRaise + tick)
 		wantFenced(start(t, whileQuiet))
 
 		// A current copy cannot be told from a restart, so it is the original that objects.

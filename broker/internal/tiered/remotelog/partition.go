@@ -132,7 +132,7 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	l := plan.Local{
 		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(), Losses: stored.Losses(),
 		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
-		Copy:  p.role.enabled && !setting.RemoteCopyDisable.Of(conf),
+		Copy:  p.role.enabled && !c.ReadOnly && !setting.RemoteCopyDisable.Of(conf),
 		LagMs: setting.RemoteCopyLagMs.Of(conf), LagBytes: setting.RemoteCopyLagBytes.Of(conf),
 		Purge: p.role.purges, Retention: plan.Forever(),
 	}

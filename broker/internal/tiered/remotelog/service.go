@@ -45,6 +45,8 @@ type Config struct {
 	Current     func() *config.Server // the settings in effect
 	Maintenance *maintenance.Manager
 	NodeID      int32
+	// ReadOnly turns copies and deletions off.
+	ReadOnly bool
 	// CheckpointStarts makes the log start offsets durable.
 	CheckpointStarts func() error
 }

@@ -91,6 +91,9 @@ func (s *Service) copy(ctx context.Context, p *partition) (copier.Outcome, error
 }
 
 func (s *Service) planDeletions(context.Context) ([]*partition, error) {
+	if s.config.ReadOnly {
+		return nil, nil
+	}
 	due := s.leaders(func(p *partition) bool { return p.work.Delete })
 	removers := map[segments.Partition]*partition{}
 	for _, id := range s.metadata.Deleted() {

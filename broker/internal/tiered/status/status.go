@@ -139,6 +139,10 @@ func (r *Reporter) Problems() (problems []problem.Problem) {
 		}
 		return problems
 	}
+	if r.Store.ReadOnly() {
+		warn(problem.RemoteReadOnly, "was restored with --read-only, so it stores nothing in the bucket or the archive",
+			"use it only for a drill, and restore without that flag to replace the cluster")
+	}
 	switch since, err := r.Store.Outage(); {
 	case err != nil:
 		warn(problem.RemoteStoreUnavailable, fmt.Sprintf("has been without its remote store for %s, and %s: %v",

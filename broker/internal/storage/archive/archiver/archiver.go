@@ -24,6 +24,9 @@ var errNoFolder = errors.New("this broker has no gregor.archive.dir; set it and 
 
 // Config is what an Archiver uses.
 type Config struct {
+	// Disabled leaves the folder alone, which may be that of another cluster. Segments then expire without a copy.
+	Disabled bool
+
 	Catalog        *replica.Catalog
 	Settings       *config.Server // only keys that cannot change are read
 	FS             vfs.FS
@@ -88,7 +91,7 @@ func Start(c Config) *Archiver {
 		First: c.Settings.FirstRetentionCheck, Interval: c.Settings.RetentionCheckInterval,
 	})
 	settings := c.Settings.Archive
-	if settings.Dir == "" {
+	if settings.Dir == "" || c.Disabled {
 		return a
 	}
 	a.folder = &archive.Folder{FS: c.FS, Root: settings.Dir, Broker: c.Broker, Compression: archive.None, Now: c.Now}
@@ -112,7 +115,7 @@ func (a *Archiver) Check() { a.queue.Check() }
 
 // Keep limits retention to what is archived. It is a maintenance.Keeper.
 func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
-	if !conf.Archive {
+	if !conf.Archive || a.config.Disabled {
 		return r
 	}
 	if a.folder == nil {

@@ -31,7 +31,7 @@ Give it the settings of the new broker. URL stands for gregor.remote.url.
 For a cluster, run it on one node only, and start the others empty.
 
 The new cluster takes over the bucket, and the old one can no longer write
-there. If the command is interrupted, run it again.`,
+there, unless you add --read-only. If the command is interrupted, run it again.`,
 		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
   gregor restore file:///mnt/tier --data-dir /var/lib/gregor
   gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092`,
@@ -54,6 +54,7 @@ there. If the command is interrupted, run it again.`,
 	f := c.Flags()
 	f.Int32SliceVar(&options.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
 	f.BoolVar(&options.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
+	f.BoolVar(&options.ReadOnly, "read-only", false, "restore for a drill: neither this command nor the broker changes the bucket")
 	f.BoolVar(&options.AcceptMissing, "accept-missing", false, "go on although segments are missing from the bucket")
 	f.BoolVar(&options.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
 	f.BoolVar(&options.NoRetention, "no-retention", false, "let tiered topics keep their records until you set a retention")
