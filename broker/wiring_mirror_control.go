@@ -5,17 +5,29 @@ import (
 
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/control"
+	"gregor/broker/internal/mirror/progress"
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
 func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 	asking := b.newRelay() // with its own connections, so that no search in the console delays a stop
+	stores := &progress.Stores{
+		Catalog:       b.replicas.Catalog(),
+		Groups:        s.coordinators.groups,
+		GroupSettings: s.server.groupKeys,
+		Shares:        s.coordinators.shareState,
+		Deliveries:    s.records.deliveryState,
+		Engine:        s.records.delivery,
+		Now:           b.clock.Now,
+	}
+	stores.Register(s.inspection.questions)
 	c := control.Config{
 		Tree:       b.store.Tree,
 		Controller: b.store.Controller,
 		Topics:     s.controlPlane.topics,
 		Catalog:    b.replicas.Catalog(),
 		Groups:     s.coordinators.groups,
+		Progress:   stores,
 		ACLs:       s.acls,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,

@@ -35,6 +35,7 @@ type serverParts struct {
 	turnAway       *turnaway.Gate
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
+	groupKeys      *configsync.Resources
 	entityConfigs  *configsync.Mirror        // the quotas and credentials of users, clients and addresses
 	configChanges  *configapi.ChangeListener // applies what other brokers of a cluster change
 }
@@ -155,6 +156,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 	}
 	b.router.Add(handlers.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)
+	s.server.groupKeys = groups
 	s.server.entityConfigs = clientQuotas.Entities
 	s.server.configChanges = &configapi.ChangeListener{ // newMember sets Topics
 		Tree:          b.store.Tree,

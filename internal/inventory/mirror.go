@@ -15,10 +15,12 @@ func onPromote(k Kind) Cell {
 	switch k {
 	case Records, TopicSettings, Schemas:
 		return carried("")
-	case Offsets, GroupSettings, ShareProgress, ReplayProgress, StreamsGroups:
+	case Offsets, GroupSettings, ShareProgress, StreamsGroups:
 		return withGroups()
-	case Deliveries:
+	case ReplayProgress:
 		return carried("")
+	case Deliveries:
+		return carried("The source goes on delivering to its own copy of the target until you close that.")
 	case Transactions:
 		return carried("The outcome of each transaction is carried. Producers get new ids when they restart.")
 	case Users:

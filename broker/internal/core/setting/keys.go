@@ -13,6 +13,7 @@ var BrokerKeys = [...]Declaration{
 
 // TopicKeys lists every Topic.
 var TopicKeys = [...]Declaration{
+	&MirrorOrigins,
 	&RemoteStorageEnable, &RemoteCopyDisable, &RemoteDeleteOnDisable, &LocalRetentionMs, &LocalRetentionBytes,
 	&RemoteCopyLagMs, &RemoteCopyLagBytes,
 	&KeySubjectStrategy, &ValueSubjectStrategy,

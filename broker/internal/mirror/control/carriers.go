@@ -30,6 +30,10 @@ func carriers() []carrier {
 
 		// The progress of their readers.
 		{kind: inventory.Offsets, copy: (*round).copyOffsets},
+		{kind: inventory.ShareProgress, copy: (*round).copyShares, compare: (*comparison).compareShares},
+		{kind: inventory.GroupSettings, copy: (*round).copyGroupSettings, compare: (*comparison).compareGroupSettings},
+		{kind: inventory.ReplayProgress, copy: (*round).copyReplays, compare: (*comparison).compareReplays},
+		{kind: inventory.Deliveries, copy: (*round).copyDeliveries, compare: (*comparison).compareDeliveries},
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
@@ -42,6 +43,7 @@ type Config struct {
 	Topics     *topics.Admin
 	Catalog    *replica.Catalog
 	Groups     *groupcoord.Coordinator
+	Progress   *progress.Stores
 	ACLs       *authorizer.Authorizer // nil without an authorizer
 	Questions  *relay.Registry
 	Report     link.Reporter

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/placement"
 )
 
 // offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.
@@ -29,11 +31,14 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic) error {
 		return nil
 	}
 	began := time.Now()
-	committed, readErr := r.readOffsets(ctx, topics, r.final)
-	groups, complete := r.capOffsets(ctx, topics, committed)
-	if len(r.shareGroups) > 0 {
-		r.notice("share groups are not copied; let these finish at the source, or set their start " +
-			"here: " + listed(r.shareGroups))
+	committed, readErr := r.readOffsets(ctx, r.final)
+	if readErr != nil {
+		began = time.Time{}
+	}
+	passed, waitErr := r.offsets.advance(ctx, r, topics, committed, began)
+	groups, complete := r.capOffsets(ctx, topics, passed.values, committed)
+	if len(committed) > 0 {
+		r.nameIdleOutputs()
 	}
 	var differences []string
 	if readErr == nil {
@@ -43,7 +48,7 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic) error {
 	for _, text := range append(differences, refused...) {
 		r.lacks(inventory.Gap{Level: inventory.Differs, What: text})
 	}
-	if err = cmp.Or(readErr, err); err == nil && r.final && !complete {
+	if err = cmp.Or(readErr, waitErr, err); err == nil && r.final && !complete {
 		err = errors.New("a leader has changed")
 	}
 	if err != nil {
@@ -51,10 +56,21 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic) error {
 	}
 	r.mu.Lock()
 	if r.groupCount = len(r.groups); err == nil && complete {
-		r.offsetsRead = began
+		r.offsetsRead = passed.began
 	}
 	r.mu.Unlock()
 	return err
+}
+
+// nameIdleOutputs names the topics that no barrier covers. Waiting for them would stop the offsets of all groups for good.
+func (r *round) nameIdleOutputs() {
+	for _, t := range inState(r.topics(), mirrorapi.Paused, mirrorapi.Failed) {
+		r.lacks(inventory.Gap{
+			Level: inventory.Notice, Name: t.name, Topic: t.name,
+			What: "group offsets are copied without waiting for these topics",
+			Fix:  "after a failover, rewind the groups that write to them with gregor group reset",
+		})
+	}
 }
 
 // keepOffsets renews the offsets that a round could not copy. A failover needs them however long the source is gone.
@@ -74,15 +90,12 @@ func (w *worker) keepOffsets(ctx context.Context, roundBegan time.Time) {
 }
 
 // readOffsets returns the offsets by group, after an error as many as it could read.
-func (r *round) readOffsets(ctx context.Context, topics []topic, exact bool) (map[string][]remote.Offset, error) {
-	groups, share, listErr := r.client.Groups(ctx, r.stored().matchGroup, slices.Collect(maps.Keys(r.groups)))
-	names, committed := namesOf(topics), map[string][]remote.Offset{}
-	query := remote.OffsetQuery{Groups: groups, Stable: exact, Topic: func(name string) bool {
-		_, found := slices.BinarySearch(names, name)
-		return found
-	}}
+func (r *round) readOffsets(ctx context.Context, exact bool) (map[string][]remote.Offset, error) {
+	groups, listErr := r.client.Groups(ctx, r.stored().matchGroup, slices.Collect(maps.Keys(r.groups)))
+	committed := map[string][]remote.Offset{}
+	query := remote.OffsetQuery{Groups: groups, Stable: exact, Topic: r.includes}
+	query.Reads = func(id, topic string) { r.subscriptions[subscription{group: id, topic: topic}] = true }
 	err := cmp.Or(listErr, r.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) { committed[id] = offsets }))
-	r.readers, r.shareGroups = remote.Groups{}, share
 	for id := range committed {
 		r.readers[id] = groups[id]
 	}
@@ -123,32 +136,53 @@ func (r *round) findOrphans(
 		listed(slices.Sorted(maps.Keys(orphans))) + "; if they are to start anew, delete them here too"}, nil
 }
 
-// capOffsets limits offsets to what is committed here. A large group becomes several entries.
+// capOffsets limits the offsets that have passed their barrier to what is committed here, and adds a provisional one for
+// each other partition of the fresh reading.
 func (r *round) capOffsets(
-	ctx context.Context, topics []topic, committed map[string][]remote.Offset,
+	ctx context.Context, topics []topic, passed, fresh map[string][]remote.Offset,
 ) (groups []groupOffsets, complete bool) {
-	if len(committed) == 0 {
+	if len(fresh) == 0 {
 		return nil, true
 	}
 	reports, records, complete := r.gather(ctx, topics, false), r.stored().records, true
-	for id, offsets := range committed {
-		g := groupOffsets{ID: []byte(id)}
-		for i, o := range offsets {
+	for id := range fresh {
+		var offsets []copiedOffset
+		known := map[placement.ID]bool{}
+		for _, o := range passed[id] {
+			known[placement.ID{Topic: o.Topic, Partition: o.Partition}] = true
 			if capped, ok := reports[o.Topic].Cap(o.Partition, o.Offset); ok {
-				const overhead = 100
-				g.Offsets = append(g.Offsets, copiedOffset{
+				offsets = append(offsets, copiedOffset{
 					o.Topic, o.Partition, capped, o.Offset, []byte(o.Metadata), records[o.Topic].AdoptedAt,
 				})
-				g.size += overhead + len(id) + len(o.Topic) + len(o.Metadata)
 			} else if o.Partition >= 0 && int(o.Partition) < len(r.listing[o.Topic].Leaders) {
 				complete = false
 			}
-			if g.size >= offsetBytesPerRequest || i == len(offsets)-1 && g.size > 0 {
-				groups, g = append(groups, g), groupOffsets{ID: g.ID}
+		}
+		for _, o := range fresh[id] {
+			start, ok := reports[o.Topic].Start(o.Partition, o.Offset)
+			if ok && !known[placement.ID{Topic: o.Topic, Partition: o.Partition}] {
+				// With this Source, it moves no offset back.
+				offsets = append(offsets, copiedOffset{Topic: o.Topic, Partition: o.Partition, Capped: start, Source: math.MaxInt64})
 			}
 		}
+		groups = appendGroup(groups, id, offsets)
 	}
 	return groups, complete
+}
+
+// appendGroup makes several entries of a large group.
+func appendGroup(groups []groupOffsets, id string, offsets []copiedOffset) []groupOffsets {
+	const overhead = 100
+	g := groupOffsets{ID: []byte(id)}
+	for i, o := range offsets {
+		g.Offsets = append(g.Offsets, o)
+		g.size += overhead + len(id) + len(o.Topic) + len(o.Metadata)
+		if g.size >= offsetBytesPerRequest || i == len(offsets)-1 {
+			groups = append(groups, g)
+			g = groupOffsets{ID: g.ID}
+		}
+	}
+	return groups
 }
 
 // sendOffsets gives offsets to their coordinators. It returns warnings for the groups that do not take them.

@@ -258,7 +258,7 @@ func (p *plan) checkGroups(ctx context.Context) error {
 	if p.next.Groups == "" {
 		return nil
 	}
-	groups, _, err := p.source.Groups(ctx, p.next.matchGroup, nil)
+	groups, err := p.source.Groups(ctx, p.next.matchGroup, nil)
 	if p.Groups = len(groups); err == nil {
 		// DESCRIBE on the cluster lists all groups, but does not allow reading their offsets.
 		err = p.source.Offsets(ctx, remote.OffsetQuery{Groups: groups, Topic: func(string) bool { return false }}, nil)

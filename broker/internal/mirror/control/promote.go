@@ -131,9 +131,13 @@ func (p *promotion) ready(ctx context.Context) (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var waiting []string
+	targets := deliveryTargets(p.mirroring)
 	for _, t := range p.mirroring {
 		p.ends[t.name] = p.ends[t.name].Observe(ends[t.name], time.Now())
 		if why := rules.Obstacle(reports[t.name], p.ends[t.name], asked, p.quiet); why != "" {
+			if targets[t.name] {
+				why += closeTarget(t.name)
+			}
 			waiting = append(waiting, t.name+": "+why)
 		}
 	}

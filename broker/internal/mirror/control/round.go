@@ -45,13 +45,15 @@ type round struct {
 	incapable   error         // why no topic may be added
 	clash       error         // names the matching topics whose names are taken here
 	readers     remote.Groups // the groups whose offsets this round has read
-	shareGroups []string      // that match, and are not copied
+
+	subscriptions map[subscription]bool // of the matching groups
 }
 
 // beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after
 // an error, and for a link that is paused.
 func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *round, err error) {
 	r := &round{worker: w, incapable: w.checkCapable(ctx)}
+	r.readers, r.subscriptions = remote.Groups{}, map[subscription]bool{}
 	r.comparison = comparison{here: w.Config, definition: w.stored(), client: source}
 	_ = w.note(aboutBrokers, cmp.Or(r.incapable, w.reseal(ctx)))
 	topics := inState(w.topics(), mirrorapi.Mirroring)

@@ -36,6 +36,7 @@ type worker struct {
 	sealChecked  string                     // the Link.Source that needs no new encryption
 	groups       remote.Groups              // those that had offsets to copy
 	standstill   rules.Standstill
+	progressCopies
 
 	changing sync.Mutex
 

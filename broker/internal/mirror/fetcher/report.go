@@ -41,7 +41,7 @@ func (p *partition) report(now int64) link.PartitionReport {
 		Topic: p.Topic.Name, Partition: p.Index, LeaderEpoch: p.epoch, Generation: -1,
 		SourceStart: s.sourceStart, SourceEnd: s.sourceEnd, LagMs: s.lagMs(now), Skipped: s.skipped,
 		HighWatermark: p.Log.HighWatermark(), End: p.Log.EndOffset(), OpenTransaction: p.hasOpenTransaction(),
-		Reason: s.reason, Failure: s.failure,
+		LastStable: p.Log.LastStable(), Reason: s.reason, Failure: s.failure,
 	}
 	if err := p.Log.CheckComplete(0, r.End); err != nil {
 		r.Loss, r.FirstMissing = err.Error(), p.Log.FirstMissing(0)

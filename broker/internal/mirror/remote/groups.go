@@ -30,24 +30,29 @@ func (g Groups) on(broker int32) (ids []string) {
 	return ids
 }
 
-// Groups returns the groups that match, with the share groups apart, and after an error those of the other brokers. No
-// broker lists a group whose coordinator is moving or down, so it looks up each of expected that is missing.
-func (c *Client) Groups(
-	ctx context.Context, match func(string) bool, expected []string,
-) (groups Groups, share []string, err error) {
+// Groups returns the groups that match and commit offsets, and after an error those of the other brokers. No broker
+// lists a group whose coordinator is moving or down, so it looks up each of expected that is missing.
+func (c *Client) Groups(ctx context.Context, match func(string) bool, expected []string) (Groups, error) {
+	return c.listGroups(ctx, match, expected, func(g kmsg.ListGroupsResponseGroup) bool { return g.ProtocolType != "share" })
+}
+
+// ShareGroups is like Groups for share groups.
+func (c *Client) ShareGroups(ctx context.Context, match func(string) bool, expected []string) (Groups, error) {
+	return c.listGroups(ctx, match, expected, func(g kmsg.ListGroupsResponseGroup) bool { return g.ProtocolType == "share" })
+}
+
+func (c *Client) listGroups(
+	ctx context.Context, match func(string) bool, expected []string, ofType func(kmsg.ListGroupsResponseGroup) bool,
+) (groups Groups, err error) {
 	groups = Groups{}
 	err = c.eachBroker(func(broker int32, merge func(func())) error {
-		resp, err := request[*kmsg.ListGroupsResponse](ctx, c, broker, kmsg.NewPtrListGroupsRequest(), 4)
+		resp, err := request[*kmsg.ListGroupsResponse](ctx, c, broker, kmsg.NewPtrListGroupsRequest(), 5)
 		if err != nil {
 			return err
 		}
 		merge(func() {
 			for _, g := range resp.Groups {
-				switch {
-				case !match(g.Group):
-				case g.ProtocolType == "share":
-					share = append(share, g.Group)
-				default:
+				if ofType(g) && match(g.Group) {
 					groups[g.Group] = broker
 				}
 			}
@@ -67,15 +72,22 @@ func (c *Client) Groups(
 			groups[id] = resp.NodeID
 		}
 	}
-	slices.Sort(share)
-	return groups, share, err
+	return groups, err
 }
 
 func groupError(id string, code int16) error {
-	if code == 0 || code == kerr.GroupIDNotFound.Code {
+	if err := groupRefusal(code); err != nil {
+		return fmt.Errorf("group %s: %w", prose.Quote(id), err)
+	}
+	return nil
+}
+
+// groupRefusal takes a missing group for one without progress.
+func groupRefusal(code int16) error {
+	if code == kerr.GroupIDNotFound.Code {
 		return nil
 	}
-	return fmt.Errorf("group %s: %w", prose.Quote(id), refusal(code, "DESCRIBE on it"))
+	return refusal(code, "DESCRIBE on it")
 }
 
 // Offset is what a group has committed for a partition.
@@ -92,6 +104,8 @@ type OffsetQuery struct {
 	Topic  func(name string) bool
 	// Stable makes it an error if an open transaction has offsets. Kafka tells that from 2.5 on.
 	Stable bool
+	// Reads, which may be nil, is told of every topic in which a group has offsets. The calls do not overlap.
+	Reads func(group, topic string)
 }
 
 // Offsets calls visit for each group that has selected offsets. The calls do not overlap. It goes on after an error.
@@ -111,6 +125,11 @@ func (c *Client) Offsets(ctx context.Context, q OffsetQuery, visit func(group st
 				offsets, code := q.selectFrom(g)
 				first = cmp.Or(first, groupError(g.Group, code))
 				merge(func() {
+					for _, t := range g.Topics {
+						if q.Reads != nil {
+							q.Reads(g.Group, t.Topic)
+						}
+					}
 					if answered++; len(offsets) > 0 {
 						visit(g.Group, offsets)
 					}

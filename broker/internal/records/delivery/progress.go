@@ -54,6 +54,19 @@ func (in *intent) route(source int32, key []byte) int32 {
 	return int32((int(source) + int(in.ProducerEpoch)) % in.Partitions)
 }
 
+func decodeProgress(value deliverystate.Value) (progress, error) {
+	stored := progress{Format: progressFormat}
+	if value.Version > 0 {
+		if err := json.Unmarshal(value.State, &stored); err != nil {
+			return progress{}, fmt.Errorf("the stored progress cannot be read: %w", err)
+		}
+	}
+	if stored.Format != progressFormat {
+		return progress{}, fmt.Errorf("the stored progress has format %d; upgrade this broker", stored.Format)
+	}
+	return stored, nil
+}
+
 // claim loads the progress and saves it again, which ends the session of any earlier leader.
 func (s *session) claim(ctx context.Context) (progress, error) {
 	p := s.partition
@@ -65,17 +78,12 @@ func (s *session) claim(ctx context.Context) (progress, error) {
 		return progress{}, err
 	}
 	s.version = value.Version
-	stored := progress{Format: progressFormat}
-	if value.Version > 0 {
-		if err := json.Unmarshal(value.State, &stored); err != nil {
-			return progress{}, fmt.Errorf("the stored progress cannot be read: %w", err)
-		}
+	stored, err := decodeProgress(value)
+	if err != nil {
+		return progress{}, err
 	}
 	epoch := p.LeaderEpoch()
-	switch {
-	case stored.Format != progressFormat:
-		return progress{}, fmt.Errorf("the stored progress has format %d; upgrade this broker", stored.Format)
-	case stored.LeaderEpoch > epoch && s.engine.config.Settings().InCluster():
+	if stored.LeaderEpoch > epoch && s.engine.config.Settings().InCluster() {
 		return progress{}, kafkaerr.New(kerr.FencedLeaderEpoch,
 			"the partition has had a leader with epoch %d, and this broker's is %d", stored.LeaderEpoch, epoch)
 	}

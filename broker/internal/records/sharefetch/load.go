@@ -3,6 +3,7 @@ package sharefetch
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
@@ -80,7 +82,7 @@ func (s *sharePartition) readState(leaderEpoch int32) (sharestate.State, error) 
 // the first acknowledgement, and skip the records in between.
 func (s *sharePartition) chooseStart(state sharestate.State) (sharestate.State, error) {
 	var err error
-	if state.StartOffset, err = s.resetOffset(s.handler.config.Groups.Share(s.key.Group).Reset); err != nil {
+	if state.StartOffset, err = s.resetOffset(s.offsetReset()); err != nil {
 		return state, err
 	}
 	state.DeliveryCompleteCount, state.Batches = 0, nil
@@ -91,6 +93,17 @@ func (s *sharePartition) chooseStart(state sharestate.State) (sharestate.State, 
 		s.countBeforeStart(stored.StartOffset)
 	}
 	return stored, err
+}
+
+// offsetReset returns the group's share.auto.offset.reset. If a mirror has brought a queue's jobs without its group,
+// the default would skip all of them.
+func (s *sharePartition) offsetReset() config.OffsetReset {
+	groups, topic := s.handler.config.Groups, s.partition.Topic.Config()
+	copied := setting.MirrorOrigins.Of(topic) != ""
+	if copied && slices.Contains(topic.RetentionGroups(), s.key.Group) && !groups.HasOffsetReset(s.key.Group) {
+		return config.OffsetReset{Strategy: config.ResetEarliest}
+	}
+	return groups.Share(s.key.Group).Reset
 }
 
 // await returns the result of a call, with an error that share consumers retry. The Java client throws on the codes of

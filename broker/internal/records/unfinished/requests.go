@@ -110,10 +110,12 @@ func (t *Tracker) BeforeShareCall(ctx context.Context, group string, call *share
 	}
 }
 
-// queuePartition returns nil unless the partition exists and holds jobs of the group.
+// queuePartition returns nil unless the partition exists and holds jobs of the group. Those of a mirror are done at its
+// source.
 func (t *Tracker) queuePartition(group string, at assignor.Partition) *replica.Partition {
 	topic := t.config.Catalog.ByID(at.Topic)
-	if topic == nil || !t.hasDeadLetters(group) && !slices.Contains(topic.Config().RetentionGroups(), group) {
+	if topic == nil || topic.Config().Mirror != "" ||
+		!t.hasDeadLetters(group) && !slices.Contains(topic.Config().RetentionGroups(), group) {
 		return nil
 	}
 	return topic.Partition(at.Index)

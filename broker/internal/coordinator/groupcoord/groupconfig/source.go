@@ -60,6 +60,11 @@ func (s *Source) Consumer(groupID string) *config.ConsumerGroup { return &s.find
 // Share is like Consumer for a share group.
 func (s *Source) Share(groupID string) *config.ShareGroup { return &s.find(groupID).share }
 
+// HasOffsetReset reports whether a group has a share.auto.offset.reset of its own.
+func (s *Source) HasOffsetReset(groupID string) bool {
+	return s.find(groupID).own["share.auto.offset.reset"] != ""
+}
+
 // Streams is like Consumer for a streams group.
 func (s *Source) Streams(groupID string) *setting.StreamsGroup { return &s.find(groupID).streams }
 

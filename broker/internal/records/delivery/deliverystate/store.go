@@ -116,7 +116,10 @@ type response struct {
 const question = relay.Question[request, response]("delivery.state")
 
 // Register lets other brokers use the values that this one stores.
-func (s *Store) Register(r *relay.Registry) { coordinator.Answer(r, question, s.serve) }
+func (s *Store) Register(r *relay.Registry) {
+	coordinator.Answer(r, question, s.serve)
+	coordinator.Answer(r, listQuestion, s.serveList)
+}
 
 // Load returns the value of a key.
 func (s *Store) Load(ctx context.Context, key Key) (Value, error) {

@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/fetch"
 	changes "gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
 // originalBytes is the size of a fetch for one job. The jobs after it are often needed next.
@@ -26,14 +27,15 @@ var errGone = errors.New("the job is no longer in its topic")
 
 // originals reads the jobs of dead letters that are not copies from the queue's topic.
 type originals struct {
-	client *kgo.Client
-	topic  kadm.TopicDetail
-	last   []*kgo.Record // of the last fetch
+	client  *kgo.Client
+	topic   kadm.TopicDetail
+	origins protocol.Origins
+	last    []*kgo.Record // of the last fetch
 }
 
 // read returns the job of a dead letter, or errGone.
 func (o *originals) read(ctx context.Context, l *letter) (*kgo.Record, error) {
-	if l.topicID != "" && l.topicID != base64.RawURLEncoding.EncodeToString(o.topic.ID[:]) {
+	if l.topicID != "" && l.topicID != base64.RawURLEncoding.EncodeToString(o.topic.ID[:]) && !o.origins.Has(l.topicID) {
 		return nil, fmt.Errorf("%w, which was deleted and created again", errGone)
 	}
 	partition, offset := l.partition, l.offset

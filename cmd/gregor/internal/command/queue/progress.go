@@ -3,9 +3,11 @@ package queue
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,9 +18,12 @@ import (
 	"gregor/cmd/gregor/internal/command/consume"
 	changes "gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/protocol"
 )
 
-func progressTopic(deadLetterTopic string) string { return deadLetterTopic + ".replayed" }
+func progressTopic(deadLetterTopic string) string {
+	return deadLetterTopic + protocol.ReplayTopicSuffix
+}
 
 func newProgressTopic(deadLetterTopic string, replicas int16) newTopic {
 	return newTopic{progressTopic(deadLetterTopic), "progress of replays", 1, replicas, map[string]*string{
@@ -100,7 +105,9 @@ func (r *replay) readProgress(ctx context.Context) (map[string]progress, error) 
 				return fmt.Errorf("offset %d of topic %q is not the progress of a replay; "+
 					"only gregor queue replay may write to this topic", record.Offset, record.Topic)
 			}
-			stored[string(record.Key)] = p
+			if key, counts := r.localKey(record); counts {
+				stored[key] = p
+			}
 		}
 		return nil
 	})
@@ -108,6 +115,18 @@ func (r *replay) readProgress(ctx context.Context) (map[string]progress, error) 
 		return nil, nil
 	}
 	return stored, err
+}
+
+// localKey returns the key that a record of the progress would have if it had been written in this cluster. A mirror
+// may have copied the record without the jobs of its transaction, and then it does not count.
+func (r *replay) localKey(record *kgo.Record) (key string, counts bool) {
+	origin := r.origins[record.Topic].At(record.Offset)
+	if origin == "" {
+		return string(record.Key), true
+	}
+	id, _ := base64.RawURLEncoding.DecodeString(origin) // an invalid id matches no key
+	rest, matches := strings.CutPrefix(string(record.Key), fmt.Sprintf("%x/", id))
+	return fmt.Sprintf("%x/%s", [16]byte(r.letters.ID), rest), matches && r.origins[r.letters.Topic].Has(origin)
 }
 
 // read passes the whole selection to handle, or fails.

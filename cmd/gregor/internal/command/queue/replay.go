@@ -10,9 +10,11 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
 type replay struct {
@@ -21,8 +23,9 @@ type replay struct {
 	dryRun, skipMissing, allowDuplicates bool
 
 	letters   kadm.TopicDetail
-	bounds    []changes.Partition // of the dead-letter topic when the replay began
-	starts    []int64             // where --from is
+	bounds    []changes.Partition         // of the dead-letter topic when the replay began
+	starts    []int64                     // where --from is
+	origins   map[string]protocol.Origins // by topic
 	originals originals
 	writer    *writer // nil in a dry run
 	outcome   outcome
@@ -53,7 +56,7 @@ to run again, also after it was interrupted.`,
   gregor queue replay jobs --group workers --from 2h --dry-run`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
-		RunE:              s.Run(r.run),
+		RunE:              question.Run(s, r.run),
 	}
 	r.addFlags(c)
 	position.AddFlag(c, &r.from, "from", "", "pass over the dead letters before this position for good")
@@ -106,7 +109,11 @@ func (r *replay) findTopics(ctx context.Context, topic string) (err error) {
 	if r.originals.topic, err = connect.Topic(ctx, r.Admin, topic); err != nil {
 		return err
 	}
-	r.originals.client = r.Client
+	_, err = question.Ask(ctx, r.Session, protocol.TopicOrigins, struct{}{}, &r.origins)
+	if err != nil && !question.IsUnknown(err) {
+		return err
+	}
+	r.originals.client, r.originals.origins = r.Client, r.origins[topic]
 	if err := r.open(ctx, topic); err != nil {
 		return err
 	}

@@ -1,0 +1,166 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/mirror/progress"
+	"gregor/broker/internal/records/delivery"
+	"gregor/broker/internal/records/delivery/deliverystate"
+	"gregor/broker/internal/records/delivery/timetable"
+	"gregor/broker/peers"
+	"gregor/internal/inventory"
+	"gregor/internal/placement"
+)
+
+const (
+	deliverToKey = "gregor.deliver.to"
+	// stopMargin is how long no record may fall due at the source after the last reading of a promotion. The fetchers run
+	// until they hear of the stop, and would copy a delivery that the progress lacks.
+	stopMargin = 2 * time.Second
+)
+
+// copyDeliveries copies which delayed records the source has delivered.
+func (r *round) copyDeliveries(ctx context.Context, topics []topic) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	all, err := r.client.Deliveries(ctx)
+	if errors.Is(err, peers.ErrUnsupported) {
+		for _, t := range topics {
+			if t.local.Config().Delivery.To != "" {
+				r.lacksDeliveries(t.name)
+			}
+		}
+		return nil
+	}
+	if err == nil && r.final {
+		err = r.checkDeliveriesRest(ctx, all)
+	}
+	if err != nil {
+		return fmt.Errorf("the progress of delayed delivery is not copied: %w", err)
+	}
+	copied := map[string]bool{}
+	for _, t := range topics {
+		copied[t.name] = r.checkOutput(t.name, t.local.Config().Delivery.To)
+	}
+	cursors := map[placement.ID]timetable.Cursor{}
+	for _, d := range all {
+		if copied[d.Topic] {
+			cursors[placement.ID{Topic: d.Topic, Partition: d.Partition}] = d.Cursor
+		}
+	}
+	passed, err := r.deliveries.advance(ctx, r, topics, cursors, time.Now())
+	if err != nil || len(passed.values) == 0 {
+		return err
+	}
+	return r.saveDeliveries(ctx, passed)
+}
+
+func (r *round) saveDeliveries(ctx context.Context, passed reading[placement.ID, timetable.Cursor]) error {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	entries, err := r.Progress.Deliveries.List(ctx)
+	if err != nil {
+		return err
+	}
+	stored := make(map[deliverystate.Key]deliverystate.Value, len(entries))
+	for _, e := range entries {
+		stored[e.Key] = e.Value
+	}
+	ids := slices.Collect(maps.Keys(passed.values))
+	return controller.InParallel(len(ids), func(i int) error {
+		end, known := passed.End(ids[i].Topic, ids[i].Partition)
+		p := r.mirroringPartition(ids[i].Topic, ids[i].Partition)
+		if !known || p == nil {
+			return nil
+		}
+		cursor := passed.values[ids[i]].Below(end)
+		return delivery.SaveMirrored(ctx, r.Progress.Deliveries, p, stored[deliverystate.KeyOf(p)], cursor)
+	})
+}
+
+// checkDeliveriesRest makes a promotion wait while the source delivers, and warns if it is going to deliver later.
+func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery) error {
+	for _, t := range r.topics() {
+		r.moveTogether(t.name, t.local.Config().Delivery.To)
+	}
+	for _, d := range all {
+		if t, _ := r.topic(d.Topic); d.InRound && r.includes(d.Topic) && t.local != nil && t.local.Config().Delivery.To != "" {
+			return fmt.Errorf("the source is writing records of topic %s to their target; if that lasts, open the target "+
+				"there for a moment, or see gregor explain topic", d.Topic)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	waiting, err := r.client.Waiting(ctx)
+	for _, w := range waiting {
+		if !r.includes(w.Topic) {
+			continue
+		}
+		if !w.Blocked && w.DueInMs < stopMargin.Milliseconds() {
+			err = cmp.Or(err, fmt.Errorf("records of topic %s are falling due at the source%s", w.Topic, closeTarget(w.Target)))
+		}
+		r.lacks(inventory.Gap{
+			Level: inventory.Notice, Name: w.Target, Topic: w.Topic,
+			What: "delayed records are waiting, which the source will also deliver to its own copy of these topics",
+			Fix:  "close them there with gregor partitions close, or they cannot be adopted on the way back",
+		})
+	}
+	return err
+}
+
+func closeTarget(name string) string {
+	return "; to stop its delayed delivery, run gregor partitions close " + name + " there"
+}
+
+// deliveryTargets returns the topics that the given ones deliver to.
+func deliveryTargets(topics []topic) map[string]bool {
+	targets := map[string]bool{}
+	for _, t := range topics {
+		targets[t.local.Config().Delivery.To] = true
+	}
+	return targets
+}
+
+func (c *comparison) lacksDeliveries(topic string) {
+	c.lacks(inventory.Gap{
+		Level: inventory.Missing, Name: topic, Topic: topic,
+		What: "the source does not show what these topics have delivered, so all their records would be delivered again",
+		Fix:  "upgrade the source, or remove " + deliverToKey + " there once no record waits",
+	})
+}
+
+// compareDeliveries names the topics that deliver, where copyDeliveries does not run.
+func (c *comparison) compareDeliveries(ctx context.Context) error {
+	carried := c.definition.carries(inventory.Deliveries)
+	if carried && !c.planning {
+		return nil
+	}
+	if isGregor, err := c.client.IsGregor(ctx); !isGregor {
+		return err
+	}
+	if carried {
+		if _, err := c.client.Deliveries(ctx); !errors.Is(err, peers.ErrUnsupported) {
+			return err
+		}
+	}
+	settings, err := c.client.Settings(ctx, c.names, []string{deliverToKey})
+	for name, s := range settings {
+		switch {
+		case s.Values[deliverToKey] == "":
+		case carried:
+			c.lacksDeliveries(name)
+		default:
+			c.notCarried(name, "the records that wait in these topics would not be delivered here")
+		}
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/prose"
+	"gregor/internal/inventory"
+	"gregor/internal/mirrorapi"
+)
+
+// groupPlaces tells by their topics on which side groups run.
+type groupPlaces struct {
+	topics   map[string][]string // by group, those that are being copied
+	moved    map[string]bool     // the groups that read a topic that has moved
+	anyMoved bool                // of the link's topics
+}
+
+func (r *round) placeGroups() groupPlaces {
+	places := groupPlaces{topics: map[string][]string{}, moved: map[string]bool{}}
+	readers := map[string][]string{}
+	for s := range r.subscriptions {
+		readers[s.topic] = append(readers[s.topic], s.group)
+	}
+	for _, t := range r.topics() {
+		moved := t.State == mirrorapi.Stopping || t.State == mirrorapi.Promoted
+		places.anyMoved = places.anyMoved || moved
+		for _, id := range slices.Concat(readers[t.name], t.local.Config().RetentionGroups()) {
+			if moved {
+				places.moved[id] = true
+			} else if t.State == mirrorapi.Mirroring {
+				places.topics[id] = append(places.topics[id], t.name)
+			}
+		}
+	}
+	return places
+}
+
+// copyGroupSettings copies the keys of the matching groups that have not moved. It runs after their progress was read.
+func (r *round) copyGroupSettings(ctx context.Context, topics []topic) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	all, err := r.client.GroupSettings(ctx, r.definition.matchGroup)
+	if err != nil {
+		return fmt.Errorf("the settings of groups are not copied: %w", err)
+	}
+	places, wanted := r.placeGroups(), map[string]map[string]string{}
+	for s := range r.subscriptions { // a group that the source hides or has deleted keeps its keys
+		if !places.moved[s.group] && r.hasCopiedSettings(s.group) {
+			wanted[s.group] = nil
+		}
+	}
+	for _, g := range all {
+		id := string(g.Group)
+		delete(wanted, id)
+		switch {
+		case !r.followsSettings(id, g.Keys, places):
+		case g.Denied:
+			hasJobs := func(name string) bool { return r.includes(name) && r.subscriptions[subscription{id, name, true}] }
+			r.lacksGroupSettings(id, slices.ContainsFunc(places.topics[id], hasJobs))
+		default:
+			wanted[id] = r.knownGroupKeys(id, g.Keys)
+			for _, name := range places.topics[id] {
+				r.moveTogether(name, r.deadLetterTopic(g.Keys))
+			}
+		}
+	}
+	for id, keys := range wanted {
+		if err := r.storeGroupSettings(ctx, topics, id, keys); err != nil {
+			return fmt.Errorf("the settings of group %s are not copied: %w", prose.Quote(id), err)
+		}
+	}
+	return nil
+}
+
+// followsSettings reports whether a group here gets the keys that it has at the source. One that has read nothing yet
+// may belong to any application, so it replaces nothing of this side.
+func (r *round) followsSettings(id string, keys map[string]string, places groupPlaces) bool {
+	switch deadLetters := r.deadLetterTopic(keys); {
+	case id == "" || places.moved[id]:
+		return false
+	case len(places.topics[id]) > 0:
+		return true
+	case places.anyMoved || deadLetters != "" && !r.definition.matchTopic(deadLetters):
+		return false
+	}
+	local := r.Progress.GroupSettings.Keys(id)
+	return len(local) == 0 || maps.Equal(local, keys) || r.hasCopiedSettings(id)
+}
+
+func (r *round) hasCopiedSettings(id string) bool {
+	return len(r.copiedSettings[id]) > 0 && maps.Equal(r.copiedSettings[id], r.Progress.GroupSettings.Keys(id))
+}
+
+func (c *Config) deadLetterTopic(groupKeys map[string]string) string {
+	return c.Settings().ShareGroup(groupKeys).DeadLetterTopic
+}
+
+// knownGroupKeys returns the keys that gregor knows, and names a group that will not behave as it does at the source.
+// The copier stays, so that nobody gets copies of records here that they may not read.
+func (c *comparison) knownGroupKeys(id string, keys map[string]string) map[string]string {
+	known := maps.Clone(keys)
+	delete(known, groupnode.CopierKey)
+	if err := c.here.Settings().ValidateGroup(known); err != nil {
+		c.lacks(inventory.Gap{
+			Level: inventory.Notice, Name: id,
+			What: fmt.Sprintf("these groups have a setting that is limited or ignored here (%.300v)", err),
+		})
+	}
+	maps.DeleteFunc(known, func(key, _ string) bool { return !config.IsGroupKey(key) })
+	if copier := keys[groupnode.CopierKey]; copier != "" {
+		known[groupnode.CopierKey] = copier
+	}
+	return known
+}
+
+func (r *round) storeGroupSettings(ctx context.Context, topics []topic, id string, keys map[string]string) error {
+	if !maps.Equal(r.Progress.GroupSettings.Keys(id), keys) {
+		err := r.change(ctx, func(ctx context.Context) error {
+			if slices.ContainsFunc(topics, func(t topic) bool { return !r.unchanged(t) }) {
+				return errors.New("the link's topics have just changed")
+			}
+			replace := func(configsync.Keys) (configsync.Keys, error) { return keys, nil }
+			return r.Progress.GroupSettings.Alter(ctx, id, false, replace)
+		})
+		if err != nil {
+			return err
+		}
+		r.logger.Info("group settings copied from the source", "group", id, "settings", keys)
+	}
+	if r.copiedSettings == nil {
+		r.copiedSettings = map[string]map[string]string{}
+	}
+	r.copiedSettings[id] = keys
+	return nil
+}
+
+// lacksGroupSettings names a group whose keys the source refuses to show. Without them, a queue would drop its
+// failed jobs.
+func (c *comparison) lacksGroupSettings(id string, isQueue bool) {
+	gap := inventory.Gap{
+		Level: inventory.Unknown, Name: id, What: "the settings of these groups are not copied",
+		Fix: "give the link's user DESCRIBE_CONFIGS on them at the source, or set them here",
+	}
+	if isQueue && len(c.here.Progress.GroupSettings.Keys(id)) == 0 {
+		gap.Level = inventory.Missing
+	}
+	c.lacks(gap)
+}
+
+// compareGroupSettings names the matching groups whose keys will not be copied, where copyGroupSettings does not run.
+func (c *comparison) compareGroupSettings(ctx context.Context) error {
+	carried := c.definition.carries(inventory.GroupSettings)
+	if carried && !c.planning || c.definition.Groups == "" {
+		return nil
+	}
+	all, err := c.client.GroupSettings(ctx, c.definition.matchGroup)
+	for _, g := range all {
+		switch id := string(g.Group); {
+		case g.Denied:
+			c.lacksGroupSettings(id, false)
+		case carried:
+			c.knownGroupKeys(id, g.Keys)
+		case len(c.here.Progress.GroupSettings.Keys(id)) == 0:
+			c.notCarried(id, "the settings of these groups are not copied")
+		}
+	}
+	return err
+}

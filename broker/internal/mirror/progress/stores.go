@@ -1,0 +1,126 @@
+package progress
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/records/delivery"
+	"gregor/broker/internal/records/delivery/deliverystate"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
+)
+
+// Stores is where a cluster keeps the progress and the settings of its readers.
+type Stores struct {
+	Catalog       *replica.Catalog
+	Groups        *groupcoord.Coordinator
+	GroupSettings *configsync.Resources
+	Shares        *sharecoord.Client
+	Deliveries    *deliverystate.Store
+	Engine        *delivery.Engine
+	Now           func() time.Time
+}
+
+// Register answers the questions of this package, and protocol.TopicOrigins.
+func (s *Stores) Register(r *relay.Registry) {
+	relay.AnswerWaiting(r, AskShares, s.shares)
+	relay.AnswerWaiting(r, AskDeliveries, s.deliveries)
+	relay.Answer(r, AskWaiting, s.waiting)
+	relay.Answer(r, AskGroupSettings, s.groupSettings)
+	relay.Answer(r, protocol.TopicOrigins, s.origins)
+}
+
+func mayDescribe(req api.Request, t *replica.Topic) bool {
+	return t != nil && req.May(api.Describe, api.Topic(t.Name))
+}
+
+func (s *Stores) shares(ctx context.Context, req api.Request, group []byte) (shares []Share, err error) {
+	if err := req.Check(api.Describe, api.Group(string(group))); err != nil {
+		return nil, err
+	}
+	keys, err := s.Groups.ShareKeys(string(group))
+	if err != nil {
+		return nil, err
+	}
+	states, err := s.Shares.ReadStates(ctx, keys)
+	for i, state := range states {
+		if t := s.Catalog.ByID(keys[i].TopicID); mayDescribe(req, t) {
+			shares = append(shares, NewShare(t.Name, keys[i].Partition, state))
+		}
+	}
+	return shares, err
+}
+
+func (s *Stores) deliveries(ctx context.Context, req api.Request, _ struct{}) (all []Delivery, err error) {
+	entries, err := s.Deliveries.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		t := s.Catalog.ByName(e.Key.Topic)
+		if !mayDescribe(req, t) || controller.FormatID(t.ID) != e.Key.TopicID {
+			continue
+		}
+		cursor, inRound, err := delivery.Delivered(e.Value)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, Delivery{t.Name, e.Key.Partition, cursor, inRound})
+	}
+	return all, nil
+}
+
+func (s *Stores) waiting(_ context.Context, req api.Request, _ struct{}) (all []Waiting, _ error) {
+	for _, stats := range s.Engine.Stats() {
+		t := s.Catalog.ByName(stats.Topic)
+		if !mayDescribe(req, t) {
+			continue
+		}
+		target := s.Catalog.ByName(t.Config().Delivery.To)
+		if !mayDescribe(req, target) || !slices.ContainsFunc(target.Partitions(), isWritable) {
+			continue
+		}
+		for _, p := range t.Partitions() {
+			if status, _ := s.Engine.Status(p); status.Waiting > 0 {
+				dueIn := status.NextDue.Sub(s.Now())
+				all = append(all, Waiting{t.Name, target.Name, dueIn.Milliseconds(), status.Problem != nil})
+			}
+		}
+	}
+	return all, nil
+}
+
+func isWritable(p *replica.Partition) bool {
+	open := p.Topic.Config().Writable
+	return open == nil || open.Has(p.Index)
+}
+
+func (s *Stores) groupSettings(_ context.Context, req api.Request, _ struct{}) (all []GroupSettings, _ error) {
+	for _, id := range s.GroupSettings.Names() {
+		switch {
+		case req.May(api.DescribeConfigs, api.Group(id)):
+			all = append(all, GroupSettings{Group: []byte(id), Keys: s.GroupSettings.Keys(id)})
+		case req.May(api.Describe, api.Group(id)):
+			all = append(all, GroupSettings{Group: []byte(id), Denied: true})
+		}
+	}
+	return all, nil
+}
+
+func (s *Stores) origins(_ context.Context, req api.Request, _ struct{}) (map[string]protocol.Origins, error) {
+	all := map[string]protocol.Origins{}
+	for _, t := range s.Catalog.Unsorted() {
+		if text := setting.MirrorOrigins.Of(t.Config()); text != "" && mayDescribe(req, t) {
+			all[t.Name] = protocol.ParseOrigins(text)
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,82 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/progress"
+	"gregor/broker/peers"
+)
+
+// ShareProgress is how far a share group has come.
+type ShareProgress struct {
+	Partitions []progress.Share
+	OnlyStarts bool // the source does not show the states above the start offsets
+}
+
+// Shares returns the progress of share groups, and after an error that of the others.
+func (c *Client) Shares(ctx context.Context, groups Groups) (map[string]ShareProgress, error) {
+	all := map[string]ShareProgress{}
+	err := c.eachBroker(func(broker int32, merge func(func())) (first error) {
+		for _, id := range groups.on(broker) {
+			shares, err := askBroker(ctx, c, broker, progress.AskShares, []byte(id), "DESCRIBE on it")
+			onlyStarts := errors.Is(err, peers.ErrUnsupported)
+			if onlyStarts {
+				shares, err = c.shareOffsets(ctx, broker, id)
+			}
+			if err == nil {
+				merge(func() { all[id] = ShareProgress{shares, onlyStarts} })
+				continue
+			}
+			first = cmp.Or(first, fmt.Errorf("group %s: %w", prose.Quote(id), err))
+			if errors.Is(err, context.DeadlineExceeded) { // each further group would take as long
+				break
+			}
+		}
+		return first
+	})
+	if err == nil && len(all) < len(groups) {
+		err = fmt.Errorf("the source has not answered for %s", prose.Count(len(groups)-len(all), "group"))
+	}
+	return all, err
+}
+
+func (c *Client) shareOffsets(ctx context.Context, broker int32, id string) (shares []progress.Share, _ error) {
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}
+	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, broker, req, 0)
+	if err != nil {
+		return nil, err
+	}
+	var code int16
+	for _, g := range resp.Groups {
+		code = cmp.Or(code, g.ErrorCode)
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				code = cmp.Or(code, p.ErrorCode)
+				shares = append(shares, progress.Share{Topic: t.Topic, Partition: p.Partition, Start: p.StartOffset})
+			}
+		}
+	}
+	return shares, groupRefusal(code)
+}
+
+// Deliveries returns the progress of delayed delivery. Its errors are those of Ask.
+func (c *Client) Deliveries(ctx context.Context) ([]progress.Delivery, error) {
+	return Ask(ctx, c, progress.AskDeliveries, struct{}{}, "DESCRIBE on the topics")
+}
+
+// Waiting returns the partitions from which the source is going to deliver records.
+func (c *Client) Waiting(ctx context.Context) (all []progress.Waiting, err error) {
+	err = c.eachBroker(func(broker int32, merge func(func())) error {
+		some, err := askBroker(ctx, c, broker, progress.AskWaiting, struct{}{}, "DESCRIBE on the topics")
+		merge(func() { all = append(all, some...) })
+		return err
+	})
+	return all, err
+}
