@@ -72,7 +72,7 @@ func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, erro
 	}
 	now := l.now().UnixMilli()
 	if h.ProducerID >= 0 {
-		dup, err := mode.check(l.producers, producerBatch(h), l.producerTime(now))
+		dup, err := mode.check(l.localProducers(), producerBatch(h), l.producerTime(now))
 		if err != nil {
 			return Appended{}, fmt.Errorf("append refused: %w", err)
 		}

@@ -35,7 +35,7 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	if m.ProducerID < 0 || m.Epoch < 0 || m.ProducerID == mirrorlog.ResetProducerID {
 		return Appended{}, fmt.Errorf("marker of producer %d epoch %d: %w", m.ProducerID, m.Epoch, batch.ErrInvalid)
 	}
-	if err := l.producers.CheckMarker(m); err != nil {
+	if err := l.localProducers().CheckMarker(m); err != nil {
 		return Appended{}, fmt.Errorf("marker refused: %w", err)
 	}
 	now := l.now().UnixMilli()
@@ -53,7 +53,7 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 func (l *Log) CoordinatorEpoch(producerID int64) int32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.producers.CoordinatorEpoch(producerID)
+	return l.localProducers().CoordinatorEpoch(producerID)
 }
 
 // rememberMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.

@@ -38,7 +38,7 @@ func mustMirror(t *testing.T, w mirrorlog.Writer, batches ...[]byte) {
 
 func mustStop(t *testing.T, w mirrorlog.Writer, id byte) mirrorlog.Stopped {
 	t.Helper()
-	stopped, err := w.Stop([16]byte{id})
+	stopped, err := w.Stop(mirrorlog.StopOptions{ID: [16]byte{id}})
 	must(t, err)
 	return stopped
 }
@@ -89,7 +89,7 @@ func TestMirrorHasOneWriter(t *testing.T) {
 		_, errs[2] = l.AppendSet(1, func(int64) ([]byte, error) { return oldMessages(1, 0), nil })
 		void(l, w)
 		_, errs[3] = w.Append(atSource(0, nil, false))
-		_, errs[4] = w.Stop([16]byte{})
+		_, errs[4] = w.Stop(mirrorlog.StopOptions{})
 		for i, err := range errs {
 			if !errors.Is(err, ErrNotLeader) || l.EndOffset() != 0 {
 				t.Errorf("%s: write %d ended with %v, and the log at %d", name, i, err, l.EndOffset())
@@ -193,7 +193,7 @@ func TestResetMarkerPreventsCollisions(t *testing.T) {
 					clock.advance(48 * time.Hour)
 					must(t, l.Tick())
 				}
-				if n := bytes.Count(stored(t, l), []byte(stopHeader)); n != 1 {
+				if n := bytes.Count(stored(t, l), []byte(mirrorlog.StopHeader)); n != 1 {
 					t.Fatalf("compaction has left %d markers, want only the reset marker", n)
 				}
 				l, _ = replicaOf(t, stored(t, l))

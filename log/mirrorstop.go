@@ -1,40 +1,36 @@
 package log
 
 import (
-	"encoding/binary"
+	"slices"
+	"sort"
 
 	"gregor/internal/mirrorlog"
-	"gregor/log/batch"
+	"gregor/log/producer"
 )
 
-// stopHeader is the record header of the markers that end a mirror. Its value is a stopNote. So the log alone tells any
-// later leader where the fork is, however many of the markers have reached it.
-const stopHeader = "gregor.mirror.stop"
-
-// stopNote is stored in big-endian order. A later version may append fields.
-type stopNote struct {
-	ID          [16]byte
-	Fork        int64
-	FirstOffset int64 // of the aborted transaction; -1 in the reset marker
-}
-
-func (w mirrorWriter) Stop(id [16]byte) (mirrorlog.Stopped, error) {
-	stopped, complete, err := w.earlierStop(id)
+func (w mirrorWriter) Stop(o mirrorlog.StopOptions) (mirrorlog.Stopped, error) {
+	stopped, complete, err := w.earlierStop(o.ID)
 	if err != nil {
 		return stopped, err
 	}
 	var markers []byte
 	add := func(p ProducerInfo) {
-		note := stopNote{id, stopped.Fork, p.TxnFirstOffset}
-		markers = appendStopMarker(markers, stopped.End, w.log.now().UnixMilli(), p, note)
+		m := mirrorlog.Marker{
+			Offset: stopped.End, Producer: mirrorlog.Producer{ID: p.ProducerID, Epoch: p.Epoch},
+			Stop: &mirrorlog.StopNote{ID: o.ID, Fork: stopped.Fork, FirstOffset: p.TxnFirstOffset},
+		}
+		m.Commit = slices.Contains(o.Committed, m.Producer)
+		markers = m.AppendTo(markers, w.log.now().UnixMilli(), max(p.CoordinatorEpoch, 0))
+		noteStopMarker(&stopped, m)
 		stopped.End++
 	}
-	if !complete {
-		for _, p := range w.log.Producers() {
+	producers := w.log.Producers()
+	transactional := func(p ProducerInfo) bool { return p.CoordinatorEpoch >= 0 || p.TxnFirstOffset >= 0 }
+	begun := stopped.End > stopped.Fork
+	if !complete && (begun || !o.StoresFork || slices.ContainsFunc(producers, transactional)) {
+		for _, p := range producers {
 			if p.TxnFirstOffset >= 0 {
 				add(p)
-				stopped.Aborted = append(stopped.Aborted,
-					mirrorlog.Transaction{ProducerID: p.ProducerID, FirstOffset: p.TxnFirstOffset})
 			}
 		}
 		add(ProducerInfo{ProducerID: mirrorlog.ResetProducerID, TxnFirstOffset: -1})
@@ -50,50 +46,61 @@ func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, compl
 	end := w.log.EndOffset()
 	stopped = mirrorlog.Stopped{Fork: end, End: end}
 	b, err := w.BatchAt(end - 1)
-	_, last, ok := readStopMarker(b)
-	if !ok || last.ID != id {
+	last, _ := mirrorlog.ReadMarker(b)
+	if last.Stop == nil || last.Stop.ID != id {
 		return stopped, false, err
 	}
-	stopped.Fork = last.Fork
-	for offset := max(last.Fork, w.log.localStart()); offset < end; offset++ {
+	stopped.Fork = last.Stop.Fork
+	for offset := max(stopped.Fork, w.log.localStart()); offset < end; offset++ {
 		if b, err = w.BatchAt(offset); err != nil {
 			return stopped, false, err
 		}
-		h, note, ok := readStopMarker(b)
-		if offset = max(offset, h.LastOffset()); ok && note.FirstOffset >= 0 {
-			stopped.Aborted = append(stopped.Aborted,
-				mirrorlog.Transaction{ProducerID: h.ProducerID, FirstOffset: note.FirstOffset})
+		if m, _ := mirrorlog.ReadMarker(b); m.Stop != nil {
+			offset = m.Offset
+			noteStopMarker(&stopped, m)
 		}
 	}
-	return stopped, last.FirstOffset < 0, nil
+	return stopped, last.Stop.FirstOffset < 0, nil
 }
 
-// appendStopMarker appends an ABORT marker with the key and value that Kafka writes.
-func appendStopMarker(dst []byte, offset, now int64, p ProducerInfo, note stopNote) []byte {
-	key := []byte{0, 0, 0, controlAbort}
-	value := binary.BigEndian.AppendUint32([]byte{0, 0}, uint32(max(p.CoordinatorEpoch, 0)))
-	encoded, _ := binary.Append(nil, binary.BigEndian, note) // its size is fixed
-	var w batch.Builder
-	w.Reset(batch.Options{BaseOffset: offset, Transactional: true, Control: true,
-		Producer: &batch.Producer{ID: p.ProducerID, Epoch: p.Epoch, Sequence: -1}})
-	w.Append(now, key, value, batch.RecordHeader{Key: stopHeader, Value: encoded})
-	dst, _ = w.Finish(dst) // one uncompressed record always fits
-	return dst
+func noteStopMarker(stopped *mirrorlog.Stopped, m mirrorlog.Marker) {
+	if !m.Commit && m.Stop.FirstOffset >= 0 {
+		stopped.Aborted = append(stopped.Aborted,
+			mirrorlog.Transaction{ProducerID: m.Producer.ID, FirstOffset: m.Stop.FirstOffset})
+	}
 }
 
-// readStopMarker reports false for any other batch.
-func readStopMarker(b []byte) (h batch.Header, note stopNote, ok bool) {
-	var reader batch.Reader
-	var record batch.Record
-	h, err := batch.ReadHeader(b)
-	if err != nil || !h.Control() || reader.Reset(b, 0) != nil || !reader.Next(&record) {
-		return batch.Header{}, note, false
+func (r mirrorRole) SetFork(fork mirrorlog.Fork) {
+	r.log.mu.Lock()
+	defer r.log.mu.Unlock()
+	r.log.role.fork = fork
+}
+
+func (r mirrorRole) FirstLocal() int64 {
+	r.log.mu.Lock()
+	defer r.log.mu.Unlock()
+	return r.log.firstLocal()
+}
+
+// firstLocal returns the offset below which batches are another cluster's. Log.mu must be held.
+func (l *Log) firstLocal() int64 {
+	fork := l.role.fork
+	if fork.Offset == 0 {
+		return 0
 	}
-	for header := range record.Headers.All() {
-		if header.Key == stopHeader {
-			_, err := binary.Decode(header.Value, binary.BigEndian, &note)
-			return h, note, err == nil
-		}
+	epochs := l.epochs()
+	later := sort.Search(len(epochs), func(i int) bool { return epochs[i].Epoch > fork.LeaderEpoch })
+	if later < len(epochs) {
+		return min(fork.Offset, epochs[later].Start)
 	}
-	return h, note, false
+	return fork.Offset
+}
+
+// localProducers returns the producer state without what it has learned below the fork. That is removed on use, because
+// recovery and a follower may pass the fork before they are told of it. Log.mu must be held.
+func (l *Log) localProducers() *producer.State {
+	if first := l.firstLocal(); first > 0 && first <= l.EndOffset() {
+		l.producers.ForgetBelow(first)
+	}
+	return l.producers
 }

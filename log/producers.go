@@ -33,7 +33,7 @@ type ProducerInfo struct {
 // Producers lists the producers whose state the log keeps, by id.
 func (l *Log) Producers() []ProducerInfo {
 	l.mu.Lock()
-	entries := l.producers.Entries()
+	entries := l.localProducers().Entries()
 	l.mu.Unlock()
 	entries = slices.DeleteFunc(entries, func(e producer.Entry) bool { return e.ProducerID == mirrorlog.ResetProducerID })
 	list := make([]ProducerInfo, len(entries))
@@ -115,10 +115,10 @@ func (l *Log) writeSnapshot(offset int64) error {
 	if newest, ok := l.snapshots.newest(); ok && newest == offset {
 		return nil
 	}
+	content := l.localProducers().EncodeSnapshot(nil)
 	if err := l.writeBatches(offset); err != nil {
 		return err
 	}
-	content := l.producers.EncodeSnapshot(nil)
 	if err := writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), content); err != nil {
 		return err
 	}

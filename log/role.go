@@ -3,6 +3,8 @@ package log
 import (
 	"math"
 	"sync/atomic"
+
+	"gregor/internal/mirrorlog"
 )
 
 // role says who may write to a log. Guarded by Log.mu.
@@ -15,6 +17,7 @@ type role struct {
 
 	mirror       bool      // clients cannot append
 	mirrorWriter *Follower // the one that a leading mirror appends with
+	fork         mirrorlog.Fork
 }
 
 // term is one uninterrupted leadership, which may span several leader epochs.

@@ -40,7 +40,8 @@ func onFailover(k Kind) Cell {
 	case Offsets, ShareProgress, ReplayProgress, Deliveries:
 		return onPromote(k).noting("Work that was done after the last copy is done again.")
 	case Transactions:
-		return named("open transactions are aborted, and the last ones may be committed in only some of their partitions")
+		return named("open transactions are aborted unless another partition proves their commit, and the last committed " +
+			"ones may lack some of their records; check what was written in the seconds before the source was lost")
 	case TopicSettings, GroupSettings, StreamsGroups, Schemas, Users, ACLs, Quotas:
 		return onPromote(k)
 	}

@@ -9,6 +9,7 @@ const (
 	Resume   = "mirror.resume"   // Selection, answered with a Result; a failed topic is tried again
 	Promote  = "mirror.promote"  // StopRequest, answered with a Result
 	Failover = "mirror.failover" // StopRequest, answered with a Result
+	Return   = "mirror.return"   // Selection, answered with a Result; copy-back is about to write to the source
 	Status   = "mirror.status"   // StatusRequest, answered with a Report
 )
 

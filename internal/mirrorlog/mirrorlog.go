@@ -1,13 +1,13 @@
 package mirrorlog
 
-// ResetProducerID is the producer id of the reset marker, an ABORT marker at which a log forgets all earlier producers.
-// Two clusters hand out the same ids, so a local producer would otherwise inherit the state of a copied one.
-const ResetProducerID = 1 << 62
-
 // Role switches a log between its clients and a mirror.
 type Role interface {
 	// Set says whether the log is a mirror. While it is, the appends of clients fail with log.ErrNotLeader.
 	Set(mirror bool)
+	// SetFork makes the log ignore the producers of the batches below the fork.
+	SetFork(Fork)
+	// FirstLocal returns the offset below which it does so.
+	FirstLocal() int64
 	// Open returns the only Writer of a mirror that leads under the given epoch, or log.ErrNotLeader.
 	Open(epoch int32) (Writer, error)
 }
@@ -34,12 +34,23 @@ type Writer interface {
 	MoveStart(start int64) (moved bool, err error)
 	// BatchAt returns the batch that holds offset or follows it. It returns nil below the log start and at the end.
 	BatchAt(offset int64) ([]byte, error)
-	// Stop aborts the open transactions and appends the reset marker. It continues where an earlier call with the same
-	// id ended, on this replica or another. The id tells these markers from those that were copied from another mirror.
-	Stop(id [16]byte) (Stopped, error)
+	// Stop ends the open transactions and appends the reset marker. It continues where an earlier call with the same
+	// ID ended, on this replica or another.
+	Stop(StopOptions) (Stopped, error)
 	// Err is nil while the Writer can write.
 	Err() error
 	Close()
+}
+
+// StopOptions say how a mirror ends.
+type StopOptions struct {
+	// ID tells these markers from those that were copied from another mirror.
+	ID [16]byte
+	// StoresFork promises that every replica gets Role.SetFork before a client appends to it. A log without transactions
+	// then gets no marker, which some clients would hand to the application.
+	StoresFork bool
+	// Committed are the producers whose open transactions the source has committed. The others are aborted.
+	Committed []Producer
 }
 
 // Stopped is the result of a stop, which is complete when the high watermark reaches End.

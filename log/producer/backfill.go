@@ -10,7 +10,7 @@ import (
 // snapshot has only that one, and a client may retry any of its last five. Calls may come in any order. A known batch,
 // a batch of another epoch and an unknown producer change nothing.
 func (s *State) Backfill(b Batch, firstOffset int64) {
-	if e := s.producers[b.ProducerID]; e != nil && e.epoch == b.Epoch {
+	if e := s.producers[b.ProducerID]; e != nil && e.epoch == b.Epoch && firstOffset >= s.forgotten {
 		e.backfill(slotOf(b, firstOffset))
 	}
 }

@@ -35,6 +35,7 @@ type entry struct {
 	seen      int64 // broker clock of the last append
 	timestamp int64 // of the last batch or marker
 	txnFirst  int64 // -1: no open transaction
+	markerEnd int64 // the last marker is below this offset
 	coord     int32 // coordinator epoch of the last marker, -1 none
 	epoch     int16 // -1: none yet
 	n         uint8 // slots in use

@@ -72,6 +72,7 @@ func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok
 	}
 	e.setEpoch(m.Epoch)
 	e.seen, e.timestamp, e.coord = nowMillis, m.Timestamp, m.CoordinatorEpoch
+	e.markerEnd = offset + 1
 	if e.txnFirst < 0 {
 		return Completed{}, false
 	}

@@ -129,6 +129,9 @@ func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 		if in.LastOffset >= 0 {
 			e.add(in.slot())
 		}
+		if in.CoordinatorEpoch >= 0 || in.LastOffset < 0 {
+			e.markerEnd = logEnd
+		}
 		if in.TxnFirstOffset >= 0 {
 			e.txnFirst = in.TxnFirstOffset
 			s.open = append(s.open, txn{first: e.txnFirst})

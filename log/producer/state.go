@@ -12,6 +12,7 @@ type State struct {
 	producers map[int64]*entry
 	open      []txn // by first offset: open transactions
 	ended     []txn // by first offset: ended by a marker that is not below the high watermark yet
+	forgotten int64 // see ForgetBelow
 }
 
 // txn is a transaction in this partition.
@@ -46,6 +47,7 @@ func (s *State) Len() int { return len(s.producers) }
 func (s *State) Reset() {
 	s.producers = make(map[int64]*entry)
 	s.open, s.ended = nil, nil
+	s.forgotten = 0
 }
 
 // Check decides if b from a client may be appended at nowMillis (broker clock, milliseconds). dup is not nil if it was appended before: the

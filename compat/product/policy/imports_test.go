@@ -25,6 +25,7 @@ func mayImport() map[string][]string {
 
 		"internal/atomicfile": {"log/vfs"},
 		"internal/mirrorapi":  {"internal/inventory"},
+		"internal/mirrorlog":  {"log/batch"},
 		"internal/problem":    {"internal/problem"},
 		"internal/protocol":   {"internal/placement", "internal/problem"},
 		"internal/txnabort":   {"internal/protocol"},

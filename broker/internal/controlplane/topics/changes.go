@@ -126,6 +126,9 @@ func (a *Admin) AlterConfig(
 		before := config.DeliveryOf(stored)
 		overrides, err := change(maps.Clone(stored))
 		if err == nil {
+			overrides, err = keepMirrorHistory(stored, overrides)
+		}
+		if err == nil {
 			err = checkMirrorKeys(name, stored, overrides)
 		}
 		if err != nil {

@@ -34,6 +34,9 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 			err = notByHand()
 		}
 		if err == nil {
+			err = checkNoMirrorHistory(t.Config)
+		}
+		if err == nil {
 			err = a.prepareInternal(&t)
 		}
 		if err == nil {

@@ -57,11 +57,12 @@ func SetCopiedKeys(keys map[string]string, copied []string) {
 	}
 	slices.Sort(changes)
 	parts := strings.Split(keys[mirrorKey], "/")
-	parts = parts[:min(len(parts), mirrorStateParts)]
-	if len(changes) > 0 {
-		parts = append(parts, strings.Join(changes, ","))
+	if list := strings.Join(changes, ","); len(parts) > mirrorStateParts {
+		parts[mirrorStateParts] = list
+	} else {
+		parts = append(parts, list)
 	}
-	keys[mirrorKey] = strings.Join(parts, "/")
+	keys[mirrorKey] = strings.TrimSuffix(strings.Join(parts, "/"), "/")
 }
 
 // CopiedChange is a change that a link wants to make to the keys of a mirror topic, which may not exist yet.

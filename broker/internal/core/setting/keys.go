@@ -17,6 +17,7 @@ var TopicKeys = [...]Declaration{
 	&RemoteStorageEnable, &RemoteCopyDisable, &RemoteDeleteOnDisable, &LocalRetentionMs, &LocalRetentionBytes,
 	&RemoteCopyLagMs, &RemoteCopyLagBytes,
 	&KeySubjectStrategy, &ValueSubjectStrategy,
+	&MirrorForks,
 }
 
 // GroupKeys lists every Group.

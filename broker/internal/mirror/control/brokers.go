@@ -32,6 +32,8 @@ func (m *Manager) answerController() {
 	relay.AnswerBrokers(m.Questions, copiesQuestion, m.countCopies)
 	relay.AnswerBrokers(m.Questions, renewQuestion, m.renewCopies)
 	relay.AnswerBrokers(m.Questions, extentsQuestion, m.extents)
+	relay.AnswerBrokers(m.Questions, openQuestion, m.openTransactions)
+	relay.AnswerBrokers(m.Questions, commitsQuestion, m.findCommits)
 }
 
 // askAll returns the answers of the live brokers that give one. This broker answers with local, which needs no rights.
@@ -110,28 +112,37 @@ func (m *Manager) checkFitness(ctx context.Context, l link.Link) (room int64, er
 
 // checkCapable refuses a cluster with a broker that might lead a mirror topic without knowing what that is.
 func (c *Config) checkCapable(ctx context.Context) error {
+	lacking, err := c.brokersWithout(ctx, link.Capability)
+	if len(lacking) > 0 {
+		return fmt.Errorf("broker %d runs Apache Kafka or an older gregor, which cannot lead a mirror topic; "+
+			"start it with this version", lacking[0])
+	}
+	return err
+}
+
+// brokersWithout returns the brokers that lack a capability, whether they run or not.
+func (c *Config) brokersWithout(ctx context.Context, capability string) (lacking []int32, _ error) {
 	if !c.Settings().InCluster() {
-		return nil
+		return nil, nil
 	}
 	known, err := knownbrokers.Read(ctx, c.Tree)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	live, err := c.Controller.Brokers(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, id := range slices.AppendSeq(c.Members(), maps.Keys(live)) {
 		capabilities := known[id].Capabilities
 		if node, ok := live[id]; ok {
 			capabilities = node.Capabilities
 		}
-		if !slices.Contains(capabilities, link.Capability) {
-			return fmt.Errorf("broker %d runs Apache Kafka or an older gregor, which cannot lead a mirror topic; "+
-				"start it with this version", id)
+		if !slices.Contains(capabilities, capability) {
+			lacking = append(lacking, id)
 		}
 	}
-	return nil
+	return lacking, nil
 }
 
 // reseal encrypts the login with the current secret, once every broker can read that.

@@ -39,6 +39,12 @@ func (m *Manager) setState(
 			return result, refuse("%s", result.Warnings[0])
 		}
 	}
+	var committed map[string]link.Producers
+	if to == mirrorapi.Stopping {
+		if committed, err = w.committedElsewhere(ctx); err != nil {
+			w.logger.Warn("not every partition was searched for the outcome of open transactions", "error", err)
+		}
+	}
 	err = w.change(ctx, func(ctx context.Context) (err error) {
 		if to != mirrorapi.Mirroring { // no topic may be missed that was added or has failed since
 			if topics, err = w.selected(s.Topics); err != nil {
@@ -48,6 +54,7 @@ func (m *Manager) setState(
 		result.Topics = []string{}
 		for i, t := range topics {
 			topics[i].record.CaughtUp = false // an interrupted promotion may have set it
+			topics[i].committed = committed[t.name]
 			if _, ok := rules.Next(t.Topic, to); ok || t.State == to || to == mirrorapi.Stopping {
 				result.Topics = append(result.Topics, t.name)
 			} else if len(s.Topics) > 0 {

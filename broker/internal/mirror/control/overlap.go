@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/mirrorlog"
 )
 
 // A leader follows the source's log start even past its own end, where it has no record left to compare. That is right
@@ -42,7 +44,10 @@ func (m *Manager) extents(_ context.Context, names []string) (extents, error) {
 }
 
 // withoutOverlap returns a reason for each of the topics that has records which cannot be compared with the source.
-func (m *Manager) withoutOverlap(ctx context.Context, source *remote.Client, names []string) (map[string]string, error) {
+// histories are those of topics that are about to be adopted.
+func (m *Manager) withoutOverlap(
+	ctx context.Context, source *remote.Client, names []string, histories map[string]link.History,
+) (map[string]string, error) {
 	listing, err := source.Topics(ctx, names)
 	if err != nil {
 		return nil, err
@@ -58,6 +63,7 @@ func (m *Manager) withoutOverlap(ctx context.Context, source *remote.Client, nam
 		if t := m.Catalog.ByName(name); t == nil || len(local) < len(t.Partitions()) {
 			reasons[name] = "a partition has no leader here; try again"
 		}
+		forks := m.unguardedForks(name, histories[name])
 		for n, e := range local {
 			switch {
 			case e.Start == e.End:
@@ -66,10 +72,22 @@ func (m *Manager) withoutOverlap(ctx context.Context, source *remote.Client, nam
 			case starts[name][n] >= e.End:
 				reasons[name] = fmt.Sprintf("partition %d ends at %d here and starts at %d at the source, so all its records "+
 					"would be deleted unchecked; delete the topic to copy it anew", n, e.End, starts[name][n])
+			case int(n) < len(forks) && !forks[n].Marked && e.End > forks[n].Offset:
+				reasons[name] = fmt.Sprintf("partition %d has records from offset %d on that the source never copied; save "+
+					"them with gregor consume, and delete the topic to copy it anew", n, forks[n].Offset)
 			}
 		}
 	}
 	return reasons, cmp.Or(sourceErr, err)
+}
+
+// unguardedForks returns the source's forks of a compacted topic. Unless a marker stays there, compaction can remove
+// every record by which the leaders would see that the logs differ above them.
+func (m *Manager) unguardedForks(name string, there link.History) mirrorlog.Forks {
+	if t := m.Catalog.ByName(name); t == nil || !t.Config().CleanupPolicy.Compact {
+		return nil
+	}
+	return mirrorlog.ParseForks(there.Forks)
 }
 
 // resumable leaves out the failed topics that must stay so, and says why.
@@ -83,7 +101,7 @@ func (w *worker) resumable(ctx context.Context, topics []topic) (_ []topic, kept
 	var reasons map[string]string
 	source, err := w.source(ctx)
 	if err == nil {
-		reasons, err = w.manager.withoutOverlap(ctx, source, failed)
+		reasons, err = w.manager.withoutOverlap(ctx, source, failed, nil)
 	}
 	topics = slices.DeleteFunc(topics, func(t topic) bool {
 		why := reasons[t.name]

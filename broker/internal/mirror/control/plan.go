@@ -245,7 +245,11 @@ func (p *plan) checkOverlap(ctx context.Context) error {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(p.adopted))
-	reasons, err := p.manager.withoutOverlap(ctx, p.source, names)
+	histories, err := readHistories(ctx, p.source, names)
+	if err != nil {
+		return err
+	}
+	reasons, err := p.manager.withoutOverlap(ctx, p.source, names, histories)
 	for _, name := range names {
 		if err == nil && reasons[name] != "" {
 			return fmt.Errorf("topic %s cannot be adopted: %s", name, reasons[name])

@@ -44,6 +44,7 @@ func (m *Manager) answerUsers() {
 	onController(m, mirrorapi.Resume, api.Alter, m.resume)
 	onController(m, mirrorapi.Promote, api.Alter, m.promote)
 	onController(m, mirrorapi.Failover, api.Alter, m.failover)
+	onController(m, mirrorapi.Return, api.Alter, m.beginReturn)
 	onController(m, mirrorapi.Status, api.Describe, m.status)
 }
 

@@ -9,10 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/mirrorapi"
 )
 
@@ -27,6 +24,7 @@ func (w *worker) followSource() {
 				r.copyAll(w.life)
 				r.watchRecords(w.life)
 				r.watchForks(w.life)
+				r.storeHistories(w.life)
 			}
 			return err
 		}))
@@ -126,37 +124,4 @@ func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) err
 		}
 	}
 	return r.carryAll(ctx, false, topics)
-}
-
-// watchForks warns of producers that still write to the source of a promoted topic.
-func (r *round) watchForks(ctx context.Context) {
-	promoted, watched := inState(r.topics(), mirrorapi.Promoted), map[string]remote.Topic{}
-	for _, t := range promoted {
-		id, _ := controller.ParseID(t.record.Stop.SourceID)
-		if there, ok := r.listing[t.name]; ok && !t.record.Reversed && !recreated(id, there.ID) {
-			watched[t.name] = there
-		}
-	}
-	ends, _ := r.client.Ends(ctx, watched) // what the other brokers tell still counts
-	leftBehind := func(t topic) int64 { return rules.LeftBehind(t.record.Stop.Forks, ends[t.name]) }
-	passed := slices.DeleteFunc(promoted, func(t topic) bool { return leftBehind(t) == 0 })
-	settings, _ := r.client.Settings(ctx, namesOf(passed), []string{link.TopicKey})
-	var warnings []string
-	reversed := map[string]*link.Record{}
-	for _, t := range passed {
-		if settings[t.name].Values[link.TopicKey] != "" { // on the way back, the old source copies from here
-			delete(ends, t.name)
-			t.record.Reversed, reversed[t.name] = true, &t.record
-			continue
-		}
-		warnings = append(warnings, fmt.Sprintf("the source has %s of topic %s above the fork, missing here; move the "+
-			"producer that was left behind, and produce them here again", prose.Count(leftBehind(t), "record"), t.name))
-	}
-	if len(reversed) > 0 { // after an error, the next round tries again
-		_ = r.change(ctx, func(ctx context.Context) error { return r.storeRecords(ctx, reversed) })
-	}
-	_ = r.note(aboutForks, nil, warnings...)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.afterStop = ends
 }

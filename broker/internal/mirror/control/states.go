@@ -8,10 +8,12 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/mirrorlog"
 )
 
 // topic is a local topic of a link, as it was at one moment.
@@ -20,6 +22,10 @@ type topic struct {
 	name   string
 	local  *replica.Topic
 	record link.Record
+
+	// These are for move to store.
+	committed link.Producers  // with Stopping
+	forks     mirrorlog.Forks // with Promoted
 }
 
 // topic reports false if the link has no local topic of that name.
@@ -77,6 +83,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 		if _, ok := rules.Next(t.Topic, to); ok && w.unchanged(t) {
 			before := w.stored().records[t.name]
 			moving[t.name], t.record.Skipped = t, before.Skipped
+			t.record.History = before.History
 			if t.record != before {
 				records[t.name] = &t.record
 			}
@@ -85,11 +92,24 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 	if err := w.storeRecords(ctx, records); err != nil || len(moving) == 0 {
 		return err
 	}
+	storesForks := false
+	if to == mirrorapi.Stopping {
+		older, err := w.brokersWithout(ctx, link.ForksCapability)
+		if err != nil {
+			return err
+		}
+		storesForks = len(older) == 0
+	}
 	names := slices.Sorted(maps.Keys(moving))
 	if err := w.wrote(w.Topics.ConfigureMirrors(ctx, names, func(name string, keys map[string]string) {
 		if state, _ := link.ParseTopic(keys[link.TopicKey]); state == moving[name].Topic {
 			next, _ := rules.Next(state, to)
+			next.StoresForks = storesForks
+			next.Committed = moving[name].committed
 			next.Store(keys)
+			if to == mirrorapi.Promoted && state.StoresForks {
+				keys[setting.MirrorForks.Name] = moving[name].forks.String()
+			}
 		}
 	})); err != nil {
 		return err
@@ -143,9 +163,11 @@ func (w *worker) applyReports(ctx context.Context) error {
 		return err
 	}
 	var stopped []topic
+	partitions := 0 // limited, so that their forks fit into one write
 	for _, t := range inState(topics, mirrorapi.Stopping) {
-		if stop := reports[t.name].Stop(); stop != nil {
+		if stop := reports[t.name].Stop(); stop != nil && partitions < maxTopicPartitions {
 			stop.TopicID, stop.SourceID = controller.FormatID(t.local.ID), controller.FormatID(t.SourceID)
+			stop.SourceForks = t.record.History.Forks
 			if t.record.CaughtUp {
 				stop.LagMs = 0
 				for n, lag := range stop.Lags {
@@ -153,6 +175,8 @@ func (w *worker) applyReports(ctx context.Context) error {
 				}
 			}
 			t.record = link.Record{Stop: stop}
+			t.forks = reports[t.name].Forks()
+			partitions += len(t.forks)
 			stopped = append(stopped, t)
 		}
 	}
@@ -167,18 +191,11 @@ func (w *worker) applyReports(ctx context.Context) error {
 
 // storeSkipped keeps a loss known after the leaders that have seen it are gone.
 func (w *worker) storeSkipped(ctx context.Context, topics []topic, reports map[string]rules.Reports) error {
-	grown := func(t topic) bool { return reports[t.name].Skipped() > w.stored().records[t.name].Skipped }
-	if !slices.ContainsFunc(topics, grown) {
-		return nil
-	}
-	return w.change(ctx, func(ctx context.Context) error {
-		records := map[string]*link.Record{}
-		for _, t := range topics {
-			if record := w.stored().records[t.name]; grown(t) && w.unchanged(t) {
-				record.Skipped, records[t.name] = reports[t.name].Skipped(), &record
-			}
-		}
-		return w.storeRecords(ctx, records)
+	grown := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool {
+		return reports[t.name].Skipped() <= w.stored().records[t.name].Skipped
+	})
+	return w.editRecords(ctx, grown, func(t topic, record *link.Record) {
+		record.Skipped = max(record.Skipped, reports[t.name].Skipped())
 	})
 }
 

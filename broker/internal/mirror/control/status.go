@@ -150,7 +150,7 @@ func (w *worker) describePromoted(t topic) mirrorapi.Topic {
 	w.mu.Unlock()
 	out := mirrorapi.Topic{
 		Name: t.name, State: t.State, PartitionCount: len(stop.Forks), Records: stop.Records, LagMs: stop.LagMs,
-		Skipped: t.record.Skipped, LeftBehind: rules.LeftBehind(stop.Forks, ends),
+		Skipped: t.record.Skipped, LeftBehind: rules.LeftBehind(stop, ends),
 	}
 	for n, fork := range stop.Forks {
 		lag := int64(-1)

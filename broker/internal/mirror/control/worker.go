@@ -31,6 +31,7 @@ type worker struct {
 
 	reading      chan struct{}              // a lock that can be given up on; it guards this block
 	missing      map[string]bool            // the topics that the source called unknown in the last round
+	historyRead  map[string]time.Time       // by topic; see storeHistories
 	nextSettings int                        // the topic from which the next round compares settings
 	settingGaps  map[string][]inventory.Gap // by topic, as of its last turn
 	sealChecked  string                     // the Link.Source that needs no new encryption

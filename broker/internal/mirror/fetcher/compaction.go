@@ -117,7 +117,7 @@ func (f *fetcher) probedEmpty(c *cursor, sourceEnd int64, now time.Time) error {
 	case c.phase == comparing && (compacted || c.probeEnd == c.Log.EndOffset()):
 		f.endRange(c)
 		return nil
-	case c.probes != probesToSkip || !compacted:
+	case c.probes != probesToSkip || !compacted || c.phase == rejoining:
 		c.setReason(errors.New("the source sends no records although its high watermark is higher"))
 		return nil
 	default:

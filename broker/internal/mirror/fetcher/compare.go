@@ -42,7 +42,7 @@ func (f *fetcher) compare(c *cursor, batches []byte) (done bool, err error) {
 	switch {
 	case next < c.comparison.below:
 		f.seek(c, comparing, next)
-	case c.comparison.matched:
+	case c.comparison.matched && c.rejoin == nil:
 		return true, nil
 	default:
 		f.endRange(c)
@@ -55,6 +55,9 @@ func (f *fetcher) endRange(c *cursor) {
 	start, end := max(tierlog.Of(c.Log).LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
 		f.compareRange(c, max(start, from-(end-from)), from)
+	} else if c.rejoin != nil {
+		c.rejoin.markers = nil
+		f.seek(c, rejoining, c.rejoin.fork)
 	} else {
 		f.seek(c, copying, end)
 	}
@@ -75,6 +78,9 @@ func (c *cursor) compareBatch(theirs []byte, e batch.Entry, offset int64) error 
 		}
 		local, _ := batch.ReadEntry(ours) // the log has verified it
 		matched := local.BaseOffset == e.BaseOffset && bytes.Equal(ours[batch.MagicPos:], theirs[batch.MagicPos:])
+		if !matched && c.standsIn(ours, theirs) {
+			return nil
+		}
 		if isResetMarker(theirs) && !isResetMarker(ours) {
 			return diverged(offset) // compaction keeps it, so this log has its own records above the source's fork
 		}

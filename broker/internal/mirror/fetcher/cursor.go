@@ -22,6 +22,8 @@ const (
 	// ahead fetches at the log end, above the source's high watermark. A new leader there will soon raise it, while one
 	// that has lost records responds that the offset is out of range.
 	ahead
+	// rejoining fetches the markers of the source's own stop; see rejoin.
+	rejoining
 	copying
 )
 
@@ -35,6 +37,7 @@ type cursor struct {
 	fetchclient.Entry
 	phase      phase
 	comparison comparison
+	rejoin     *rejoin   // nil unless one is due
 	start      int64     // of the source's log
 	probeAt    time.Time // see probeUnserved
 	probes     int       // that found nothing below probeEnd
@@ -89,6 +92,8 @@ func (f *fetcher) apply(c *cursor, r *kmsg.FetchResponseTopicPartition, now time
 	case run.empty():
 		f.expectMore(c, now)
 		return nil
+	case c.phase == rejoining:
+		return f.collectMarkers(c, run.batches)
 	default:
 		if done, err := f.compare(c, run.batches); !done {
 			return err

@@ -79,6 +79,8 @@ func (f *fetcher) continueAt(c *cursor, start int64) error {
 	case start <= c.At.Offset:
 		return failf("the source ends before offset %d, where this copy ends, so it was truncated or created again; %s",
 			end, keepOrCopyAgain)
+	case c.phase == rejoining: // the markers that would tell are gone
+		return diverged(c.rejoin.fork)
 	case start < end: // it has moved into the range that is being compared
 		f.compareRange(c, start, end)
 		return nil

@@ -102,7 +102,9 @@ func (p *partition) readLastTimestamp() int64 {
 
 // stop appends the markers that end the mirror. Reports tell when they are committed.
 func (p *partition) stop() error {
-	stopped, err := p.writer.Stop(p.Topic.ID)
+	stopped, err := p.writer.Stop(mirrorlog.StopOptions{
+		ID: p.Topic.ID, StoresFork: p.state.StoresForks, Committed: p.state.Committed.List(),
+	})
 	if err != nil {
 		p.setReason(fmt.Errorf("cannot append the markers that end the mirror: %w", err))
 		return err

@@ -53,13 +53,14 @@ func (p *partition) report(now int64) link.PartitionReport {
 	if s.confirmed {
 		r.Generation = p.state.Generation
 	}
+	stopped := s.stopped != nil && p.ReplicasReached(s.stopped.End)
 	// If the writer is still valid now, the high watermark above is a leader's, and covers what the writer appended.
 	if err := p.writer.Err(); err != nil {
 		r.Reason = err.Error()
 		return r
 	}
 	r.Verified = s.verified
-	if s.stopped != nil && r.HighWatermark >= s.stopped.End {
+	if stopped {
 		r.Stopped, r.Fork = true, s.stopped.Fork
 		for _, t := range s.stopped.Aborted {
 			r.Aborted = append(r.Aborted, mirrorapi.Transaction{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})

@@ -167,7 +167,7 @@ func TestLeadersFailOnBothSides(t *testing.T) {
 	target.WaitForISR("t", 0, 0, 1, 2)
 	askUntilAnswered[mirrorapi.Result](t, target.Controller(), mirrorapi.Failover, mirrorapi.StopRequest{})
 	withoutLeader(target, func() { awaitPromotion(t, target.Leader("t", 0)) })
-	if produce(target, 2); end != fork+3 { // the source's second batch has the same producer and sequences
+	if produce(target, 2); end != fork+2 { // the source's second batch has the same producer and sequences
 		t.Fatalf("the fork is %d, and the first local batch ends at %d", fork, end)
 	}
 	want := batches(t, source.Leader("t", 0).Partition("t", 0).Log, start, fork)

@@ -83,7 +83,7 @@ func TestTheWayBack(t *testing.T) {
 	source.commit("g-rewound", 3)
 	mirror.promoteUntil("")
 	mirror.write("t", "d")
-	mirror.commit("g", 5)
+	mirror.commit("g", 4)
 	mirror.commit("g-rewound", 1)
 	// These two topics have nothing in common but their name.
 	source.fill("t2")
@@ -96,7 +96,7 @@ func TestTheWayBack(t *testing.T) {
 	source.promoteUntil("", "t")
 	source.write("t", "e")
 	source.awaitValues("t", "a", "b", "c", "d", "e")
-	source.awaitOffset("g", 5)
+	source.awaitOffset("g", 4)
 	source.awaitOffset("g-rewound", 1)
 	source.awaitValues("t2", "a", "b", "c")
 	if source.broker.Topic("t2").Config().RetentionMs == 60000 {

@@ -22,14 +22,24 @@ type Record struct {
 	// CaughtUp says that the topic is stopping for a promotion, which a leader that is elected later cannot know.
 	CaughtUp bool  `json:"caught_up,omitempty"`
 	Stop     *Stop `json:"stop,omitempty"`
-	// Reversed says that the source has adopted the promoted topic, so its records above the fork are no loss.
-	Reversed bool `json:"reversed,omitempty"`
+	// Reversed says that the source has adopted the promoted topic or gets it back with copy-back, so its records above
+	// the fork are no loss.
+	Reversed bool    `json:"reversed,omitempty"`
+	History  History `json:"history,omitzero"`
+}
+
+// History says which records of the source's topic came from a third cluster, or from this one.
+type History struct {
+	Mirror bool   `json:"mirror,omitempty"` // all of them
+	Forks  string `json:"forks,omitempty"`  // those below its setting.MirrorForks
 }
 
 // Stop is how the copy of a topic has ended.
 type Stop struct {
 	TopicID  string `json:"topic_id"` // tells the promoted topic from a later one of the same name
 	SourceID string `json:"source_id"`
+	// SourceForks is History.Forks at the stop.
+	SourceForks string `json:"source_forks,omitempty"`
 	// Forks has each partition's first offset that did not come from the source, and Lags how many more the source was
 	// known to have, or -1.
 	Forks   []int64                           `json:"forks"`
@@ -37,4 +47,6 @@ type Stop struct {
 	LagMs   int64                             `json:"lag_ms,omitempty"`
 	Records int64                             `json:"records,omitempty"`
 	Aborted map[int32][]mirrorapi.Transaction `json:"aborted,omitempty"`
+	// Ended counts the transactions that were open at each fork. The source ends them with markers of its own.
+	Ended map[int32]int64 `json:"ended,omitempty"`
 }

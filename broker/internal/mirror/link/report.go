@@ -33,7 +33,7 @@ type PartitionReport struct {
 	// Failure says why copying must not go on. The controller then stores the topic as failed.
 	Failure string `json:"failure,omitempty"`
 
-	// Stopped says that the topic is stopping and the reset marker is committed. Fork and Aborted are then set.
+	// Stopped says that the topic is stopping and the whole log is committed. Fork and Aborted are then set.
 	Stopped bool                    `json:"stopped,omitempty"`
 	Fork    int64                   `json:"fork,omitempty"`
 	Aborted []mirrorapi.Transaction `json:"aborted,omitempty"`

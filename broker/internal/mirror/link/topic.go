@@ -16,6 +16,12 @@ const TopicKey = "gregor.mirror"
 // Capability is what a broker that can lead mirror topics registers; see meta.BrokerNode.
 const Capability = "mirror"
 
+// ForksCapability is what a broker registers that obeys setting.MirrorForks and Topic.Committed.
+const ForksCapability = "mirror-forks"
+
+// stopPrefix begins the part that has Topic.Committed. Its presence is Topic.StoresForks.
+const stopPrefix = "forks="
+
 // Topic is the value of TopicKey.
 type Topic struct {
 	Link     string
@@ -26,6 +32,11 @@ type Topic struct {
 	Generation int64
 	// Since is when the topic was created empty, in Unix milliseconds. It is 0 if the topic was adopted with its records.
 	Since int64
+
+	// StoresForks says that the stop ends with setting.MirrorForks, so that only transactions need markers.
+	StoresForks bool
+	// Committed has the open transactions that such a stop commits.
+	Committed Producers
 }
 
 // ParseTopic reads config.Topic.Mirror, and reports false for an ordinary topic. A value that it cannot read gives a
@@ -46,6 +57,10 @@ func ParseTopic(value string) (t Topic, isMirror bool) {
 		return t, true
 	}
 	t.SourceID, t.Generation, t.Since = id, generation, since
+	if committed, ok := strings.CutPrefix(parts[len(parts)-1], stopPrefix); ok {
+		t.StoresForks = true
+		t.Committed = Producers(committed)
+	}
 	switch state := mirrorapi.State(parts[1]); state {
 	case mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Stopping:
 		t.State = state
@@ -55,7 +70,11 @@ func ParseTopic(value string) (t Topic, isMirror bool) {
 
 // String returns the value to store.
 func (t Topic) String() string {
-	return fmt.Sprintf("%s/%s/%s/%d/%d", t.Link, t.State, controller.FormatID(t.SourceID), t.Generation, t.Since)
+	value := fmt.Sprintf("%s/%s/%s/%d/%d", t.Link, t.State, controller.FormatID(t.SourceID), t.Generation, t.Since)
+	if t.StoresForks {
+		value += "//" + stopPrefix + string(t.Committed) // the sixth part is for topics.SetCopiedKeys
+	}
+	return value
 }
 
 // Store puts the state into a topic's keys. A mirror is also closed by the key that earlier releases obey, so that none

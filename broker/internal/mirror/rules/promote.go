@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/link"
 )
 
 // Ends is where the partitions of a topic end at the source, and since when that is known.
@@ -61,10 +62,11 @@ func Obstacle(reports Reports, ends Ends, asked time.Time, quiet time.Duration) 
 }
 
 // LeftBehind returns how many offsets the source has above the forks, also in partitions that it has added since.
-func LeftBehind(forks, ends []int64) (n int64) {
+// The markers with which it ends the transactions that were open do not count.
+func LeftBehind(stop *link.Stop, ends []int64) (n int64) {
 	for i, end := range ends {
-		if i < len(forks) {
-			end -= forks[i]
+		if i < len(stop.Forks) {
+			end -= stop.Forks[i] + stop.Ended[int32(i)]
 		}
 		n += max(end, 0)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/mirror/link"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/mirrorlog"
 )
 
 // Next returns a topic in another state, and false if it is there already or cannot go there.
@@ -70,9 +71,9 @@ func verified(r *link.PartitionReport) bool { return r != nil && r.Verified && r
 // maxAborted limits the aborted transactions that are stored for a topic, whose node must fit into the metadata.
 const maxAborted = 1000
 
-// Stop returns the outcome of a stop, or nil while a partition's reset marker may not be committed.
+// Stop returns the outcome of a stop, or nil while a partition has not stopped.
 func (reports Reports) Stop() *link.Stop {
-	stop, aborted := &link.Stop{Aborted: map[int32][]mirrorapi.Transaction{}}, 0
+	stop, aborted := &link.Stop{Aborted: map[int32][]mirrorapi.Transaction{}, Ended: map[int32]int64{}}, 0
 	for _, r := range reports {
 		if r == nil || !r.Stopped {
 			return nil
@@ -84,9 +85,21 @@ func (reports Reports) Stop() *link.Stop {
 		stop.Forks, stop.Lags = append(stop.Forks, r.Fork), append(stop.Lags, lag)
 		stop.Records += max(r.Fork, r.SourceEnd) - max(r.SourceStart, 0)
 		stop.LagMs = max(stop.LagMs, r.LagMs)
+		if n := r.End - r.Fork - 1; n > 0 { // the last is the reset marker
+			stop.Ended[r.Partition] = n
+		}
 		if n := min(len(r.Aborted), maxAborted-aborted); n > 0 {
 			stop.Aborted[r.Partition], aborted = r.Aborted[:n], aborted+n
 		}
 	}
 	return stop
+}
+
+// Forks returns the forks of partitions that have all stopped.
+func (reports Reports) Forks() mirrorlog.Forks {
+	forks := make(mirrorlog.Forks, len(reports))
+	for i, r := range reports {
+		forks[i] = mirrorlog.Fork{Offset: r.Fork, LeaderEpoch: r.LeaderEpoch, Marked: r.End > r.Fork}
+	}
+	return forks
 }

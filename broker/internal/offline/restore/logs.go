@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/segments"
@@ -84,8 +85,21 @@ func (part *partition) seed(l *log.Log) error {
 		return err
 	}
 	defer w.Close()
-	_, err = w.Stop(controller.NewID())
+	_, err = w.Stop(mirrorlog.StopOptions{ID: controller.NewID(), StoresFork: true})
 	return err
+}
+
+// storeForks tells the brokers where the old cluster's producers end. Forks from the backup may lie above that.
+func (t *topic) storeForks() {
+	delete(t.config, setting.MirrorForks.Name)
+	if !slices.ContainsFunc(t.partitions, func(part *partition) bool { return part.end > 0 }) {
+		return
+	}
+	forks := make(mirrorlog.Forks, len(t.partitions))
+	for i, part := range t.partitions {
+		forks[i] = mirrorlog.Fork{Offset: part.end, LeaderEpoch: part.epoch}
+	}
+	t.config[setting.MirrorForks.Name] = forks.String()
 }
 
 // segmentRecords returns the records of each partition of __remote_log_metadata.

@@ -169,6 +169,7 @@ func (p *plan) rewriteTopics() (err error) {
 			state := meta.PartitionState{Leader: replica.NoLeader, LeaderEpoch: part.epoch, ISR: []int32{p.nodes.self}}
 			node.Replicas[part.Index], tree[meta.PartitionStatePath(t.name, part.Index)] = part.replicas, state.Encode()
 		}
+		t.storeForks()
 		tree[meta.TopicPath(t.name)], tree[meta.TopicConfigPath(t.name)] = node.Encode(), meta.EncodeConfig(t.config)
 	}
 	return nil

@@ -94,7 +94,7 @@ func (e *Engine) hasCommitted(ctx context.Context, q batchQuery) (bool, error) {
 		return false, err
 	}
 	if !found {
-		if found, err = search(ctx, wholelog.Waiting(ctx, p), q); err != nil {
+		if found, err = search(ctx, wholelog.Waiting(ctx, p), mirrorlog.RoleOf(p.Log).FirstLocal(), q); err != nil {
 			return false, err
 		}
 	}
@@ -118,9 +118,10 @@ func awaitCommitted(ctx context.Context, l *log.Log, end int64) error {
 
 // search looks through the headers of a log's batches. It goes on after a match, which does not count if a mirror has
 // copied it from a producer with the same id.
-func search(ctx context.Context, l committed.Log, q batchQuery) (found bool, err error) {
+func search(ctx context.Context, l committed.Log, fork int64, q batchQuery) (found bool, err error) {
 	end := l.HighWatermark()
 	from, err := committed.Since(l, q.Since, committed.ReadUncommitted)
+	from = max(from, fork)
 	for err == nil && from < end {
 		from, found, err = searchSegment(ctx, l, from, q, found)
 	}

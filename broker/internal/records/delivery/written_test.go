@@ -30,11 +30,14 @@ func TestSearchIgnoresWhatAMirrorHasCopied(t *testing.T) {
 		b.Append(1000, nil, nil)
 		records, _ := b.Finish(nil)
 		if _, err = mirror.Append(records); err == nil && !promoted {
-			_, err = mirror.Stop([16]byte{})
+			_, err = mirror.Stop(mirrorlog.StopOptions{})
 		}
 		must(err, l.Flush())
-		if found, err := search(t.Context(), l, batchQuery{ProducerID: 7}); err != nil || found != promoted {
+		if found, err := search(t.Context(), l, 0, batchQuery{ProducerID: 7}); err != nil || found != promoted {
 			t.Fatalf("with a batch after the reset marker: %t; found: %t, %v", promoted, found, err)
 		}
+	}
+	if found, err := search(t.Context(), l, l.EndOffset(), batchQuery{ProducerID: 7}); err != nil || found {
+		t.Fatalf("below the fork, found: %t, %v", found, err)
 	}
 }

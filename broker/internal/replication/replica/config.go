@@ -77,11 +77,20 @@ func (m *Manager) configure(t *Topic, overrides map[string]string, fallback conf
 }
 
 func (m *Manager) configureLogs(partitions []*Partition) {
+	var conf *config.Topic
+	var forks mirrorlog.Forks
 	for _, p := range partitions {
-		if p.Log != nil {
-			p.Log.SetConfig(LogConfig(*p.Topic.Config(), m.producerExpiryMs()))
-			mirrorlog.RoleOf(p.Log).Set(p.Topic.Config().Mirror != "")
+		if p.Log == nil {
+			continue
 		}
+		if next := p.Topic.Config(); next != conf {
+			conf = next
+			forks = mirrorlog.ParseForks(setting.MirrorForks.Of(conf))
+		}
+		p.Log.SetConfig(LogConfig(*conf, m.producerExpiryMs()))
+		role := mirrorlog.RoleOf(p.Log)
+		role.SetFork(forks.Of(p.Index)) // before clients can append
+		role.Set(conf.Mirror != "")
 	}
 }
 

@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/replication/isr"
 )
 
 // CheckNotMirror returns an error with the given code if only a mirror may change the topic's records.
@@ -27,4 +29,20 @@ func (p *Partition) ConfirmMirror(epoch int32) { p.mirrorEpoch.Store(&epoch) }
 func (p *Partition) IsConfirmedMirror() bool {
 	epoch := p.mirrorEpoch.Load()
 	return epoch != nil && *epoch == p.LeaderEpoch() && p.Topic.Config().Mirror != ""
+}
+
+// ReplicasReached reports whether a record below end would be committed if this leader had written it. The high
+// watermark alone does not tell: a follower that has not fetched from this leader may have more records than it.
+func (p *Partition) ReplicasReached(end int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Log.HighWatermark() < end {
+		return false
+	}
+	if p.followers == nil {
+		return true
+	}
+	silent := func(f isr.Follower) bool { return f.InSync && f.End == isr.Unknown }
+	return p.CheckMinISR() == nil && p.limit(p.conditions()) >= end &&
+		!slices.ContainsFunc(p.followers.Followers(), silent)
 }

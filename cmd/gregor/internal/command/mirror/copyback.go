@@ -3,12 +3,14 @@ package mirror
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
 
@@ -31,7 +33,8 @@ type returnedTopic struct {
 	// Left is the number of offsets that remain to be read, which includes markers and aborted records.
 	Left int64 `json:"left"`
 
-	copies []*records.Copy
+	copies     []*records.Copy
+	partitions []mirrorapi.Partition
 }
 
 func (s *session) copyBackCommand() *cobra.Command {
@@ -74,6 +77,8 @@ func (b *copyBack) run(ctx context.Context, groups *string) (err error) {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
 	b.count()
+	b.warnOfLateCommits()
+	b.warnAll(inventory.Notices(inventory.CopyBack))
 	return b.Execute(ctx, admin.Change{
 		Plan: b, Show: b.print, Apply: b.apply, Long: true,
 		Question: fmt.Sprintf("Write these records and offsets to the source of link %s?", b.link.Name),
@@ -93,15 +98,44 @@ func (b *copyBack) addTopic(t mirrorapi.Topic) error {
 	}
 	copies := records.NewCopies(local, source, forks)
 	for i, p := range local {
-		if p.Start > forks[i]+1 { // the fork itself holds a marker
+		if p.Start > forks[i] {
 			b.Warnf("%s: offsets %d to %d have been deleted here, and cannot be copied", p, forks[i], p.Start-1)
 		}
 	}
-	b.Topics, b.copies = append(b.Topics, &returnedTopic{Name: t.Name, copies: copies}), append(b.copies, copies...)
+	b.Topics = append(b.Topics, &returnedTopic{Name: t.Name, copies: copies, partitions: t.Partitions})
+	b.copies = append(b.copies, copies...)
 	return nil
 }
 
+// warnOfLateCommits names the transactions that consumers will find at the source, and have not seen here.
+func (b *copyBack) warnOfLateCommits() {
+	for _, t := range b.Topics {
+		for _, p := range t.partitions {
+			c := t.copies[p.Partition]
+			for _, txn := range p.Aborted {
+				if slices.Contains(c.LateCommits, txn.ProducerID) {
+					b.Warnf("%s: the failover aborted the transaction of producer %d from offset %d, but the source has "+
+						"committed it; if it was repeated here, the source will have both", c.Local, txn.ProducerID, txn.FirstOffset)
+				}
+			}
+		}
+	}
+}
+
+// announce tells the link that the source's new records come from here. The copy itself does not need that.
+func (b *copyBack) announce(ctx context.Context) {
+	selection := mirrorapi.Selection{Link: b.link.Name}
+	for _, t := range b.Topics {
+		selection.Topics = append(selection.Topics, t.Name)
+	}
+	if _, err := ask[mirrorapi.Result](ctx, b.session, mirrorapi.Return, selection); err != nil {
+		b.Warnf("link %s cannot be told of the copy (%v), so it will call the returned records missing; do not produce "+
+			"them again, and delete the link", b.link.Name, err)
+	}
+}
+
 func (b *copyBack) apply(ctx context.Context) error {
+	b.announce(ctx)
 	err := runAll(ctx, b.session, "Copying", b.copies, (*records.Copy).Run)
 	if err == nil {
 		err = b.checkUnchanged(ctx)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/mirrorlog"
 )
 
 // Comparison compares the offsets from From up to To, with markers and aborted records.
@@ -64,7 +66,7 @@ func (c *Comparison) compare(ctx context.Context, progress Progress) error {
 		case here == nil || there.Offset < here.Offset:
 			c.noteMissing(there.Offset, c.Local)
 			source.skip()
-		case sameContent(here, there) && sameOrigin(here, there):
+		case sameContent(here, there) && sameOrigin(here, there), standsIn(here, there):
 			c.Equal++
 			local.skip()
 			source.skip()
@@ -81,6 +83,13 @@ func (c *Comparison) noteMissing(offset int64, in *Partition) {
 	} else {
 		c.Difference = fmt.Sprintf("%s lacks the record at offset %d", in.cluster.name, offset)
 	}
+}
+
+// standsIn reports whether the two clusters have each written a marker of their own after a failover. A link copies on
+// from there only if those agree.
+func standsIn(a, b *kgo.Record) bool {
+	ofStop := func(h kgo.RecordHeader) bool { return h.Key == mirrorlog.StopHeader }
+	return a.Attrs.IsControl() && b.Attrs.IsControl() && slices.ContainsFunc(slices.Concat(a.Headers, b.Headers), ofStop)
 }
 
 func sameContent(a, b *kgo.Record) bool {

@@ -9,17 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+const mergeByHand = "merge this topic by hand, and name the others to copy only those"
+
 // Copy returns the committed records above the fork of one partition to the source. Call Track, Check, Run and
 // Translate in this order.
 type Copy struct {
 	Local *Partition
 	// Earlier counts the records that earlier runs have copied, and Copied those of this one.
 	Earlier, Copied int64
+	// LateCommits has the producers whose COMMIT markers lie above the fork at the source.
+	LateCommits []int64
 
 	source   *Partition
 	producer *producer
 	fork     int64
 	next     int64 // the first local offset that the source lacks
+	ignored  int64 // markers and aborted records above the fork at the source
 
 	tracked    []int64 // local offsets that are not translated yet, ascending
 	translated map[int64]int64
@@ -58,7 +63,7 @@ func (c *Copy) Translate(offset int64) int64 {
 	return c.sourceEnd()
 }
 
-func (c *Copy) sourceEnd() int64 { return c.fork + c.Earlier + c.Copied }
+func (c *Copy) sourceEnd() int64 { return c.fork + c.ignored + c.Earlier + c.Copied }
 
 // place notes the offset that a local record has at the source.
 func (c *Copy) place(r *kgo.Record, at int64) {
@@ -76,6 +81,9 @@ func (c *Copy) Check(ctx context.Context, progress Progress) error {
 	switch {
 	case c.Local.stable < c.Local.End:
 		return fmt.Errorf("%s has an open transaction here; stop its producer, and wait until it has ended", c.Local)
+	case c.source.stable < c.source.End:
+		return fmt.Errorf("%s has an open transaction at the source; stop its producer, and wait until it has timed out",
+			c.Local)
 	case min(c.source.End, c.Local.End) < c.fork:
 		return fmt.Errorf("%s ends at offset %d at the source and %d here, but its fork is %d, so it has been truncated "+
 			"or recreated", c.Local, c.source.End, c.Local.End, c.fork)
@@ -99,7 +107,8 @@ func (c *Copy) Check(ctx context.Context, progress Progress) error {
 func (c *Copy) passEarlier(ctx context.Context, local *cursor) error {
 	source := cursor{partition: c.source, next: max(c.fork, c.source.Start), end: c.source.End}
 	var removedHere, removedThere bool
-	for ; c.sourceEnd() < c.source.End; c.Earlier++ {
+	uncopied := map[int64]bool{} // the producers that have records above the fork in their open transaction
+	for c.sourceEnd() < c.source.End {
 		here, there, at := local.peek(ctx), source.peek(ctx), c.sourceEnd()
 		if err := cmp.Or(local.err, source.err); err != nil {
 			return err
@@ -107,11 +116,18 @@ func (c *Copy) passEarlier(ctx context.Context, local *cursor) error {
 		if there == nil {
 			return c.diverged()
 		}
+		if there.Offset == at && there.Attrs.IsTransactional() {
+			if err := c.passTransactional(there, uncopied); err != nil {
+				return err
+			}
+			source.skip()
+			continue
+		}
 		id, err := c.producerID(ctx)
 		switch {
 		case err != nil:
 			return err
-		case there.Offset > at && here != nil && !removedHere && c.Local.Start <= c.fork+1:
+		case there.Offset > at && here != nil && !removedHere && c.Local.Start <= c.fork:
 			removedThere = true
 		case there.Offset > at:
 			return c.diverged()
@@ -119,6 +135,7 @@ func (c *Copy) passEarlier(ctx context.Context, local *cursor) error {
 			source.skip()
 		case there.ProducerID == id && !removedThere && (c.Local.compacted || c.Local.Start > c.fork):
 			removedHere = true
+			c.Earlier++
 			source.skip()
 			continue
 		default:
@@ -126,7 +143,27 @@ func (c *Copy) passEarlier(ctx context.Context, local *cursor) error {
 		}
 		c.place(here, at)
 		local.skip()
+		c.Earlier++
 	}
+	return nil
+}
+
+// passTransactional passes what a transaction that was open at a failover has left at the source, unless that commits
+// records which this cluster lacks.
+func (c *Copy) passTransactional(r *kgo.Record, uncopied map[int64]bool) error {
+	const commitKey = "\x00\x00\x00\x01"
+	switch {
+	case !r.Attrs.IsControl():
+		uncopied[r.ProducerID] = true
+	case string(r.Key) != commitKey:
+		delete(uncopied, r.ProducerID)
+	case uncopied[r.ProducerID]:
+		return fmt.Errorf("%s: the source has committed records above the fork at %d that this cluster lacks; %s",
+			c.Local, c.fork, mergeByHand)
+	default:
+		c.LateCommits = append(c.LateCommits, r.ProducerID)
+	}
+	c.ignored++
 	return nil
 }
 
@@ -141,7 +178,7 @@ func isCopy(local, source *kgo.Record, producerID int64) bool {
 
 func (c *Copy) diverged() error {
 	return fmt.Errorf("%s: from offset %d on, the source has records that do not match this cluster's above the fork "+
-		"at %d; merge this topic by hand, and name the others to copy only those", c.Local, c.sourceEnd(), c.fork)
+		"at %d; %s", c.Local, c.sourceEnd(), c.fork, mergeByHand)
 }
 
 // Run writes the remaining records.

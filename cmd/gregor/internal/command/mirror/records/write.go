@@ -85,7 +85,7 @@ func (c *Copy) write(ctx context.Context, records []*kgo.Record) error {
 		return err
 	}
 	p, at := c.source, c.sourceEnd()
-	encoded, err := encode(records, batch.Producer{ID: id, Sequence: int32((at - c.fork) & math.MaxInt32)})
+	encoded, err := encode(records, batch.Producer{ID: id, Sequence: int32((c.Earlier + c.Copied) & math.MaxInt32)})
 	if err != nil {
 		return err
 	}

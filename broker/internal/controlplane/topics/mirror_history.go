@@ -1,0 +1,40 @@
+package topics
+
+import (
+	"maps"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/setting"
+)
+
+// keepMirrorHistory carries those keys through a user's change, which may replace all keys without knowing them.
+func keepMirrorHistory(before, after map[string]string) (map[string]string, error) {
+	for key, value := range after {
+		if setting.IsMirrorHistory(key) && value != before[key] {
+			return nil, historyNotByHand(key)
+		}
+	}
+	kept := map[string]string{}
+	maps.Copy(kept, after)
+	for key, value := range before {
+		if setting.IsMirrorHistory(key) {
+			kept[key] = value
+		}
+	}
+	return kept, nil
+}
+
+func checkNoMirrorHistory(keys map[string]*string) error {
+	for key := range keys {
+		if setting.IsMirrorHistory(key) {
+			return historyNotByHand(key)
+		}
+	}
+	return nil
+}
+
+func historyNotByHand(key string) error {
+	return kafkaerr.New(kerr.PolicyViolation, "only a mirror or a restore sets %.100s; leave it out", key)
+}

@@ -1,0 +1,85 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"gregor/broker/internal/storage/committed"
+	"gregor/internal/mirrorlog"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// searchedOffsets is how much of a log's end a failover searches for COMMIT markers.
+const searchedOffsets = 1 << 16
+
+// commitSearch recognizes the commits of transaction version 2 (KIP-890), whose marker has the epoch after that of the
+// records. Only there does an epoch name one transaction. In version 1, no log tells which transaction a marker in
+// another partition has ended.
+type commitSearch struct {
+	wanted map[mirrorlog.Producer]bool
+	open   map[int64]mirrorlog.Producer // by id
+	found  []mirrorlog.Producer
+}
+
+// searchCommits returns those of the wanted transactions that are committed between two offsets.
+func searchCommits(
+	ctx context.Context, l committed.Log, from, end int64, wanted map[mirrorlog.Producer]bool,
+) (_ []mirrorlog.Producer, err error) {
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	s := commitSearch{wanted: wanted, open: map[int64]mirrorlog.Producer{}}
+	for from = max(from, l.StartOffset(), end-searchedOffsets); from < end; {
+		if from, err = s.readSegment(ctx, l, from); err != nil {
+			return nil, err // a reset marker may follow what was found
+		}
+	}
+	return s.found, nil
+}
+
+func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from int64) (next int64, _ error) {
+	slice, err := l.Read(from, math.MaxInt, log.ToLogEnd, true)
+	if err != nil {
+		return 0, err
+	}
+	defer slice.Release()
+	next = math.MaxInt64 // if only a gap is left
+	var start [256]byte  // holds any header, and a whole marker
+	for entry, err := range slice.Headers() {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return 0, err
+		}
+		next = entry.LastOffset + 1
+		if entry.TransactionalProducer < 0 {
+			continue
+		}
+		b := start[:min(entry.Size, len(start))]
+		if n, err := slice.File.ReadAt(b, entry.Pos); n < len(b) {
+			return 0, err
+		}
+		s.visit(b)
+	}
+	return next, nil
+}
+
+// visit is given the start of each batch of a transaction.
+func (s *commitSearch) visit(b []byte) {
+	h, _ := batch.ReadHeader(b) // Slice.Headers has checked it
+	switch {
+	case h.ProducerID == mirrorlog.ResetProducerID:
+		s.found = nil // those were the producers of a third cluster
+	case !h.Control():
+		s.open[h.ProducerID] = mirrorlog.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
+	default:
+		p, open := s.open[h.ProducerID]
+		delete(s.open, h.ProducerID)
+		if !open || !s.wanted[p] || h.ProducerEpoch != p.Epoch+1 || batch.Verify(b) != nil {
+			return
+		}
+		if marker, _ := mirrorlog.ReadMarker(b); marker.Commit {
+			s.found = append(s.found, p)
+		}
+	}
+}
