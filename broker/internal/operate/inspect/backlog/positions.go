@@ -33,7 +33,7 @@ type groupState struct {
 	// Unchanged is for how long a share group has had its present members, at least.
 	Unchanged time.Duration `json:"unchanged,omitempty"`
 
-	shard int32 // its partition of __consumer_offsets, which the asker works out
+	set groupSet // the asker works it out
 }
 
 type topicState struct {

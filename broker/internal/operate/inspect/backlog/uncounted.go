@@ -4,16 +4,47 @@ import (
 	"slices"
 	"sync"
 
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/replication/replica"
 )
 
 // maxUncounted limits the deletions of a partition that wait, since a coordinator on Apache Kafka never answers.
 const maxUncounted = 8
 
+// groupSet is the groups whose positions become known together. Share groups also need the share coordinator.
+type groupSet struct {
+	shard int32 // the partition of __consumer_offsets
+	share bool
+}
+
+// complete returns the groups of the sets that have answered in full, and the other sets. A group of an unheard set
+// would be counted a second time when the set is back.
+func (s readerState) complete(shards int) (groups []groupState, unheard []groupSet) {
+	missing := map[groupSet]bool{}
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		g.set = groupSet{int32(coordinator.PartitionForKey(g.ID, max(shards, 1))), g.Type == shareType}
+		for _, t := range g.Topics {
+			if slices.ContainsFunc(t.Positions, func(at position) bool { return at.Unknown }) {
+				missing[g.set] = true
+			}
+		}
+	}
+	for n := range int32(shards) {
+		for _, set := range []groupSet{{n, false}, {n, true}} {
+			if missing[set] || !slices.Contains(s.Shards, n) {
+				missing[set] = true
+				unheard = append(unheard, set)
+			}
+		}
+	}
+	return slices.DeleteFunc(s.Groups, func(g groupState) bool { return missing[g.set] }), unheard
+}
+
 // deletion is a range of offsets that retention deleted while some coordinators did not answer.
 type deletion struct {
 	from, below int64
-	unheard     []int32 // partitions of __consumer_offsets; shared and immutable
+	unheard     []groupSet // shared and immutable
 }
 
 // uncounted holds such deletions until the coordinators are back. The zero value is empty.
@@ -62,13 +93,13 @@ func (w *Watcher) countLate(known readers) {
 	}
 }
 
-// countDeletion returns the partitions of __consumer_offsets that are still unheard.
-func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []int32 {
+// countDeletion returns the groups that are still unheard.
+func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []groupSet {
 	for _, r := range known.byPartition[p] {
 		// The log is gone, and a single offset is usually a transaction marker.
-		if slices.Contains(d.unheard, r.group.shard) && d.below-r.Offset > 1 {
+		if slices.Contains(d.unheard, r.group.set) && d.below-r.Offset > 1 {
 			w.addLoss(p, r, max(r.Offset, d.from), d.below)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(d.unheard), func(n int32) bool { return !slices.Contains(known.unheard, n) })
+	return slices.DeleteFunc(slices.Clone(d.unheard), func(s groupSet) bool { return !slices.Contains(known.unheard, s) })
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/records/unfinished"
@@ -31,7 +30,7 @@ type reader struct {
 // readers is one answer of the coordinators. It is immutable.
 type readers struct {
 	byPartition map[*replica.Partition][]reader
-	unheard     []int32 // the partitions of __consumer_offsets for which nobody has answered
+	unheard     []groupSet
 	taken       time.Time
 	took        time.Duration
 }
@@ -64,21 +63,18 @@ func (w *Watcher) readersSince(ctx context.Context, since time.Time) (readers, e
 	began, self := time.Now(), w.Relay.Self()
 	replies, _, err := relay.AskAll(ctx, self, askReaders, self.Cluster().Self)
 	found := make(map[*replica.Partition][]reader, len(w.readers.last.byPartition))
-	var unheard []int32
+	shards := 0
 	if t := w.Catalog.ByName(replica.OffsetsTopic); t != nil {
-		for n := range t.Partitions() {
-			unheard = append(unheard, int32(n))
-		}
+		shards = len(t.Partitions())
 	}
-	shards := max(len(unheard), 1)
+	var all readerState
 	for _, r := range replies {
-		unheard = slices.DeleteFunc(unheard, func(n int32) bool { return slices.Contains(r.Value.Shards, n) })
-		for _, g := range r.Value.Groups {
-			g.shard = int32(coordinator.PartitionForKey(g.ID, shards))
-			if !slices.Contains(unheard, g.shard) { // one that was loaded during the answer would be counted twice
-				w.addReaders(found, &g)
-			}
-		}
+		all.Groups = append(all.Groups, r.Value.Groups...)
+		all.Shards = append(all.Shards, r.Value.Shards...)
+	}
+	groups, unheard := all.complete(shards)
+	for i := range groups {
+		w.addReaders(found, &groups[i])
 	}
 	w.readers.last = readers{found, unheard, time.Now(), time.Since(began)}
 	return w.readers.last, err
@@ -91,7 +87,7 @@ func (w *Watcher) addReaders(found map[*replica.Partition][]reader, g *groupStat
 			continue
 		}
 		for _, at := range g.in(t).Positions {
-			if p := t.Partition(at.Partition); leads(p) && at.Offset >= 0 && !at.Unknown {
+			if p := t.Partition(at.Partition); leads(p) && at.Offset >= 0 {
 				found[p] = append(found[p], reader{at, g})
 			}
 		}
@@ -161,7 +157,7 @@ func (w *Watcher) addLoss(p *replica.Partition, r reader, first, below int64) {
 
 // readersBehind returns the groups that may lose records. No error holds retention up: Check meets and reports those
 // of the coordinators, and retention those of the log.
-func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) (behind []reader, unheard []int32) {
+func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) (behind []reader, unheard []groupSet) {
 	p := e.Partition
 	known, _ := w.readersSince(ctx, e.Began)
 	if e.Below == 0 && known.anyBelow(p, p.Log.HighWatermark()) && !wholelog.ForConsumer(p).HasRemote() {
