@@ -33,7 +33,11 @@ func (d lingering) read() bool { return d.segment.data.users.Load() > 0 }
 type discarded struct {
 	name string
 	due  time.Time
+	err  error // of the last attempt to remove it
 }
+
+// removalRetry is the pause before a file that could not be removed is tried again.
+const removalRetry = time.Second
 
 // discard takes segments off the disk that are not in the published list any more: their files get the suffix .deleted at once and are
 // removed by Sweep file.delete.delay.ms later. Log.files must be held, and Log.mu not: this is I/O, which no append waits for. No
@@ -88,7 +92,7 @@ func (l *Log) markDeleted(s *segment) error {
 		if err != nil {
 			return err
 		}
-		l.discards.files = append(l.discards.files, discarded{s.name(ext) + deletedExt, due})
+		l.discards.files = append(l.discards.files, discarded{name: s.name(ext) + deletedExt, due: due})
 	}
 	l.discards.lingering = append(l.discards.lingering, lingering{s, due})
 	return nil
@@ -108,6 +112,18 @@ func (l *Log) Sweep() (next time.Time) {
 	return l.sweep()
 }
 
+// SweepError returns why a file of a deleted segment could not be removed, or nil. Sweep tries it again.
+func (l *Log) SweepError() error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	for _, d := range l.discards.files {
+		if d.err != nil {
+			return d.err
+		}
+	}
+	return nil
+}
+
 // sweep does it with Log.files held.
 func (l *Log) sweep() (next time.Time) { return l.sweepAt(l.now()) }
 
@@ -115,19 +131,21 @@ func (l *Log) sweep() (next time.Time) { return l.sweepAt(l.now()) }
 func (l *Log) sweepAll() { l.sweepAt(l.now().Add(milliseconds(l.cfg.Load().FileDeleteDelayMs))) }
 
 func (l *Log) sweepAt(now time.Time) (next time.Time) {
-	l.discards.files = slices.DeleteFunc(l.discards.files, func(d discarded) bool {
-		if d.due.After(now) {
-			if next.IsZero() || d.due.Before(next) {
-				next = d.due
+	left := l.discards.files[:0]
+	for _, d := range l.discards.files {
+		if !d.due.After(now) {
+			d.err = l.fs.Remove(filepath.Join(l.Dir(), d.name))
+			if d.err == nil || errors.Is(d.err, fs.ErrNotExist) {
+				continue
 			}
-			return false
+			d.due = l.now().Add(removalRetry)
 		}
-		path := filepath.Join(l.Dir(), d.name)
-		if err := l.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.logger.Warn("file of a deleted segment cannot be removed, the next start tries again", "file", path, "error", err)
+		if next.IsZero() || d.due.Before(next) {
+			next = d.due
 		}
-		return true
-	})
+		left = append(left, d)
+	}
+	l.discards.files = left
 	l.discards.lingering = slices.DeleteFunc(l.discards.lingering, func(d lingering) bool {
 		return !d.due.After(now) && !d.read()
 	})

@@ -267,8 +267,13 @@ func (d *Dir) remove(path string) {
 	if err == nil {
 		err = d.opts.FS.RemoveAll(path)
 	}
+	if d.opts.Removed != nil {
+		d.opts.Removed(path, err)
+	} else if err != nil {
+		d.opts.Logger.Warn("deleted directory cannot be removed yet", "dir", path, "error", err)
+	}
 	if err != nil {
-		d.opts.Logger.Warn("deleted directory cannot be removed, the next start tries again", "dir", path, "error", err)
+		d.removal.add(path, d.opts.Now().Add(max(d.opts.FileDeleteDelay, time.Second)))
 		return
 	}
 	d.opts.Logger.Debug("deleted directory is removed", "dir", path)

@@ -64,6 +64,9 @@ type Options struct {
 	// Checkpointed, if set, is told the result of each attempt to bring all checkpoints of a directory up to date. It
 	// must not block.
 	Checkpointed func(dir string, err error)
+	// Removed, if set, is told the result of each attempt to remove the directory of a deleted partition. It must not
+	// block.
+	Removed func(path string, err error)
 
 	Logger   *slog.Logger     // nil: discard
 	Now      func() time.Time // nil: time.Now

@@ -73,7 +73,8 @@ func (s *Store) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptio
 			Config:                plan.logConfig,
 			Replicated:            plan.replicated,
 			Offline:               s.logsFailed,
-			Checkpointed:          s.superviseCheckpoints(),
+			Checkpointed:          s.superviseDirs("checkpoints cannot be written, which slows the next start"),
+			Removed:               s.superviseDirs("the directories of deleted partitions cannot be removed"),
 		},
 	}
 }
@@ -86,17 +87,16 @@ func deleteDelay(ms int64) time.Duration {
 	return time.Duration(min(ms, int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
 }
 
-// superviseCheckpoints returns a logdir.Options.Checkpointed. A write that hangs is noticed by diskwatch.
-func (s *Store) superviseCheckpoints() func(dir string, err error) {
-	spec := jobs.Spec{
-		Symptom: "checkpoints cannot be written, which slows the next start",
-		Fix:     jobs.FixDisk,
-		Quiet:   jobs.LocalGrace, // the directory logs each failure
-		Grace:   jobs.LocalGrace,
-	}
-	var byDir sync.Map
+// superviseDirs returns a function that takes the results of work on directories. An operation that hangs is noticed by
+// diskwatch.
+func (s *Store) superviseDirs(symptom string) func(dir string, err error) {
+	spec := jobs.Spec{Symptom: symptom, Fix: jobs.FixDisk, Quiet: jobs.LocalGrace, Grace: jobs.LocalGrace}
+	var failing sync.Map
 	return func(dir string, err error) {
-		job, _ := byDir.LoadOrStore(dir, s.config.Jobs.Job(spec, "dir", dir))
+		job, _ := failing.LoadOrStore(dir, s.config.Jobs.Job(spec, "dir", dir))
 		job.(*jobs.Job).Report(err)
+		if err == nil {
+			failing.Delete(dir)
+		}
 	}
 }

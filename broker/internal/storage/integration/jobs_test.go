@@ -43,3 +43,21 @@ func TestSegmentThatCannotBeScrubbedIsReported(t *testing.T) {
 	repair()
 	b.AwaitUnstuck(problem.JobStalled)
 }
+
+func TestFilesThatCannotBeRemovedAreReported(t *testing.T) {
+	b, faults := brokertest.StartFaulty(t, t.TempDir(),
+		"log.retention.check.interval.ms", "10", "log.segment.delete.delay.ms", "0")
+	c := b.Dial()
+	c.CreateAgedTopic("a")
+	c.CreateTopic("b", 1)
+	repairFiles := faults.Add(faultfs.Rule{Kind: faultfs.Remove, Path: ".deleted", Err: syscall.EPERM})
+	repairDirs := faults.Add(faultfs.Rule{Kind: faultfs.RemoveAll, Path: "-delete", Err: syscall.EPERM})
+	expire(c, "a")
+	b.DeleteTopic("b")
+	b.AwaitStuck(problem.RetentionStalled, ".log.deleted")
+	b.AwaitStuck(problem.JobStalled, "deleted partitions cannot be removed")
+	repairFiles()
+	repairDirs()
+	b.AwaitUnstuck(problem.RetentionStalled)
+	b.AwaitUnstuck(problem.JobStalled)
+}

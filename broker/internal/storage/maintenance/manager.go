@@ -38,6 +38,7 @@ type Manager struct {
 	sweepDue       signal // segments were deleted outside a check
 	retentionBegun atomic.Bool
 	retention      *jobs.Job
+	sweeping       *jobs.Job
 	ticks          *jobs.Job
 
 	started chan struct{}
@@ -54,6 +55,7 @@ func New(
 	return &Manager{
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		retention:     supervisor.Job(retentionSpec()),
+		sweeping:      supervisor.Job(sweepSpec()),
 		ticks:         supervisor.Job(jobs.Spec{Symptom: "logs are not synced by flush.ms", Fix: jobs.FixDisk}),
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),

@@ -42,6 +42,12 @@ func retentionSpec() jobs.Spec {
 	}
 }
 
+func sweepSpec() jobs.Spec {
+	spec := retentionSpec()
+	spec.Symptom = "the files of deleted segments cannot be removed"
+	return spec
+}
+
 // runRetention deletes old segments until ctx ends.
 func (m *Manager) runRetention(ctx context.Context) {
 	every := m.settings().RetentionCheckInterval
@@ -278,12 +284,15 @@ func (m *Manager) outsideCheck(work func(failures map[*replica.Partition]error))
 
 // sweep removes the files of deleted segments whose delay has passed, and returns when the next ones are due.
 func (m *Manager) sweep(ctx context.Context) (next time.Time) {
-	defer m.retention.Begin()()
+	defer m.sweeping.Begin()()
+	var failure error
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
-		m.retention.Progress()
+		m.sweeping.Progress()
 		if due := p.Log.Sweep(); !due.IsZero() && (next.IsZero() || due.Before(next)) {
 			next = due
 		}
+		failure = cmp.Or(failure, p.Log.SweepError())
 	})
+	m.sweeping.Report(failure)
 	return next
 }
