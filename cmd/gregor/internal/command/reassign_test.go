@@ -68,6 +68,12 @@ func startThreeNodes(t *testing.T) *threeNodes {
 		Streams: terminal.Streams{Err: io.Discard}, Connection: connect.Options{Timeout: 2 * time.Minute},
 		Client: client, Admin: kadm.NewClient(client),
 	}
+	for _, seed := range client.SeedBrokers() {
+		c.await("each node to know the others", func(*topology.Cluster) bool {
+			known, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), seed)
+			return err == nil && len(known.Brokers) == len(c.nodes)
+		})
+	}
 	return c
 }
 
