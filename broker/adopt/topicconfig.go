@@ -144,15 +144,35 @@ func limitsDeletion(key string) bool {
 	return slices.Contains([]string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}, key)
 }
 
+// rejectedKeys returns why settings are invalid. One that needs another, as a delay needs its target, is valid with it.
+func (in *inspection) rejectedKeys(keys map[string]string) map[string]error {
+	if in.CheckConfig == nil {
+		return nil
+	}
+	valid, rejected := map[string]string{}, map[string]error{}
+	for key, value := range keys {
+		if err := in.CheckConfig(map[string]string{key: value}); err != nil {
+			rejected[key] = err
+		} else {
+			valid[key] = value
+		}
+	}
+	for key := range rejected {
+		valid[key] = keys[key]
+		if in.CheckConfig(valid) == nil {
+			delete(rejected, key)
+		}
+		delete(valid, key)
+	}
+	return rejected
+}
+
 // checkConfig reports and drops settings that the broker would reject, such as a vendor's keys in the KRaft metadata.
 // It blocks the import if that could cost records.
 func (in *inspection) checkConfig(t *Topic) {
+	rejected := in.rejectedKeys(t.Config)
 	for _, key := range sortedKeys(t.Config) {
-		value := t.Config[key]
-		var err error
-		if in.CheckConfig != nil {
-			err = in.CheckConfig(map[string]string{key: value})
-		}
+		value, err := t.Config[key], rejected[key]
 		switch {
 		case enablesTiering(key, value) && !in.tieredByGregor(t.Name):
 			in.plan.Lost = append(in.plan.Lost, "topic "+t.Name+" is tiered: segments that are only in the remote storage are not served")
