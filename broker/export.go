@@ -16,6 +16,8 @@ type Export struct {
 	Release string
 	// FS is the file system, nil for the real one.
 	FS vfs.FS
+	// DryRun only reports what Kafka would not get.
+	DryRun bool
 }
 
 // newestRelease is the Apache Kafka that ExportKRaft writes for unless told otherwise.
@@ -27,6 +29,7 @@ func ExportKRaft(ctx context.Context, e Export) (left adopt.Left, err error) {
 		e.Release = newestRelease
 	}
 	err = offline.Leave(ctx, e.FS, e.Dirs, e.Release, func(l *adopt.Leave) error {
+		l.DryRun = e.DryRun
 		left, err = l.ToKRaft(ctx)
 		return err
 	})
@@ -36,6 +39,7 @@ func ExportKRaft(ctx context.Context, e Export) (left adopt.Left, err error) {
 // ExportZooKeeper makes the directories ready for an Apache Kafka with ZooKeeper and writes commands for its zookeeper-shell.
 func ExportZooKeeper(ctx context.Context, e Export, script io.Writer) (left adopt.Left, err error) {
 	err = offline.Leave(ctx, e.FS, e.Dirs, e.Release, func(l *adopt.Leave) error {
+		l.DryRun = e.DryRun
 		left, err = l.ToZooKeeper(ctx, script)
 		return err
 	})

@@ -24,6 +24,8 @@ type Moved struct {
 	// Next says what is left to do after a move to or from the built-in quorum, and is empty after others. Plan.Done
 	// then means only that this run had nothing to copy.
 	Next string
+	// NotInKafka has the lines of adopt.NotInKafka after a move to ZooKeeper, where Kafka can replace the brokers.
+	NotInKafka string
 }
 
 // ErrRunning reports that brokers use the metadata.

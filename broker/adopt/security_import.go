@@ -18,6 +18,7 @@ import (
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
+	"gregor/internal/inventory"
 )
 
 // securityImportedPath exists in a tree that began with the ACLs, credentials and tokens of Kafka's metadata. Only then
@@ -55,10 +56,13 @@ func (in *inspection) planSecurity(s kraft.Security) {
 // noteSecurity says what the settings have to add to the metadata, or expect of it in vain.
 func (in *inspection) noteSecurity() {
 	p, authorizer := in.plan, config.Merge(in.Settings...)["authorizer.class.name"] != ""
-	if authorizer && !p.KRaft && !in.metadataLost { // every start checks that case
-		p.Lost = append(p.Lost, "ACLs, SCRAM credentials and delegation tokens, which are in ZooKeeper; "+
-			"to keep them, use gregor meta import instead, or serve with zookeeper.connect")
-		if in.server.Authorization.AllowIfNoACL {
+	if !p.KRaft && !in.metadataLost { // every start checks that case
+		var flags []string
+		if len(in.Configs.Topics) > 0 || in.Configs.Rest != nil {
+			flags = []string{inventory.ConfigsFlag}
+		}
+		p.Lost = append(p.Lost, inventory.Notices(inventory.ImportZooKeeper, flags...)...)
+		if authorizer && in.server.Authorization.AllowIfNoACL {
 			p.block("the ACLs are in ZooKeeper, and without them allow.everyone.if.no.acl.found=true would open every " +
 				"topic to everyone; use gregor meta import instead, or set it to false and add the ACLs again")
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/broker/adopt"
 )
 
 // exportOptions are the flags of the export commands.
@@ -17,14 +18,32 @@ type exportOptions struct {
 	dirs    []string
 	release string
 	file    string
+	dryRun  bool
 }
 
-func (o *exportOptions) export() (broker.Export, error) {
+// run prints what Kafka will not get before it changes anything, and then what only the change has shown.
+func (o *exportOptions) run(out io.Writer, export func(broker.Export) (adopt.Left, error)) (left adopt.Left, err error) {
 	o.dirs = trimList(o.dirs)
 	if len(o.dirs) == 0 {
-		return broker.Export{}, errors.New("name the data directory of the stopped broker: --data-dir DIR")
+		return left, errors.New("name the data directory of the stopped broker: --data-dir DIR")
 	}
-	return broker.Export{Dirs: o.dirs, Release: o.release}, nil
+	printed := map[string]bool{}
+	for _, dryRun := range []bool{true, false} {
+		if left, err = export(broker.Export{Dirs: o.dirs, Release: o.release, DryRun: dryRun}); err != nil {
+			return left, err
+		}
+		for _, text := range left.Changed {
+			if !printed[text] {
+				printed[text] = true
+				fmt.Fprintln(out, text)
+			}
+		}
+		if o.dryRun {
+			_, err = fmt.Fprintln(out, "nothing was changed (--dry-run)")
+			break
+		}
+	}
+	return left, err
 }
 
 func exportKRaftCommand(s streams) *cobra.Command {
@@ -40,22 +59,14 @@ func exportKRaftCommand(s streams) *cobra.Command {
 	}
 	c.Flags().StringSliceVarP(&o.dirs, "data-dir", "d", nil, "data directory, or all of log.dirs separated by commas; Kafka's metadata.log.dir last, if that is another")
 	c.Flags().StringVar(&o.release, "release", "", "release of Apache Kafka, where there is no metadata yet (default 4.4)")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only list what Kafka would not get")
 	return c
 }
 
 func exportKRaft(ctx context.Context, o *exportOptions, out io.Writer) error {
-	e, err := o.export()
-	if err != nil {
+	left, err := o.run(out, func(e broker.Export) (adopt.Left, error) { return broker.ExportKRaft(ctx, e) })
+	if err != nil || o.dryRun {
 		return err
-	}
-	left, err := broker.ExportKRaft(ctx, e)
-	if err != nil {
-		return err
-	}
-	for _, text := range left.Changed {
-		if _, err := fmt.Fprintln(out, text); err != nil {
-			return err
-		}
 	}
 	_, err = fmt.Fprintf(out, "done: %d topics, %d partitions, %d records appended to Kafka's metadata; start Kafka with node.id=%d\n",
 		left.Topics, left.Partitions, left.Records, left.NodeID)
@@ -77,31 +88,24 @@ func exportZooKeeperCommand(s streams) *cobra.Command {
 	}
 	c.Flags().StringSliceVarP(&o.dirs, "data-dir", "d", nil, "data directory, or all of log.dirs separated by commas")
 	c.Flags().StringVar(&o.file, "to", "-", "file for the commands, - for the standard output")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only list what Kafka would not get")
 	return c
 }
 
-func exportZooKeeper(ctx context.Context, o *exportOptions, s streams) (err error) {
-	e, err := o.export()
-	if err != nil {
-		return err
-	}
-	script := s.out
-	if o.file != "-" {
+func exportZooKeeper(ctx context.Context, o *exportOptions, s streams) error {
+	left, err := o.run(s.err, func(e broker.Export) (adopt.Left, error) {
+		if e.DryRun || o.file == "-" {
+			return broker.ExportZooKeeper(ctx, e, s.out)
+		}
 		f, err := os.OpenFile(o.file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // it has the users' SCRAM keys
 		if err != nil {
-			return err
+			return adopt.Left{}, err
 		}
-		defer func() { err = errors.Join(err, f.Close()) }()
-		script = f
-	}
-	left, err := broker.ExportZooKeeper(ctx, e, script)
-	if err != nil {
+		left, err := broker.ExportZooKeeper(ctx, e, f)
+		return left, errors.Join(err, f.Close())
+	})
+	if err != nil || o.dryRun {
 		return err
-	}
-	for _, text := range left.Changed {
-		if _, err := fmt.Fprintln(s.err, text); err != nil {
-			return err
-		}
 	}
 	_, err = fmt.Fprintf(s.err, "done: %d topics, %d partitions; run the commands with zookeeper-shell.sh, then start Kafka with broker.id=%d\n",
 		left.Topics, left.Partitions, left.NodeID)

@@ -177,6 +177,9 @@ func (o *metaOptions) move(ctx context.Context, s streams, do metaMove) error {
 	if err != nil {
 		return err
 	}
+	if m.NotInKafka != "" {
+		fmt.Fprintf(s.err, "before you replace a broker with Apache Kafka, note that:\n%s\n", m.NotInKafka)
+	}
 	_, err = fmt.Fprintf(s.out, "from %s to %s: %s\n", m.From, m.To, describeMove(m, o.dryRun))
 	return err
 }

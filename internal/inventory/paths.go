@@ -12,14 +12,16 @@ const (
 	FromKafka Path = "From Kafka" // a mirror of another product, however it ends
 	CopyBack  Path = "Copy back"
 	Restore   Path = "Restore"
-	Import    Path = "Import"
+	Import    Path = "Import" // of the directories of a Kafka in KRaft mode
 	Export    Path = "Export"
 	Grow      Path = "Grow" // from one broker to a cluster
+
+	ImportZooKeeper Path = "Import (ZooKeeper)"
 )
 
 // Paths returns all paths, in the order of the manual.
 func Paths() []Path {
-	return []Path{Promote, Failover, FromKafka, CopyBack, Restore, Import, Export, Grow}
+	return []Path{Promote, Failover, FromKafka, CopyBack, Restore, Import, ImportZooKeeper, Export, Grow}
 }
 
 // Fate is what a path does with a kind. The zero value is no answer.
@@ -75,6 +77,8 @@ func Of(k Kind, p Path) Cell {
 		return onRestore(k)
 	case Import:
 		return onImport(k)
+	case ImportZooKeeper:
+		return onImportZooKeeper(k)
 	case Export:
 		return onExport(k)
 	case Grow:

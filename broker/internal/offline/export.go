@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
+	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/export"
@@ -80,8 +82,9 @@ func (t Tools) withExport(ctx context.Context, n *node, create bool, do func(*ex
 
 func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Moved, error) {
 	r, err := e.Plan(ctx)
+	var notInKafka string
 	if err == nil && r.Plan != nil {
-		err = checkExportable(ctx, e.Log.Tree)
+		notInKafka, err = checkExportable(ctx, e.Log.Tree)
 	}
 	if err == nil && carryOut {
 		if r, err = e.Run(ctx); err == nil && r.Needed == 0 {
@@ -91,15 +94,16 @@ func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Mov
 	if err != nil {
 		return Moved{}, err
 	}
-	done := Moved{Plan: r.Plan, From: metadatadir.QuorumName, To: e.To, Next: nextExportStep(r)}
+	done := Moved{Plan: r.Plan, From: metadatadir.QuorumName, To: e.To, Next: nextExportStep(r), NotInKafka: notInKafka}
 	if r.Plan == nil {
 		done.Plan = &metamove.Plan{ClusterID: e.Log.Quorum.Cluster, Done: true}
 	}
 	return done, nil
 }
 
-func checkExportable(ctx context.Context, tree meta.Tree) error {
-	return errors.Join(dynconfig.CheckEncrypted(ctx, tree), link.CheckNone(ctx, tree))
+func checkExportable(ctx context.Context, tree meta.Tree) (notInKafka string, err error) {
+	lines, err := adopt.NotInKafka(ctx, tree, true)
+	return strings.Join(lines, "\n"), errors.Join(err, dynconfig.CheckEncrypted(ctx, tree), link.CheckNone(ctx, tree))
 }
 
 func nextExportStep(r export.Result) string {
@@ -132,7 +136,7 @@ func (t Tools) exportEmbedded(ctx context.Context, conf *config.Server, carryOut
 				return err
 			})
 		}
-		if err := checkExportable(ctx, local); err != nil {
+		if done.NotInKafka, err = checkExportable(ctx, local); err != nil {
 			return err
 		}
 		return t.withZooKeeper(ctx, conf, carryOut, func(shared meta.Tree) error {

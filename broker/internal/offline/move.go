@@ -23,6 +23,8 @@ type Moved struct {
 	From, To string
 	// Next says what is left to do after a move to or from the built-in quorum.
 	Next string
+	// NotInKafka has the lines of adopt.NotInKafka after a move to ZooKeeper, where Kafka can replace the brokers.
+	NotInKafka string
 }
 
 // forMove returns the settings, which must name a ZooKeeper, and the node if the broker is one.

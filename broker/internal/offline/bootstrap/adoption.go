@@ -75,11 +75,8 @@ func (s *Store) adoptInto(
 	if err := markImported(s.config.FS, metadatadir.SearchPath(s.config.Initial), plan, 0); err != nil {
 		s.config.Logger.Warn("cannot record the state in which Kafka left the directories", "error", err)
 	}
-	if err := controller.Adopt(ctx, tree, s.NodeID, adoption); err != nil {
-		return err
-	}
 	logAdoption(s.config.Logger, plan)
-	return nil
+	return controller.Adopt(ctx, tree, s.NodeID, adoption)
 }
 
 func logAdoption(logger *slog.Logger, plan *adopt.Plan) {

@@ -44,7 +44,7 @@ func (p *plan) describe() string {
 		}
 	}
 	_ = table.Flush() // into memory
-	out.WriteString("\nLater records are not in the bucket, and are lost.\n")
+	out.WriteString("\n" + p.notCarried())
 	if len(p.rewound) > 0 {
 		fmt.Fprintf(&out, "These groups had read further, and continue with the first new record: %s.\n",
 			listed(slices.Sorted(maps.Keys(p.rewound))))
