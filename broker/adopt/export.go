@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -217,11 +218,23 @@ func (l *Leave) want(ctx context.Context, w *kraft.Wanted, homes map[logdir.Topi
 	if err := l.wantGroups(ctx, w); err != nil {
 		return err
 	}
-	block, err := lastBlock(ctx, l.Tree)
+	block, err := l.usedProducerIDs(ctx, topics)
 	if err == nil {
 		w.NextProducerID = block.End + 1
 	}
 	return err
+}
+
+// usedProducerIDs returns the block after which Kafka is to give out ids. A former mirror has batches with the ids of its
+// source, and Kafka could take a new producer's batch for a repetition of one. No cluster gives out an id each
+// microsecond, so the time is above all those ids.
+func (l *Leave) usedProducerIDs(ctx context.Context, topics []controller.Topic) (meta.ProducerIDBlock, error) {
+	block, err := lastBlock(ctx, l.Tree)
+	wasMirror := func(t controller.Topic) bool { return t.Config[link.TopicKey+".forks"] != "" }
+	if start := l.Now.UnixMicro(); start > block.End && slices.ContainsFunc(topics, wasMirror) {
+		block.Start, block.End = start, start+producerBlock-1
+	}
+	return block, err
 }
 
 // lastBlock is the last block of producer ids; its end is -1 when none was given out.

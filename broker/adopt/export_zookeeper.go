@@ -71,7 +71,11 @@ func (l *Leave) script(ctx context.Context, left *Left) (string, error) {
 	if err := put(meta.ClusterIDPath, meta.EncodeClusterID(left.ClusterID)); err != nil {
 		return "", err
 	}
-	block, err := lastBlock(ctx, l.Tree)
+	topics, err := controller.ReadTopics(ctx, l.Tree)
+	if err != nil {
+		return "", fmt.Errorf("reading the topics: %w", err)
+	}
+	block, err := l.usedProducerIDs(ctx, topics)
 	if err != nil {
 		return "", err
 	}
@@ -79,10 +83,6 @@ func (l *Leave) script(ctx context.Context, left *Left) (string, error) {
 		if err := put(meta.ProducerIDBlockPath, block.Encode()); err != nil {
 			return "", err
 		}
-	}
-	topics, err := controller.ReadTopics(ctx, l.Tree)
-	if err != nil {
-		return "", fmt.Errorf("reading the topics: %w", err)
 	}
 	for _, t := range topics {
 		if err := l.topicNodes(ctx, t, put); err != nil {
