@@ -4,3 +4,5 @@
 // The mirror copies what [Of] says, commands print [Notices], and the manual's table is generated from both. A [Gap] is
 // one finding of a comparison of two clusters.
 package inventory
+
+//go:generate go test -run ^TestPage$ -update .

@@ -82,4 +82,8 @@ type Result struct {
 type StatusRequest struct {
 	Selection
 	Partitions bool `json:"partitions,omitempty"` // fills Topic.Partitions
+	// Fresh waits a moment for a new comparison with the source, if the user has ALTER on the cluster.
+	Fresh bool `json:"fresh,omitempty"`
+	// BeforeStop adds the warnings for a promotion or a failover of the selection.
+	BeforeStop bool `json:"before_stop,omitempty"`
 }

@@ -41,6 +41,8 @@ type Link struct {
 	Warnings     []string `json:"warnings,omitempty"`
 	Topics       []Topic  `json:"topics,omitzero"`
 	Pending      []string `json:"pending,omitempty"` // topics that the link has yet to create here
+	// Missing repeats the warnings about other state that should be here.
+	Missing []string `json:"missing,omitempty"`
 }
 
 // Topic sums up the partitions of a topic. The lag of a promoted topic is the last that was known at its stop.

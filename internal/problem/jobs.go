@@ -9,6 +9,7 @@ var (
 	DeliveryStalled    = Kind{Name: "delivery_stalled", Impact: WorkStalled, Page: "guides/delayed-delivery.md"}
 	CoordinatorFailed  = Kind{Name: "coordinator_failed", Impact: ClientsFail, Page: "operations/scrubbing.md"}
 	MirrorStalled      = Kind{Name: "mirror_stalled", Impact: WorkStalled, Page: "operations/mirror.md"}
+	MirrorStateMissing = Kind{Name: "mirror_state_missing", Impact: AtRisk, Page: "operations/mirror.md"}
 	MirrorTopicMissing = Kind{Name: "mirror_topic_missing", Impact: AtRisk, Page: "operations/mirror.md", Strict: true}
 
 	DeadLetterTopicMissing = Kind{Name: "dead_letter_topic_missing", Impact: AtRisk, Page: "guides/job-queue.md"}

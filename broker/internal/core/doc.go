@@ -14,6 +14,7 @@
 //	metatree    the tree that brokers share, with its session and its changes as a queue of events
 //	configsync  keeps memory equal to the stored configuration
 //	groupnode   the stored form of a group's settings
+//	schemaids   the highest schema ids that were given out
 //	topiclock   orders the changes of each topic
 //	tombstone   the topics that were deleted without a broker
 //	knownbrokers  the brokers that belong to the cluster although they are down

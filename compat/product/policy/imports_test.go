@@ -24,7 +24,6 @@ func mayImport() map[string][]string {
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
 
 		"internal/atomicfile": {"log/vfs"},
-		"internal/mirrorapi":  {"internal/inventory"},
 		"internal/mirrorlog":  {"log/batch"},
 		"internal/problem":    {"internal/problem"},
 		"internal/protocol":   {"internal/placement", "internal/problem"},

@@ -2,14 +2,12 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/mirrorapi"
@@ -72,17 +70,13 @@ func (c *Config) firstState(linkName string, source remote.Topic) link.Topic {
 
 // addTopics creates the mirrors that are missing, unless there is an obstacle.
 func (r *round) addTopics(ctx context.Context, obstacle error) error {
-	s := r.stored()
+	s := r.stored().including(r.needed)
 	if s.Stopped || s.Paused {
 		return r.note(aboutTopics, nil)
 	}
-	free, taken := r.candidates(s, r.listing)
-	if len(taken) > 0 {
-		r.clash = refuse("these topics of the source are not copied, because they exist here: %s; delete them here, or "+
-			"name them in gregor mirror update --exclude", listed(taken))
-	}
+	free, _ := r.candidates(s, r.listing)
 	if len(free) == 0 {
-		return r.noteTopics(r.forgetDeleted(ctx))
+		return r.note(aboutTopics, r.forgetDeleted(ctx))
 	}
 	if obstacle == nil {
 		obstacle = checkSize(s, r.listing)
@@ -93,23 +87,7 @@ func (r *round) addTopics(ctx context.Context, obstacle error) error {
 	if obstacle != nil {
 		obstacle = fmt.Errorf("not all new topics are copied: %w", obstacle)
 	}
-	return r.noteTopics(obstacle)
-}
-
-// noteTopics records the result of addTopics, and returns err. No later round resolves a clash of names.
-func (r *round) noteTopics(err error) error {
-	r.mu.Lock()
-	r.lastListing = r.listing
-	r.mu.Unlock()
-	if r.clash == nil {
-		return r.note(aboutTopics, err)
-	}
-	var warnings []string
-	if err != nil && !errors.Is(err, context.Canceled) {
-		warnings = []string{err.Error()}
-	}
-	_ = r.note(aboutTopics, jobs.Lasting(r.clash), warnings...)
-	return err
+	return r.note(aboutTopics, obstacle)
 }
 
 // createAll goes on after the error of a single topic.

@@ -26,10 +26,12 @@ func carriers() []carrier {
 		{kind: inventory.ACLs, early: true, copy: (*round).copyACLs},
 
 		// Topics.
+		{kind: inventory.Records, compare: (*comparison).compareTopics},
+		{kind: inventory.Schemas, copy: (*round).copySchemaIDs, compare: (*comparison).compareSchemas},
 		{kind: inventory.TopicSettings, copy: (*round).copySettings, compare: (*comparison).compareSettings},
 
 		// The progress of their readers.
-		{kind: inventory.Offsets, copy: (*round).copyOffsets},
+		{kind: inventory.Offsets, copy: (*round).copyOffsets, compare: (*comparison).compareGroups},
 		{kind: inventory.ShareProgress, copy: (*round).copyShares, compare: (*comparison).compareShares},
 		{kind: inventory.GroupSettings, copy: (*round).copyGroupSettings, compare: (*comparison).compareGroupSettings},
 		{kind: inventory.ReplayProgress, copy: (*round).copyReplays, compare: (*comparison).compareReplays},
@@ -60,6 +62,11 @@ func (s *stored) carries(kind inventory.Kind) bool {
 		return false
 	}
 	return inventory.Of(kind, inventory.Promote).Carries(s.flags()...)
+}
+
+// updateAdvice is for what a legacy link does not copy.
+func (s *stored) updateAdvice() string {
+	return "an earlier gregor created the link, so run gregor mirror update " + s.Name
 }
 
 // carryAll runs the early carriers or the others, and returns the first error. Only the final round stops at it.

@@ -62,12 +62,10 @@ func (m *Manager) setState(
 			}
 		}
 		if to == mirrorapi.Stopping {
-			result.Warnings = w.skipWarnings(topics)
-			if lacking := w.pending(req, topics); len(s.Topics) == 0 && len(lacking) > 0 {
-				result.Warnings = append(result.Warnings, "these topics of the source were not copied, so their records "+
-					"are missing here: "+listed(lacking))
+			result.Warnings = w.stopWarnings(s.Topics, topics)
+			if err := w.skipSchemaIDs(ctx, topics); err != nil {
+				return err
 			}
-			result.Warnings = append(result.Warnings, sentences(w.knownGaps())...)
 		}
 		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
 	})

@@ -20,6 +20,13 @@ type comparison struct {
 	names      []string // of the topics that are compared, sorted
 	// planning says that the link is not stored yet, so what it is going to copy is no gap.
 	planning bool
+	final    bool // the last round of a promotion, which must be exact
+	// thorough allows what would burden the source in every round. Otherwise those gaps are taken from previous.
+	thorough bool
+	previous []inventory.Gap
+
+	needed          map[string][]string // the topics that are copied because these others depend on them
+	dependenciesErr error
 
 	kind       inventory.Kind // whose carrier is running
 	gaps       []inventory.Gap
@@ -43,7 +50,7 @@ func (c *comparison) notice(sentences ...string) {
 func (c *comparison) leftOut(names ...string) {
 	gap := inventory.Gap{Level: inventory.Notice, What: "this cluster lacks " + c.kind.Noun() + " of the source"}
 	if cell := inventory.Of(c.kind, inventory.Promote); cell.Carries(c.definition.flags()...) {
-		gap.Fix = "an earlier gregor created the link, so run gregor mirror update " + c.definition.Name
+		gap.Fix = c.definition.updateAdvice()
 	} else {
 		gap.Fix = cell.Sentence
 	}

@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"gregor/broker/internal/core/jobs"
@@ -28,7 +27,9 @@ func (w *worker) superviseSubjects() {
 		w.jobs[about].Moot = func() bool { return w.isMoot(about) }
 	}
 	add(aboutSource, problem.MirrorSource, 1, "cannot read its source")
-	add(aboutTopics, problem.MirrorTopicMissing, graceRounds, "lacks topics of its source")
+	add(aboutLackingTopics, problem.MirrorTopicMissing, graceRounds, "lacks topics of its source")
+	add(aboutLackingState, problem.MirrorStateMissing, graceRounds, "lacks state of its source")
+	add(aboutComparison, problem.MirrorStalled, graceRounds, "cannot store what it lacks")
 	add(aboutStates, problem.MirrorStalled, graceRounds, "cannot store the states of its topics")
 	add(aboutRecords, problem.MirrorStalled, graceRounds, "does not copy all records")
 	for _, c := range carriers() {
@@ -47,7 +48,7 @@ func (w *worker) isMoot(about subject) bool {
 		return true
 	case about == aboutStates:
 		return false
-	case about == aboutTopics:
+	case about == aboutLackingTopics, about == aboutLackingState:
 		return s.Stopped || s.Paused
 	}
 	return unreadable && about != aboutSource || len(inState(w.topics(), mirrorapi.Mirroring)) == 0
@@ -61,16 +62,4 @@ func (r *round) watchRecords(ctx context.Context) {
 		err = jobs.Lasting(err)
 	}
 	r.jobs[aboutRecords].Report(err)
-}
-
-// lackingTopics returns the matching topics that the source had at the last look, and that have no mirror here.
-func (w *worker) lackingTopics() []string {
-	s := w.stored()
-	if s.Stopped {
-		return nil
-	}
-	w.mu.Lock()
-	listing := w.lastListing
-	w.mu.Unlock()
-	return slices.Concat(w.candidates(s, listing))
 }

@@ -87,7 +87,7 @@ func (m *Manager) update(ctx context.Context, req api.Request, r mirrorapi.LinkR
 	if err != nil {
 		return none, err
 	}
-	if left := slices.DeleteFunc(namesOf(unpromoted(w.topics())), p.next.matchTopic); len(left) > 0 {
+	if left := slices.DeleteFunc(namesOf(unpromoted(w.topics())), p.next.matchTopic); len(left) > 0 && p.listing != nil {
 		p.warn("these topics no longer match, and stay mirrors until you promote or delete them: %s", listed(left))
 	}
 	if r.ValidateOnly {
@@ -151,6 +151,7 @@ func (w *worker) carryOut(ctx context.Context, p *plan) error {
 			return err
 		}
 	}
+	w.thoroughDue.Store(true)
 	w.sourceDue.send()
 	relay.Settle(ctx, func(context.Context) bool {
 		return !slices.ContainsFunc(p.Topics, func(t mirrorapi.PlannedTopic) bool { return w.Catalog.ByName(t.Name) == nil })

@@ -28,6 +28,8 @@ type plan struct {
 	listing map[string]remote.Topic
 	room    int64
 
+	comparison comparison
+
 	added   map[string]remote.Topic // includes adopted
 	adopted map[string]remote.Topic
 	tiered  map[string]remote.Topic      // the added topics that are tiered at the source
@@ -58,7 +60,8 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 		return p, err
 	}
 	// A change of the rate, or one that only copies less, must work while the source is down.
-	if r.Source == nil && r.Topics == nil && r.Exclude == nil && !r.Adopt &&
+	isBare := r.Rate == nil && r.Groups == nil && r.ACLs == nil && r.Credentials == nil
+	if !isBare && r.Source == nil && r.Topics == nil && r.Exclude == nil && !r.Adopt &&
 		r.ExcludeSettings == nil && r.IncludeSettings == nil && (r.Credentials == nil || !*r.Credentials) &&
 		(r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
 		return p, nil
@@ -68,7 +71,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	}
 	defer p.source.Close()
 	for _, check := range []func(context.Context) error{
-		m.checkCapable, p.checkSource, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
+		m.checkCapable, p.checkSource, p.includeNeeded, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
 		p.checkGroups, p.checkACLs, p.compare,
 	} {
 		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
@@ -80,9 +83,18 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	return p, nil
 }
 
+func (p *plan) includeNeeded(ctx context.Context) error {
+	p.comparison = comparison{
+		here: &p.manager.Config, definition: p.next, client: p.source, listing: p.listing, planning: true, thorough: true,
+	}
+	p.comparison.includeNeeded(ctx)
+	p.next = p.comparison.definition
+	return nil
+}
+
 // compare names what the link is going to leave behind.
 func (p *plan) compare(ctx context.Context) error {
-	c := comparison{here: &p.manager.Config, definition: p.next, client: p.source, listing: p.listing, planning: true}
+	c := &p.comparison
 	for _, name := range slices.Sorted(maps.Keys(p.listing)) {
 		if _, added := p.added[name]; added || p.manager.isMirroring(p.next.Name, name) {
 			c.names = append(c.names, name)

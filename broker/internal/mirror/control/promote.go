@@ -31,6 +31,7 @@ type promotion struct {
 	mirroring      []topic
 	quiet          time.Duration
 	acceptsOffsets bool // that differ from the source's
+	sharesRegistry bool // with applications that stay at the source
 	result         mirrorapi.Result
 	decided        bool // an error from here on is no reason to wait
 }
@@ -81,20 +82,20 @@ func (p *promotion) attempt(ctx context.Context) error {
 		if err := r.copyFinally(ctx, p.mirroring, len(p.named) == 0); err != nil {
 			return err
 		}
-		if r.clash != nil {
-			p.decided = true
-			return r.clash
+		if len(p.named) == 0 {
+			r.publishGaps(ctx)
 		}
-		if missing := sentences(atLevel(r.gaps, inventory.Missing)); len(missing) > 0 {
+		gaps := concerning(r.gaps, p.named)
+		if missing := errorOf(atLevel(gaps, inventory.Missing)); missing != nil {
 			p.decided = true
-			return refuse("%s", strings.Join(missing, "; "))
+			return refuse("%v", missing)
 		}
-		if differences := sentences(atLevel(r.gaps, inventory.Differs)); len(differences) > 0 && !p.acceptsOffsets {
+		if differences := sentences(atLevel(gaps, inventory.Differs)); len(differences) > 0 && !p.acceptsOffsets {
 			p.decided = true
 			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
 				"right, add --keep-offsets", strings.Join(differences, "; "))
 		}
-		warnings := append(p.warnings(aboutTopics), sentences(r.gaps)...)
+		warnings := slices.Concat(p.warnings(aboutTopics), sentences(gaps), p.registryWarnings(p.mirroring))
 		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {
 			warnings = append(warnings, "these groups still have members at the source, and what they commit there from "+
 				"now on is not copied: "+listed(active))
@@ -103,6 +104,7 @@ func (p *promotion) attempt(ctx context.Context) error {
 			return err
 		}
 		p.result.Warnings = append(warnings, p.skipWarnings(p.mirroring)...)
+		p.sharesRegistry = r.sharesRegistry()
 		return p.change(ctx, p.commit)
 	})
 }
@@ -154,6 +156,11 @@ func (p *promotion) commit(ctx context.Context) error {
 	changed := func(t topic) bool { return !p.unchanged(t) }
 	if !slices.Equal(namesOf(now), p.result.Topics) || slices.ContainsFunc(p.mirroring, changed) {
 		return errors.New("the link's topics have just changed")
+	}
+	if p.sharesRegistry {
+		if err := p.skipSchemaIDs(ctx, p.mirroring); err != nil {
+			return err
+		}
 	}
 	p.decided = true
 	for i := range p.mirroring {

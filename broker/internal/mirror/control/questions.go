@@ -37,6 +37,7 @@ func (m *Manager) answerUsers() {
 	relay.AnswerLocally(m.Questions, VisibleQuestion, func(_ context.Context, req api.Request, _ struct{}) (bool, error) {
 		return m.hasLinks.Load() && req.May(api.Describe, api.Cluster()), nil
 	})
+	relay.Answer(m.Questions, schemaIDsQuestion, m.schemaIDs)
 	onController(m, mirrorapi.Create, api.Alter, m.create)
 	onController(m, mirrorapi.Update, api.Alter, m.update)
 	onController(m, mirrorapi.Delete, api.Alter, m.delete)

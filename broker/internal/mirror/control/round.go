@@ -13,14 +13,18 @@ import (
 	"gregor/internal/mirrorapi"
 )
 
+// thoroughRounds is how many rounds there are for each thorough one.
+const thoroughRounds = 12
+
 // followSource runs a round at every interval, and after a change of the link.
 func (w *worker) followSource() {
-	for w.life.Err() == nil {
+	for n := 0; w.life.Err() == nil; n++ {
 		began := time.Now()
 		end := w.jobs[aboutSource].Begin()
 		_ = w.note(aboutSource, w.read(w.life, func(source *remote.Client) error {
 			r, err := w.beginRound(w.life, source)
 			if r != nil {
+				r.thorough = w.thoroughDue.Swap(false) || n%thoroughRounds == 0
 				r.copyAll(w.life)
 				r.watchRecords(w.life)
 				r.watchForks(w.life)
@@ -29,6 +33,10 @@ func (w *worker) followSource() {
 			return err
 		}))
 		w.keepOffsets(w.life, began)
+		w.reportGaps()
+		w.mu.Lock()
+		w.lastRound = began
+		w.mu.Unlock()
 		end()
 		w.sourceDue.wait(w.life, max(w.Interval-time.Since(began), w.Interval/5))
 	}
@@ -38,10 +46,8 @@ func (w *worker) followSource() {
 type round struct {
 	*worker
 	comparison
-	final       bool          // the last round of a promotion, which must be exact
 	offsetsRead time.Time     // zero unless all group offsets were copied
 	incapable   error         // why no topic may be added
-	clash       error         // names the matching topics whose names are taken here
 	readers     remote.Groups // the groups whose offsets this round has read
 
 	subscriptions map[subscription]bool // of the matching groups
@@ -52,7 +58,7 @@ type round struct {
 func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *round, err error) {
 	r := &round{worker: w, incapable: w.checkCapable(ctx)}
 	r.readers, r.subscriptions = remote.Groups{}, map[subscription]bool{}
-	r.comparison = comparison{here: w.Config, definition: w.stored(), client: source}
+	r.comparison = comparison{here: w.Config, definition: w.stored(), client: source, previous: w.knownGaps()}
 	_ = w.note(aboutBrokers, cmp.Or(r.incapable, w.reseal(ctx)))
 	topics := inState(w.topics(), mirrorapi.Mirroring)
 	if w.stored().Paused && len(topics) == 0 {
@@ -103,18 +109,17 @@ func (r *round) failReplaced(ctx context.Context, topics []topic) error {
 
 // copyAll copies everything but records. Each step notes its own error.
 func (r *round) copyAll(ctx context.Context) {
+	r.includeNeeded(ctx)
 	err := r.carryAll(ctx, true, inState(r.topics(), mirrorapi.Mirroring))
 	_ = r.addTopics(ctx, cmp.Or(r.incapable, err)) // no record is readable before its ACLs are here
 	_ = r.carryAll(ctx, false, inState(r.topics(), mirrorapi.Mirroring))
-	r.publishGaps()
+	r.publishGaps(ctx)
 }
 
 // copyFinally is the last copy for topics that are about to be promoted. For the whole link, no topic may be missing.
 func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) error {
-	r.final = true
-	if whole {
-		defer r.publishGaps()
-	}
+	r.final, r.thorough = true, true
+	r.includeNeeded(ctx)
 	if err := r.carryAll(ctx, true, topics); err != nil {
 		return err
 	}

@@ -14,11 +14,12 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
 )
 
-// status does not contact the source.
+// status contacts the source only for a fresh comparison.
 func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.StatusRequest) (mirrorapi.Report, error) {
 	report := mirrorapi.Report{Links: []mirrorapi.Link{}}
 	for _, name := range r.Topics {
@@ -39,17 +40,26 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		if errors.Is(unreadable, kerr.NotController) {
 			return report, unreadable
 		}
+		if r.Fresh && req.May(api.Alter, api.Cluster()) {
+			w.awaitComparison(ctx)
+		}
+		gaps := concerning(w.knownGaps(), r.Topics) // first, so that a topic that is being created is in one of the two
 		topics, err := w.selected(r.Topics)
 		if err != nil {
 			return report, err
 		}
-		l := w.describe(req)
+		l := w.describe()
 		if unreadable != nil {
 			l.Reason = unreadable.Error()
 		}
-		if len(r.Topics) == 0 {
-			l.Pending = w.pending(req, topics)
+		l.Pending = pending(req, gaps)
+		l.Missing = sentences(slices.DeleteFunc(atLevel(gaps, inventory.Missing), isLackingTopic))
+		if r.BeforeStop {
+			l.Warnings = append(l.Warnings, w.stopWarnings(r.Topics, topics)...)
+		} else {
+			l.Warnings = append(l.Warnings, sentences(gaps)...)
 		}
+		l.Warnings, l.Missing = redact(req, l.Warnings, "warning"), redact(req, l.Missing, "difference")
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
 		reports := w.gather(ctx, unpromoted(topics), false)
 		for _, t := range topics {
@@ -64,32 +74,23 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 	return report, nil
 }
 
-// pending returns the topics that the link should have, and that are not among the sorted existing ones.
-func (w *worker) pending(req api.Request, existing []topic) (names []string) {
-	s, existingNames := w.stored(), namesOf(existing)
-	names = w.lackingTopics()
-	for name, record := range s.records {
-		_, exists := slices.BinarySearch(existingNames, name)
-		if !exists && !s.Stopped && record.Stop == nil && s.matchTopic(name) {
-			names = append(names, name)
-		}
+// redact hides texts that name topics and groups from a user who does not manage links.
+func redact(req api.Request, texts []string, noun string) []string {
+	if len(texts) == 0 || req.May(api.Alter, api.Cluster()) {
+		return texts
 	}
-	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !req.May(api.Describe, api.Topic(name)) })
+	return []string{"a user with ALTER on the cluster can see " + prose.Count(len(texts), noun)}
 }
 
-func (w *worker) describe(req api.Request) mirrorapi.Link {
+func (w *worker) describe() mirrorapi.Link {
 	s := w.stored()
 	l := mirrorapi.Link{
 		Name: w.name, Servers: append([]string{}, s.Servers...), Protocol: s.Protocol, Mechanism: s.Mechanism,
 		SourceClusterID: s.ClusterID, TopicPattern: s.Topics, GroupPattern: s.Groups, ACLs: s.ACLs, Rate: s.Rate,
 		ExcludePattern: s.Exclude, Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1,
 		Credentials: s.Credentials, ExcludeSettings: s.ExcludeSettings, IncludeSettings: s.IncludeSettings,
-		Warnings: append(w.warnings(aboutStates, aboutBrokers, aboutForks, aboutTopics), sentences(w.knownGaps())...),
+		Warnings: w.warnings(aboutStates, aboutComparison, aboutBrokers, aboutForks, aboutTopics),
 		Topics:   []mirrorapi.Topic{},
-	}
-	if n := len(l.Warnings); n > 0 && !req.May(api.Alter, api.Cluster()) { // they name topics and groups
-		l.Warnings = []string{"a user with ALTER on the cluster can see " + prose.Count(n, "warning")}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()

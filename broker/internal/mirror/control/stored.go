@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/meta"
+	"gregor/internal/inventory"
 )
 
 const maxPatternBytes = 32 << 10
@@ -19,6 +20,8 @@ type stored struct {
 	link.Link
 	matchTopic, matchGroup func(string) bool
 	records                map[string]link.Record
+	excludesTopic          func(string) bool
+	gaps                   []inventory.Gap // nil if no comparison is stored
 
 	excludesSetting, includesSetting func(key string) bool
 }
@@ -32,6 +35,7 @@ func (s stored) with(l link.Link) (*stored, error) {
 	includedKeys, includedKeysErr := compile("--include-settings", l.IncludeSettings)
 	s.excludesSetting, s.includesSetting = excludedKeys, includedKeys
 	s.Link, s.matchGroup = l, groups
+	s.excludesTopic = excluded
 	s.matchTopic = func(name string) bool { return included(name) && !excluded(name) }
 	return &s, cmp.Or(topicsErr, excludeErr, groupsErr, excludedKeysErr, includedKeysErr)
 }
@@ -131,6 +135,9 @@ func (w *worker) load(ctx context.Context) error {
 	}
 	for i, name := range names {
 		s.records[name] = records[i]
+	}
+	if s.gaps, err = link.ReadGaps(ctx, w.Tree, w.name); err != nil {
+		return err
 	}
 	w.setStored(s)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/core/jobs"
@@ -27,6 +28,7 @@ type worker struct {
 	running sync.WaitGroup
 
 	sourceDue, leadersDue signal
+	thoroughDue           atomic.Bool
 	jobs                  map[subject]*jobs.Job // nil for a subject that only has warnings
 
 	reading      chan struct{}              // a lock that can be given up on; it guards this block
@@ -37,21 +39,22 @@ type worker struct {
 	sealChecked  string                     // the Link.Source that needs no new encryption
 	groups       remote.Groups              // those that had offsets to copy
 	standstill   rules.Standstill
+	failedKinds  []inventory.Kind // comparison.unfinished of the last round
 	progressCopies
 
 	changing sync.Mutex
 
-	mu          sync.Mutex
-	state       *stored // replaced as a whole, under changing too
-	outdated    bool    // state must be read again, because a write has failed or none was read yet
-	connection  *remote.Client
-	lastListing map[string]remote.Topic // of the last round that tried to add topics
-	ends        map[string]rules.Ends   // of the topics that promote was asked for
-	notes       map[subject][]string
-	afterStop   map[string][]int64 // the source's ends of promoted topics
-	groupCount  int
-	copiedAt    time.Time       // of the last complete copy of group offsets
-	lastGaps    []inventory.Gap // replaced as a whole
+	mu         sync.Mutex
+	state      *stored // replaced as a whole, under changing too
+	outdated   bool    // state must be read again, because a write has failed or none was read yet
+	connection *remote.Client
+	lastRound  time.Time             // when the last round that has ended began
+	ends       map[string]rules.Ends // of the topics that promote was asked for
+	notes      map[subject][]string
+	afterStop  map[string][]int64 // the source's ends of promoted topics
+	groupCount int
+	copiedAt   time.Time       // of the last complete copy of group offsets
+	lastGaps   []inventory.Gap // replaced as a whole; nil until this worker has compared
 }
 
 // signal wakes a loop.
@@ -164,6 +167,10 @@ const (
 	aboutForks   subject = "forks"
 	aboutTopics  subject = "topics"
 	aboutRecords subject = "fetchers"
+
+	aboutComparison    subject = "comparison"
+	aboutLackingTopics subject = "lacking topics"
+	aboutLackingState  subject = "lacking state"
 )
 
 // note replaces the warnings about a subject, and logs them when the subject begins to have some, or has more. Their

@@ -24,6 +24,10 @@ func TestStandbyThatLacksATopic(t *testing.T) {
 
 	clash("tardy")
 	source.broker.Stop()
+	mirror.broker.Kill()
+	mirror = startIn(t, mirror.broker.DataDir())
+	wantText(t, mirror.must(mirrorapi.Status, mirrorapi.StatusRequest{BeforeStop: true}), "were not copied", `"pending":["tardy"]`)
+	mirror.broker.AwaitStuck(problem.MirrorTopicMissing, "tardy")
 	mirror.broker.AwaitStuck(problem.MirrorSource, "cannot read its source")
 	wantText(t, mirror.must(mirrorapi.Failover, named()), "were not copied", "tardy")
 	mirror.broker.AwaitUnstuck(problem.MirrorTopicMissing)

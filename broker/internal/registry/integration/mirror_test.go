@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 
+	"gregor/broker/internal/core/schemaids"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/mirrorapi"
@@ -15,6 +17,14 @@ func ask(c *kafkatest.Client, question string, in any) {
 	if resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: question, Body: body}); resp.ErrorCode != 0 {
 		c.T.Fatalf("%s: %s", question, resp.ErrorMessage)
 	}
+}
+
+func awaitHighest(b *brokertest.Broker, id int32) {
+	b.T.Helper()
+	kafkatest.WaitFor(b.T, func() bool {
+		highest, _ := schemaids.Read(b.T.Context(), b.Tree())
+		return highest["."] == id
+	})
 }
 
 func TestFollowsAMirrorUntilItIsPromoted(t *testing.T) {
@@ -37,9 +47,9 @@ func TestFollowsAMirrorUntilItIsPromoted(t *testing.T) {
 		POST /subjects/s/versions {$SPACED} -> 200 "id":1
 		POST /subjects/s/versions {$AB} -> 42205 mirror
 		DELETE /subjects/s -> 42205`)
-	kafkatest.WaitFor(t, func() bool { return target.Broker.Exists("/gregor/retired-schema-ids/2e") })
+	awaitHighest(target.Broker, 2)
 
 	ask(target.Broker.Dial(), mirrorapi.Failover, mirrorapi.StopRequest{})
 	kafkatest.WaitFor(t, func() bool { return target.Broker.Topic("_schemas").Config().Mirror == "" })
-	play(target, `POST /subjects/s/versions {$AB} -> 200 "version":2,"id":3`)
+	play(target, `POST /subjects/s/versions {$AB} -> 200 "version":2,"id":100003`)
 }

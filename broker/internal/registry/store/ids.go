@@ -3,19 +3,11 @@ package store
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
-	"errors"
-	"path"
 	"strconv"
 
+	"gregor/broker/internal/core/schemaids"
 	"gregor/broker/internal/registry/model"
-	"gregor/broker/meta"
 )
-
-// retiredPath has a node for each context, with the highest id that was given out. Records in other topics may carry it
-// although the log has no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is
-// new.
-const retiredPath = "/gregor/retired-schema-ids"
 
 // IDs gives out ids. It may be used only while a change is planned.
 type IDs struct {
@@ -28,10 +20,8 @@ func (s *Store) newIDs(state *model.State) IDs { return IDs{s, state, map[string
 
 // Next returns an id that no schema of a context has ever had.
 func (i IDs) Next(ctx context.Context, schemaContext string) (int32, error) {
-	if _, known := i.saved[schemaContext]; !known {
-		if _, err := i.read(ctx, schemaContext); err != nil {
-			return 0, err
-		}
+	if _, err := i.read(ctx, schemaContext); err != nil { // a mirror may have raised it
+		return 0, err
 	}
 	return i.state.NextID(schemaContext, i.saved[schemaContext])
 }
@@ -45,7 +35,7 @@ func (i IDs) Retire(ctx context.Context, schemaContext string, id int32) error {
 	if err != nil || i.saved[schemaContext] >= id {
 		return err
 	}
-	if err := i.write(ctx, nodeOf(schemaContext), []byte(strconv.Itoa(int(id))), version); err != nil {
+	if err := schemaids.Write(ctx, i.store.config.Metadata, schemaContext, id, version); err != nil {
 		return unavailable("the highest id cannot be stored in the cluster's metadata: %v", err)
 	}
 	i.saved[schemaContext] = id
@@ -70,34 +60,15 @@ func (i IDs) retirePlanned(ctx context.Context, records []model.Record) error {
 }
 
 func (i IDs) read(ctx context.Context, schemaContext string) (version int32, err error) {
-	data, version, err := i.store.readCurrent(ctx, nodeOf(schemaContext))
+	data, version, err := i.store.readCurrent(ctx, schemaids.Path(schemaContext))
 	if err != nil {
 		return 0, err
 	}
 	id, err := strconv.ParseInt(string(data), 10, 32)
 	if err != nil && version >= 0 {
 		return 0, model.StoreFailed.Errorf("%s in the metadata holds %.50q; set it to the highest id ever used",
-			nodeOf(schemaContext), data)
+			schemaids.Path(schemaContext), data)
 	}
 	i.saved[schemaContext] = int32(id)
 	return version, nil
-}
-
-func (i IDs) write(ctx context.Context, node string, data []byte, version int32) error {
-	tree := i.store.config.Metadata
-	if version >= 0 {
-		return tree.Multi(ctx, meta.SetOp(node, data, version))
-	}
-	for _, parent := range []string{path.Dir(retiredPath), retiredPath} {
-		err := tree.Multi(ctx, meta.CreateOp(parent, nil, meta.Persistent))
-		if err != nil && !errors.Is(err, meta.ErrNodeExists) {
-			return err
-		}
-	}
-	return tree.Multi(ctx, meta.CreateOp(node, data, meta.Persistent))
-}
-
-// nodeOf writes the context in hexadecimal, because a path cannot hold every name.
-func nodeOf(schemaContext string) string {
-	return retiredPath + "/" + hex.EncodeToString([]byte(schemaContext))
 }

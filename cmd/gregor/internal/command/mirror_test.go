@@ -24,7 +24,7 @@ func TestMirrorMistakes(t *testing.T) {
 	c.Fails("separate names with |", "create", "old", file, "--topics", "a{1,2}", "--topics", "a,b")
 	c.Fails("must not contain a login", "create", "old", sourceFlag(t, "bootstrap.servers=a:b@127.0.0.1:0"), "--topics", ".*")
 	c.Fails("must be a size", "update", "old", "--rate", "fast")
-	c.Fails("a flag is missing", "update", "old")
+	c.Fails("no mirror link", "update", "old")
 	c.Fails("add a line bootstrap.servers", "create", "old", sourceFlag(t, "acks=all"), "--topics", ".*")
 	c.Fails(down.Addr().String(), "create", "old", file, "--topics", ".*")
 	c.Fails("--source", "verify")
@@ -51,6 +51,30 @@ func TestMirrorStatusWaitsForADeletedTopic(t *testing.T) {
 	_, err := local.Admin.DeleteTopic(t.Context(), "orders")
 	clitest.Check(t, err)
 	c.Prints("orders mirroring 1 [##########]100% 0", "status", "--wait", "1m")
+}
+
+func TestMirrorCommandsNameWhatIsLacking(t *testing.T) {
+	source, local := startWithOrders(t, "a"), clitest.StartBroker(t)
+	for _, admin := range []*kadm.Client{source.Admin, local.Admin} {
+		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "_schemas")
+		clitest.Check(t, err)
+	}
+	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
+	c.Flags = append(c.Flags, "--timeout=1m")
+	namesOnce := func(fails bool, args ...string) {
+		t.Helper()
+		out, warnings, err := c.Run(args...)
+		if strings.Count(out+warnings, "may mean other schemas") != 1 || (err != nil) != fails {
+			t.Errorf("%v: got %v\n%s%s", args, err, out, warnings)
+		}
+	}
+	namesOnce(false, "create", "old", file, "--topics", "orders")
+	c.Fails("may mean other schemas", "promote", "--quiet-period", "1ms")
+	namesOnce(false, "status")
+	namesOnce(true, "verify", file)
+	namesOnce(false, "promote", "--dry-run")
+	namesOnce(false, "failover", "--dry-run")
+	namesOnce(false, "failover")
 }
 
 func TestMirrorThereAndBack(t *testing.T) {

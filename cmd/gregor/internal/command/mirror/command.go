@@ -25,6 +25,7 @@ type session struct {
 	*admin.Session
 	selection  mirrorapi.Selection
 	sourceFile string
+	warned     map[string]bool
 }
 
 // Command returns "gregor mirror".
@@ -37,7 +38,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 Use it to move to gregor, or to keep a standby cluster. -b, -F and --profile
 name the gregor that holds the copy, and --source names the source.`,
 	}
-	s := &session{Session: admin.NewSession(c, streams)}
+	s := &session{Session: admin.NewSession(c, streams), warned: map[string]bool{}}
 	return usage.Parent(c, s.createCommand(), s.statusCommand(), s.verifyCommand(), s.promoteCommand(),
 		s.failoverCommand(), s.pauseCommand(), s.resumeCommand(), s.updateCommand(), s.copyBackCommand(), s.deleteCommand())
 }
@@ -75,7 +76,12 @@ func ask[Answer any](ctx context.Context, s *session, name string, parameters an
 
 // selectedLink returns the status of the one link that the user means, with the selected topics.
 func (s *session) selectedLink(ctx context.Context, withPartitions bool) (mirrorapi.Link, error) {
-	request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: withPartitions}
+	return s.linkStatus(ctx, mirrorapi.StatusRequest{Partitions: withPartitions})
+}
+
+// linkStatus is selectedLink with all options of the request.
+func (s *session) linkStatus(ctx context.Context, request mirrorapi.StatusRequest) (mirrorapi.Link, error) {
+	request.Selection = s.selection
 	report, err := ask[mirrorapi.Report](ctx, s, mirrorapi.Status, request)
 	switch {
 	case err != nil:
@@ -93,9 +99,13 @@ func (s *session) selectedLink(ctx context.Context, withPartitions bool) (mirror
 	return mirrorapi.Link{}, fmt.Errorf("there are several links (%s); choose one with --link", strings.Join(names, ", "))
 }
 
+// warnAll prints the warnings that this command has not printed yet.
 func (s *session) warnAll(warnings []string) {
 	for _, warning := range warnings {
-		s.Warnf("%s", warning)
+		if !s.warned[warning] {
+			s.warned[warning] = true
+			s.Warnf("%s", warning)
+		}
 	}
 }
 

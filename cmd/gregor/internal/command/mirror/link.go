@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
 
@@ -25,8 +26,9 @@ func (s *session) createCommand() *cobra.Command {
 		Use:   "create LINK",
 		Short: "Start to copy topics from another cluster",
 		Long: `Checks the login, the rights at the source, the names and the disk space, and
-starts to copy. Topics that match later are added. A mirror topic can be read,
-but not written. It needs ALTER on the cluster.
+starts to copy. Topics that match later are added, and so are those that they
+depend on, such as _schemas. A mirror topic can be read, but not written. It
+needs ALTER on the cluster.
 
 A PATTERN is a regular expression that must match the whole name.`,
 		Example: `  gregor mirror create old --source old.properties --topics '.*' --groups '.*'
@@ -39,7 +41,8 @@ func (s *session) updateCommand() *cobra.Command {
 		Use:        "update LINK",
 		SuggestFor: []string{"alter", "set"},
 		Short:      "Change the login, the patterns or the rate of a link",
-		Long:       "Changes what its flags name, and keeps the rest.",
+		Long: `Changes what its flags name, and keeps the rest. A link that an earlier gregor
+created then copies all that a new one would; that needs no flag.`,
 		Example: `  gregor mirror update old --rate 50MiB
   gregor mirror update old --source new-password.properties`,
 	})
@@ -75,14 +78,9 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		if f.Changed("credentials") {
 			request.Credentials = credentials
 		}
-		changes := []string{
-			"source", "topics", "exclude", "groups", "rate", "acls", "adopt", "credentials", "exclude-settings", "include-settings",
-		}
 		switch {
 		case name == mirrorapi.Create && (s.sourceFile == "" || request.Topics == nil):
 			return errors.New("a flag is missing; a link needs --source FILE and --topics PATTERN, where '.*' is every topic")
-		case !slices.ContainsFunc(changes, f.Changed):
-			return errors.New("a flag is missing; give --source, --topics, --groups, --acls or --rate")
 		case f.Changed("source"):
 			request.Source, err = s.readSource()
 		}
@@ -97,7 +95,7 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 			return err
 		}
 		if s.warnAll(plan.Warnings); name == mirrorapi.Create && request.Groups == nil {
-			s.Warnf("no group offsets are copied; add --groups '.*' if consumers are to go on where they are")
+			s.Warnf("%s", inventory.Of(inventory.Offsets, inventory.Promote).Sentence)
 		}
 		return s.Execute(ctx, admin.Change{
 			Plan: plan, Show: func(p *terminal.Page) { printPlan(p, plan) },

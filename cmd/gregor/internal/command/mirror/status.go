@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,8 +73,11 @@ func (s *session) awaitCopy(limit time.Duration) error {
 	bar := progress.New(s.Streams, "Copying", progress.Share)
 	defer bar.Close()
 	goals := map[string]int64{}
+	request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: true}
+	// Offsets follow their records in a later round, which need not wait for its turn.
+	const maxHurried = 3
+	hurried := 0
 	return await(ctx, limit, func(ctx context.Context) (obstacle string, err error) {
-		request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: true}
 		report, err := ask[mirrorapi.Report](ctx, s, mirrorapi.Status, request)
 		var all mirrorapi.Topic
 		for _, l := range report.Links {
@@ -90,11 +94,22 @@ func (s *session) awaitCopy(limit time.Duration) error {
 				}
 			}
 		}
+		request.Fresh = false
+		if obstacle == "" && len(s.selection.Topics) == 0 && slices.ContainsFunc(report.Links, awaitsOffsets) {
+			obstacle = "the group offsets have not been copied"
+			request.Fresh = hurried < maxHurried
+			hurried++
+		}
 		if all.Records > 0 {
 			bar.Set(int64(min(percentCopied(all), 99)), 100)
 		}
 		return obstacle, cmp.Or(err, firstFailure(report.Links...))
 	})
+}
+
+func awaitsOffsets(l mirrorapi.Link) bool {
+	isMirroring := func(t mirrorapi.Topic) bool { return t.State == mirrorapi.Mirroring }
+	return l.GroupPattern != "" && l.OffsetsAgeMs < 0 && slices.ContainsFunc(l.Topics, isMirroring)
 }
 
 // hasReached adds a goal for each partition whose source's end is known for the first time.
@@ -156,6 +171,9 @@ func printHeading(p *terminal.Page, l mirrorapi.Link) {
 	}
 	if l.ACLs {
 		details += ", ACLs"
+	}
+	if l.Credentials {
+		details += ", users"
 	}
 	if l.Rate > 0 {
 		details += ", at most " + humanize.IBytes(uint64(l.Rate)) + "/s"

@@ -41,7 +41,7 @@ func (s *session) promoteCommand() *cobra.Command {
 		Short:      "Finish the copy and make the topics writable, losing nothing",
 		Long: `Stop the clients of the source first. promote waits until the source's end
 stands still, every record is committed here and no transaction is open. Then it
-copies the group offsets once more and makes the topics writable. If the wait
+copies all other state once more and makes the topics writable. If the wait
 ends before that, nothing changes. Without topics, it stops the whole link.`,
 		Example: "  gregor mirror promote\n  gregor mirror promote orders payments --wait 10m --yes",
 	})
@@ -56,7 +56,7 @@ func (s *session) failoverCommand() *cobra.Command {
 		Use:   "failover [TOPIC...]",
 		Short: "Make the topics writable now, without the source",
 		Long: `Use this when the source is lost. Records that have not been copied are missing,
-and open transactions are aborted; failover prints what it knows of both.
+and open transactions are aborted. failover first names what is lacking here.
 Without topics, it stops the whole link.`,
 		Example: "  gregor mirror failover\n  gregor mirror failover --dry-run",
 	})
@@ -80,8 +80,18 @@ func (o *stopping) run(ctx context.Context) (err error) {
 			return fmt.Errorf("--quiet-period %v must be at least 1ms, and shorter than --wait %v", o.quiet, o.wait)
 		}
 	}
-	if o.link, err = o.selectedLink(ctx, true); err != nil {
+	request := mirrorapi.StatusRequest{Partitions: true, BeforeStop: true, Fresh: o.question == mirrorapi.Promote}
+	if o.link, err = o.linkStatus(ctx, request); err != nil {
 		return err
+	}
+	o.warnAll(o.link.Warnings)
+	if o.question == mirrorapi.Failover {
+		for _, t := range o.link.Topics {
+			if t.State != mirrorapi.Promoted {
+				o.warnAll(lagWarnings(t))
+			}
+		}
+		o.Warnf("whatever the source accepted after the last contact is missing here")
 	}
 	return o.Execute(ctx, change)
 }
@@ -150,11 +160,7 @@ func (o *stopping) warnOfLosses(topics []string) {
 		if _, asked := slices.BinarySearch(topics, t.Name); !asked {
 			continue
 		}
-		if t.Lag > 0 {
-			o.Warnf("%s lacks at least %s of the source", t.Name, terminal.Count(t.Lag, "offset"))
-		} else if t.Lag < 0 {
-			o.Warnf("it is not known how far %s was behind the source", t.Name)
-		}
+		o.warnAll(lagWarnings(t))
 		for _, p := range t.Partitions {
 			for _, txn := range p.Aborted {
 				o.Warnf("%s-%d: aborted the transaction of producer %d from offset %d", t.Name, p.Partition, txn.ProducerID,
@@ -162,5 +168,14 @@ func (o *stopping) warnOfLosses(topics []string) {
 			}
 		}
 	}
-	o.Warnf("whatever the source accepted after the last contact is missing here")
+}
+
+func lagWarnings(t mirrorapi.Topic) []string {
+	switch {
+	case t.Lag > 0:
+		return []string{fmt.Sprintf("%s lacks at least %s of the source", t.Name, terminal.Count(t.Lag, "offset"))}
+	case t.Lag < 0:
+		return []string{fmt.Sprintf("it is not known how far %s was behind the source", t.Name)}
+	}
+	return nil
 }

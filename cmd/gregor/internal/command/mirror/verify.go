@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -30,7 +31,8 @@ func (s *session) verifyCommand() *cobra.Command {
 		Short:      "Read both clusters and compare their records",
 		Long: `Compares the offset, key, value, headers, timestamp and producer of each record
 and transaction marker, in the range that both clusters hold. A promoted topic is
-compared up to its fork. The exit code is 1 if they differ.`,
+compared up to its fork. The exit code is 1 if they differ, or if the link finds
+that other state of the source is missing here.`,
 		Example: `  gregor mirror verify --source old.properties
   gregor mirror verify orders --source old.properties --last 10000`,
 	}
@@ -40,8 +42,18 @@ compared up to its fork. The exit code is 1 if they differ.`,
 
 func (p *pair) verify(ctx context.Context, last int64) error {
 	var result struct {
-		Topics []*verifiedTopic `json:"topics"`
+		Topics  []*verifiedTopic `json:"topics"`
+		Missing []string         `json:"missing,omitempty"` // state other than records
 	}
+	compared, err := p.linkStatus(ctx, mirrorapi.StatusRequest{Fresh: true})
+	if err != nil {
+		return err
+	}
+	result.Missing = compared.Missing
+	if compared.Reason != "" {
+		p.Warnf("only records are compared anew, because the link cannot read its source: %s", compared.Reason)
+	}
+	p.warnAll(slices.DeleteFunc(compared.Warnings, func(text string) bool { return slices.Contains(result.Missing, text) }))
 	var jobs []*records.Comparison
 	for _, t := range p.link.Topics {
 		v, err := p.planComparisons(t, last)
@@ -50,7 +62,7 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 		}
 		result.Topics, jobs = append(result.Topics, v), append(jobs, v.comparisons...)
 	}
-	for _, name := range p.link.Pending {
+	for _, name := range compared.Pending {
 		v := &verifiedTopic{Name: name}
 		v.differsf("%s is not being copied; gregor mirror status gives the cause", name)
 		result.Topics = append(result.Topics, v)
@@ -67,7 +79,8 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 		}
 		differences = append(differences, v.Differences...)
 	}
-	err := p.Print(result, func(page *terminal.Page) {
+	differences = append(differences, result.Missing...)
+	err = p.Print(result, func(page *terminal.Page) {
 		page.Row("TOPIC", "EQUAL", "COMPACTED", "LAG", "DIFFERENCES")
 		for _, v := range result.Topics {
 			page.Row(v.Name, v.Equal, v.Compacted, v.Lag, len(v.Differences))

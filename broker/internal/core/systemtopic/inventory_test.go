@@ -1,0 +1,15 @@
+package systemtopic
+
+import (
+	"testing"
+
+	"gregor/internal/inventory"
+)
+
+func TestEveryTopicIsInTheInventory(t *testing.T) {
+	for _, topic := range All() {
+		if _, declared := inventory.KindsAt(topic.Name); !declared {
+			t.Errorf("declare in internal/inventory/places.go which kinds of state %s holds", topic.Name)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/internal/inventory"
+	"gregor/internal/protocol"
+)
+
+// This file finds the topics that an application needs although the link's pattern does not match them.
+
+// dependencies has, for a topic, the other topics that its application needs.
+type dependencies map[string][]string
+
+// findDependencies returns the source's topics that are needed and do not match, each with the topics that need it.
+// The empty name stands for all topics. After an error it returns what it has found.
+func (c *comparison) findDependencies(ctx context.Context) (neededBy map[string][]string, err error) {
+	var next, others []string
+	for _, name := range slices.Sorted(maps.Keys(c.listing)) {
+		if !c.definition.matchTopic(name) {
+			others = append(others, name)
+		} else if c.definition.records[name].Stop == nil {
+			next = append(next, name)
+		}
+	}
+	if len(next) == 0 || len(others) == 0 {
+		return nil, nil
+	}
+	neededBy = map[string][]string{}
+	if slices.Contains(others, systemtopic.Schemas) {
+		neededBy[systemtopic.Schemas] = []string{""}
+	}
+	found := dependencies{}
+	deadLetters, err := c.findDeadLetterTopics(ctx, found)
+	err = cmp.Or(err, c.findStreamsTopics(ctx, others, found))
+	for len(next) > 0 {
+		names := next
+		next = nil
+		err = cmp.Or(err, c.findInSettings(ctx, names, deadLetters, found))
+		for _, name := range names {
+			needs := append(found[name], name+protocol.ReplayTopicSuffix)
+			slices.Sort(needs)
+			for _, needed := range slices.Compact(needs) {
+				if _, isOther := slices.BinarySearch(others, needed); !isOther || needed == name {
+					continue
+				}
+				if neededBy[needed] == nil && !c.definition.excludesTopic(needed) {
+					next = append(next, needed)
+				}
+				neededBy[needed] = append(neededBy[needed], name)
+			}
+		}
+	}
+	return neededBy, err
+}
+
+// findInSettings finds the targets of delayed delivery, and the dead-letter topics of the groups for which a topic keeps
+// its jobs. It spares the source where a mirror has the settings, except before a step.
+func (c *comparison) findInSettings(ctx context.Context, names []string, deadLetters map[string]string, found dependencies) error {
+	const groupsKey = "gregor.retention.groups"
+	if isGregor, err := c.client.IsGregor(ctx); !isGregor {
+		return err
+	}
+	add := func(name string, keys map[string]string) {
+		found[name] = append(found[name], keys[deliverToKey])
+		for id := range strings.SplitSeq(keys[groupsKey], ",") {
+			found[name] = append(found[name], deadLetters[strings.TrimSpace(id)])
+		}
+	}
+	var asked []string
+	for _, name := range names {
+		if local := c.here.Catalog.ByName(name); local == nil || linkOf(local) == "" || c.planning || c.final {
+			asked = append(asked, name)
+		} else {
+			add(name, local.Overrides())
+		}
+	}
+	settings, err := c.client.Settings(ctx, asked, []string{deliverToKey, groupsKey})
+	for name, s := range settings { // a topic whose settings are refused is named when it is copied
+		add(name, s.Values)
+	}
+	return err
+}
+
+// findDeadLetterTopics makes the topics of the matching share groups depend on their dead-letter topics, which it
+// returns by group.
+func (c *comparison) findDeadLetterTopics(ctx context.Context, found dependencies) (map[string]string, error) {
+	if !c.definition.carries(inventory.GroupSettings) {
+		return nil, nil
+	}
+	settings, err := c.client.GroupSettings(ctx, c.definition.matchGroup)
+	deadLetters := map[string]string{}
+	for _, g := range settings {
+		if name := c.here.deadLetterTopic(g.Keys); name != "" && !c.definition.matchTopic(name) {
+			deadLetters[string(g.Group)] = name
+		}
+	}
+	if err != nil || len(deadLetters) == 0 {
+		return deadLetters, err
+	}
+	groups, listErr := c.client.ShareGroups(ctx, func(id string) bool { return deadLetters[id] != "" }, nil)
+	all, err := c.client.Shares(ctx, groups)
+	for id, g := range all {
+		for _, p := range g.Partitions {
+			found[p.Topic] = append(found[p.Topic], deadLetters[id])
+		}
+	}
+	return deadLetters, cmp.Or(listErr, err)
+}
+
+// findStreamsTopics makes the inputs of a Kafka Streams application depend on its internal topics. Only their names
+// tell whose they are, with either group protocol.
+func (c *comparison) findStreamsTopics(ctx context.Context, others []string, found dependencies) error {
+	if c.definition.Groups == "" {
+		return nil
+	}
+	all, err := c.client.Groups(ctx, func(string) bool { return true }, nil)
+	if err != nil {
+		return err
+	}
+	applications, internal := remote.Groups{}, map[string][]string{}
+	for _, name := range others {
+		if id := streamsApplication(name, all); id != "" && c.definition.matchGroup(id) {
+			applications[id] = all[id]
+			internal[id] = append(internal[id], name)
+		}
+	}
+	query := remote.OffsetQuery{Groups: applications, Topic: func(string) bool { return true }}
+	return c.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) {
+		for _, input := range topicsOf(offsets) {
+			if streamsApplication(input, all) != id {
+				found[input] = append(found[input], internal[id]...)
+			}
+		}
+	})
+}
+
+// streamsApplication returns the group with the longest id for which a topic is named "ID-NAME-SUFFIX", or "".
+func streamsApplication(name string, groups remote.Groups) string {
+	for _, suffix := range []string{"-changelog", "-repartition", "-topic"} {
+		id, ok := strings.CutSuffix(name, suffix)
+		if !ok || suffix == "-topic" && !strings.Contains(strings.ToLower(id), "-subscription-") { // of a foreign-key join
+			continue
+		}
+		for strings.Contains(id, "-") {
+			id = id[:strings.LastIndex(id, "-")]
+			if _, exists := groups[id]; exists {
+				return id
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,20 @@
+package link
+
+import (
+	"context"
+	"errors"
+
+	"gregor/broker/meta"
+	"gregor/internal/inventory"
+)
+
+// GapsPath has the result of the last comparison. It is no node of its own, so that an older gregor can delete the link.
+func GapsPath(link string) string { return TopicsPath(link) }
+
+// ReadGaps returns nil if no comparison is stored.
+func ReadGaps(ctx context.Context, tree meta.Tree, link string) (gaps []inventory.Gap, err error) {
+	if _, err = ReadNode(ctx, tree, GapsPath(link), &gaps); errors.Is(err, meta.ErrBadNode) {
+		return nil, nil
+	}
+	return gaps, err
+}
