@@ -29,6 +29,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Groups:     s.coordinators.groups,
 		Progress:   stores,
 		ACLs:       s.acls,
+		Entities:   s.server.entityConfigs,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,
@@ -43,6 +44,8 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Jobs:       b.jobs,
 		Logger:     b.logger,
 		Network:    b.listeners.Hosts().Network,
+
+		IsPlainUser: b.listeners.SASL().IsPlainUser,
 	}
 	testhook.Visit(ctx, &c)
 	manager := control.New(c)

@@ -68,6 +68,9 @@ type StopRequest struct {
 	QuietMs int64 `json:"quiet_ms,omitempty"` // how long the source's end must stand still for Promote; 0 is 5 s
 	// KeepOffsets lets Promote go ahead although some groups have other offsets here than at the source.
 	KeepOffsets bool `json:"keep_offsets,omitempty"`
+	// Reopen says whether to give back the rights and users that the topics' applications have lately lost at the source.
+	// If it is nil, only the rights of producers come back, and Promote refuses if others were lost.
+	Reopen *bool `json:"reopen,omitempty"`
 }
 
 // Result says which topics a request has applied to.

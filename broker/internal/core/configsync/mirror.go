@@ -60,6 +60,13 @@ func (m *Mirror) Observe(also Apply) {
 	}
 }
 
+// Applied returns the keys that are in effect, by path. They must not be modified.
+func (m *Mirror) Applied() map[string]Keys {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.applied)
+}
+
 // Update edits a node. If it succeeds, and validateOnly is false, the new keys are durable and applied.
 func (m *Mirror) Update(ctx context.Context, path string, validateOnly bool, edit Edit) error {
 	unlock, err := m.nodes.Lock(ctx, path)

@@ -23,7 +23,9 @@ type carrier struct {
 func carriers() []carrier {
 	return []carrier{
 		// Who may do what.
-		{kind: inventory.ACLs, early: true, copy: (*round).copyACLs},
+		{kind: inventory.ACLs, early: true, copy: (*round).copyACLs, compare: (*comparison).compareACLs},
+		{kind: inventory.Users, copy: (*round).copyUsers, compare: (*comparison).compareUsers},
+		{kind: inventory.Quotas, copy: (*round).copyQuotas, compare: (*comparison).compareQuotas},
 
 		// Topics.
 		{kind: inventory.Records, compare: (*comparison).compareTopics},

@@ -10,22 +10,22 @@ import (
 )
 
 func (m *Manager) pause(ctx context.Context, req api.Request, s mirrorapi.Selection) (mirrorapi.Result, error) {
-	return m.setState(ctx, req, s, "mirror paused", mirrorapi.Paused)
+	return m.setState(ctx, req, mirrorapi.StopRequest{Selection: s}, "mirror paused", mirrorapi.Paused)
 }
 
 func (m *Manager) resume(ctx context.Context, req api.Request, s mirrorapi.Selection) (mirrorapi.Result, error) {
-	return m.setState(ctx, req, s, "mirror resumed", mirrorapi.Mirroring)
+	return m.setState(ctx, req, mirrorapi.StopRequest{Selection: s}, "mirror resumed", mirrorapi.Mirroring)
 }
 
 func (m *Manager) failover(ctx context.Context, req api.Request, r mirrorapi.StopRequest) (mirrorapi.Result, error) {
-	return m.setState(ctx, req, r.Selection, "mirror failed over", mirrorapi.Stopping)
+	return m.setState(ctx, req, r, "mirror failed over", mirrorapi.Stopping)
 }
 
 // setState contacts the source only to resume a failed topic. Its result has the topics that are in the new state.
 func (m *Manager) setState(
-	ctx context.Context, req api.Request, s mirrorapi.Selection, event string, to mirrorapi.State,
+	ctx context.Context, req api.Request, s mirrorapi.StopRequest, event string, to mirrorapi.State,
 ) (result mirrorapi.Result, err error) {
-	w, err := m.find(ctx, s)
+	w, err := m.find(ctx, s.Selection)
 	if err != nil {
 		return result, err
 	}
@@ -66,6 +66,11 @@ func (m *Manager) setState(
 			if err := w.skipSchemaIDs(ctx, topics); err != nil {
 				return err
 			}
+			reopened, err := w.reopen(ctx, topics, s.Reopen, false)
+			if err != nil { // nothing holds up a failover
+				reopened = append(reopened, err.Error())
+			}
+			result.Warnings = append(result.Warnings, reopened...)
 		}
 		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
 	})

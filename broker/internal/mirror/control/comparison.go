@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/security/acl"
 	"gregor/broker/peers"
 	"gregor/internal/inventory"
 )
@@ -27,6 +28,8 @@ type comparison struct {
 
 	needed          map[string][]string // the topics that are copied because these others depend on them
 	dependenciesErr error
+
+	sourceACLs []acl.Rule // once they have been read
 
 	kind       inventory.Kind // whose carrier is running
 	gaps       []inventory.Gap

@@ -143,7 +143,7 @@ func (w *worker) carryOut(ctx context.Context, p *plan) error {
 	}
 	if len(p.adopted) > 0 {
 		if err := w.change(ctx, func(ctx context.Context) error {
-			if _, err := w.applyACLs(ctx, p.acls); err != nil {
+			if _, _, err := w.applyACLs(ctx, p.acls, slices.Collect(maps.Keys(p.adopted))); err != nil {
 				return err
 			}
 			return w.adopt(ctx, p.adopted)
@@ -186,11 +186,23 @@ func (m *Manager) delete(ctx context.Context, req api.Request, s mirrorapi.Selec
 		if err := w.storeRecords(ctx, records); err != nil {
 			return err
 		}
-		err := w.wrote(m.Controller.Commit(ctx, meta.DeleteOp(link.ACLsPath(w.name), meta.AnyVersion),
-			meta.DeleteOp(link.TopicsPath(w.name), meta.AnyVersion), meta.DeleteOp(link.Path(w.name), meta.AnyVersion)))
+		err := w.deleteNodes(ctx)
 		if m.audit(req, "mirror link deleted", err, "link", w.name); err == nil {
 			w.end()
 		}
 		return err
 	})
+}
+
+// deleteNodes deletes a link that has no records of topics. The caller holds changing.
+func (w *worker) deleteNodes(ctx context.Context) error {
+	children, err := w.Tree.Children(ctx, link.Path(w.name))
+	if err != nil {
+		return err
+	}
+	var ops []meta.Op
+	for _, child := range children {
+		ops = append(ops, meta.DeleteOp(link.Path(w.name)+"/"+child, meta.AnyVersion))
+	}
+	return w.wrote(w.Controller.Commit(ctx, append(ops, meta.DeleteOp(link.Path(w.name), meta.AnyVersion))...))
 }

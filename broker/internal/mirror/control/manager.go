@@ -16,6 +16,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
@@ -45,6 +46,7 @@ type Config struct {
 	Groups     *groupcoord.Coordinator
 	Progress   *progress.Stores
 	ACLs       *authorizer.Authorizer // nil without an authorizer
+	Entities   *configsync.Mirror     // the quotas and credentials
 	Questions  *relay.Registry
 	Report     link.Reporter
 	Settings   func() *config.Server
@@ -53,8 +55,8 @@ type Config struct {
 	// Members returns the brokers that belong to the cluster, whether they run or not.
 	Members func() []int32
 	// Room returns the bytes that this broker can still take, or -1.
-	Room     func() int64
-	MayLogIn func(user string) bool
+	Room                  func() int64
+	MayLogIn, IsPlainUser func(user string) bool
 	// Drill refuses links, through which a broker that was restored for a trial could change their source.
 	Drill bool
 	// Interval is the time between two rounds with a source.

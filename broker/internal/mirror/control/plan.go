@@ -72,7 +72,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	defer p.source.Close()
 	for _, check := range []func(context.Context) error{
 		m.checkCapable, p.checkSource, p.includeNeeded, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
-		p.checkGroups, p.checkACLs, p.compare,
+		p.checkGroups, p.checkACLs, p.checkCredentials, p.compare,
 	} {
 		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
 			return p, noController()
@@ -292,9 +292,7 @@ func (p *plan) checkGroups(ctx context.Context) error {
 
 func (p *plan) checkACLs(ctx context.Context) (err error) {
 	if p.next.ACLs {
-		var warnings []string
-		p.acls, warnings, err = p.manager.readACLs(ctx, p.source)
-		p.Warnings = append(p.Warnings, warnings...)
+		p.acls, err = p.manager.readACLs(ctx, p.source)
 	}
 	return err
 }

@@ -30,8 +30,9 @@ type promotion struct {
 	named          []string // empty for the whole link
 	mirroring      []topic
 	quiet          time.Duration
-	acceptsOffsets bool // that differ from the source's
-	sharesRegistry bool // with applications that stay at the source
+	acceptsOffsets bool  // that differ from the source's
+	sharesRegistry bool  // with applications that stay at the source
+	reopens        *bool // nil if the user has not decided
 	result         mirrorapi.Result
 	decided        bool // an error from here on is no reason to wait
 }
@@ -60,6 +61,7 @@ func (m *Manager) promote(ctx context.Context, req api.Request, r mirrorapi.Stop
 		worker: w, req: req, named: r.Topics, mirroring: inState(topics, mirrorapi.Mirroring),
 		quiet:  cmp.Or(time.Duration(r.QuietMs)*time.Millisecond, defaultQuiet),
 		result: mirrorapi.Result{Link: w.name, Topics: namesOf(topics)}, acceptsOffsets: r.KeepOffsets,
+		reopens: r.Reopen,
 	}
 	if len(p.mirroring) == 0 && (len(r.Topics) > 0 || w.stored().Stopped) {
 		return p.result, nil
@@ -163,6 +165,11 @@ func (p *promotion) commit(ctx context.Context) error {
 		}
 	}
 	p.decided = true
+	reopened, err := p.reopen(ctx, p.mirroring, p.reopens, true)
+	if err != nil {
+		return err
+	}
+	p.result.Warnings = append(p.result.Warnings, reopened...)
 	for i := range p.mirroring {
 		p.mirroring[i].record.CaughtUp = true
 	}

@@ -38,6 +38,7 @@ func (m *Manager) answerUsers() {
 		return m.hasLinks.Load() && req.May(api.Describe, api.Cluster()), nil
 	})
 	relay.Answer(m.Questions, schemaIDsQuestion, m.schemaIDs)
+	relay.Answer(m.Questions, credentialsQuestion, m.revealCredentials)
 	onController(m, mirrorapi.Create, api.Alter, m.create)
 	onController(m, mirrorapi.Update, api.Alter, m.update)
 	onController(m, mirrorapi.Delete, api.Alter, m.delete)

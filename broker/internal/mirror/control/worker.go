@@ -38,6 +38,7 @@ type worker struct {
 	settingGaps  map[string][]inventory.Gap // by topic, as of its last turn
 	sealChecked  string                     // the Link.Source that needs no new encryption
 	groups       remote.Groups              // those that had offsets to copy
+	credentials  credentials                // of the source's users, as last read
 	standstill   rules.Standstill
 	failedKinds  []inventory.Kind // comparison.unfinished of the last round
 	progressCopies

@@ -10,6 +10,9 @@ import (
 	"gregor/broker/internal/security/acl"
 )
 
+// ErrNoAuthorizer is the error of ACLs for a source that allows everything.
+var ErrNoAuthorizer = errors.New("the source has no authorizer, and so no ACLs; use --acls=false")
+
 // ACLs returns all ACLs of the source.
 func (c *Client) ACLs(ctx context.Context) (rules []acl.Rule, err error) {
 	resp, err := request[*kmsg.DescribeACLsResponse](ctx, c, anyBroker, &kmsg.DescribeACLsRequest{
@@ -20,7 +23,7 @@ func (c *Client) ACLs(ctx context.Context) (rules []acl.Rule, err error) {
 	case err != nil:
 		return nil, err
 	case resp.ErrorCode == kerr.SecurityDisabled.Code:
-		return nil, errors.New("the source has no authorizer, and so no ACLs; use --acls=false")
+		return nil, ErrNoAuthorizer
 	}
 	for _, r := range resp.Resources {
 		pattern := acl.Pattern{Type: r.ResourceType, Kind: r.ResourcePatternType, Name: r.ResourceName}

@@ -18,6 +18,9 @@ type ACLPlan struct {
 	// Owned has the digests of the rules that the link has added and that may exist during the change, sorted. It is
 	// stored first, so that no crash leaves a rule that the link would never remove.
 	Owned []string
+	// These differences stay, because they would stop a moved application: the source's DENY rules that are not added,
+	// and the ALLOW rules that are not removed.
+	Withheld, Kept []acl.Rule
 }
 
 // CopiesACL reports whether a rule is of a kind that is copied. Rights on the cluster stay behind.
@@ -26,32 +29,60 @@ func CopiesACL(r acl.Rule) bool {
 		r.Type == kmsg.ACLResourceTypeTransactionalId
 }
 
-// PlanACLs removes only rules that the link has added. It leaves the rules that name a promoted topic as they are,
-// because the source's administrators close such a topic.
-func PlanACLs(source, local []acl.Rule, owned []string, promoted func(topic string) bool) (plan ACLPlan) {
-	frozen := func(r acl.Rule) bool {
-		return r.Type == kmsg.ACLResourceTypeTopic && r.Kind == acl.Literal && promoted(r.Name)
-	}
-	wanted, exists, next := map[acl.Rule]bool{}, map[acl.Rule]bool{}, map[string]bool{}
+// PlanACLs removes only rules that the link has added. It leaves the rights of moved applications as they are, because
+// the source's administrators go on to close it. A new rule that also covers other topics is applied to each of those.
+func PlanACLs(source, local []acl.Rule, owned []string, move Move) (plan ACLPlan) {
+	wanted, exists, next := map[acl.Rule]bool{}, setOf(local), map[string]bool{}
 	for _, r := range source {
-		wanted[r] = true
-	}
-	for _, r := range local {
-		exists[r] = true
-		if i, ours := slices.BinarySearch(owned, digest(r)); ours {
-			next[owned[i]] = true
-			if !wanted[r] && !frozen(r) {
-				plan.Remove = append(plan.Remove, r)
+		applied := []acl.Rule{r}
+		switch {
+		case !CopiesACL(r):
+			continue
+		case exists[r], !move.Concerns(r):
+		case r.Permission == acl.Deny:
+			plan.Withheld = append(plan.Withheld, r)
+			applied = move.narrow(r)
+		case r.Type == kmsg.ACLResourceTypeTopic:
+			applied = move.narrow(r)
+		}
+		for _, r := range applied {
+			if !exists[r] && !wanted[r] {
+				plan.Add = append(plan.Add, r)
+				next[digest(r)] = true
 			}
+			wanted[r] = true
 		}
 	}
-	for _, r := range source {
-		if CopiesACL(r) && !exists[r] && !frozen(r) {
-			exists[r], next[digest(r)], plan.Add = true, true, append(plan.Add, r)
+	for _, r := range local {
+		i, ours := slices.BinarySearch(owned, digest(r))
+		if !ours {
+			continue
+		}
+		next[owned[i]] = true
+		switch {
+		case wanted[r]:
+		case !move.Concerns(r):
+			plan.Remove = append(plan.Remove, r)
+		case r.Permission == acl.Allow:
+			plan.Kept = append(plan.Kept, r)
 		}
 	}
 	plan.Owned = slices.Sorted(maps.Keys(next))
 	return plan
+}
+
+func setOf(rules []acl.Rule) map[acl.Rule]bool {
+	set := make(map[acl.Rule]bool, len(rules))
+	for _, r := range rules {
+		set[r] = true
+	}
+	return set
+}
+
+// Without returns the rules that are not among others.
+func Without(rules, others []acl.Rule) []acl.Rule {
+	set := setOf(others)
+	return slices.DeleteFunc(slices.Clone(rules), func(r acl.Rule) bool { return set[r] })
 }
 
 // digest is stored, so it must not change.

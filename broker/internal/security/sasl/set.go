@@ -124,6 +124,16 @@ func (s *Set) MayLogIn(user string) bool {
 	return false
 }
 
+// IsPlainUser reports whether some listener has a PLAIN password for a user.
+func (s *Set) IsPlainUser(user string) bool {
+	for _, l := range s.current.Load().listeners {
+		if m, ok := l.mechanisms[plainName]; ok && m.knows(user) {
+			return true
+		}
+	}
+	return false
+}
+
 // HasKeys reports whether a listener checks tokens with the keys of an identity provider.
 func (s *Set) HasKeys() bool { return len(s.current.Load().keys) > 0 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,6 +31,7 @@ type stopping struct {
 	question    string // mirrorapi.Promote or mirrorapi.Failover
 	wait, quiet time.Duration
 	keepOffsets bool
+	reopen      *bool
 	link        mirrorapi.Link // the latest status
 }
 
@@ -64,6 +66,11 @@ Without topics, it stops the whole link.`,
 
 func (o *stopping) command(c *cobra.Command) *cobra.Command {
 	c.Flags().DurationVar(&o.wait, "wait", 5*time.Minute, "how long to wait at most")
+	c.Flags().BoolFunc("reopen", "give back rights and users lately lost at the source", func(text string) error {
+		reopen, err := strconv.ParseBool(text)
+		o.reopen = &reopen
+		return err
+	})
 	return o.Destructive(o.onTopics(c, o.run))
 }
 
@@ -113,6 +120,7 @@ func (o *stopping) apply(ctx context.Context) error {
 // begin repeats the request until the controller takes it, and returns the topics that are stopping, sorted.
 func (o *stopping) begin(ctx context.Context) ([]string, error) {
 	request := mirrorapi.StopRequest{Selection: o.selection, QuietMs: o.quiet.Milliseconds(), KeepOffsets: o.keepOffsets}
+	request.Reopen = o.reopen
 	var result mirrorapi.Result
 	noticed := time.Now()
 	err := await(ctx, o.wait, func(ctx context.Context) (obstacle string, err error) {
