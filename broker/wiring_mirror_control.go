@@ -30,6 +30,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Progress:   stores,
 		ACLs:       s.acls,
 		Entities:   s.server.entityConfigs,
+		AWSKeys:    b.mirrorKeys(),
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,

@@ -1,6 +1,7 @@
 package clientauth
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -31,10 +32,14 @@ type Login struct {
 	TokenAuth      bool   // User and Password are those of a delegation token
 	OAuth          OAuth
 	AWS            AWS
+	AWSKeys        AWSKeys // replaces AWS
 }
 
 // AWS has the keys for MSK's IAM login.
 type AWS struct{ AccessKey, SecretKey, SessionToken string }
+
+// AWSKeys returns the keys that are valid now. It is called for each login.
+type AWSKeys func() (AWS, error)
 
 // ParsePassword reads the options of a PlainLoginModule or a ScramLoginModule.
 func ParsePassword(mechanism string, options map[string]string) Login {
@@ -52,7 +57,13 @@ func (l Login) SASL() (sasl.Mechanism, error) {
 	case OAuthBearer:
 		return l.OAuth.mechanism()
 	case MSKIAM:
-		return l.AWS.mechanism()
+		if l.AWSKeys != nil {
+			return l.AWSKeys.mechanism(), nil
+		}
+		if _, err := l.AWS.Fixed(); err != nil {
+			return nil, err
+		}
+		return AWSKeys(l.AWS.Fixed).mechanism(), nil
 	}
 	return nil, fmt.Errorf("sasl.mechanism=%.50q must be %s", l.Mechanism, Mechanisms)
 }
@@ -75,10 +86,17 @@ func (l Login) passwordMechanism() (sasl.Mechanism, error) {
 const AWSKeysFix = `set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the options awsAccessKeyId="..." and ` +
 	`awsSecretAccessKey="..."`
 
-func (a AWS) mechanism() (sasl.Mechanism, error) {
+// Fixed is the AWSKeys that never change.
+func (a AWS) Fixed() (AWS, error) {
 	if a.AccessKey == "" || a.SecretKey == "" {
-		return nil, errors.New("a key is missing, and gregor does not use the role of its machine; " + AWSKeysFix)
+		return a, errors.New("a key is missing, and gregor does not use the role of its machine; " + AWSKeysFix)
 	}
-	auth := aws.Auth{AccessKey: a.AccessKey, SecretKey: a.SecretKey, SessionToken: a.SessionToken, UserAgent: "gregor"}
-	return auth.AsManagedStreamingIAMMechanism(), nil
+	return a, nil
+}
+
+func (keys AWSKeys) mechanism() sasl.Mechanism {
+	return aws.ManagedStreamingIAM(func(context.Context) (aws.Auth, error) {
+		a, err := keys()
+		return aws.Auth{AccessKey: a.AccessKey, SecretKey: a.SecretKey, SessionToken: a.SessionToken, UserAgent: "gregor"}, err
+	})
 }

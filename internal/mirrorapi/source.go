@@ -1,6 +1,6 @@
 package mirrorapi
 
-// Source says how to connect to the cluster that is copied. It is complete in itself: a broker opens no file for it.
+// Source says how to connect to the cluster that is copied. It cannot name a file of a broker.
 type Source struct {
 	Servers  []string `json:"servers"`  // HOST:PORT
 	Protocol string   `json:"protocol"` // security.protocol; empty is PLAINTEXT
@@ -14,6 +14,8 @@ type Source struct {
 	TokenAuth bool   `json:"token_auth,omitempty"` // User and Password are those of a delegation token
 	OAuth     *OAuth `json:"oauth,omitempty"`
 	AWS       *AWS   `json:"aws,omitempty"`
+	// BrokerAWS replaces AWS with the keys that the operator of each broker lends to links.
+	BrokerAWS bool `json:"broker_aws,omitempty"`
 
 	Kerberos *Kerberos `json:"kerberos,omitempty"`
 }

@@ -3,6 +3,7 @@ package setting
 // BrokerKeys lists every Broker.
 var BrokerKeys = [...]Declaration{
 	&Profiling,
+	&MirrorAWSCredentials,
 	&StreamsMaxSize,
 	&RemoteURL, &RemoteSystemEnable, &RemoteBackup, &RemoteBackupInterval, &RemoteMetadataPartitions,
 	&RemoteCacheBytes, &RemotePluginPrefix, &RemoteTaskInterval, &RemoteRetryBackoff, &RemoteRetryBackoffMax,

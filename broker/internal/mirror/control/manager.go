@@ -28,6 +28,7 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/meta"
+	"gregor/internal/clientauth"
 	"gregor/internal/problem"
 )
 
@@ -47,6 +48,7 @@ type Config struct {
 	Progress   *progress.Stores
 	ACLs       *authorizer.Authorizer // nil without an authorizer
 	Entities   *configsync.Mirror     // the quotas and credentials
+	AWSKeys    clientauth.AWSKeys     // nil unless the operator lends some to links
 	Questions  *relay.Registry
 	Report     link.Reporter
 	Settings   func() *config.Server

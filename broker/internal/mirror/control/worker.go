@@ -150,7 +150,7 @@ func (c *Config) connect(l link.Link) (*remote.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	source, err := link.NewSource(l, settings)
+	source, err := link.NewSource(l, settings, c.AWSKeys)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func (s *Source) explain(endpoint meta.Endpoint, err error) error {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()
 	}
-	text = s.hideSecrets.Replace(text)
+	text = s.hideSecrets.Load().Replace(text)
 	const maxLength = 1000
 	return dialError{strings.ToValidUTF8(text[:min(len(text), maxLength)], ""), err}
 }

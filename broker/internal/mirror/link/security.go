@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/peers"
 	"gregor/internal/clientauth"
@@ -47,7 +48,7 @@ func (s *Source) newSecurity(settings mirrorapi.Source) (*peers.Security, error)
 		}
 		security.SASL = func() (sasl.Mechanism, error) { return mechanism, nil }
 	} else if settings.Mechanism != "" || settings.Password != "" ||
-		settings.OAuth != nil || settings.AWS != nil || settings.Kerberos != nil {
+		settings.OAuth != nil || settings.AWS != nil || settings.BrokerAWS || settings.Kerberos != nil {
 		return nil, fmt.Errorf("the login has no effect with security.protocol=%s; use SASL_SSL", protocol)
 	}
 	return security, nil
@@ -79,12 +80,32 @@ func (s *Source) newMechanism(settings mirrorapi.Source) (_ sasl.Mechanism, err 
 	case clientauth.GSSAPI:
 		return newKerberos(cmp.Or(settings.Kerberos, new(mirrorapi.Kerberos)))
 	case clientauth.MSKIAM:
+		if settings.BrokerAWS {
+			return s.newBrokerIAM()
+		}
 		login.AWS = clientauth.AWS(*cmp.Or(settings.AWS, new(mirrorapi.AWS)))
 	case clientauth.OAuthBearer:
 		if login.OAuth, err = s.newOAuth(cmp.Or(settings.OAuth, new(mirrorapi.OAuth))); err != nil {
 			return nil, err
 		}
 	}
+	return login.SASL()
+}
+
+func (s *Source) newBrokerIAM() (sasl.Mechanism, error) {
+	key := setting.MirrorAWSCredentials.Name
+	if s.brokerKeys == nil {
+		return nil, errors.New("this broker lends no AWS keys to links; start every broker with " + key +
+			", or remove awsBrokerCredentials from the source's file")
+	}
+	login := clientauth.Login{Mechanism: clientauth.MSKIAM, AWSKeys: func() (clientauth.AWS, error) {
+		keys, err := s.brokerKeys()
+		if err != nil {
+			return keys, fmt.Errorf("%s: %w", key, err)
+		}
+		s.hideSecrets.Store(secretHider(mirrorapi.Source{AWS: new(mirrorapi.AWS(keys))}))
+		return keys, nil
+	}}
 	return login.SASL()
 }
 

@@ -8,12 +8,14 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/clientauth"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
 )
@@ -36,11 +38,13 @@ type Source struct {
 	sealed      string
 	dialer      peers.Dialer
 	stores      []certexpiry.Stores // for the source and its identity provider
-	hideSecrets *strings.Replacer
+	brokerKeys  clientauth.AWSKeys
+	hideSecrets atomic.Pointer[strings.Replacer]
 }
 
 // NewSource checks the settings of a source. It makes no connection, and its errors contain no secret.
-func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
+// brokerKeys is nil unless the operator lends keys to links.
+func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys) (*Source, error) {
 	if n := len(settings.Servers); n == 0 || n > maxServers {
 		return nil, fmt.Errorf("the source has %d bootstrap.servers; give 1 to %d", n, maxServers)
 	}
@@ -54,8 +58,9 @@ func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
 	}
 	s := &Source{
 		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
-		hideSecrets: secretHider(settings),
+		brokerKeys: brokerKeys,
 	}
+	s.hideSecrets.Store(secretHider(settings))
 	security, err := s.newSecurity(settings)
 	if err != nil {
 		return nil, err

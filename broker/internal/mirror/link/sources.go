@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/meta"
+	"gregor/internal/clientauth"
 )
 
 // Sources gives a broker the sources of the stored links. It reads nothing until it is asked.
@@ -17,6 +18,7 @@ type Sources struct {
 	tree     meta.Tree
 	settings func() *config.Server
 	network  network.Network
+	keys     clientauth.AWSKeys
 	life     context.Context
 	stop     context.CancelFunc
 	watches  sync.WaitGroup
@@ -26,9 +28,9 @@ type Sources struct {
 }
 
 // NewSources returns the sources of the links in a tree.
-func NewSources(tree meta.Tree, settings func() *config.Server, n network.Network) *Sources {
+func NewSources(tree meta.Tree, settings func() *config.Server, n network.Network, keys clientauth.AWSKeys) *Sources {
 	life, stop := context.WithCancel(context.Background())
-	return &Sources{tree: tree, settings: settings, network: n, life: life, stop: stop, byName: map[string]*Source{}}
+	return &Sources{tree: tree, settings: settings, network: n, keys: keys, life: life, stop: stop, byName: map[string]*Source{}}
 }
 
 // Get returns the source of a link: the same one until its Outdated channel is closed.
@@ -71,7 +73,7 @@ func (s *Sources) read(ctx context.Context, name string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	source, err := NewSource(l, settings)
+	source, err := NewSource(l, settings, s.keys)
 	if err != nil {
 		return nil, err
 	}

@@ -114,13 +114,21 @@ func roleRefusal(err error) (cause string, refused bool) {
 	return err.Error(), badTokenFile || slices.Contains([]string{"400", "403", "404"}, status)
 }
 
-// keysFromFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's
-// reader knows only the first, and runs a program if the file names one.
 func keysFromFile(path string) (credentials.Value, error) {
+	v, err := parseKeysFile(path)
+	if err != nil {
+		return v, rejected("%w", err)
+	}
+	return v, nil
+}
+
+// parseKeysFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's
+// reader knows only the first, and runs a program if the file names one.
+func parseKeysFile(path string) (credentials.Value, error) {
 	profile := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
 	text, err := textfile.ReadFile(path, 1<<20)
 	if err != nil {
-		return credentials.Value{}, rejected("cannot read the credentials: %w", err)
+		return credentials.Value{}, fmt.Errorf("cannot read the credentials: %w", err)
 	}
 	values, section := map[string]string{}, profile
 	for line := range strings.Lines(text) {
@@ -135,7 +143,7 @@ func keysFromFile(path string) (credentials.Value, error) {
 	}
 	v := credentialsFrom(func(name string) string { return values[name] })
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
-		return credentials.Value{}, rejected("%s needs aws_access_key_id and aws_secret_access_key for the profile %s",
+		return credentials.Value{}, fmt.Errorf("%s needs aws_access_key_id and aws_secret_access_key for the profile %s",
 			path, profile)
 	}
 	return v, nil

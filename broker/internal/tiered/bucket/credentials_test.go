@@ -92,6 +92,13 @@ func TestInstanceCredentialsAreRenewed(t *testing.T) {
 	for _, id := range []int{1, 2, 2} {
 		wantCredentials(t, source, id)
 	}
+	issued.Store(0)
+	keys := Keys("instance")
+	for _, id := range []string{"1", "2", "2"} {
+		if got, err := keys(); got.AccessKey != id {
+			t.Errorf("a login gets the key %q, %v; want %s", got.AccessKey, err, id)
+		}
+	}
 }
 
 func TestWrongRoleIsNoOutage(t *testing.T) {

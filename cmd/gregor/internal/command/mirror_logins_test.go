@@ -12,7 +12,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -93,24 +95,70 @@ func TestMirrorLogins(t *testing.T) {
 	}
 }
 
-// The mock of MSK checks the signature of a login, and passes all other requests to a broker.
-func TestMirrorIAMLogin(t *testing.T) {
-	t.Setenv("AWS_REGION", "eu-west-1") // the mock's address names none
-	mock := clitest.Listen(t)
-	source, addr := startWithOuterListener(t, "PLAINTEXT", mock.Addr().String())
-	go func() {
-		for conn, err := mock.Accept(); err == nil; conn, err = mock.Accept() {
-			go serveIAM(conn, addr)
-		}
-	}()
-	expectLogin(t, source, "bootstrap.servers="+mock.Addr().String()+`
-security.protocol=SASL_PLAINTEXT
-sasl.mechanism=AWS_MSK_IAM
-sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required \
-  awsAccessKeyId="id" awsSessionToken="to+ken" awsSecretAccessKey="`+rightSecret+`";`)
+// mockMSK checks the signature of a login, and passes all other requests to a broker.
+type mockMSK struct {
+	*clitest.Broker
+	file string // a client's settings, up to the options of the login module
+
+	mu     sync.Mutex
+	secret string
+	conns  []net.Conn
 }
 
-func serveIAM(client net.Conn, addr string) {
+func startMSK(t *testing.T) *mockMSK {
+	t.Setenv("AWS_REGION", "eu-west-1") // the mock's address names none
+	t.Setenv("AWS_PROFILE", "")
+	listener := clitest.Listen(t)
+	source, addr := startWithOuterListener(t, "PLAINTEXT", listener.Addr().String())
+	m := &mockMSK{Broker: source, secret: rightSecret, file: "bootstrap.servers=" + listener.Addr().String() + `
+security.protocol=SASL_PLAINTEXT
+sasl.mechanism=AWS_MSK_IAM
+sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required `}
+	go func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			m.mu.Lock()
+			m.conns = append(m.conns, conn)
+			go serveIAM(conn, addr, m.secret)
+			m.mu.Unlock()
+		}
+	}()
+	return m
+}
+
+// rotate lets the keys expire, with their sessions.
+func (m *mockMSK) rotate(secret string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.secret = secret
+	for _, conn := range m.conns {
+		conn.Close()
+	}
+}
+
+func TestMirrorIAMLogin(t *testing.T) {
+	msk := startMSK(t)
+	expectLogin(t, msk.Broker, msk.file+`awsAccessKeyId="id" awsSessionToken="to+ken" awsSecretAccessKey="`+rightSecret+`";`)
+}
+
+// The keys come from a file, so nothing asks for the role of this machine.
+func TestMirrorRenewsTheBrokersKeys(t *testing.T) {
+	const keys = "aws_access_key_id=id\naws_session_token=to+ken\naws_secret_access_key="
+	msk, path := startMSK(t), clitest.WriteFile(t, keys+rightSecret)
+	msk.CreateTopic("orders", 1)
+	create := []string{"create", "old", sourceFlag(t, msk.file+`awsBrokerCredentials="true";`), "--topics=.*", "--timeout=1m"}
+	_, _, err := clitest.StartBroker(t).Command(mirror.Command).Run(create...)
+	if !strings.Contains(fmt.Sprint(err), "start every broker with gregor.mirror.aws.credentials") {
+		t.Fatalf("without the operator's consent: %v", err)
+	}
+	c := clitest.StartBroker(t, "gregor.mirror.aws.credentials="+path).Command(mirror.Command)
+	c.Output(create...)
+	clitest.Check(t, os.WriteFile(path, []byte(keys+"next"), 0o600))
+	msk.rotate("next")
+	writeOrders(t, msk.Broker, "a")
+	c.Output("promote", "--yes", "--quiet-period=1ms", "--wait=1m")
+}
+
+func serveIAM(client net.Conn, addr, secret string) {
 	defer client.Close()
 	broker, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -138,7 +186,7 @@ func serveIAM(client net.Conn, addr string) {
 			out = (&kmsg.SASLHandshakeResponse{Version: version, SupportedMechanisms: []string{"AWS_MSK_IAM"}}).AppendTo(out)
 		case *kmsg.SASLAuthenticateRequest:
 			resp := kmsg.SASLAuthenticateResponse{Version: version, SASLAuthBytes: []byte("{}")}
-			if loggedIn = req.ReadFrom(r.Src) == nil && isSigned(req.SASLAuthBytes); !loggedIn {
+			if loggedIn = req.ReadFrom(r.Src) == nil && isSigned(req.SASLAuthBytes, secret); !loggedIn {
 				resp.ErrorCode = kerr.SaslAuthenticationFailed.Code
 			}
 			out = resp.AppendTo(out)
@@ -151,7 +199,7 @@ func serveIAM(client net.Conn, addr string) {
 }
 
 // isSigned computes AWS's Signature Version 4 for the expected keys, host and region.
-func isSigned(login []byte) bool {
+func isSigned(login []byte, secret string) bool {
 	var fields map[string]string
 	if json.Unmarshal(login, &fields) != nil {
 		return false
@@ -165,7 +213,7 @@ func isSigned(login []byte) bool {
 	}
 	request := fmt.Appendf(nil, "GET\n/\n%s\nhost:127.0.0.1\n\nhost\n%x", query.Encode(), sha256.Sum256(nil))
 	text := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", fields["x-amz-date"], scope, sha256.Sum256(request))
-	key := []byte("AWS4" + rightSecret)
+	key := []byte("AWS4" + secret)
 	for _, part := range append(strings.Split(scope, "/"), text) {
 		mac := hmac.New(sha256.New, key)
 		mac.Write([]byte(part))

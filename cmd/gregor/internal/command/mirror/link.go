@@ -135,7 +135,8 @@ func (s *session) readSource() (*mirrorapi.Source, error) {
 		return nil, fmt.Errorf("--source: %w", err)
 	}
 	if source.AWS != nil && source.AWS.SessionToken != "" {
-		s.Warnf("the AWS keys are temporary; before they expire, give new ones with gregor mirror update --source")
+		s.Warnf("the AWS keys are temporary; before they expire, give new ones with gregor mirror update --source, " +
+			`or let the brokers renew their own: set gregor.mirror.aws.credentials there, and awsBrokerCredentials="true" here`)
 	}
 	own, err := s.Connection.Target()
 	hasSecrets := source.Mechanism != "" || source.TLS["ssl.keystore.key"] != ""

@@ -11,6 +11,8 @@ import (
 const (
 	iamMechanism = clientauth.MSKIAM
 	iamPackage   = "software.amazon.msk.auth.iam." // some distributions put a prefix before it
+	// brokerKeysOption makes a mirror link use the keys of its brokers.
+	brokerKeysOption = "awsBrokerCredentials"
 )
 
 func (f file) checkIAMHandler(key string) error {
@@ -31,6 +33,7 @@ func (f file) iam(m loginModule) (none clientauth.Login, err error) {
 	// The other options choose a profile or a role. To ignore them would be to log in as someone else.
 	known := []string{
 		"awsAccessKeyId", "awsSecretAccessKey", "awsSessionToken", "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs",
+		brokerKeysOption,
 	}
 	for _, option := range slices.Sorted(maps.Keys(m.options)) {
 		if !slices.Contains(known, option) {
@@ -38,7 +41,15 @@ func (f file) iam(m loginModule) (none clientauth.Login, err error) {
 				"remove it, and %s", option, clientauth.AWSKeysFix)
 		}
 	}
-	return clientauth.Login{Mechanism: iamMechanism, AWS: f.iamKeys(m)}, nil
+	login := clientauth.Login{Mechanism: iamMechanism, AWS: f.iamKeys(m)}
+	switch strings.ToLower(m.options[brokerKeysOption]) {
+	case "", "false":
+	case "true": // the command needs keys only if it connects itself
+		login.AWSKeys = login.AWS.Fixed
+	default:
+		return none, m.errorf("the option %s must be true or false", brokerKeysOption)
+	}
+	return login, nil
 }
 
 // iamKeys takes all keys from the login module or all from the environment, so that two identities are never mixed.

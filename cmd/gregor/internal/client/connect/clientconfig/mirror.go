@@ -23,7 +23,10 @@ func (c Config) MirrorSource(servers []string) (_ *mirrorapi.Source, err error) 
 	case kerberosMechanism:
 		s.Kerberos, err = f.inlineKerberos(c.SASL.(*ticketMechanism))
 	case iamMechanism:
-		s.AWS = new(mirrorapi.AWS(c.login.AWS))
+		s.BrokerAWS = c.login.AWSKeys != nil
+		if !s.BrokerAWS {
+			s.AWS = new(mirrorapi.AWS(c.login.AWS))
+		}
 	case bearerMechanism:
 		s.OAuth, err = f.inlineOAuth(c.module, c.login.OAuth)
 	default:

@@ -51,6 +51,7 @@ basic.auth.user.info=a:b`: password,
 			Mechanism: "SCRAM-SHA-256", User: "a", Password: "b", TokenAuth: true,
 		},
 		withIAM + ";": {Mechanism: iamMechanism, AWS: &mirrorapi.AWS{AccessKey: "id", SecretKey: "HIDDEN", SessionToken: "token"}},
+		withIAM + ` awsBrokerCredentials="true";`: {Mechanism: iamMechanism, BrokerAWS: true},
 		withIAM + ` awsAccessKeyId="a" awsSecretAccessKey="b";`: {
 			Mechanism: iamMechanism, AWS: &mirrorapi.AWS{AccessKey: "a", SecretKey: "b"},
 		},
