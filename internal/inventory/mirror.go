@@ -24,7 +24,8 @@ func onPromote(k Kind) Cell {
 	case Transactions:
 		return carried("The outcome of each transaction is carried. Producers get new ids when they restart.")
 	case Users:
-		return whenAsked(CredentialsFlag, "users are not copied; add --credentials, or create them with gregor user add")
+		return whenAsked(CredentialsFlag, "users are not copied; add --credentials, or create them with gregor user add").
+			noting("Delegation tokens are not carried.")
 	case ACLs:
 		return whenAsked(ACLsFlag, "ACLs are not copied; add --acls, or create them with gregor acl add")
 	case Quotas:
@@ -57,7 +58,7 @@ func fromKafka(k Kind) Cell {
 	case Schemas:
 		return carried("The registry must keep them in the topic `_schemas`.")
 	case Users:
-		return named("Kafka does not reveal passwords; create the users with gregor user add")
+		return named("Kafka does not reveal passwords; create the users with gregor user add, and new delegation tokens")
 	case Records, TopicSettings, GroupSettings, Offsets, StreamsGroups, Transactions, ACLs, Quotas:
 		return onPromote(k)
 	}

@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
 )
 
 // maxACLs keeps the digests within one node of the metadata, even while all rules are being replaced.
@@ -126,6 +125,10 @@ func (w *worker) changeACLs(
 
 // compareACLs names the principals whose rules are not copied.
 func (c *comparison) compareACLs(ctx context.Context) (err error) {
+	if !c.definition.ACLs && !c.thorough {
+		c.repeatPrevious()
+		return nil
+	}
 	if c.sourceACLs == nil {
 		if c.sourceACLs, err = c.client.ACLs(ctx); err != nil && !errors.Is(err, remote.ErrNoAuthorizer) {
 			return err
@@ -145,15 +148,6 @@ func (c *comparison) compareACLs(ctx context.Context) (err error) {
 		"add those that an application needs with gregor acl add")
 	return c.compareRestrictions(ctx)
 }
-
-// noticeEach adds one sentence about all the names.
-func (c *comparison) noticeEach(names []string, what, fix string) {
-	for _, name := range distinct(names) {
-		c.lacks(inventory.Gap{Level: inventory.Notice, Name: name, What: what, Fix: fix})
-	}
-}
-
-func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 func ruleTexts(all []acl.Rule) (texts []string) {
 	for _, r := range all {

@@ -49,6 +49,24 @@ func (c *comparison) notice(sentences ...string) {
 	}
 }
 
+// noticeEach adds one sentence about all the names.
+func (c *comparison) noticeEach(names []string, what, fix string) {
+	for _, name := range distinct(names) {
+		c.lacks(inventory.Gap{Level: inventory.Notice, Name: name, What: what, Fix: fix})
+	}
+}
+
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// repeatPrevious stands in for the comparison of a kind in a round that is not thorough.
+func (c *comparison) repeatPrevious() {
+	for _, g := range c.previous {
+		if g.Kind == c.kind {
+			c.lacks(g)
+		}
+	}
+}
+
 // leftOut names state that the source has, of a kind that the link does not carry. The inventory has the advice.
 func (c *comparison) leftOut(names ...string) {
 	gap := inventory.Gap{Level: inventory.Notice, What: "this cluster lacks " + c.kind.Noun() + " of the source"}

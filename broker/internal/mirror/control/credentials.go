@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
 
@@ -30,8 +31,11 @@ type credentialsRequest struct {
 type credentials struct {
 	Digest string `json:"digest"`
 	// Users has the result of joinCredentials by name. It is left out if the digest is the known one.
-	Users map[string]string `json:"users,omitempty"`
+	Users     map[string]string `json:"users,omitempty"`
+	HasTokens bool              `json:"has_tokens,omitempty"`
 }
+
+const tokensStay = "the source's delegation tokens are not copied, because they depend on its secret; create new ones here"
 
 // joinCredentials returns the SCRAM keys of a user's node, one line for each mechanism. They are copied as a whole, so
 // that a source cannot add a second password to a user here.
@@ -70,16 +74,20 @@ func (c *Config) localUsers() map[string]string {
 }
 
 // revealCredentials needs the right with which its sender could replace every password anyway.
-func (m *Manager) revealCredentials(_ context.Context, req api.Request, r credentialsRequest) (credentials, error) {
+func (m *Manager) revealCredentials(ctx context.Context, req api.Request, r credentialsRequest) (credentials, error) {
 	if m.ACLs == nil {
 		return credentials{}, kafkaerr.New(kerr.SecurityDisabled, "credentials are revealed only with an authorizer")
 	}
 	if err := req.Check(api.Alter, api.Cluster()); err != nil {
 		return credentials{}, err
 	}
+	tokens, err := m.Tree.Children(ctx, "/delegation_token/tokens")
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return credentials{}, err
+	}
 	users := m.localUsers()
 	encoded, err := json.Marshal(users)
-	answer := credentials{Digest: fmt.Sprintf("%x", sha256.Sum256(encoded))}
+	answer := credentials{Digest: fmt.Sprintf("%x", sha256.Sum256(encoded)), HasTokens: len(tokens) > 0}
 	if answer.Digest != r.Known {
 		answer.Users = users
 		m.Audit.Changed("SCRAM credentials read for a mirror", req.Sender(), "users", len(users))
@@ -87,7 +95,7 @@ func (m *Manager) revealCredentials(_ context.Context, req api.Request, r creden
 	return answer, err
 }
 
-// readCredentials returns known if nothing has changed.
+// readCredentials takes the users from known if they have not changed.
 func readCredentials(ctx context.Context, source *remote.Client, known credentials) (credentials, error) {
 	answer, err := remote.Ask(ctx, source, credentialsQuestion, credentialsRequest{known.Digest}, "ALTER on the cluster")
 	switch {
@@ -97,8 +105,10 @@ func readCredentials(ctx context.Context, source *remote.Client, known credentia
 	case errors.Is(err, peers.ErrUnsupported):
 		return known, errors.New("the source runs Apache Kafka or an older gregor, which reveals no credentials; use " +
 			"--credentials=false and gregor user add")
-	case err != nil, answer.Digest == known.Digest:
+	case err != nil:
 		return known, err
+	case answer.Digest == known.Digest:
+		answer.Users = known.Users
 	case len(answer.Users) > maxEntries:
 		return known, fmt.Errorf("the source has %d users, and a link copies at most %d; use --credentials=false",
 			len(answer.Users), maxEntries)
@@ -113,6 +123,9 @@ func (p *plan) checkCredentials(ctx context.Context) error {
 	if !strings.HasSuffix(p.next.Protocol, "SSL") {
 		p.warn("the users' credentials travel from the source without TLS; use security.protocol=SASL_SSL")
 	}
-	_, err := readCredentials(ctx, p.source, credentials{})
+	answer, err := readCredentials(ctx, p.source, credentials{})
+	if answer.HasTokens {
+		p.warn(tokensStay)
+	}
 	return err
 }

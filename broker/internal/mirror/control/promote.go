@@ -159,17 +159,18 @@ func (p *promotion) commit(ctx context.Context) error {
 	if !slices.Equal(namesOf(now), p.result.Topics) || slices.ContainsFunc(p.mirroring, changed) {
 		return errors.New("the link's topics have just changed")
 	}
+	reopened, err := p.reopen(ctx, p.mirroring, p.reopens, true)
+	if err != nil {
+		p.decided = true
+		return err
+	}
+	p.result.Warnings = append(p.result.Warnings, reopened...)
 	if p.sharesRegistry {
 		if err := p.skipSchemaIDs(ctx, p.mirroring); err != nil {
 			return err
 		}
 	}
 	p.decided = true
-	reopened, err := p.reopen(ctx, p.mirroring, p.reopens, true)
-	if err != nil {
-		return err
-	}
-	p.result.Warnings = append(p.result.Warnings, reopened...)
 	for i := range p.mirroring {
 		p.mirroring[i].record.CaughtUp = true
 	}

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/quota"
@@ -97,8 +98,13 @@ func (r *round) copyQuotas(ctx context.Context, _ []topic) error {
 	if !r.stored().followsAccess() {
 		return nil
 	}
+	if r.quotasDenied && !r.thorough { // the source logs each denial
+		r.repeatPrevious()
+		return nil
+	}
 	local := r.localQuotas()
 	wanted, err := r.readQuotas(ctx, local)
+	r.quotasDenied = errors.As(err, new(remote.Denial))
 	if err != nil || len(wanted)+len(local) == 0 {
 		return r.unknownIfRefused(err)
 	}
@@ -162,6 +168,10 @@ func setOrDelete(keys configsync.Keys, key, value string) {
 func (c *comparison) compareQuotas(ctx context.Context) error {
 	carried := c.definition.carries(inventory.Quotas)
 	if carried && !c.planning {
+		return nil
+	}
+	if !c.thorough {
+		c.repeatPrevious()
 		return nil
 	}
 	local := c.here.localQuotas()

@@ -30,6 +30,9 @@ func (r *round) copyUsers(ctx context.Context, _ []topic) (err error) {
 	if err != nil {
 		return fmt.Errorf("users are not copied: %w", err)
 	}
+	if r.credentials.HasTokens {
+		r.notice(tokensStay)
+	}
 	return nil
 }
 
@@ -153,6 +156,10 @@ func (w *worker) setUser(ctx context.Context, name, before, after string) error 
 // compareUsers names those who can log in at the source, but not here.
 func (c *comparison) compareUsers(ctx context.Context) error {
 	carried := c.definition.carries(inventory.Users)
+	if !carried && !c.thorough {
+		c.repeatPrevious()
+		return nil
+	}
 	if c.definition.ACLs && c.here.ACLs != nil && !(carried && c.planning) {
 		c.comparePrincipals()
 	}

@@ -39,6 +39,7 @@ type worker struct {
 	sealChecked  string                     // the Link.Source that needs no new encryption
 	groups       remote.Groups              // those that had offsets to copy
 	credentials  credentials                // of the source's users, as last read
+	quotasDenied bool
 	standstill   rules.Standstill
 	failedKinds  []inventory.Kind // comparison.unfinished of the last round
 	progressCopies
