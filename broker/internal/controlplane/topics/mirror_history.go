@@ -9,20 +9,22 @@ import (
 	"gregor/broker/internal/core/setting"
 )
 
-// keepMirrorHistory carries those keys through a user's change, which may replace all keys without knowing them.
+// keepMirrorHistory carries those keys through a user's change, which may replace all keys without knowing them. Only
+// an empty value removes one, which a downgrade needs.
 func keepMirrorHistory(before, after map[string]string) (map[string]string, error) {
 	for key, value := range after {
-		if setting.IsMirrorHistory(key) && value != before[key] {
+		if setting.IsMirrorHistory(key) && value != "" && value != before[key] {
 			return nil, historyNotByHand(key)
 		}
 	}
 	kept := map[string]string{}
 	maps.Copy(kept, after)
 	for key, value := range before {
-		if setting.IsMirrorHistory(key) {
+		if _, set := after[key]; !set && setting.IsMirrorHistory(key) {
 			kept[key] = value
 		}
 	}
+	maps.DeleteFunc(kept, func(key, value string) bool { return value == "" && setting.IsMirrorHistory(key) })
 	return kept, nil
 }
 

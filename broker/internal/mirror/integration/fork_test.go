@@ -77,6 +77,10 @@ func TestEachMirrorInAChainForgetsProducersWithoutAMarker(t *testing.T) {
 		}
 		source = mirror
 	}
+	source.IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set(setting.MirrorForks.Name, ""))
+	if keys := source.broker.Topic("t").Overrides(); len(keys) != 1 {
+		t.Errorf("before a downgrade, the topic has %v", keys)
+	}
 }
 
 func TestAStopWritesTheMarkerForAnOlderBroker(t *testing.T) {

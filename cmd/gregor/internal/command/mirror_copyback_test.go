@@ -57,3 +57,21 @@ func TestCopyBackWithATransactionThatWasOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorVerifyAcceptsAnOldPrimarysMarker(t *testing.T) {
+	primary, standby := startWithOrders(t, "a"), clitest.StartBroker(t)
+	open := primary.Client(kgo.TransactionalID("open"))
+	clitest.Check(t, open.BeginTransaction())
+	clitest.Check(t, open.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	there := standby.Command(mirror.Command)
+	there.Output("create", "old", sourceFlag(t, "bootstrap.servers="+primary.Addr()), "--topics", "orders", "--timeout=1m")
+	there.Output("status", "--wait", "1m")
+	there.Output("failover", "--timeout=1m")
+	_, _, err := primary.Client(kgo.TransactionalID("open")).ProducerID(t.Context()) // aborts the transaction
+	clitest.Check(t, err)
+
+	back, file := primary.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+standby.Addr())
+	back.Output("create", "back", file, "--topics", "orders", "--adopt", "--timeout=1m")
+	back.Output("status", "--wait", "1m")
+	back.Prints("orders 4 0 0 0", "verify", file, "--timeout=1m")
+}
