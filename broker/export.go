@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/recall"
 	"gregor/log/vfs"
 )
 
@@ -44,4 +45,14 @@ func ExportZooKeeper(ctx context.Context, e Export, script io.Writer) (left adop
 		return err
 	})
 	return left, err
+}
+
+// RecallOptions has the field Topics, which is empty for all tiered topics, and the optional functions Progress and
+// Waiting.
+type RecallOptions = recall.Options
+
+// Recall downloads the records that a stopped single broker has only in its remote store, and turns tiering off for their
+// topics (gregor recall). It writes the result to out. After an interruption, call it again.
+func (m *MetadataTools) Recall(ctx context.Context, options RecallOptions, out io.Writer) error {
+	return offline.Tools(*m).Recall(ctx, options, out)
 }

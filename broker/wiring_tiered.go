@@ -101,6 +101,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 	s.tiered.service.Follow(b.replicas)
 	b.maintenance.SetCopied(s.tiered.service.CopiedBelow)
 	b.maintenance.SetConfirming(s.tiered.service.Confirming)
+	s.storage.scrubber.VerifyRemote = s.tiered.service.Verify
 	reading := reader.Config{
 		Store: s.tiered.store, Segments: reader.SegmentsOf(s.tiered.service), FS: b.fs, Dir: b.conf.LogDirs[0],
 		Room: s.storage.disks.RoomOn, Settings: b.settings.Current, Logger: b.logger,

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -59,4 +60,28 @@ func SurveyEpochs(fsys vfs.FS, dir string) ([]EpochStart, error) {
 		return nil, err
 	}
 	return decodeEpochs(b)
+}
+
+// SurveyTier reads the directory of a log that gregor has tiered. The offsets from start to below next are only in the
+// remote store, unless the checkpoint has a higher log start, and epochs are theirs. Other logs have no such offsets.
+func SurveyTier(fsys vfs.FS, dir string) (start, next int64, epochs []EpochStart, _ error) {
+	path := filepath.Join(dir, tierDir, tierMarkFile)
+	b, err := vfs.ReadFile(fsys, path, maxEpochFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, 0, nil, nil
+	}
+	if err != nil {
+		return 0, 0, nil, err
+	}
+	mark, err := decodeTierMark(b)
+	if err != nil {
+		return 0, 0, nil, fmt.Errorf("%s: %w; start gregor and stop it, to have the file written again", path, err)
+	}
+	entries, err := fsys.List(dir)
+	for _, e := range entries {
+		if base, ext, ok := parseFileName(e.Name()); ok && ext == logExt {
+			return mark.start, base, mark.epochs, nil
+		}
+	}
+	return 0, 0, nil, cmp.Or(err, fmt.Errorf("%s has no segment; start gregor and stop it", dir))
 }

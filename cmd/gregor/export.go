@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/adopt"
+	"gregor/cmd/gregor/internal/command/restore"
 )
 
 // exportOptions are the flags of the export commands.
@@ -110,4 +111,18 @@ func exportZooKeeper(ctx context.Context, o *exportOptions, s streams) error {
 	_, err = fmt.Fprintf(s.err, "done: %d topics, %d partitions; run the commands with zookeeper-shell.sh, then start Kafka with broker.id=%d\n",
 		left.Topics, left.Partitions, left.NodeID)
 	return err
+}
+
+func recallCommand(s streams) *cobra.Command {
+	settings := &brokerSettings{streams: s}
+	c := restore.RecallCommand(s.terminal(), func(ctx context.Context, o broker.RecallOptions) error {
+		tools, err := settings.Tools()
+		if err != nil {
+			return err
+		}
+		return tools.Recall(ctx, o, s.out)
+	})
+	settings.AddFlags(c)
+	c.Flag("zookeeper").Hidden = true
+	return c
 }

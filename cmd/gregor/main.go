@@ -109,7 +109,7 @@ func rootCommand(s streams) *cobra.Command {
 		quota.Command(t), profile.Command(t), debug.Command(t, versionLine))
 	addGroup(root, "Work with data directories:",
 		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
-		metaCommand(s), restoreCommand(s))
+		metaCommand(s), restoreCommand(s), recallCommand(s))
 	return root
 }
 

@@ -30,6 +30,7 @@ type ScrubFinding struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
 	File        string `json:"file"`
+	Remote      bool   `json:"remote,omitempty"` // File is the key of an object in the remote store
 	Position    int64  `json:"position"`
 	Bytes       int64  `json:"bytes"`
 	FirstOffset int64  `json:"first_offset"`

@@ -4,10 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"path/filepath"
 
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/offline/recall"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/meta"
@@ -71,4 +74,33 @@ func ResumeClaim(ctx context.Context, fsys vfs.FS, dirs []string, tree meta.Tree
 		}
 	}
 	return nil
+}
+
+// Recall brings the remote records of a stopped single broker back to its disk.
+func (t Tools) Recall(ctx context.Context, options recall.Options, out io.Writer) error {
+	conf, err := t.settings()
+	if err != nil {
+		return err
+	}
+	n, err := findNode(conf)
+	if err != nil {
+		return err
+	}
+	if n != nil || conf.InCluster() {
+		return errors.New("this is a node of a cluster, and only a single broker can recall its records; copy the " +
+			"topic to one that is not tiered instead")
+	}
+	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
+	if err != nil {
+		return err
+	}
+	return withEmbedded(conf, false, func(tree meta.Tree) error {
+		if err := metadatadir.CheckSingle(ctx, tree, location.File()); err != nil {
+			return err
+		}
+		if err := location.CheckCurrent(ctx, vfs.OS(), tree); err != nil {
+			return err
+		}
+		return recall.Run(ctx, options, conf, tree, out)
+	})
 }

@@ -107,13 +107,13 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	if _, err := fmt.Fprintln(c.Out, shown); err != nil {
 		return err
 	}
-	if err := c.Confirm(); err != nil {
-		return err
-	}
 	if len(p.incomplete) > 0 && !c.AcceptMissing {
 		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish; if "+
 			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
 			listed(p.incomplete))
+	}
+	if err := c.Confirm(); err != nil {
+		return err
 	}
 	if r.ownership, err = p.checkOwner(ctx, clusterID); err != nil {
 		return err

@@ -17,16 +17,17 @@ import (
 
 // findSegments gives each partition of a tiered topic its segments.
 func (p *plan) findSegments(ctx context.Context) error {
-	objects := map[layout.Name]int{}
+	objects, listing := map[layout.Name]int{}, layout.Listing{}
 	for object, err := range p.store.List(ctx, "") {
 		if err != nil {
 			return err
 		}
 		if name, ok := layout.ParseKey(object.Key); ok {
 			objects[name]++
+			listing[object.Key] = object
 		}
 	}
-	copies, err := p.readManifests(ctx, objects)
+	copies, err := p.readManifests(ctx, objects, listing)
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,9 @@ func (p *plan) partitionOf(name layout.Name) *partition {
 }
 
 // readManifests returns the segments that have all their objects. The others were being copied or deleted.
-func (p *plan) readManifests(ctx context.Context, objects map[layout.Name]int) (map[*partition][]*layout.Manifest, error) {
+func (p *plan) readManifests(
+	ctx context.Context, objects map[layout.Name]int, listing layout.Listing,
+) (map[*partition][]*layout.Manifest, error) {
 	var names []layout.Name
 	for name, n := range objects {
 		if n == len(name.Keys()) && p.partitionOf(name) != nil {
@@ -71,7 +74,11 @@ func (p *plan) readManifests(ctx context.Context, objects map[layout.Name]int) (
 		if found[i] = p.manifests[names[i]]; found[i] == nil {
 			found[i], err = layout.ReadManifest(ctx, p.store, names[i])
 		}
+		if err == nil {
+			err = p.checkObjects(ctx, listing, found[i])
+		}
 		if errors.Is(err, objectstore.ErrNotFound) {
+			found[i] = nil
 			return nil
 		}
 		return unreadable(err, names[i])
@@ -83,6 +90,15 @@ func (p *plan) readManifests(ctx context.Context, objects map[layout.Name]int) (
 		}
 	}
 	return copies, err
+}
+
+func (p *plan) checkObjects(ctx context.Context, listing layout.Listing, m *layout.Manifest) error {
+	fault, err := listing.Check(ctx, p.store, m)
+	if fault != nil {
+		_, fix := fault.Describe()
+		return fmt.Errorf("%w; %s", fault.Err, fix)
+	}
+	return err
 }
 
 func unreadable(err error, name layout.Name) error { return withDryRun(layout.Unreadable(err, name)) }

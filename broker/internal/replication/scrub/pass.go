@@ -110,6 +110,7 @@ func (s *Scrubber) pass(ctx context.Context) (failed []place) {
 					saved = time.Now()
 				}
 			}) // a log that is closed or offline is reported elsewhere
+			_, _ = s.checkRemote(ctx, p) // it notes damage and failures itself
 			if ctx.Err() != nil {
 				return nil
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/atomicfile"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -25,6 +26,8 @@ type progress struct {
 	At       *place    `json:"at,omitempty"`      // where the latest pass continues; nil if it has ended
 	// Damaged has an offset in each segment that is known to be damaged, so that a restart does not hide it.
 	Damaged []place `json:"damaged,omitempty"`
+	// Remote has the partitions whose objects are damaged, or could not be checked.
+	Remote []place `json:"remote,omitempty"`
 }
 
 // place is an offset of a partition.
@@ -65,6 +68,10 @@ func (s *Scrubber) loadProgress() {
 		s.finishedMs.Store(stored.Finished.UnixMilli())
 	}
 	s.mu.Lock()
+	for _, at := range stored.Remote {
+		s.remote[logdir.TopicPartition{Topic: at.Topic, Partition: at.Partition}] = remoteState{}
+	}
+	stored.Remote = nil
 	s.progress = stored
 	s.mu.Unlock()
 	s.damageChanged.Wake()
@@ -80,7 +87,11 @@ func (s *Scrubber) saveProgress() {
 	for _, d := range s.damaged {
 		stored.Damaged = append(stored.Damaged, place{d.partition.Topic, d.partition.Partition, d.offset()})
 	}
+	for id := range s.remote {
+		stored.Remote = append(stored.Remote, place{Topic: id.Topic, Partition: id.Partition})
+	}
 	s.mu.Unlock()
+	stored.Remote = stored.Remote[:min(len(stored.Remote), maxStoredDamage)]
 	stored.Damaged = stored.Damaged[:min(len(stored.Damaged), maxStoredDamage)]
 	if err := writeProgress(s.config.FS, s.progressPath(), stored); err != nil {
 		s.warn("the progress of scrubbing cannot be saved, so a restart repeats some of it", "error", err)

@@ -113,6 +113,11 @@ func (s *Scrubber) checkSelection(ctx context.Context, what protocol.ScrubReques
 				update(func() { addOutcome(into, p, o) })
 			})
 		}
+		if p.Log != nil && err == nil {
+			var findings []protocol.ScrubFinding
+			findings, err = s.checkRemote(ctx, p)
+			update(func() { addFindings(into, findings) })
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -150,7 +155,11 @@ func addOutcome(r *protocol.ScrubResult, p *replica.Partition, o outcome) {
 	if o.reindexed {
 		r.Reindexed++
 	}
-	for _, f := range o.findings {
+	addFindings(r, o.findings)
+}
+
+func addFindings(r *protocol.ScrubResult, findings []protocol.ScrubFinding) {
+	for _, f := range findings {
 		if f.Repaired {
 			r.Repaired++
 		} else {

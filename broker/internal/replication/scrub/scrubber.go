@@ -18,6 +18,7 @@ import (
 	"gregor/internal/protocol"
 	"gregor/internal/tierlog"
 	"gregor/log"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -38,6 +39,8 @@ type Config struct {
 type Scrubber struct {
 	// Rebuild asks for a new copy of a damaged replica, and must not block. It is set before Start, in a cluster.
 	Rebuild func(p *replica.Partition, damage error)
+	// VerifyRemote checks the objects of a partition in the remote store. It is set before Start, if there is one.
+	VerifyRemote func(context.Context, *replica.Partition) ([]protocol.ScrubFinding, error)
 
 	config  Config
 	catalog *replica.Catalog
@@ -47,8 +50,8 @@ type Scrubber struct {
 	started time.Time
 	running sync.WaitGroup
 	// These wake the goroutines.
-	settingsChanged, suspected, damageChanged log.Signal
-	refetched                                 chan refetch
+	settingsChanged, suspected, damageChanged, remoteChanged log.Signal
+	refetched                                                chan refetch
 
 	readBytes, passes, found, repairs, reindexed atomic.Int64
 	finishedMs                                   atomic.Int64 // when the last pass ended
@@ -60,6 +63,7 @@ type Scrubber struct {
 	progress       progress
 	suspects       map[*replica.Partition]struct{}
 	damaged        map[log.SegmentID]*damagedSegment
+	remote         map[logdir.TopicPartition]remoteState
 	lastRepair     repairNote
 	requests       map[string]*request
 	activeRequests int
@@ -73,6 +77,7 @@ func New(c Config) *Scrubber {
 		settingsChanged: make(log.Signal, 1), suspected: make(log.Signal, 1), damageChanged: make(log.Signal, 1),
 		refetched: make(chan refetch, maxRefetches), suspects: map[*replica.Partition]struct{}{},
 		damaged: map[log.SegmentID]*damagedSegment{}, requests: map[string]*request{},
+		remoteChanged: make(log.Signal, 1), remote: map[logdir.TopicPartition]remoteState{},
 	}
 	watchAll := func(t *replica.Topic) {
 		for _, p := range t.Partitions() {
@@ -87,6 +92,7 @@ func New(c Config) *Scrubber {
 		watchAll(t)
 	}
 	c.Checks.Add(s.problems)
+	c.Checks.Add(s.remoteProblems)
 	return s
 }
 
@@ -99,6 +105,7 @@ func (s *Scrubber) Start(questions *relay.Registry) (stop func()) {
 		s.loadProgress() // before anything saves it
 		s.running.Go(func() { s.runSuspects(ctx) })
 		s.running.Go(func() { s.runRetries(ctx) })
+		s.running.Go(func() { s.runRemoteRechecks(ctx) })
 		s.runPasses(ctx)
 	})
 	return func() {

@@ -173,6 +173,8 @@ func isCold(class string) bool {
 	switch class {
 	case "", "STANDARD", "STANDARD_IA", "ONEZONE_IA", "REDUCED_REDUNDANCY", "GLACIER_IR", "EXPRESS_ONEZONE":
 		return false
+	case "INTELLIGENT_TIERING": // its archive is optional, and a daily read would keep every object in the dearest tier
+		return false
 	}
 	return true
 }

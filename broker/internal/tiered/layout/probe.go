@@ -2,21 +2,12 @@ package layout
 
 import (
 	"context"
-	"errors"
-	"io"
 
 	"gregor/broker/internal/tiered/objectstore"
 )
 
 // Probe checks with three small reads that the objects of a segment exist and are not cut short.
 func Probe(ctx context.Context, store objectstore.Store, name Name) error {
-	drain := func(body io.ReadCloser, err error) error {
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(io.Discard, body)
-		return errors.Join(err, body.Close())
-	}
 	m, err := ReadManifest(ctx, store, name)
 	if err == nil && m.Size > 0 {
 		err = drain(m.OpenLog(ctx, store, m.Size-1, 1))

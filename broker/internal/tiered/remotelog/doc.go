@@ -1,7 +1,7 @@
 // Package remotelog is the service of tiered storage, the counterpart of Kafka's RemoteLogManager. It keeps a view of
 // the remote segments for each tiered replica on this broker, and runs a leader.Session for those that lead.
 //
-// What other parts ask of a [Service] is answered from memory, so nothing outside waits for the store or the metadata.
+// What other parts ask of a [Service] is answered from memory, so only scrubbing waits for the store or the metadata.
 //
 // Locks: partition.mu, a leaf.
 //

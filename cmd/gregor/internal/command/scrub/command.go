@@ -36,7 +36,8 @@ func Command(streams terminal.Streams) *cobra.Command {
 		SuggestFor: []string{"verify", "repair", "fsck"},
 		Short:      "Check stored records for damage now, and repair it (gregor only)",
 		Long: `Has every broker read its replicas from the disk, and repair damage from other
-replicas. It waits for the result. The exit code is 1 if damage remains, or if a
+replicas. Leaders also look for the objects of tiered topics in the store.
+It waits for the result. The exit code is 1 if damage remains, or if a
 replica could not be checked. It needs ALTER on the cluster.`,
 		Example: `  gregor scrub
   gregor scrub orders --partition 2

@@ -56,7 +56,11 @@ func (r *report) print(p *terminal.Page) {
 			p.Linef("")
 			p.Linef("Broker %d, %s-%d, offsets %d to %d: %s", b.Broker, f.Topic, f.Partition, f.FirstOffset,
 				f.LastOffset, f.Error)
-			p.Linef("  %s, %d bytes at byte %d", f.File, f.Bytes, f.Position)
+			if f.Remote {
+				p.Linef("  %s", f.File)
+			} else {
+				p.Linef("  %s, %d bytes at byte %d", f.File, f.Bytes, f.Position)
+			}
 			if f.Source != nil {
 				p.Linef("  Repaired from broker %d.", *f.Source)
 			} else {
