@@ -40,10 +40,11 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 	if err = metadatadir.CheckSingle(ctx, tree, file); err == nil {
 		err = location.CheckCurrent(ctx, fsys, tree)
 	}
+	leave := &adopt.Leave{FS: fsys, Dirs: dirs, Tree: tree, Now: time.Now(), Release: kafka}
 	if err == nil {
-		err = do(&adopt.Leave{FS: fsys, Dirs: dirs, Tree: tree, Now: time.Now(), Release: kafka})
+		err = do(leave)
 	}
-	if err == nil {
+	if err == nil && !leave.DryRun {
 		err = saveClaim(ctx, fsys, location.Dir, tree)
 	}
 	return errors.Join(err, tree.Close())

@@ -7,12 +7,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker"
 	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
+	"gregor/internal/mirrorapi"
 )
 
 func (s *site) startError(dir string, more ...string) error {
@@ -66,6 +71,8 @@ func TestDrillLeavesTheLiveClusterAlone(t *testing.T) {
 	drill := s.start(dir, "gregor.archive.dir", archive, "log.initial.task.delay.ms", "0")
 	s.awaitProblem(drill, "--read-only")
 	s.wantText(s.read(drill), "ab")
+	link := &peers.QuestionRequest{Name: mirrorapi.Create, Body: []byte("{}")}
+	s.want("a new link", kafkatest.Do[*peers.QuestionResponse](drill.Dial(), 0, link).ErrorCode, kerr.PolicyViolation.Code)
 	tieredtest.Fill(drill, "t", 1)
 	drill.DeleteTopic("t")
 	s.want("cluster of the backup", s.awaitBackup().ClusterID, live.ClusterID())

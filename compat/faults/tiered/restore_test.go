@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -78,4 +79,35 @@ func (s *site) restoreWithKill(c harness.Config) int {
 		s.Fatal("records that had left the disk are missing")
 	}
 	return records
+}
+
+func TestDrillThroughAnOutage(t *testing.T) {
+	s := newSite(t)
+	live := harness.Start(t, s.config())
+	s.create(live, 1<<20)
+	s.must(s.produce(s.producer(live), 0, 600))
+	s.awaitRemote(live, 300)
+	s.await("a backup", func() bool {
+		out, _ := s.command("restore", s.url, "--dry-run").Output() // it fails while there is none
+		return strings.Contains(string(out), "\n"+topic)
+	})
+	c := s.config()
+	restore := s.command("restore", s.url, "--read-only", "--yes", "--data-dir", c.Dir)
+	notices, err := restore.StderrPipe()
+	s.must(err)
+	s.proxy.SetDown(true)
+	s.must(restore.Start())
+	if line, _ := bufio.NewReader(notices).ReadString('\n'); !strings.Contains(line, "Waiting for the bucket") {
+		t.Errorf("in the outage, the restore says %q", line)
+	}
+	s.proxy.SetDown(false)
+	s.must(restore.Wait())
+	drill := harness.Start(t, c)
+	s.gregor("consume", topic, "--from", "0", "--to", "1", "-b", drill.Addr())
+	s.gregor("topic", "delete", topic, "--yes", "-b", drill.Addr())
+
+	s.must(s.produce(s.producer(live), 600, 1000))
+	s.awaitRemote(live, 700)
+	s.gregor("scrub", "-b", live.Addr())
+	s.verify(live, 0, 1000)
 }
