@@ -4,6 +4,7 @@
 // Read it first, and then the other packages of this area, which also work before a broker serves:
 //
 //	bootstrap      opens the metadata and the log directories for a start, and adopts Kafka's data
+//	recall         brings remote records back to the disk
 //	restore        fills empty directories from the bucket of tiered storage
 //	securitycheck  runs the security checks of a start without starting, and describes the result
 //
