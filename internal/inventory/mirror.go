@@ -43,7 +43,9 @@ func onFailover(k Kind) Cell {
 	case Transactions:
 		return named("open transactions are aborted unless another partition proves their commit, and the last committed " +
 			"ones may lack some of their records; check what was written in the seconds before the source was lost")
-	case TopicSettings, GroupSettings, StreamsGroups, Schemas, Users, ACLs, Quotas:
+	case Schemas:
+		return carried("New ids start 100,000 higher, because the last schemas may be missing.")
+	case TopicSettings, GroupSettings, StreamsGroups, Users, ACLs, Quotas:
 		return onPromote(k)
 	}
 	return Cell{}

@@ -90,6 +90,10 @@ func (m *Manager) update(ctx context.Context, req api.Request, r mirrorapi.LinkR
 	if left := slices.DeleteFunc(namesOf(unpromoted(w.topics())), p.next.matchTopic); len(left) > 0 && p.listing != nil {
 		p.warn("these topics no longer match, and stay mirrors until you promote or delete them: %s", listed(left))
 	}
+	if before.Legacy() {
+		p.warn("an earlier gregor created the link; with this update it copies all that a new one does, such as schemas, " +
+			"all topic settings and the progress of queues")
+	}
 	if r.ValidateOnly {
 		return p.Plan, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -43,6 +44,9 @@ func (c *comparison) includeNeeded(ctx context.Context) {
 		if !copied {
 			delete(c.needed, name)
 		}
+	}
+	if c.dependenciesErr != nil {
+		c.dependenciesErr = fmt.Errorf("looking for the topics that the copied ones depend on: %w", c.dependenciesErr)
 	}
 	c.definition = c.definition.including(c.needed)
 }

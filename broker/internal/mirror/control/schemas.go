@@ -138,7 +138,8 @@ func (c *comparison) comparePromotedSchemas(ctx context.Context, stop *link.Stop
 
 // sharesRegistry reports whether the link takes the schemas along, while other applications stay at the source.
 func (c *comparison) sharesRegistry() bool {
-	if c.needed[systemtopic.Schemas] == nil {
+	_, copied := c.definition.records[systemtopic.Schemas]
+	if c.needed[systemtopic.Schemas] == nil && (!copied || c.definition.matchTopic(systemtopic.Schemas)) {
 		return false
 	}
 	for name := range c.listing {

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
 
@@ -93,14 +94,23 @@ func (o *stopping) run(ctx context.Context) (err error) {
 	}
 	o.warnAll(o.link.Warnings)
 	if o.question == mirrorapi.Failover {
-		for _, t := range o.link.Topics {
-			if t.State != mirrorapi.Promoted {
-				o.warnAll(lagWarnings(t))
-			}
-		}
-		o.Warnf("whatever the source accepted after the last contact is missing here")
+		o.warnBeforeFailover()
 	}
 	return o.Execute(ctx, change)
+}
+
+func (o *stopping) warnBeforeFailover() {
+	for _, t := range o.link.Topics {
+		if t.State != mirrorapi.Promoted {
+			o.warnAll(lagWarnings(t))
+		}
+	}
+	o.Warnf("whatever the source accepted after the last contact is missing here")
+	for _, kind := range inventory.Kinds() {
+		if cell := inventory.Of(kind, inventory.Failover); cell.Fate == inventory.Named {
+			o.Warnf("%s", cell.Sentence)
+		}
+	}
 }
 
 func (o *stopping) apply(ctx context.Context) error {
