@@ -17,6 +17,9 @@ import (
 // settingsPerRound limits the work that a link with many topics causes at its source.
 const settingsPerRound = 1000
 
+// settingsAtOnce limits the memory of a round, since all keys of a topic take several kilobytes.
+const settingsAtOnce = 125
+
 // dueForSettings returns the topics whose turn it is.
 func (r *round) dueForSettings(all []topic) []topic {
 	from := r.nextSettings
@@ -92,21 +95,23 @@ type keyChange struct{ before, after map[string]string }
 
 // changedKeys returns the changes that the topics need.
 func (r *round) changedKeys(ctx context.Context, due []topic) (map[string]keyChange, error) {
-	settings, err := r.client.Settings(ctx, namesOf(due), nil)
-	if err != nil {
-		return nil, err
-	}
 	planner, wanted := r.newKeyPlanner(r.definition), map[string]keyChange{}
-	for _, t := range due {
-		before := t.local.Overrides()
-		after, gaps, err := planner.plan(ctx, t.name, before, settings[t.name])
+	for step := range slices.Chunk(due, settingsAtOnce) {
+		settings, err := r.client.Settings(ctx, namesOf(step), nil)
 		if err != nil {
-			gaps = settingsFailure(t.name, err)
-		} else if !maps.Equal(before, after) {
-			wanted[t.name] = keyChange{before, after}
-			planner.planned[t.name] = after
+			return nil, err
 		}
-		r.settingGaps[t.name] = gaps
+		for _, t := range step {
+			before := t.local.Overrides()
+			after, gaps, err := planner.plan(ctx, t.name, before, settings[t.name])
+			if err != nil {
+				gaps = settingsFailure(t.name, err)
+			} else if !maps.Equal(before, after) {
+				wanted[t.name] = keyChange{before, after}
+				planner.planned[t.name] = after
+			}
+			r.settingGaps[t.name] = gaps
+		}
 	}
 	return wanted, nil
 }
