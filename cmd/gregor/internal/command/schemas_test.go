@@ -182,6 +182,27 @@ func TestProduceWarnsOfAMissingSchema(t *testing.T) {
 	}
 }
 
+func TestProduceDoesNotWaitForEachWarningInTurn(t *testing.T) {
+	var asked atomic.Int32
+	both := make(chan struct{})
+	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if asked.Add(1) == 2 {
+			close(both)
+		}
+		select {
+		case <-both:
+			w.Write([]byte("[1]"))
+		case <-r.Context().Done():
+		}
+	}))
+	defer slow.Close()
+	file := clitest.WriteFile(t, "schema.registry.url="+slow.URL)
+	_, warnings, err := piped(clitest.StartBroker(t), "1\n").Run("t", "-k", "k", "-F", file)
+	if err != nil || strings.Count(warnings, "is sent as it is") != 2 {
+		t.Errorf("got %q, %v", warnings, err)
+	}
+}
+
 func TestAnotherRegistry(t *testing.T) {
 	var failures atomic.Int32
 	other := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -153,7 +153,8 @@ func (o *options) run(ctx context.Context, s terminal.Streams, files []string) e
 	if err != nil {
 		return err
 	}
-	o.schemas.warnOfMissing(ctx, &o.cluster, o.settings.Topic, s.Err)
+	finishWarnings := o.schemas.warnOfMissing(ctx, &o.cluster, o.settings.Topic, s.Err)
+	defer finishWarnings()
 	// A failure must end the command even while it waits for input.
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()

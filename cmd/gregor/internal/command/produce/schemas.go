@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +16,9 @@ import (
 	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/internal/schemaclient"
 )
+
+// warningWait is how long a record waits for the warning about it, which otherwise comes when the command ends.
+const warningWait = 200 * time.Millisecond
 
 // schemas encodes keys and values as the flags say. Without them it changes nothing.
 type schemas struct {
@@ -67,25 +71,45 @@ func (s *schemas) load(ctx context.Context, cluster *connect.Options, topic stri
 	return err
 }
 
-// warnOfMissing makes watch warn of the first key and the first value that lack the schema of their topic.
-func (s *schemas) warnOfMissing(ctx context.Context, cluster *connect.Options, topic string, warnings io.Writer) {
-	flags := map[schemaclient.Part]string{schemaclient.Key: "--key-schema", schemaclient.Value: "--schema"}
+// warnOfMissing makes watch warn of the first key and the first value that lack the schema of their topic. finish prints
+// the warnings that a slow registry has delayed.
+func (s *schemas) warnOfMissing(ctx context.Context, cluster *connect.Options, topic string, w io.Writer) (finish func()) {
+	var late []chan string
 	s.unchecked = []schemaclient.Part{schemaclient.Key, schemaclient.Value}
 	s.check = func(f schemaclient.Field) {
-		ctx, cancel := context.WithTimeout(ctx, registry.WarningTime)
-		defer cancel()
-		connection, err := s.registry.Connect(ctx, cluster)
-		if err != nil {
-			return // plain records need no registry
-		}
-		defer connection.Close()
-		f.Topic = topic
-		resolver := schemaclient.NewResolver(connection.Client, schemaclient.NewCache())
-		if err := resolver.MissingSchema(ctx, f, registry.WarningTime); err != nil {
-			fmt.Fprintf(warnings, "gregor: warning: a %s is sent as it is: %v; to encode it, add %s %s\n",
-				f.Part, err, flags[f.Part], f.Part.Subject(topic))
+		plain := schemaclient.Field{Topic: topic, Part: f.Part, Data: []byte{}} // the record's memory is used again
+		answer := make(chan string, 1)
+		go func() { answer <- s.warningFor(ctx, cluster, plain) }()
+		select {
+		case warning := <-answer:
+			fmt.Fprint(w, warning)
+		case <-time.After(warningWait):
+			late = append(late, answer)
 		}
 	}
+	return func() {
+		for _, answer := range late {
+			fmt.Fprint(w, <-answer)
+		}
+	}
+}
+
+// warningFor returns "" if the topic has no schema for a field, or if the registry does not answer.
+func (s *schemas) warningFor(ctx context.Context, cluster *connect.Options, f schemaclient.Field) string {
+	ctx, cancel := context.WithTimeout(ctx, registry.WarningTime)
+	defer cancel()
+	connection, err := s.registry.Connect(ctx, cluster)
+	if err != nil {
+		return ""
+	}
+	defer connection.Close()
+	err = schemaclient.NewResolver(connection.Client, schemaclient.NewCache()).MissingSchema(ctx, f, registry.WarningTime)
+	if err == nil {
+		return ""
+	}
+	flags := map[schemaclient.Part]string{schemaclient.Key: "--key-schema", schemaclient.Value: "--schema"}
+	return fmt.Sprintf("gregor: warning: a %s is sent as it is: %v; to encode it, add %s %s\n",
+		f.Part, err, flags[f.Part], f.Part.Subject(f.Topic))
 }
 
 func (s *schemas) watch(r *kgo.Record) {
