@@ -11,6 +11,9 @@ func (s *Schema) Resolved() (_ string, err error) {
 	return s.text, nil
 }
 
+// MisspelledAvro reports whether an Avro schema has a spelling that Java refuses, and that [Schema.Text] replaces.
+func MisspelledAvro(text string) bool { return len(text) <= MaxSize && avro.Misspelled(text) }
+
 // Reprint identifies what remains of an Avro schema and its references when Java has parsed and printed them.
 type Reprint = avro.Reprint
 

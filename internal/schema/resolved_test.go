@@ -80,3 +80,55 @@ func TestAmbiguousAvroNameIsNotPrinted(t *testing.T) {
 		t.Errorf("it became %s", must(s.Resolved()))
 	}
 }
+
+func TestDecimalThatJavaIgnoresIsAnotherSchema(t *testing.T) {
+	const decimal = `{"type":"bytes","logicalType":"decimal",`
+	valid := parse(t, Avro, decimal+`"precision":5,"scale":2}`)
+	for _, rest := range []string{`"precision":5,"scale":2.0}`, `"precision":5e0,"scale":2}`} {
+		s := parse(t, Avro, decimal+rest)
+		if s.Fingerprint(true) == valid.Fingerprint(true) || s.Reprint().Matches(valid.Reprint(), true) {
+			t.Errorf("%s is taken for a decimal", rest)
+		}
+	}
+}
+
+func TestSpellingsThatJavaRefusesAreReplaced(t *testing.T) {
+	money := Reference{"Money", `{"type":"fixed","name":"Money","size":8}`}
+	for given, want := range map[string]string{
+		`{"type":"Money"}`:                       `"Money"`,
+		`["null",{"type":"R"}]`:                  `["null","R"]`,
+		`{"type":"fixed","name":"F","size":2.0}`: `{"type":"fixed","name":"F","size":2}`,
+		`"double","default":""`:                  `"double"`,
+		`{"type":"float"},"default":"-inf"`:      `"float","default":"-Infinity"`,
+		` "double","default":"NaN"`:              ` "double","default":"NaN"`,
+		` {"type":"double"},"default":"1.5"`:     ` {"type":"double"},"default":"1.5"`,
+	} {
+		s := parse(t, Avro, withField(given), money)
+		if s.Text() != withField(want) || s.Fingerprint(false) != parse(t, Avro, s.Text(), money).Fingerprint(false) {
+			t.Errorf("%s became %s", given, s.Text())
+		}
+	}
+}
+
+func TestAnAliasOfTwoFieldsBelongsToTheLast(t *testing.T) {
+	const fields = `{"type":"record","name":"R","fields":[
+		{"name":"x","type":"string","aliases":["a"],"default":""},{"name":"y","type":"int","aliases":["a"]}]}`
+	s := parse(t, Avro, fields)
+	if problems := must(s.CanRead(parse(t, Avro, withField(`"int"`)), Options{})); len(problems) > 0 {
+		t.Error(problems)
+	}
+	if s.Fingerprint(true) == parse(t, Avro, strings.Replace(fields, `"aliases":["a"],`, "", 1)).Fingerprint(true) {
+		t.Error("the first alias does not count")
+	}
+}
+
+func TestAnAliasThatNamesAnotherFieldReadsOnlyItsOwnSchema(t *testing.T) {
+	const other = `"int"},{"name":"b","type":"int"`
+	with, without := parse(t, Avro, withField(other+`,"aliases":["a"]`)), parse(t, Avro, withField(other))
+	roundTrip(t, with, `{"a":1,"b":2}`)
+	for pair, want := range map[[2]*Schema]int{{with, with}: 0, {with, without}: 1, {without, with}: 0} {
+		if problems := must(pair[0].CanRead(pair[1], Options{})); len(problems) != want {
+			t.Errorf("%s reads %s: got %q", pair[0].Text(), pair[1].Text(), problems)
+		}
+	}
+}

@@ -109,7 +109,8 @@ func totalSize(text string, refs map[string]string) (int, error) {
 func (s *Schema) Type() Type { return s.typ }
 
 // Text returns the schema as it was given, but without a byte order mark or the comments of an Avro schema. A Protobuf
-// descriptor is printed as a .proto file, and an Avro schema without references loses its repeated definitions.
+// descriptor is printed as a .proto file. An Avro schema loses the spellings that Java refuses and, unless it has
+// references, its repeated definitions.
 func (s *Schema) Text() string { return s.text }
 
 // Serialized returns a Protobuf schema as a FileDescriptorProto in base64, and the text of any other.

@@ -14,6 +14,9 @@ import (
 
 // CanRead returns the first reason why s cannot read the data of writer.
 func (s *Schema) CanRead(writer *Schema) ([]string, error) {
+	if s.clash != "" && s.normalized != writer.normalized {
+		return []string{s.clash}, nil
+	}
 	if err := checkCost(s, writer); err != nil {
 		return nil, err
 	}

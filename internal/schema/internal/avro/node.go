@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -128,6 +129,9 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 				linked.fallback, _ = jsondoc.Parse(text) // hide has printed it
 				linked.fallback, _ = unquote(linked.typ.kind, linked.fallback)
 				linked.hasDefault = true
+			}
+			if alias, ok := f.Props[hiddenClash].(string); ok {
+				s.clash = fmt.Sprintf("field %s.%s: the reader's alias %s is the name of another field; remove it", n.name, f.Name, alias)
 			}
 			n.fields, n.fieldNames[f.Name] = append(n.fields, linked), true
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/avro"
 
 	"gregor/internal/schema/internal/jsondoc"
+	"gregor/internal/schema/internal/limit"
 )
 
 // Schema is a parsed Avro schema.
@@ -17,13 +18,27 @@ type Schema struct {
 	root              *node
 	named             map[string]*node
 	plain, normalized [32]byte
+	clash             string // describes an alias that makes Java fail on the records of other versions
 }
 
 // Parse parses text. names lists the keys of refs, each after those that it needs. It also returns the text to store.
 func Parse(text string, names []string, refs map[string]string) (*Schema, string, error) {
+	var a adapter
+	s, text, err := a.parse(text, names, refs)
+	if err != nil || !a.misspelled {
+		return s, text, err
+	}
+	printed, err := respell(s.texts)
+	if err != nil || len(printed) > limit.Size {
+		return s, text, nil // the text may be stored already, and must stay readable
+	}
+	return new(adapter).parse(printed, names, refs)
+}
+
+func (a *adapter) parse(text string, names []string, refs map[string]string) (*Schema, string, error) {
 	var documents []any
 	var texts []string
-	a := adapter{defined: map[string]bool{}}
+	a.defined = map[string]bool{}
 	seen := map[string]bool{}
 	for _, name := range names {
 		if seen[refs[name]] {

@@ -45,20 +45,21 @@ func stripComments(text string) string {
 
 // read parses the JSON of a schema and adapts it, so that the library accepts what Java's accepts.
 func (a *adapter) read(text string) (any, error) {
-	document, err := jsondoc.Parse(stripComments(text))
+	document, err := jsondoc.ParseVerbatim(stripComments(text))
 	if err != nil {
 		return nil, err
 	}
-	a.budget = limit.Budget{}
+	a.budget, a.misspelled = limit.Budget{}, false
 	a.schema(document, "")
-	return document, cmp.Or(a.err, a.budget.Err("parsing"))
+	return jsondoc.CanonicalNumbers(document), cmp.Or(a.err, a.budget.Err("parsing"))
 }
 
 type adapter struct {
-	defined map[string]bool
-	repeats bool // a name has several definitions, which the library refuses
-	budget  limit.Budget
-	err     error
+	defined    map[string]bool
+	repeats    bool // a name has several definitions, which the library refuses
+	misspelled bool // the last text has a spelling that Java refuses
+	budget     limit.Budget
+	err        error
 }
 
 func (a *adapter) schema(value any, namespace string) {
@@ -76,11 +77,14 @@ func (a *adapter) schema(value any, namespace string) {
 		namespace = a.definition(object, namespace)
 	}
 	hideUnused(object, kind)
+	markFractions(object)
+	a.misspelled = a.misspelled || isMisspelledType(object, kind)
 	fields, _ := object["fields"].([]any)
 	for _, field := range fields {
 		field, _ := field.(map[string]any)
 		a.field(field, namespace)
 	}
+	hideSharedAliases(fields)
 	for _, key := range []string{"type", "items", "values"} {
 		a.schema(object[key], namespace)
 	}
@@ -100,10 +104,19 @@ func hideUnused(object map[string]any, kind string) {
 	}
 }
 
+// markFractions keeps a decimal with the scale 2.0 apart from one with 2. Java reads the first as plain bytes.
+func markFractions(object map[string]any) {
+	for _, key := range []string{"precision", "scale"} {
+		if object[hiddenLogical] == `"decimal"` && isFraction(object[key]) {
+			object["hidden fraction in "+key] = true
+		}
+	}
+}
+
 func hide(object map[string]any, key, property string) {
 	delete(object, property)
 	if value, ok := object[key]; ok {
-		object[property] = jsondoc.Print(value)
+		object[property] = jsondoc.Print(jsondoc.CanonicalNumbers(value))
 		delete(object, key)
 	}
 }
@@ -154,6 +167,7 @@ func (a *adapter) field(field map[string]any, namespace string) {
 			return repeated
 		})
 	}
+	a.misspelled = a.misspelled || hasMisspelledDefault(field)
 	hide(field, "default", hiddenDefault)
 	hide(field, "logicalType", hiddenLogical)
 	if kind, _ := field["type"].(string); isNamed(kind) || kind == "array" || kind == "map" {
