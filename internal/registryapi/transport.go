@@ -41,8 +41,11 @@ type Request struct {
 // Protobuf messages in its own way. As part of the path, it reaches the leader and keeps cached responses apart.
 const FromJavaScript = "fromJavaScript"
 
-// FromGo is the same for the schemas that Confluent's Go client sends.
-const FromGo = "fromGo"
+// These do the same for Confluent's Go and .NET clients, when they send a schema or ask for the latest version.
+const (
+	FromGo     = "fromGo"
+	FromDotNet = "fromDotNet"
+)
 
 // Response is a REST response. Unless the status is 200, the body is {"error_code":N,"message":"..."}.
 type Response struct {

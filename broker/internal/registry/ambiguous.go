@@ -68,7 +68,11 @@ func (a *Ambiguities) Check(ctx context.Context) error {
 			}
 			ambiguous, known := a.verdicts[v.Schema]
 			if !known {
-				ambiguous = a.comparer.Ambiguous(ctx, state, v.Schema)
+				indexes := a.comparer.Indexes(ctx, state, v.Schema)
+				ambiguous = indexes.Ambiguous
+				if indexes.DisputesParts() {
+					v.Schema.SentWithMapsFirst.Store(true) // the next round logs it
+				}
 			}
 			if verdicts[v.Schema] = ambiguous; ambiguous {
 				problems = append(problems, ambiguity(v))
@@ -96,8 +100,7 @@ func ambiguity(v *model.Version) problem.Problem {
 		Kind: problem.AmbiguousSchema, Subject: problem.Topic(model.TopicOf(v.Subject)),
 		Cause: fmt.Sprintf("schema id %d, version %d of subject %q, has a map or a group before a nested message, "+
 			"so clients can read a record of that message as another one", v.Schema.ID, v.Number, v.Subject),
-		Fix: "move such fields below the nested messages, register that file and build the producers from it " +
-			"(Go producers must not register it themselves), " +
-			"and then hide this version with gregor schema delete, without --permanent",
+		Fix: "move such fields below the nested messages, build the producers from that file, register it with " +
+			"gregor schema register, and then hide this version with gregor schema delete, without --permanent",
 	}
 }

@@ -44,10 +44,14 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 	}
 	target := *r.URL
 	client, _, _ := strings.Cut(cmp.Or(r.Header.Get("Confluent-Client-Version"), r.UserAgent()), "/")
-	if client == "javascript" {
+	mayWrite := r.Method == http.MethodPost || path.Base(r.URL.Path) == "latest"
+	switch {
+	case client == "javascript":
 		target.RawQuery += "&" + registryapi.FromJavaScript + "=true"
-	} else if r.Method == http.MethodPost && (client == "go" || client == "Go-http-client") {
+	case mayWrite && (client == "go" || client == "Go-http-client"):
 		target.RawQuery += "&" + registryapi.FromGo + "=true"
+	case mayWrite && client == "dotnet":
+		target.RawQuery += "&" + registryapi.FromDotNet + "=true"
 	}
 	in := registryapi.Request{Method: r.Method, Path: target.RequestURI(), Body: body}
 	if r.Method == http.MethodHead {

@@ -29,10 +29,6 @@ type Candidate struct {
 	state    *model.State
 	// placesMaps says that the author of a .proto file has chosen where its maps are.
 	placesMaps bool
-	// hidesMaps says that the sender counts maps, and does not tell where they are.
-	hidesMaps bool
-	// movedMaps says that Suit has moved maps that were above the message of a record.
-	movedMaps bool
 
 	// These are set by Parse.
 	parsed       *schema.Schema
@@ -114,11 +110,15 @@ func (c *Candidate) fits(content model.Content, s *model.Schema, inherit bool) b
 	return c.ctx.Err() == nil && content.EqualButForText(&s.Content)
 }
 
-// storedFingerprints returns nil if s does not parse or the request has ended.
 func (c *Candidate) storedFingerprints(s *model.Schema) *model.Fingerprints {
+	return c.comparer.fingerprints(c.ctx, c.state, s)
+}
+
+// fingerprints returns nil if s does not parse or the request has ended.
+func (c *Comparer) fingerprints(ctx context.Context, state *model.State, s *model.Schema) *model.Fingerprints {
 	if s.Fingerprints.Load() == nil {
-		_ = c.comparer.inTurn(c.ctx, func() error {
-			parsed, err := c.comparer.parseStored(c.ctx, c.state, s)
+		_ = c.inTurn(ctx, func() error {
+			parsed, err := c.parseStored(ctx, state, s)
 			if err == nil {
 				fingerprints := fingerprintsOf(parsed)
 				fingerprints.Reprint = parsed.Reprint()

@@ -57,7 +57,7 @@ func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Sche
 	serialized := schema.Type(s.Type) == schema.Protobuf && strings.EqualFold(format, "serialized")
 	resolved := schema.Type(s.Type) == schema.Avro && strings.EqualFold(format, "resolved") && len(s.References) > 0
 	if !serialized && !resolved {
-		return text, nil
+		return c.textForJava(ctx, state, s)
 	}
 	err := c.inTurn(ctx, func() error {
 		parsed, err := c.parseStored(ctx, state, s)
@@ -70,6 +70,23 @@ func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Sche
 			return model.InvalidSchema.Errorf("schema %d cannot be resolved: %.2000v; leave the format out", s.ID, err)
 		}
 		return nil
+	})
+	return text, err
+}
+
+// textForJava replaces the spellings that Java refuses in an Avro schema that was imported, or stored by an older release.
+func (c *Comparer) textForJava(ctx context.Context, state *model.State, s *model.Schema) (string, error) {
+	if schema.Type(s.Type) != schema.Avro || s.WellSpelled.Load() {
+		return s.Text, nil
+	}
+	text := s.Text
+	err := c.inTurn(ctx, func() error {
+		if !schema.MisspelledAvro(text) {
+			s.WellSpelled.Store(true)
+		} else if parsed, err := c.parseStored(ctx, state, s); err == nil {
+			text = parsed.Text()
+		}
+		return ctx.Err()
 	})
 	return text, err
 }

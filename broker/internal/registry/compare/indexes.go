@@ -25,7 +25,6 @@ func (c *Candidate) Suit(w Writer) error {
 	}
 	writesEntries := strings.Contains(c.Text, "map_entry")
 	c.placesMaps = !w.Normalizes && !writesEntries && strings.Contains(c.Text, "{")
-	c.hidesMaps = w.Go
 	skipsEntries := w.JavaScript || w.Normalizes && writesEntries
 	if !skipsEntries || c.Parse() != nil { // a text that does not parse may still equal a stored one
 		return nil
@@ -34,7 +33,6 @@ func (c *Candidate) Suit(w Writer) error {
 	if text == "" || err != nil {
 		return err
 	}
-	c.movedMaps = c.fingerprints.Indexes.ShiftsRecords()
 	c.Text, c.parsed = text, nil
 	return c.Parse()
 }
@@ -55,10 +53,8 @@ func (c *Candidate) Disambiguate() {
 // corrects reports whether one of two texts may be the other with its maps moved to end an ambiguity. They need ids of
 // their own, although Java takes them for the same.
 func (c *Candidate) corrects(stored *model.Fingerprints) bool {
-	if c.fingerprints.Indexes.Ambiguous {
-		return c.hidesMaps && c.placesMaps && !stored.Indexes.Ambiguous
-	}
-	return c.placesMaps && stored.Indexes.Ambiguous
+	sent := c.fingerprints.Indexes
+	return c.placesMaps && !sent.Ambiguous && !sent.Moved && (stored.Indexes.Ambiguous || stored.Indexes.Moved)
 }
 
 // Substitute returns the newest version whose id a client may use that cannot register its own Protobuf schema. Both
@@ -90,7 +86,7 @@ func (c *Candidate) NoteUse(v *model.Version) {
 		return
 	}
 	sent, stored := c.fingerprints.Indexes, v.Schema.Fingerprints.Load()
-	if c.movedMaps || sent.ShiftsRecords() || stored != nil && stored.Indexes.Confuses(sent) {
+	if sent.Moved || sent.ShiftsRecords() || stored != nil && stored.Indexes.Confuses(sent) {
 		v.Schema.SentWithMapsFirst.Store(true)
 	}
 }
@@ -107,17 +103,28 @@ func (c *Comparer) Padded(ctx context.Context, state *model.State, s *model.Sche
 	return text, err
 }
 
-// Ambiguous reports whether clients read different indexes from a Protobuf schema. Most schemas need no parser for that.
-func (c *Comparer) Ambiguous(ctx context.Context, state *model.State, s *model.Schema) (ambiguous bool) {
-	fields := s.Text[:max(0, strings.LastIndex(s.Text, "message"))]
-	if !strings.Contains(fields, "<") && !strings.Contains(fields, "group ") && !strings.Contains(fields, "map_entry") {
+// mayShift spares most schemas the parser: it reports false if every client certainly counts the same indexes.
+func mayShift(c *model.Content) bool {
+	if schema.Type(c.Type) != schema.Protobuf {
 		return false
 	}
-	err := c.inTurn(ctx, func() error {
+	fields := c.Text[:max(0, strings.LastIndex(c.Text, "message"))]
+	return strings.Contains(fields, "<") || strings.Contains(fields, "group ") || strings.Contains(fields, "map_entry") ||
+		strings.Contains(c.Text, "Entry_Placeholder")
+}
+
+// Indexes returns how clients count the messages of a schema. It may return the zero value if they all agree.
+func (c *Comparer) Indexes(ctx context.Context, state *model.State, s *model.Schema) (indexes schema.Indexes) {
+	if !mayShift(&s.Content) {
+		return indexes
+	}
+	_ = c.inTurn(ctx, func() error { // a schema that does not parse has no indexes
 		// The cache is left to the schemas that clients use.
 		parsed, _, err := c.parse(ctx, state, s.Context, &s.Content)
-		ambiguous = err == nil && parsed.Indexes().Ambiguous
+		if err == nil {
+			indexes = parsed.Indexes()
+		}
 		return err
 	})
-	return err == nil && ambiguous
+	return indexes
 }

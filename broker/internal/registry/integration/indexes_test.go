@@ -55,16 +55,6 @@ func TestWritersShareAnIDOnlyIfTheyCountAlike(t *testing.T) {
 		POST /subjects/two?normalize=true $TWO_PYTHON -> 200 "id":4,`))
 }
 
-func TestGoDoesNotRegisterUnderTheIDOfAnotherOrder(t *testing.T) {
-	c := start(t)
-	printed := protobuf(account(mapField + events))
-	c.Do("POST", "/subjects/a/versions", protobuf(account(events+mapField))).Want(200, `"id":1,`)
-	c.With("User-Agent", "Java/21").Do("POST", "/subjects/a/versions", printed).Want(200, `"id":1,`)
-	c = c.With("User-Agent", "Go-http-client/1.1")
-	c.Do("POST", "/subjects/a", printed).Want(200, `"id":1,`)
-	c.Do("POST", "/subjects/a/versions", printed).Want(200, `"id":2,`)
-}
-
 func TestJavaRegistersATextThatAllCanRead(t *testing.T) {
 	c := start(t)
 	java := protobuf(account(entryField + events))
@@ -84,6 +74,20 @@ func TestAFileWithItsMapsFirstIsLoggedOnce(t *testing.T) {
 		if strings.Count(log.String(), "a map above nested messages") != min(i, 1) {
 			t.Fatalf("after request %d:\n%s", i, log.String())
 		}
+	}
+}
+
+func TestAStoredTextThatShiftsOnlyTypesOfFieldsIsLogged(t *testing.T) {
+	var log kafkatest.LogBuffer
+	config := broker.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	c := clientOf(brokertest.New(t, config, t.TempDir(), on()...).MustStart())
+	c.Post("/subjects/a/versions", protobuf(account(mapField+events+`Credited c = 2; Debited d = 3;`))).Want(200)
+	check := brokertest.Part[*registry.Ambiguities](c.Broker)
+	for range 3 {
+		brokertest.Must(t, check.Check(t.Context()))
+	}
+	if strings.Count(log.String(), "a map above nested messages") != 1 || len(check.Problems()) > 0 {
+		t.Fatalf("got %v and\n%s", check.Problems(), log.String())
 	}
 }
 

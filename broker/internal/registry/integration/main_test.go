@@ -22,7 +22,7 @@ func on(more ...string) []string {
 }
 
 func clientOf(b *brokertest.Broker) *webtest.Client {
-	c := webtest.NewClient(b.T, "http://"+b.RegistryAddr())
+	c := webtest.NewClient(b.T, "http://"+b.RegistryAddr()).With("User-Agent", "Java/21")
 	c.Broker = b
 	return c
 }

@@ -48,3 +48,15 @@ func TestImportedAvroIsFoundAsJavaPrintsIt(t *testing.T) {
 		POST /subjects/order/versions {$MOVED} -> 200 "id":5,
 		POST /subjects/other/versions {$CLASS} -> 200 "id":6,`))
 }
+
+func TestAStoredSpellingThatJavaRefusesIsNotServed(t *testing.T) {
+	stored, served := record("R", `{"name":"a","type":["null",{"type":"R"}]}`), record("R", `{"name":"a","type":["null","R"]}`)
+	play(start(t), `
+		PUT /mode {"mode":"IMPORT"} -> 200
+		POST /subjects/s/versions {"id":7,`+stored+`} -> 200
+		GET /schemas -> 200 `+stored+`
+		GET /schemas/ids/7 -> 200 `+served+`
+		GET /subjects/s/versions/1 -> 200 `+served+`
+		POST /subjects/s {`+served+`} -> 200 "id":7
+		POST /subjects/s {`+stored+`} -> 200 "id":7`)
+}

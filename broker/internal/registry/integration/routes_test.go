@@ -217,6 +217,25 @@ func TestASubjectIsFoundInAnotherContextIfItsIDLeadsBack(t *testing.T) {
 		POST /subjects/s {$A} -> 40403`)
 }
 
+func TestANewVersionDoesNotHideAnIDOfAnotherContext(t *testing.T) {
+	play(start(t), `
+		POST /subjects/:.x:s/versions {$A} -> 200 "id":1
+		POST /subjects/:.x:s/versions {$AB} -> 200 "id":2
+		POST /subjects/:.x:t/versions {$A} -> 200 "id":1
+		DELETE /subjects/:.x:s/versions/2 -> 200
+		POST /subjects/other/versions {$B} -> 200 "id":1
+		POST /subjects/s/versions {$B} -> 200 "id":3
+		POST /subjects/s/versions {$B} -> 200 "id":3
+		POST /subjects/:.a:s/versions {$B} -> 200 "id":3
+		POST /subjects/:.b:s/versions {$A} -> 200 "id":1
+		GET /schemas/ids/1?subject=s -> 200 $A
+		GET /schemas/ids/2?subject=s -> 200 $AB
+		PUT /mode/t {"mode":"IMPORT"} -> 200
+		POST /subjects/t/versions {$B,"id":1} -> 42205 :.x:t & IMPORT
+		PUT /mode/:.x:t?force=true {"mode":"IMPORT"} -> 200
+		POST /subjects/t/versions {$B,"id":1} -> 200`)
+}
+
 func TestStatedVersionsAndVersionsWithoutASchema(t *testing.T) {
 	play(start(t), `
 		POST /subjects/s/versions {"metadata":{}} -> 42201

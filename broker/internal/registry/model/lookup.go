@@ -91,6 +91,18 @@ func (s *State) Resolve(id int32, subject string) *Schema {
 	return cmp.Or(first, own)
 }
 
+// Shadowed returns the subject of another context whose schema Resolve would stop returning if a subject got the
+// content under an id, or "" if there is none. Records that carry the id would then be read with the wrong schema.
+func (s *State) Shadowed(subject string, id int32, c *Content) string {
+	context, name := Split(subject)
+	current := s.Resolve(id, name)
+	// The default context sorts first. Equal references can name different schemas in two contexts.
+	if current == nil || current.Context <= context || current.Equal(c) && len(c.References) == 0 {
+		return ""
+	}
+	return Qualify(current.Context, name)
+}
+
 func (s *State) uses(subject string, schema *Schema) bool {
 	return slices.ContainsFunc(s.subjects[subject], func(v *Version) bool { return v.Schema == schema })
 }

@@ -86,6 +86,8 @@ type Schema struct {
 	Fingerprints atomic.Pointer[Fingerprints]
 	// SentWithMapsFirst says that a client has shown a Protobuf file in which other clients count other indexes.
 	SentWithMapsFirst atomic.Bool
+	// WellSpelled says that the text of an Avro schema was checked, and can be served as it is.
+	WellSpelled atomic.Bool
 
 	storesGUID bool       // its records have the field md5
 	words      uint64     // see hashWords

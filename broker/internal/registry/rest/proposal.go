@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/compare"
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/registryapi"
 )
 
 // proposal is the schema in a request, and the subject as it was when the request was read.
@@ -20,6 +19,9 @@ type proposal struct {
 	asLatest   bool // the request has the version -1
 	rules      model.Rules
 	versions   []*model.Version // including those that are soft-deleted
+
+	sent         string // the schema before it was parsed
+	hidesIndexes bool   // see Candidate.HidesIndexes
 }
 
 // propose reads the body. The caller must close the proposal.
@@ -34,7 +36,7 @@ func (c *call) propose(subject string) (*proposal, error) {
 	}
 	p := &proposal{
 		id: max(0, body.ID), number: max(0, body.Version), asLatest: body.Version == model.Latest,
-		rules: c.state.Rules(subject), versions: c.state.Versions(subject, model.All),
+		rules: c.state.Rules(subject), versions: c.state.Versions(subject, model.All), sent: body.Text,
 	}
 	completed := c.mayRead(subject) && p.complete(&body.Content)
 	var err error
@@ -43,9 +45,8 @@ func (c *call) propose(subject string) (*proposal, error) {
 		MayImport: c.checkRead,
 	})
 	if err == nil && p.id == 0 && !completed { // the records of an imported id exist already
-		err = p.Suit(compare.Writer{
-			JavaScript: c.flag(registryapi.FromJavaScript), Go: c.flag(registryapi.FromGo), Normalizes: c.flag("normalize"),
-		})
+		err = p.Suit(c.writer())
+		p.hidesIndexes = p.HidesIndexes(subject, c.writer())
 	}
 	return p, err
 }
@@ -73,6 +74,9 @@ func (p *proposal) complete(c *model.Content) bool {
 
 // find returns the newest of some versions that has the schema, or nil.
 func (p *proposal) find(versions []*model.Version) (*model.Version, error) {
+	if p.hidesIndexes {
+		return p.FindSource(versions)
+	}
 	if v, err := p.findAsSent(versions); v != nil || err != nil {
 		return v, err
 	}
@@ -137,11 +141,11 @@ func (c *call) findReadable(subject string) (*model.Version, error) {
 	if v == nil && err == nil {
 		v, err = p.Substitute(versions, p.rules.Normalize || c.flag("normalize"))
 	}
-	p.NoteUse(v)
-	if v == nil && err == nil {
-		err = model.SchemaNotFound.Errorf("Schema not found")
+	if v == nil {
+		return nil, cmp.Or(err, model.SchemaNotFound.Errorf("Schema not found"))
 	}
-	return v, err
+	p.NoteUse(v)
+	return v, c.checkFixedID(v, p.sent)
 }
 
 func (c *call) testCompatibility() (any, error) {

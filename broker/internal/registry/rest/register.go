@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -127,6 +128,9 @@ func (c *call) checkImport(r *registration) error {
 	if err := cmp.Or(c.req.Check(api.AlterConfigs, api.Cluster()), r.Parse()); err != nil {
 		return err
 	}
+	if json.Valid([]byte(r.sent)) {
+		r.Text = r.sent // Parse may have printed an Avro schema again, but records can carry the GUID of this text
+	}
 	replaced := func(v *model.Version) bool { return v.Number == r.number && v.Schema.ID != r.id }
 	if slices.ContainsFunc(r.versions, replaced) {
 		if err := c.check(api.Delete, c.subject); err != nil {
@@ -187,14 +191,11 @@ func (c *call) plan(r registration, ids store.IDs) (v *model.Version, records []
 		return nil, nil, errOutdated
 	}
 	k, id := model.VersionKey{Subject: c.subject}, r.id
-	switch {
-	case importing:
+	if importing {
 		k.Number = r.number
-	case r.same != nil:
-		id, err = r.same.ID, r.CheckImportsLive()
-	default:
-		id, err = ids.Next(c.ctx, r.Context)
-		err = cmp.Or(err, r.CheckImportsLive())
+		err = c.checkImportedID(r)
+	} else {
+		id, err = c.chooseID(r, ids)
 	}
 	if err = cmp.Or(err, c.checkRoom(r.Size())); err != nil {
 		return nil, nil, err
@@ -204,4 +205,29 @@ func (c *call) plan(r registration, ids store.IDs) (v *model.Version, records []
 		err = model.InvalidSchema.Errorf("the next version is %d and not %d; leave the version out", v.Number, r.number)
 	}
 	return v, records, err
+}
+
+// chooseID skips the ids that clients resolve in another context when they name the subject without one.
+func (c *call) chooseID(r registration, ids store.IDs) (int32, error) {
+	if err := r.CheckImportsLive(); err != nil {
+		return 0, err
+	}
+	if r.same != nil && c.state.Shadowed(c.subject, r.same.ID, &r.same.Content) == "" {
+		return r.same.ID, nil
+	}
+	id, err := ids.Next(c.ctx, r.Context)
+	for err == nil && c.state.Shadowed(c.subject, id, &r.Content) != "" {
+		id, err = c.state.NextID(r.Context, id)
+	}
+	return id, err
+}
+
+// checkImportedID lets an id shadow another only if both are being imported, as when a whole registry is copied.
+func (c *call) checkImportedID(r registration) error {
+	other := c.state.Shadowed(c.subject, r.id, &r.Content)
+	if other == "" || c.state.Rules(other).Mode == model.Import {
+		return nil
+	}
+	return model.NotPermitted.Errorf("subject %q has another schema with id %d, and clients that do not name its context "+
+		"would misread its records; if all of them name it, set its mode to IMPORT too during this import", other, r.id)
 }

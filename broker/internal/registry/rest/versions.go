@@ -3,13 +3,10 @@ package rest
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
-	"gregor/internal/registryapi"
-	"gregor/internal/schema"
 )
 
 // versionBody is a version in a response.
@@ -34,11 +31,7 @@ func bodyOf(v *model.Version) versionBody {
 func (c *call) show(v *model.Version, err error) (body versionBody, _ error) {
 	if err == nil {
 		body = bodyOf(v)
-		body.Text, err = c.comparer.Format(c.ctx, c.state, v.Schema, c.query.Get("format"))
-	}
-	if err == nil && c.flag(registryapi.FromJavaScript) && body.Type == string(schema.Protobuf) &&
-		strings.EqualFold(c.query.Get("format"), "serialized") {
-		body.Text, err = c.comparer.Padded(c.ctx, c.state, v.Schema)
+		body.Text, err = c.format(v.Schema, c.query.Get("format"))
 	}
 	if err == nil && c.query.Get("referenceFormat") == "qualified" {
 		body.References = slices.Clone(body.References)
@@ -73,7 +66,14 @@ func (c *call) byNumber() (*model.Version, error) {
 	return c.inAnyContext(func(subject string) (*model.Version, error) { return c.version(subject, c.filter()) })
 }
 
-func (c *call) getVersion() (any, error)     { return c.show(c.byNumber()) }
+func (c *call) getVersion() (any, error) {
+	v, err := c.byNumber()
+	if err != nil {
+		return nil, err
+	}
+	return c.show(v, c.checkLatest(v))
+}
+
 func (c *call) getVersionText() (any, error) { return c.showText(c.byNumber()) }
 
 func (c *call) listVersions() (any, error) {

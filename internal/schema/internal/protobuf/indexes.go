@@ -33,6 +33,12 @@ const (
 type Indexes struct {
 	// Ambiguous says that clients read different indexes from the text for a message that is no part.
 	Ambiguous bool
+	// Moved says that the text has its maps last only because EntriesLast has put them there.
+	Moved bool
+
+	// These say that a writer which takes the indexes from its own copy of the file gives a wrong one to a message that
+	// is no part, if it counts map entries and if it does not.
+	wrongWithEntries, wrongWithoutEntries bool
 
 	shift shift
 	// disputed says that clients read different indexes from the text for any message.
@@ -57,6 +63,17 @@ func (x Indexes) CanStandFor(wanted Indexes, normalize bool) bool {
 		(x.positions == wanted.positions || worst == shiftsOnePart || worst == shiftsParts && (normalize || x.disputed))
 }
 
+// Suits reports whether a writer can take the indexes from the file that the schema was made of, instead of its text.
+func (x Indexes) Suits(countsEntries bool) bool {
+	if countsEntries {
+		return !x.wrongWithEntries && !x.Moved
+	}
+	return !x.wrongWithoutEntries
+}
+
+// DisputesParts reports whether the text lets clients take one part for another, and is otherwise not ambiguous.
+func (x Indexes) DisputesParts() bool { return x.disputed && x.shift == shiftsParts }
+
 // ShiftsRecords reports whether a map is above a message that is no part.
 func (x Indexes) ShiftsRecords() bool { return x.shift == shiftsRecords }
 
@@ -73,6 +90,7 @@ type arrangement struct {
 	// declared has the names of nested messages in protoc's order, for each message in which that gives other indexes.
 	declared     map[protoreflect.FullName][]string
 	placeholders bool
+	moved        bool // a placeholder follows the last nested message
 }
 
 // arrange puts nested messages in the order of their indexes. written has the map entries that the text spells out.
@@ -89,10 +107,11 @@ func (a *arrangement) arrange(scope protoreflect.FullName, messages []*message, 
 		}
 		var arranged []*message
 		placed := map[*message]bool{}
-		for _, nested := range m.NestedType {
+		for i, nested := range m.NestedType {
 			held, ok := strings.CutSuffix(nested.GetName(), placeholderSuffix)
 			if ok && implied[held] != nil && !placed[implied[held]] && len(nested.Field) == 0 {
 				nested, a.placeholders = implied[held], true
+				a.moved = a.moved || i == len(m.NestedType)-len(implied)-1
 			}
 			if !placed[nested] {
 				placed[nested] = true
@@ -113,9 +132,13 @@ func addPlaceholders(m *message) {
 	for i := range end {
 		if nested := m.NestedType[i]; implied[nested.GetName()] != nil {
 			m.NestedType = append(m.NestedType, nested)
-			m.NestedType[i] = &message{Name: proto.String(nested.GetName() + placeholderSuffix)}
+			m.NestedType[i] = placeholderFor(nested)
 		}
 	}
+}
+
+func placeholderFor(implied *message) *message {
+	return &message{Name: proto.String(implied.GetName() + placeholderSuffix)}
 }
 
 // impliedIn returns the map entries and the groups of a message by name.
@@ -141,7 +164,15 @@ func (s *Schema) EntriesLast() (string, error) {
 	if s.sentPlaceholders { // whoever sends placeholders takes them for ordinary messages
 		return "", nil
 	}
-	moved, err := s.editSerialized(func(m *message) { moveLast(m.NestedType, isEntry) })
+	moved, err := s.editSerialized(func(m *message) {
+		before := slices.Clone(m.NestedType)
+		moveLast(m.NestedType, isEntry)
+		if s.indexes.ShiftsRecords() && !slices.Equal(before, m.NestedType) {
+			// A placeholder at the end changes no index. It records that the source file has another order.
+			i := slices.IndexFunc(m.NestedType, isEntry)
+			m.NestedType = slices.Insert(m.NestedType, i, placeholderFor(m.NestedType[i]))
+		}
+	})
 	if moved == s.serialized {
 		return "", err
 	}
@@ -226,6 +257,7 @@ func (s *Schema) rival(m protoreflect.MessageDescriptor, indexes []int) protoref
 }
 
 func (s *Schema) findShifts(file *descriptorpb.FileDescriptorProto) {
+	s.indexes.Moved = s.moved
 	parts := map[string]bool{}
 	eachField(file, func(f *field) { parts[strings.TrimPrefix(f.GetTypeName(), ".")] = true })
 	for i := range s.file.Messages().Len() {
@@ -236,12 +268,20 @@ func (s *Schema) findShifts(file *descriptorpb.FileDescriptorProto) {
 // findShiftsIn also reports whether m and all messages in it are parts.
 func (s *Schema) findShiftsIn(m protoreflect.MessageDescriptor, parts map[string]bool) bool {
 	onlyParts, own := parts[string(m.FullName())], noShift
+	entries := 0
 	for i, nested := range s.otherOrder(m) {
 		if nested == nil || nested.IsMapEntry() {
+			entries++
 			continue
 		}
 		part := s.findShiftsIn(nested, parts)
 		onlyParts = onlyParts && part
+		if !part && i != nested.Index() && s.declared[m.FullName()] != nil {
+			s.indexes.wrongWithEntries = true
+		}
+		if !part && i-entries != nested.Index() {
+			s.indexes.wrongWithoutEntries = true
+		}
 		switch {
 		case i == nested.Index():
 		case !part:
