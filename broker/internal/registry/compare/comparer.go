@@ -79,6 +79,10 @@ func (c *Comparer) textForJava(ctx context.Context, state *model.State, s *model
 	if schema.Type(s.Type) != schema.Avro || s.WellSpelled.Load() {
 		return s.Text, nil
 	}
+	if len(s.Text) <= freeText && !schema.MisspelledAvro(s.Text) { // most lookups need not wait for a turn
+		s.WellSpelled.Store(true)
+		return s.Text, nil
+	}
 	text := s.Text
 	err := c.inTurn(ctx, func() error {
 		if !schema.MisspelledAvro(text) {
