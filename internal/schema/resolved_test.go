@@ -132,3 +132,15 @@ func TestAnAliasThatNamesAnotherFieldReadsOnlyItsOwnSchema(t *testing.T) {
 		}
 	}
 }
+
+func TestAvroThatJavaCouldNotParseIsNotResolved(t *testing.T) {
+	const outer = `{"type":"record","name":"n.Outer","fields":[
+		{"name":"a","type":{"type":"record","name":"Inner","namespace":"","fields":[{"name":"a","type":["null","n.Outer"]}]}}]}`
+	ref := Reference{"n.Outer", outer}
+	if _, err := parse(t, Avro, withField(`"n.Outer"`), ref).Resolved(); err != nil {
+		t.Error(err)
+	}
+	if text, err := parse(t, Avro, withField(`"Inner"`), ref).Resolved(); err == nil {
+		t.Errorf("got %s", text)
+	}
+}

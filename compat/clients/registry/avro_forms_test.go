@@ -45,11 +45,16 @@ func TestAvroAgreesWithJava(t *testing.T) {
 	})
 }
 
-func (p avroProof) java(t *testing.T, operation string, texts ...string) string {
+func (p avroProof) ask(t *testing.T, operation string, texts ...string) (answer struct{ Text, Error string }) {
 	t.Helper()
 	check(t, p.questions.Encode(append([]string{operation}, texts...)))
-	var answer struct{ Text, Error string }
 	check(t, p.answers.Decode(&answer))
+	return answer
+}
+
+func (p avroProof) java(t *testing.T, operation string, texts ...string) string {
+	t.Helper()
+	answer := p.ask(t, operation, texts...)
 	if answer.Error != "" {
 		t.Fatalf("%s: %s in\n%s", operation, answer.Error, texts)
 	}
@@ -89,7 +94,11 @@ func (p avroProof) forms(t *testing.T, seed uint64) {
 		subject := fmt.Sprintf("file%d-%d", seed, i)
 		id := p.post(t, subject+"/versions", file.Text, references)
 		texts = append(texts, p.fetch(t, id, ""))
-		class, resolved := p.java(t, "write-out", texts...), p.fetch(t, id, "resolved")
+		class := p.java(t, "write-out", texts...)
+		if failure := p.ask(t, "print", class).Error; failure != "" {
+			t.Skipf("Java cannot parse what it has written out: %s", failure)
+		}
+		resolved := p.fetch(t, id, "resolved")
 		var ours, theirs any
 		check(t, json.Unmarshal([]byte(p.java(t, "write-out", resolved)), &ours))
 		check(t, json.Unmarshal([]byte(class), &theirs))

@@ -62,7 +62,7 @@ func (a *adapter) parse(text string, names []string, refs map[string]string) (*S
 		s, err := build(append(documents, document), texts)
 		return s, text, err
 	}
-	resolved, err := resolve(texts)
+	resolved, err := readSource(texts).resolve()
 	if err == nil {
 		document, err = a.read(resolved)
 	}

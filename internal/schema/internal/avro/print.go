@@ -41,6 +41,7 @@ type printer struct {
 	form    form
 	out     []byte
 	defined map[string]bool
+	open    []string // the definitions that have begun and not ended
 }
 
 func (src *source) print(t written, form form) []byte {
@@ -84,6 +85,9 @@ func (p *printer) schema(t written, namespace string, depth int) {
 		return
 	}
 	if t.name != "" && (p.defined[t.name] || p.form == definitionForm && depth > 0) {
+		if namespace != "" && t.namespace == "" && slices.Contains(p.open, t.name) {
+			p.unreachable = t.name
+		}
 		p.value(t.name)
 		return
 	}
@@ -114,7 +118,9 @@ func (p *printer) schema(t written, namespace string, depth int) {
 		}
 		p.docAndAliases(t.attributes, func(alias string) string { return p.typeAlias(t.namespace, alias) })
 	}
+	p.open = append(p.open, t.name)
 	p.content(t, depth+1)
+	p.open = p.open[:len(p.open)-1]
 	p.properties(t.attributes, custom)
 	p.raw("}")
 }

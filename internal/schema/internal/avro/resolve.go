@@ -12,7 +12,11 @@ import (
 
 // Resolved returns the schema with each type defined where it is first used, and with the attributes that Java keeps.
 func (s *Schema) Resolved() (string, error) {
-	text, err := resolve(s.texts)
+	src := readSource(s.texts)
+	text, err := src.resolve()
+	if err == nil && src.unreachable != "" {
+		err = fmt.Errorf("the type %s has no namespace, so Java would not find it from inside its own definition", src.unreachable)
+	}
 	if err != nil && len(s.texts) == 1 {
 		return s.texts[0], nil
 	}
@@ -42,9 +46,8 @@ func (s *Schema) Reprint() *Reprint {
 	return &r
 }
 
-// resolve prints the last of texts. Like Java, it accepts equal definitions of one name.
-func resolve(texts []string) (string, error) {
-	src := readSource(texts)
+// resolve prints the schema with its references. Like Java, it accepts equal definitions of one name.
+func (src *source) resolve() (string, error) {
 	for _, again := range src.repeated {
 		if string(src.print(again, definitionForm)) != string(src.print(src.named[again.name], definitionForm)) {
 			src.fail("the type %s has two different definitions; make them equal, or rename one", again.name)
@@ -57,12 +60,13 @@ func resolve(texts []string) (string, error) {
 // source is the JSON of a schema and its references. Unlike the library's tree, it has the numbers as they were written,
 // since 1 and 1.0 have different types in Java. It keeps its first error.
 type source struct {
-	root       written
-	named      map[string]written
-	repeated   []written
-	normalizes bool // print has met something that differs in normalizedForm
-	budget     limit.Budget
-	err        error
+	root        written
+	named       map[string]written
+	repeated    []written
+	normalizes  bool   // print has met something that differs in normalizedForm
+	unreachable string // print has named this type where Java does not find it
+	budget      limit.Budget
+	err         error
 }
 
 // written is a type in a source.
