@@ -10,12 +10,12 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/bucket"
-	"gregor/internal/clientauth"
 )
 
 // startMirror builds what copies topics from other clusters. It does nothing until a link exists.
 func (b *Broker) startMirror(ctx context.Context, s *services) error {
-	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, b.mirrorKeys())
+	keys := bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
+	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)
 	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),
@@ -41,9 +41,4 @@ func (b *Broker) startMirror(ctx context.Context, s *services) error {
 	b.onStop(s.mirror.Stop)
 	testhook.Visit(ctx, &s.mirror)
 	return nil
-}
-
-// mirrorKeys returns the AWS keys that links may use, or nil.
-func (b *Broker) mirrorKeys() clientauth.AWSKeys {
-	return bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
 }

@@ -3,9 +3,11 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/progress"
+	"gregor/broker/internal/tiered/bucket"
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
@@ -30,7 +32,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Progress:   stores,
 		ACLs:       s.acls,
 		Entities:   s.server.entityConfigs,
-		AWSKeys:    b.mirrorKeys(),
+		AWSKeys:    bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf)),
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,

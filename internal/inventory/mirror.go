@@ -60,7 +60,7 @@ func fromKafka(k Kind) Cell {
 	case Schemas:
 		return carried("The registry must keep them in the topic `_schemas`.")
 	case Users:
-		return named("Kafka does not reveal passwords; create the users with gregor user add, and new delegation tokens")
+		return named("Kafka does not reveal passwords; create new delegation tokens, and the users with gregor user add")
 	case Records, TopicSettings, GroupSettings, Offsets, StreamsGroups, Transactions, ACLs, Quotas:
 		return onPromote(k)
 	}

@@ -31,7 +31,7 @@ func checkMirrorKeys(topic string, before, after map[string]string) error {
 		}
 		return nil
 	}
-	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring", "gregor.archive"}
+	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring"}
 	// A copy that stands still may be the last one, so its retention can be raised before a failover.
 	if state := before[mirrorKey]; !strings.Contains(state, "/paused/") && !strings.Contains(state, "/failed/") {
 		fixed = append(CopiedKeys(before), fixed...)

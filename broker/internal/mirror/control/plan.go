@@ -173,8 +173,6 @@ func (p *plan) checkAdoptable(source remote.Topic) error {
 		return errors.New("it has just been deleted; try again")
 	case local.Config().Mirror != "":
 		return errors.New("it is a mirror of another link; promote it first")
-	case local.Config().Archive:
-		return errors.New("a mirror is not archived; remove gregor.archive until the promotion")
 	case local.Config().Restoring:
 		return errors.New("it is being restored from an archive; let that finish")
 	case len(local.Partitions()) > len(source.Leaders):

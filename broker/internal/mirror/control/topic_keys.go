@@ -65,6 +65,13 @@ func (p *keyPlanner) plan(
 		}
 		gaps = append(gaps, gap)
 	}
+	if rules.StoppedDelivering(next) {
+		gaps = append(gaps, inventory.Gap{
+			Level: inventory.Notice, Name: name, Topic: name,
+			What: "these topics no longer deliver at the source, so they will not deliver their waiting records here",
+			Fix:  "if that was to close the source, set gregor.deliver.to there again, and close its target for writes instead",
+		})
+	}
 	return next, gaps, err
 }
 

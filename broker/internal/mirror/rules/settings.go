@@ -137,8 +137,16 @@ func (s Settings) base(local map[string]string, refused map[string]error) map[st
 	}
 	maps.DeleteFunc(keys, func(key, _ string) bool { return !s.Copies(key) })
 	maps.Copy(next, keys)
+	if s.Copies(DeliveryKey) && !s.Own[DeliveryKey] && slices.Contains(topics.CopiedKeys(local), DeliveryKey) {
+		copied = append(copied, DeliveryKey) // for StoppedDelivering
+	}
 	topics.SetCopiedKeys(next, copied)
 	return next
+}
+
+// StoppedDelivering reports whether the link has removed a mirror's target, because its source has.
+func StoppedDelivering(keys map[string]string) bool {
+	return keys[DeliveryKey] == "" && slices.Contains(topics.CopiedKeys(keys), DeliveryKey)
 }
 
 func checkValue(key, value string) error {
