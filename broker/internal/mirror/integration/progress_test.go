@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/progress"
@@ -249,4 +251,63 @@ func TestGroupSettingsFollowUntilTheGroupHasMoved(t *testing.T) {
 		t.Errorf("the groups %q have %q, want %q", groups, got, want)
 	}
 	mirror.awaitShare("g", "1 []")
+}
+
+func TestProgressNeedsRightsAtTheSource(t *testing.T) {
+	source := startQueues(t, append(brokertest.WithUsers("admin", "copy"),
+		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:admin")...)
+	source.Client = source.broker.DialAs("admin")
+	source.CreateTopic("t-out", 1)
+	source.fill("t", "gregor.deliver.to", "t-out", "gregor.deliver.after.ms", "1")
+	source.awaitDelivered(3)
+	source.setShare("g", 1)
+	source.MustAlter(groupConfig, "g", kafkatest.Set("errors.deadletterqueue.topic.name", "t-out"),
+		kafkatest.Set("errors.deadletterqueue.copy.record.enable", "true"))
+
+	user := &side{Client: source.broker.DialAs("copy")}
+	wantNothing := func(question string, in any) {
+		if got := user.must(question, in); got != "null" {
+			t.Errorf("%s shows %s to a user without rights", question, got)
+		}
+	}
+	wantNothing(string(progress.AskDeliveries), struct{}{})
+	wantNothing(string(progress.AskGroupSettings), struct{}{})
+	user.refuses(string(progress.AskShares), []byte("g"), "DESCRIBE")
+	source.allow("copy", api.Describe, api.Group("g"))
+	wantNothing(string(progress.AskShares), []byte("g"))
+
+	source.allow("copy", api.Read, api.Topic("*"))
+	source.allow("copy", api.DescribeConfigs, api.Topic("*"))
+	mirror := startQueues(t)
+	wantText(t, mirror.must(mirrorapi.Create, loginAt(source.side, "copy")), "DESCRIBE_CONFIGS on them")
+	wantText(t, mirror.awaitRefusal(), "DESCRIBE_CONFIGS on them")
+	source.allow("copy", api.DescribeConfigs, api.Group("g"))
+	mirror.promoteUntil("")
+	wantText(t, mirror.stores.GroupSettings.Keys("g")[groupnode.CopierKey], "name=admin")
+}
+
+func TestProgressPassesThroughACluster(t *testing.T) {
+	first, last := startQueues(t), startQueues(t)
+	c := brokertest.StartCluster(t, 3, "offsets.topic.num.partitions", "3", "share.coordinator.state.topic.num.partitions", "3")
+	first.CreateTopic("t-out", 1)
+	first.fill("t", "gregor.deliver.to", "t-out", "gregor.deliver.after.ms", "1")
+	first.awaitDelivered(3)
+	groups := []string{"g0", "g1", "g2"}
+	for _, group := range groups {
+		first.setShare(group, 1, job(2, sharestate.Acknowledged, 1))
+	}
+	middle := sideOf(c.Brokers[1])
+	middle.must(mirrorapi.Create, linkTo(first.broker.Addr()))
+	middle.promoteUntil("")
+	middle.awaitState("t", mirrorapi.Promoted)
+	sideOf(c.Leader("t", 0)).write("t", "d")
+
+	last.must(mirrorapi.Create, linkTo(middle.broker.Addr()))
+	last.awaitValues("t-out", "a", "b", "c", "d")
+	last.promoteUntil("")
+	last.write("t", "e")
+	last.awaitValues("t-out", "a", "b", "c", "d", "e")
+	for _, group := range groups {
+		last.awaitShare(group, "1 [[2 2 2 1]]")
+	}
 }
