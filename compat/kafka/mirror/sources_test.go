@@ -31,6 +31,10 @@ func TestSources(t *testing.T) {
 				topics = append(topics, fillOldFormats(source)...)
 			}
 			commit(source, "billing", "transactions", 7)
+			hasShareGroups := version == newestKafka || version == "gregor"
+			if hasShareGroups {
+				startShareGroup(source)
+			}
 			local, _ := startGregors(t, 1, "log.cleaner.enable=false")
 			local.link(source)
 			for _, topic := range topics {
@@ -46,6 +50,9 @@ func TestSources(t *testing.T) {
 			if got := local.committed("billing", "transactions")[0]; got != 7 {
 				t.Errorf("the group is at %d, want 7", got)
 			}
+			if hasShareGroups {
+				expectShareGroup(local)
+			}
 			goBack(t, local, source)
 		})
 	}
@@ -57,7 +64,7 @@ func startSource(t *testing.T, version string) *side {
 		source, _ := startGregors(t, 1)
 		return source
 	case newestKafka:
-		return connectTo(t, peer.Start(t, version, t.TempDir(), quickSettings()...).Addr())
+		return connectTo(t, peer.Start(t, version, t.TempDir(), append(quickSettings(), oneShareCoordinator()...)...).Addr())
 	}
 	return connectTo(t, peer.StartOnZooKeeper(t, version, t.TempDir(), quickSettings()...).Addr())
 }

@@ -10,7 +10,7 @@
 //   - Manager.starting: held while workers are started and stopped
 //   - worker.reading: held over a round with the source, so that an older reading is never applied after a newer one
 //   - worker.changing: held over changes of the metadata, and never over a request to the source
-//   - Manager.committing: held while offsets are given to the group coordinator
+//   - Manager.committing: held while offsets are given to the group coordinator, and while share progress is admitted
 //   - worker.mu and Manager.mu, which are leaves
 //
 // Goroutines, ended by Manager.Stop: one that watches the list of links, and on the controller two for each link. One

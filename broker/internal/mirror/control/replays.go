@@ -27,6 +27,7 @@ func (r *round) copyReplays(ctx context.Context, topics []topic) error {
 		return err
 	}
 	reports := r.gather(ctx, queues, false)
+	outputs := r.replayOutputs()
 	origins, replays := map[string]string{}, map[string]string{}
 	for _, t := range queues {
 		letters, isProgress := r.deadLettersOf(t.name)
@@ -36,7 +37,7 @@ func (r *round) copyReplays(ctx context.Context, topics []topic) error {
 		case !reports[t.name].Verified(): // an adopted topic may have nothing in common with the source's
 		case !isProgress:
 			origins[t.name] = knownIDs(t, inherited[t.name]).String()
-		case r.checkReplayOutputs(t.name, letters):
+		case !slices.ContainsFunc(outputs[letters], func(output string) bool { return !r.checkOutput(t.name, output) }):
 			stable := reports[t.name][0].LastStable
 			replays[t.name] = writersBelow(inherited[t.name], r.listing[letters].ID, stable).String()
 		}
@@ -71,20 +72,30 @@ func (r *round) deadLettersOf(name string) (string, bool) {
 	return letters, found && t != nil && t.Config().AcceptsDeadLetters
 }
 
-// checkReplayOutputs is checkOutput for a dead-letter topic, and for the topics that it is replayed to.
-func (r *round) checkReplayOutputs(progress, letters string) bool {
-	t := r.Catalog.ByName(letters)
-	if t == nil || !r.checkOutput(progress, letters) {
-		return false
-	}
-	for _, group := range t.Config().RetentionGroups() {
-		queue, isReplay := strings.CutPrefix(group, protocol.ReplayGroupPrefix)
-		jobs, _, _ := strings.Cut(queue, ":")
-		if isReplay && !r.checkOutput(progress, jobs) {
-			return false
+// replayOutputs returns for each dead-letter topic the topics that its replays rest on: itself, and those of its jobs.
+func (r *round) replayOutputs() map[string][]string {
+	outputs := map[string][]string{}
+	for _, t := range r.topics() {
+		if t.local.Config().AcceptsDeadLetters {
+			outputs[t.name] = append(outputs[t.name], t.name)
+		}
+		for _, group := range t.local.Config().RetentionGroups() {
+			if queue, isReplay := strings.CutPrefix(group, protocol.ReplayGroupPrefix); isReplay {
+				jobs, _, _ := strings.Cut(queue, ":")
+				outputs[t.name] = append(outputs[t.name], jobs)
+			}
 		}
 	}
-	return true
+	for s := range r.subscriptions {
+		if s.share {
+			letters := r.deadLetterTopic(r.Progress.GroupSettings.Keys(s.group))
+			outputs[letters] = append(outputs[letters], s.topic)
+		}
+	}
+	for _, names := range outputs {
+		slices.Sort(names) // so that each round names the same gap
+	}
+	return outputs
 }
 
 // knownIDs returns the ids that a topic has had elsewhere.

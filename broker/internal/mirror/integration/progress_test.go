@@ -311,3 +311,35 @@ func TestProgressPassesThroughACluster(t *testing.T) {
 		last.awaitShare(group, "1 [[2 2 2 1]]")
 	}
 }
+
+func TestAStreamsGroupJoinsOnItsCopiedOffsets(t *testing.T) {
+	source, mirror := linked(t)
+	heartbeat := func(s *side, epoch int32) {
+		req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+		req.Group, req.MemberID, req.MemberEpoch = "g", "m", epoch
+		if epoch == 0 {
+			req.RebalanceTimeoutMillis, req.ProcessID = 60_000, new("p")
+			req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+			req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+				Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},
+			}
+		}
+		kafkatest.WantCode(t, "heartbeat", kafkatest.Do[*kmsg.StreamsGroupHeartbeatResponse](s.Client, 0, req).ErrorCode, nil)
+	}
+	source.commit("g", 2)
+	source.MustAlter(groupConfig, "g", kafkatest.Set("streams.num.standby.replicas", "1"))
+	heartbeat(source, 0)
+	heartbeat(source, -1)
+	mirror.promoteUntil("")
+	heartbeat(mirror, 0)
+	mirror.awaitOffset("g", 2)
+	wantText(t, mirror.Config(groupConfig, "g", "streams.num.standby.replicas"), "1")
+
+	heartbeat(mirror, -1)
+	mirror.commit("g", 3)
+	mirror.awaitState("t", mirrorapi.Promoted)
+	source.adoptFrom(mirror)
+	source.promoteUntil("")
+	heartbeat(source, 0)
+	source.awaitOffset("g", 3)
+}

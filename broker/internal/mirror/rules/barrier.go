@@ -69,7 +69,7 @@ func (b *Barrier) End(topic string, partition int32) (int64, bool) {
 }
 
 // Start returns where a group begins that has come to offset at the source, until that has passed its barrier. Without
-// any offset, the group would skip to the end after a failover. It reports false while the source's start is unknown.
+// any offset, the group would skip to the end after a failover. It reports false where Cap does.
 func (reports Reports) Start(partition int32, offset int64) (int64, bool) {
 	capped, ok := reports.Cap(partition, offset)
 	if !ok {

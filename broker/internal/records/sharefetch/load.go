@@ -99,11 +99,20 @@ func (s *sharePartition) chooseStart(state sharestate.State) (sharestate.State, 
 // the default would skip all of them.
 func (s *sharePartition) offsetReset() config.OffsetReset {
 	groups, topic := s.handler.config.Groups, s.partition.Topic.Config()
-	copied := setting.MirrorOrigins.Of(topic) != ""
-	if copied && slices.Contains(topic.RetentionGroups(), s.key.Group) && !groups.HasOffsetReset(s.key.Group) {
+	copied := setting.MirrorOrigins.Of(topic) != "" || setting.MirrorForks.Of(topic) != ""
+	if copied && s.isQueue() && !groups.HasOffsetReset(s.key.Group) {
 		return config.OffsetReset{Strategy: config.ResetEarliest}
 	}
 	return groups.Share(s.key.Group).Reset
+}
+
+// isQueue tells from the topics alone whether the group works a queue. One that an older gregor has made names no group,
+// and is known only by its dead-letter topic.
+func (s *sharePartition) isQueue() bool {
+	if named := s.partition.Topic.Config().RetentionGroups(); len(named) > 0 {
+		return slices.Contains(named, s.key.Group)
+	}
+	return s.handler.config.Catalog.ByName("dlq."+s.partition.Topic.Name) != nil
 }
 
 // await returns the result of a call, with an error that share consumers retry. The Java client throws on the codes of

@@ -48,7 +48,10 @@ func TestAQueueThatMovesWithoutItsGroupSkipsNoJob(t *testing.T) {
 	t.Parallel()
 	source, local := clitest.StartBroker(t), clitest.StartBroker(t)
 	source.Command(queue.Command).Output("create", "jobs", "-p1")
-	source.Produce(&kgo.Record{Topic: "jobs", Value: []byte("waiting")})
+	source.CreateTopic("older", 1)
+	source.CreateTopic("dlq.older", 1)
+	source.Produce(&kgo.Record{Topic: "jobs", Value: []byte("waiting")}, &kgo.Record{Topic: "older", Value: []byte("waiting")})
 	moveAll(t, source, local)
 	local.Command(consume.Command).Prints("waiting", "jobs", "--share=jobs", "-c1")
+	local.Command(consume.Command).Prints("waiting", "older", "--share=older", "-c1")
 }
