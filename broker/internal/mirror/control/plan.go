@@ -283,7 +283,9 @@ func (p *plan) checkGroups(ctx context.Context) error {
 	case err != nil:
 		p.warn("not all groups could be read: %v", err)
 	case len(groups) == 0:
-		p.warn("no group matches %.200q yet; the link sees only the groups that its user may describe", p.next.Groups)
+		if shares, err := p.source.ShareGroups(ctx, p.next.matchGroup, nil); err == nil && len(shares) == 0 {
+			p.warn("no group matches %.200q yet; the link sees only the groups that its user may describe", p.next.Groups)
+		}
 	}
 	return nil
 }

@@ -225,5 +225,8 @@ func (c *comparison) compareShares(ctx context.Context) error {
 			})
 		}
 	}
-	return cmp.Or(listErr, err)
+	if err := cmp.Or(listErr, err); err != nil { // groups that were not asked for hold nothing up
+		c.unknown(err)
+	}
+	return nil
 }
