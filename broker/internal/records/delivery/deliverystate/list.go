@@ -23,6 +23,9 @@ func (s *Store) List(ctx context.Context) ([]Entry, error) {
 	if n, err := s.config.PartitionCount(ctx, replica.DeliveryTopic); n == 0 || err != nil {
 		return nil, err
 	}
+	if err := s.runtime.EnsureTopic(ctx); err != nil { // a broker without a replica may not have looked it up yet
+		return nil, err
+	}
 	self := s.config.Self()
 	leader, err := s.runtime.LeaderFor("", self.Cluster())
 	if err != nil {
