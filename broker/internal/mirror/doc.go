@@ -5,6 +5,7 @@
 //	fetcher  copies the partitions that this broker leads, and ends them at a stop
 //	rules    the controller's decisions, without I/O
 //	remote   reads topics, settings, group offsets and ACLs from a source
+//	progress what a gregor shows a link of its share groups and delayed delivery
 //	control  the controller's loop for each link, and the answers to the commands
 //
 // Package integration tests all of these in running brokers.

@@ -15,6 +15,6 @@ func startShareGroup(source *side) {
 func expectShareGroup(local *side) {
 	settings := local.run("config", "show", "--group", "workers")
 	must(local.t, expectf(strings.Contains(settings, "read_committed"), "the share group has the settings\n%s", settings))
-	first := local.run("consume", "codecs", "--share", "workers", "--count", "1", "--format", "offset %o.")
+	first := local.run("consume", "codecs", "--share", "workers", "--count", "1", "-f", "offset %o.")
 	must(local.t, expectf(strings.Contains(first, "offset 17."), "the share group goes on at %s", first))
 }
