@@ -149,6 +149,9 @@ func interruptStop(t *testing.T, write int32, dies bool) {
 	var writes atomic.Int32
 	c.Sessions[0].Intercept(func(call brokertest.Call) error {
 		if !slices.ContainsFunc(call.Ops, func(op meta.Op) bool {
+			if op.Path() == link.GapsPath("old") { // the round that the kill has interrupted may still store these
+				return false
+			}
 			return strings.HasPrefix(op.Path(), link.Root) || op.Path() == meta.TopicConfigPath("t")
 		}) {
 			return nil
