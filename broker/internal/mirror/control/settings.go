@@ -15,7 +15,7 @@ import (
 )
 
 // settingsPerRound limits the work that a link with many topics causes at its source.
-const settingsPerRound = 1000
+const settingsPerRound = 250
 
 // settingsAtOnce limits the memory of a round, since all keys of a topic take several kilobytes.
 const settingsAtOnce = 125
