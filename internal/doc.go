@@ -46,5 +46,9 @@
 //	lru          a cache that is limited by size
 //	units        numbers with a unit, such as 7d
 //
-// Only tests use certtest, which makes certificates, and seedtest, which gives out random seeds.
+// Only tests use these:
+//
+//	apptest      one application that uses every feature, with its invariants
+//	certtest     makes certificates
+//	seedtest     gives out random seeds
 package internal

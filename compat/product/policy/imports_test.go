@@ -18,6 +18,9 @@ func mayImport() map[string][]string {
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
 			"internal/txnabort"},
 
+		"internal/apptest":                  {"broker/peers", "internal/inventory", "internal/problem", "internal/protocol", "internal/registryapi"},
+		brokerAreas + "/testkit/simulation": {"broker", "log", "internal"},
+
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
 		"internal/clientauth":  {"internal/oauthclient"},
@@ -50,6 +53,8 @@ func mayImport() map[string][]string {
 		"compat/kafka/zookeeper":  {"compat", "broker/peers", "broker/meta"}, // acts as the controller of a real Kafka
 		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
 		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
+
+		"compat/faults/moves": {"compat", "internal/apptest", "internal/inventory"}, // a client, and what it may expect
 
 		"compat/clients/registry": {"compat", "internal/schema/schematest"}, // only generates its input
 	}

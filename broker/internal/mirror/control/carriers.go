@@ -75,7 +75,7 @@ func (s *stored) updateAdvice() string {
 func (r *round) carryAll(ctx context.Context, early bool, topics []topic) (first error) {
 	r.names = namesOf(topics)
 	for _, c := range carriers() {
-		if c.early != early {
+		if c.early != early || c.kind == r.here.Without {
 			continue
 		}
 		err := r.note(subject(c.kind), r.carry(ctx, c, topics))

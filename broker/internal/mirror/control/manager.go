@@ -29,6 +29,7 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/meta"
 	"gregor/internal/clientauth"
+	"gregor/internal/inventory"
 	"gregor/internal/problem"
 )
 
@@ -68,6 +69,8 @@ type Config struct {
 	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 	Network  network.Network
+	// Without is a kind whose carrier does not run. The simulation sets it to show that its checks notice.
+	Without inventory.Kind
 }
 
 // Manager runs the links while this broker is the controller.

@@ -24,7 +24,7 @@ const recoveryTime = 2 * time.Minute
 // ErrNotRepaired is the violation of a cluster that does not become whole again by itself.
 var ErrNotRepaired = errors.New("not repaired")
 
-// awaitWhole waits until every node serves and is healthy, and says that every partition is in sync on three nodes.
+// awaitWhole waits until every node serves and is healthy, and says that every partition has all replicas in sync.
 func (r *run) awaitWhole(limit time.Duration) {
 	r.await(ErrNotRepaired, "becoming whole", limit, func() error {
 		for _, n := range r.nodes {
@@ -49,15 +49,15 @@ func (r *run) checkNode(n *node) error {
 	if err != nil {
 		return err
 	}
-	topics := len(r.topics) + len(r.processorTopics())
-	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || len(m.Topics) != topics {
+	agrees := n == r.nodes[0] || len(m.Topics) == len(r.layout.Topics) // the layout is that of the previous node
+	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || !agrees {
 		return fmt.Errorf("%s knows %d brokers, %d topics and the controller %d",
 			n.name(), len(m.Brokers), len(m.Topics), m.ControllerID)
 	}
-	for _, p := range r.allPartitions() {
+	for _, p := range r.allPartitions(m) {
 		d := describe(m, p)
 		gone := slices.ContainsFunc(d.Replicas, func(id int32) bool { return r.node(id) == nil })
-		if gone || d.Leader < 0 || len(d.Replicas) != replicationFactor || len(d.ISR) != replicationFactor {
+		if gone || d.Leader < 0 || len(d.Replicas) != r.replicas() || len(d.ISR) != r.replicas() {
 			return fmt.Errorf("%s says that %s has leader %d, replicas %v and ISR %v", n.name(), p, d.Leader, d.Replicas, d.ISR)
 		}
 	}

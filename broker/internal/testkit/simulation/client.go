@@ -31,15 +31,14 @@ type client struct {
 	nodes   atomic.Pointer[[]int32]
 }
 
-func newClient(network *simnet.Network) *client {
+func newClient(network *simnet.Network, host *simnet.Host) *client {
 	return &client{network: network, dialer: peers.Dialer{
 		ClientID:    "simulation",
 		Timeout:     shortTimeout,
-		DialContext: network.Boot(clientHost).DialContext,
-		// Later versions name topics by id, or ask for several groups at once.
+		DialContext: host.DialContext,
+		// Later versions name topics by id.
 		Highest: map[int16]int16{
 			kmsg.Produce.Int16(): 12, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5,
-			kmsg.OffsetCommit.Int16(): 9, kmsg.OffsetFetch.Int16(): 7, kmsg.TxnOffsetCommit.Int16(): 5,
 		},
 	}}
 }

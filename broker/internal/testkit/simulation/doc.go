@@ -8,6 +8,6 @@
 // values whatever the cluster does, so that the faults after it stay the same.
 //
 // The goroutine that calls Run injects the faults and does the checks. Each partition has a producer, each starting
-// broker a goroutine, one runs the processor's transactions, and one more watches how long the producers wait. All locks
-// except the processor's are leaves.
+// broker a goroutine, and one more watches how long the producers wait. The application of package apptest runs its own
+// clients. All locks are leaves.
 package simulation

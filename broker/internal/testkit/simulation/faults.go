@@ -39,6 +39,7 @@ func allFaults() []fault {
 		{name: "isolation", inject: func(r *run, n *node) { r.cut(n, clientHost) }, silent: true},
 		{name: "cut-from-peers", inject: func(r *run, n *node) { r.cut(n) }},
 		{name: "cut-link", inject: (*run).cutLink},
+		{name: "dropped-responses", inject: (*run).dropResponses},
 		{name: "silent-dns", inject: (*run).silentDNS},
 		{name: "failing-store", inject: (*run).failingStore},
 		{name: "flipped-bit", inject: (*run).flipBit},
@@ -50,7 +51,16 @@ func allFaults() []fault {
 		{name: "new-disk", inject: (*run).newDisk, silent: true},
 		{name: "new-node", inject: (*run).newNode},
 		{name: "lost-node", inject: (*run).loseNode, silent: true},
+		{name: "flapping", inject: (*run).flap, multiple: true},
 		{name: "storm", inject: (*run).storm, multiple: true},
+	}
+}
+
+// passingFaults are the names of those that damage nothing, so that a single broker must survive them too.
+func passingFaults() []string {
+	return []string{
+		"restart", "kill", "power-cut", "blackout", "hung-syncs", "full-disk", "isolation", "dropped-responses",
+		"failing-store", "flapping",
 	}
 }
 
@@ -151,7 +161,7 @@ func (r *run) cut(n *node, hosts ...string) {
 // cutLink separates two nodes that both reach all others.
 func (r *run) cutLink(n *node) {
 	others := slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
-	other := pick(r, others)
+	other := pick(r.random, others)
 	r.journal.printf("cut %s from %s", n.name(), other.name())
 	r.network.Cut(n.name(), other.name())
 	began := time.Now()
@@ -197,13 +207,13 @@ func (r *run) failingStore(*node) {
 
 // flipBit changes one bit of a replica on the disk, in any field of any batch.
 func (r *run) flipBit(*node) {
-	p := pick(r, r.allPartitions())
-	n := r.node(pick(r, describe(r.layout, p).Replicas))
+	p := pick(r.random, r.allPartitions(r.layout))
+	n := r.node(pick(r.random, describe(r.layout, p).Replicas))
 	names, err := n.segments(p)
 	if !r.check(err) {
 		return
 	}
-	name := pick(r, names)
+	name := pick(r.random, names)
 	f, err := n.disk.stored.Open(name)
 	if !r.check(err) {
 		return
@@ -229,7 +239,7 @@ func (r *run) flipBit(*node) {
 func (r *run) topicsWhileDown(n *node) {
 	r.kill(n)
 	r.sleep(r.between(0, 5*time.Second))
-	old := pick(r, r.topics)
+	old := pick(r.random, r.topics)
 	r.deleteTopic(old)
 	r.createTopic(old.name, 1+r.random.Int32N(3))
 	r.hold()
@@ -269,7 +279,7 @@ func (r *run) loseNode(n *node) {
 // storm lets crashes, cuts and failing disks overlap on any number of nodes.
 func (r *run) storm(*node) {
 	for range 12 {
-		n, other := pick(r, r.nodes), pick(r, r.nodes)
+		n, other := pick(r.random, r.nodes), pick(r.random, r.nodes)
 		switch event := r.random.IntN(6); {
 		case n.process == nil:
 			r.journal.printf("start %s", n.name())

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/apptest"
 	"gregor/internal/seedtest"
 )
 
@@ -32,7 +33,7 @@ func change[T any](apply func(*T)) func(pointer any) {
 type forgetfulStore struct{ objectstore.Store }
 
 func (s forgetfulStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	if strings.HasSuffix(key, ".log") {
+	if strings.Contains(key, apptest.Ledger) && strings.HasSuffix(key, ".log") {
 		if _, err := io.Copy(io.Discard, body); err != nil {
 			return err
 		}
@@ -48,7 +49,7 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 		without, fault string
 		settings       map[string]string
 		hook           func(pointer any)
-		processor      bool
+		application    bool
 		want           error
 	}{
 		{without: "the watch for hung disks", fault: "hung-writes", want: ErrUnavailable,
@@ -63,19 +64,20 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 			settings: map[string]string{"gregor.auto.replace.after.ms": "-1"}},
 		{without: "syncs", fault: "blackout", want: ErrRecords,
 			settings: map[string]string{"log.flush.interval.messages": strconv.FormatInt(math.MaxInt64, 10)}},
-		{without: "remote copies", fault: "restart", processor: true, want: ErrRecords,
+		{without: "remote copies", fault: "restart", application: true, want: apptest.ErrTransfers,
 			hook: change(func(store *objectstore.Store) { *store = forgetfulStore{*store} })},
 	}
 	for _, test := range tests {
 		t.Run(test.without, func(t *testing.T) {
 			// Not every victim leads a partition. The run ends with the first violation.
 			faults := slices.Repeat([]string{test.fault}, 20)
-			result := simulate(t, Options{
+			result := simulate(t, Run, Options{
 				Seed: seedtest.One(t), Faults: faults, LongFaults: true,
-				Processor: test.processor, Settings: test.settings, Hook: test.hook,
+				Application: test.application, Settings: test.settings, Hook: test.hook,
 			})
 			if !errors.Is(result.Violation, test.want) {
-				t.Fatalf("got the violation %v, want %v", result.Violation, test.want)
+				report(t, seedtest.One(t), result)
+				t.Fatalf("want the violation %v", test.want)
 			}
 			t.Logf("found in fault %d: %v", len(result.Faults)+1, result.Violation)
 		})

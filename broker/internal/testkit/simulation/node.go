@@ -92,21 +92,15 @@ func (r *run) settings(n *node) map[string]string {
 		"log.dirs":                     n.dir,
 		"listeners":                    fmt.Sprint("PLAINTEXT://:", port),
 		"advertised.listeners":         "PLAINTEXT://" + n.address(),
-		"gregor.cluster":               strings.Join(list, ","),
 		"log.roll.ms":                  "60000",
 		"gregor.scrub.interval.ms":     fmt.Sprint(scrubInterval.Milliseconds()),
 		"gregor.auto.replace.after.ms": fmt.Sprint(replaceAfter.Milliseconds()),
 	}
-	if r.options.Processor {
-		maps.Copy(settings, map[string]string{
-			"offsets.topic.num.partitions":         "1",
-			"transaction.state.log.num.partitions": "1",
-			"group.initial.rebalance.delay.ms":     "0",
-			"log.retention.check.interval.ms":      "20000",
-
-			"gregor.remote.url": "file://" + filepath.Join(r.options.Dir, "store"), // start puts r.store in its place
-			"rlmm.config.remote.log.metadata.topic.num.partitions": "1",
-		})
+	if len(list) > 1 {
+		settings["gregor.cluster"] = strings.Join(list, ",")
+	}
+	if r.app != nil {
+		maps.Copy(settings, r.applicationSettings(n))
 	}
 	maps.Copy(settings, r.options.Settings)
 	return settings
@@ -123,7 +117,7 @@ func (r *run) start(n *node) {
 	n.process = p
 	hook := func(pointer any) {
 		p.visit(pointer)
-		if store, ok := pointer.(*objectstore.Store); ok && r.options.Processor {
+		if store, ok := pointer.(*objectstore.Store); ok && r.app != nil {
 			*store = r.store
 		}
 		if r.options.Hook != nil {

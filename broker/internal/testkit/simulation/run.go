@@ -12,6 +12,8 @@ import (
 
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
+	"gregor/internal/apptest"
+	"gregor/internal/problem"
 )
 
 // These are shorter than the defaults, so that a run sees more of them.
@@ -30,8 +32,10 @@ type Options struct {
 	Faults []string
 	// LongFaults makes every fault last for longer than a producer may wait.
 	LongFaults bool
-	// Processor adds a group, transactions, a compacted topic and a tiered one to the plain producers.
-	Processor bool
+	// Application adds the application of package apptest to the plain producers.
+	Application bool
+	// Move is the name of the way in which RunMoves leaves the primary.
+	Move string
 	// Settings override those of every broker.
 	Settings map[string]string
 	// Hook, if set, can replace the parts of every broker, as described in package testhook.
@@ -42,12 +46,14 @@ type Options struct {
 type Result struct {
 	// Violation is the first promise that the cluster broke, or nil.
 	Violation error
+	// Reported are the problems with which the cluster has told of a broken invariant of the application.
+	Reported problem.List
 	// Lifetime is the virtual time that has passed.
 	Lifetime time.Duration
 	// Faults are those that the cluster has survived, in their order.
 	Faults []Survived
-	// Committed counts the processor's transactions, and Compacted those whose record compaction has removed.
-	Committed, Compacted int
+	// Totals are those of the application.
+	apptest.Totals
 	// Offloaded reports whether the first records of the tiered topic are only in the remote store.
 	Offloaded bool
 	// Log has the faults and the logs of all brokers, up to the violation.
@@ -62,23 +68,32 @@ type Survived struct {
 	LongestWait time.Duration
 }
 
-// run is the state of a run. Its own goroutine owns the fields that are not marked otherwise.
-type run struct {
+// world is what the clusters of a run share. The run's own goroutine owns the fields that are not marked otherwise,
+// here and in run.
+type world struct {
 	options Options
 	// ctx ends with the first violation. Every wait then returns at once, so faults need no error handling.
-	ctx          context.Context
-	fail         context.CancelCauseFunc
-	random       *rand.Rand
-	journal      *journal
-	network      *simnet.Network
+	ctx      context.Context
+	fail     context.CancelCauseFunc
+	random   *rand.Rand
+	journal  *journal
+	network  *simnet.Network
+	clients  *simnet.Host
+	app      *apptest.App // nil without Options.Application
+	clusters []*run
+	nextID   int32
+	watchers sync.WaitGroup
+	result   Result
+}
+
+// run is the life of one cluster.
+type run struct {
+	*world
 	store        *memstore.Store
 	client       *client
 	admin        *session
 	availability availability
-	processor    *processor // nil without Options.Processor
-	compacted    int        // records that the last check found removed
 	nodes        []*node
-	nextID       int32
 	layout       *kmsg.MetadataResponse // as it was when the cluster was last seen whole
 
 	topicsMu sync.Mutex // held to change topics, and by other goroutines to read them
@@ -87,85 +102,107 @@ type run struct {
 
 // Run starts a cluster, injects faults and checks it after each. It must be called in a synctest bubble in which
 // waiting for a mutex lets time pass.
-func Run(o Options) (result Result) {
-	r := &run{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), journal: &journal{began: time.Now()}}
-	r.ctx, r.fail = context.WithCancelCause(context.Background())
-	r.network = simnet.New(o.Seed)
-	r.store = memstore.New()
-	r.client = newClient(r.network)
-	r.admin = r.client.newSession(0)
-	var watcher sync.WaitGroup
-	watcher.Go(r.watchProducers)
-
-	schedule := r.schedule()
-	r.startCluster()
+func Run(o Options) Result {
+	w := newWorld(o)
+	schedule := w.schedule(o.Faults)
+	r := w.startCluster(pick(w.random, []int{3, 3, 3, 4, 5}))
+	w.watchers.Go(r.watchProducers)
+	r.createTopic("first", int32(len(r.nodes))) // so that every node leads a partition
+	r.createTopic("second", 1+r.random.Int32N(2))
+	if r.app != nil {
+		r.check(r.app.Install(r.ctx, r.addresses()))
+		r.startApplication()
+	}
+	r.awaitWhole(recoveryTime)
 	for _, f := range schedule {
-		if r.ctx.Err() != nil {
-			break
-		}
-		if survived := r.survive(f); r.ctx.Err() == nil {
-			result.Faults = append(result.Faults, survived)
-		}
+		r.survive(f)
 	}
 	for _, t := range r.topics {
 		t.stopProducers()
 	}
-	if p := r.processor; p != nil {
-		p.stop()
-		p.running.Wait()
-		result.Committed, result.Compacted, result.Offloaded = len(p.committed), r.compacted, r.offloaded()
-	}
-	r.awaitStored() // nothing is in flight, so the replicas are now equal
-	result.Violation, result.Lifetime, result.Log = context.Cause(r.ctx), time.Since(r.journal.began), r.journal.String()
+	r.awaitStored() // no plain batch is in flight, so those replicas are now equal
+	w.result.Offloaded = r.offloaded()
+	return w.end()
+}
 
-	r.fail(nil)
-	watcher.Wait()
-	r.admin.close()
-	r.kill(r.nodes...)
+func newWorld(o Options) *world {
+	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), journal: &journal{began: time.Now()}}
+	w.ctx, w.fail = context.WithCancelCause(context.Background())
+	w.network = simnet.New(o.Seed)
+	w.clients = w.network.Boot(clientHost)
+	if o.Application {
+		w.app = apptest.New(w.applicationOptions())
+	}
+	return w
+}
+
+// end stops all clients and brokers.
+func (w *world) end() Result {
+	result := w.result
+	result.Violation, result.Lifetime, result.Log = context.Cause(w.ctx), time.Since(w.journal.began), w.journal.String()
+	w.fail(nil)
+	w.watchers.Wait()
+	if w.app != nil {
+		result.Totals = w.app.Totals()
+		w.app.Kill()
+	}
+	for _, r := range w.clusters {
+		r.admin.close()
+		r.kill(r.nodes...)
+	}
 	time.Sleep(time.Hour) // for the timeouts of whatever a killed broker leaves behind; a bubble must end empty
 	return result
 }
 
-// schedule returns the faults of the run in a random order.
-func (r *run) schedule() (schedule []fault) {
+// schedule returns the named faults, or all for nil, in a random order.
+func (w *world) schedule(names []string) (schedule []fault) {
 	all := allFaults()
-	if r.options.Faults == nil {
+	if names == nil {
 		schedule = all
 	}
-	for _, name := range r.options.Faults {
+	for _, name := range names {
 		i := slices.IndexFunc(all, func(f fault) bool { return f.name == name })
 		if i < 0 {
-			r.failf("there is no fault %q: choose from those in allFaults", name)
+			w.failf("there is no fault %q: choose from those in allFaults", name)
 			return nil
 		}
 		schedule = append(schedule, all[i])
 	}
-	r.random.Shuffle(len(schedule), func(i, j int) { schedule[i], schedule[j] = schedule[j], schedule[i] })
+	w.random.Shuffle(len(schedule), func(i, j int) { schedule[i], schedule[j] = schedule[j], schedule[i] })
 	return schedule
 }
 
-func (r *run) startCluster() {
-	for range pick(r, []int{3, 3, 3, 4, 5}) {
+// startCluster starts a cluster with its own remote store. One node is a single broker, without a quorum.
+func (w *world) startCluster(nodes int) *run {
+	r := &run{world: w, store: memstore.New(), client: newClient(w.network, w.clients)}
+	r.admin = r.client.newSession(0)
+	w.clusters = append(w.clusters, r)
+	for range nodes {
 		r.addNode()
 	}
-	r.journal.printf("seed %d: start %d nodes", r.options.Seed, len(r.nodes))
-	for _, n := range r.nodes {
-		r.start(n)
-	}
-	r.awaitWhole(recoveryTime)
+	r.journal.printf("seed %d: start the nodes %v", r.options.Seed, r.nodeIDs())
+	r.startNodes()
 	r.availability.begin(fault{})
-	r.createTopic("first", int32(len(r.nodes))) // so that every node leads a partition
-	r.createTopic("second", 1+r.random.Int32N(2))
-	if r.options.Processor {
-		r.startProcessor()
+	return r
+}
+
+// startNodes starts those that are down.
+func (r *run) startNodes() {
+	for _, n := range r.nodes {
+		if n.process == nil {
+			r.start(n)
+		}
 	}
 	r.awaitWhole(recoveryTime)
 }
 
 // survive injects a fault, and checks that the cluster recovers with all records.
-func (r *run) survive(f fault) Survived {
+func (r *run) survive(f fault) {
+	if r.ctx.Err() != nil {
+		return
+	}
 	r.sleep(r.between(time.Second, 10*time.Second))
-	victim := pick(r, r.nodes)
+	victim := pick(r.random, r.nodes)
 	r.availability.begin(f)
 	r.rush()
 	r.journal.printf("%s of %s begins", f.name, victim.name())
@@ -173,12 +210,12 @@ func (r *run) survive(f fault) Survived {
 	r.journal.printf("%s ends", f.name)
 	r.awaitWhole(recoveryTime)
 	r.checkServed()
-	if r.processor != nil {
-		r.processor.check()
-	}
+	r.checkApplication()
 	r.awaitWrites()
 	r.awaitStored()
-	return Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()}
+	if r.ctx.Err() == nil {
+		r.result.Faults = append(r.result.Faults, Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()})
+	}
 }
 
 // awaitWrites waits until every partition has taken another write.
@@ -197,51 +234,51 @@ func (r *run) awaitWrites() {
 	})
 }
 
-func (r *run) failf(format string, args ...any) {
-	if err := fmt.Errorf(format, args...); r.ctx.Err() == nil {
-		r.journal.printf("VIOLATION: %v", err)
-		r.journal.close()
-		r.fail(err)
+func (w *world) failf(format string, args ...any) {
+	if err := fmt.Errorf(format, args...); w.ctx.Err() == nil {
+		w.journal.printf("VIOLATION: %v", err)
+		w.journal.close()
+		w.fail(err)
 	}
 }
 
 // check fails the run if there is an error, and reports whether there is none.
-func (r *run) check(err error) bool {
+func (w *world) check(err error) bool {
 	if err != nil {
-		r.failf("%w", err)
+		w.failf("%w", err)
 	}
 	return err == nil
 }
 
 // await repeats try until it succeeds, and fails the run with violation if that takes longer than limit.
-func (r *run) await(violation error, what string, limit time.Duration, try func() error) {
-	for began := time.Now(); r.ctx.Err() == nil; r.sleep(min(retryBackoff+time.Since(began)/4, limit/20)) {
+func (w *world) await(violation error, what string, limit time.Duration, try func() error) {
+	for began := time.Now(); w.ctx.Err() == nil; w.sleep(min(retryBackoff+time.Since(began)/4, limit/20)) {
 		err := try()
 		if err == nil {
 			return
 		}
 		if time.Since(began) > limit {
-			r.failf("%w: %s takes more than %v: %v", violation, what, limit, err)
+			w.failf("%w: %s takes more than %v: %v", violation, what, limit, err)
 		}
 	}
 }
 
 // sleep reports whether the run goes on.
-func (r *run) sleep(d time.Duration) bool {
+func (w *world) sleep(d time.Duration) bool {
 	select {
-	case <-r.ctx.Done():
+	case <-w.ctx.Done():
 		return false
 	case <-time.After(d):
 		return true
 	}
 }
 
-func (r *run) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(r.random.Int64N(int64(high-low)))
+func (w *world) between(low, high time.Duration) time.Duration {
+	return low + time.Duration(w.random.Int64N(int64(high-low)))
 }
 
 // pick draws one number whatever the length of list, which may depend on the order of goroutines.
-func pick[T any](r *run, list []T) T { return list[r.random.Uint64()%uint64(len(list))] }
+func pick[T any](random *rand.Rand, list []T) T { return list[random.Uint64()%uint64(len(list))] }
 
 // fork returns a generator for draws whose number depends on the order of goroutines, and would shift the schedule.
 func (r *run) fork() *rand.Rand { return rand.New(rand.NewPCG(r.random.Uint64(), 0)) }

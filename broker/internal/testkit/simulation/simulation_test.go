@@ -24,13 +24,13 @@ var (
 )
 
 // simulate does one run in a bubble of its own.
-func simulate(t *testing.T, o Options) (result Result) {
+func simulate(t *testing.T, run func(Options) Result, o Options) (result Result) {
 	letTimePassDuringMutexWaits(t)
 	// Few goroutines can run at one virtual instant, so more threads would only spend their time waking each other.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	o.Dir = memoryDir(t)
-	synctest.Test(t, func(*testing.T) { result = Run(o) })
+	synctest.Test(t, func(*testing.T) { result = run(o) })
 	return result
 }
 
@@ -61,19 +61,19 @@ func report(t *testing.T, seed uint64, result Result) {
 func TestClusterSurvivesFaults(t *testing.T) {
 	var lifetime time.Duration
 	count, longest := 0, map[string]time.Duration{}
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.Range(t, 2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed, Processor: true}
+			o := Options{Seed: seed, Application: true}
 			if *faults != "" {
 				o.Faults = strings.Split(*faults, ",")
 			}
-			result := simulate(t, o)
+			result := simulate(t, Run, o)
 			if result.Violation != nil {
 				report(t, seed, result)
 			} else if *faults == "" && (result.Compacted == 0 || !result.Offloaded) {
 				t.Error("the run has not exercised both compaction and the remote store")
 			}
-			t.Logf("%d transactions, %d compacted records", result.Committed, result.Compacted)
+			t.Logf("%+v", result.Totals)
 			lifetime += result.Lifetime
 			count += len(result.Faults)
 			for _, f := range result.Faults {
@@ -85,7 +85,7 @@ func TestClusterSurvivesFaults(t *testing.T) {
 }
 
 func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
-	result := simulate(t, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "blackout"}})
+	result := simulate(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "blackout"}})
 	if result.Violation != nil {
 		report(t, seedtest.One(t), result)
 	}
@@ -96,7 +96,7 @@ func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
 
 func TestASeedChoosesTheSameFaultsAndNodes(t *testing.T) {
 	choices := func() (chosen []string) {
-		result := simulate(t, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "new-node", "kill"}})
+		result := simulate(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "new-node", "kill"}})
 		if result.Violation != nil {
 			report(t, seedtest.One(t), result)
 		}

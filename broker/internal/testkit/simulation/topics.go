@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/kafkatest"
 )
 
@@ -54,21 +53,24 @@ func administer[R kmsg.Response](r *run, what string, req kmsg.Request, code fun
 	})
 }
 
-// processorTopics returns the topics that exist for the processor. Each has one partition, and no producer.
-func (r *run) processorTopics() []string {
-	if r.processor == nil {
-		return nil
+// replicas returns the replication factor of all topics.
+func (r *run) replicas() int { return min(replicationFactor, len(r.nodes)) }
+
+// otherPartitions returns the partitions without a plain producer: the application's and the internal ones.
+func (r *run) otherPartitions(m *kmsg.MetadataResponse) (others []*partition) {
+	for _, t := range m.Topics {
+		if slices.ContainsFunc(r.topics, func(plain *topic) bool { return plain.name == *t.Topic }) {
+			continue
+		}
+		for _, p := range t.Partitions {
+			others = append(others, &partition{topic: *t.Topic, index: p.Partition})
+		}
 	}
-	return []string{tieredTopic, compactedTopic, systemtopic.Offsets, systemtopic.Transactions, systemtopic.RemoteMetadata}
+	return others
 }
 
-// allPartitions returns the partitions of the producers and of the processor.
-func (r *run) allPartitions() []*partition {
-	all := r.partitions()
-	for _, name := range r.processorTopics() {
-		all = append(all, &partition{topic: name})
-	}
-	return all
+func (r *run) allPartitions(m *kmsg.MetadataResponse) []*partition {
+	return append(r.partitions(), r.otherPartitions(m)...)
 }
 
 func (r *run) create(t kmsg.CreateTopicsRequestTopic) {
@@ -114,8 +116,8 @@ func (r *run) rush() {
 	for _, p := range r.partitions() {
 		wake(p.rush)
 	}
-	if r.processor != nil {
-		wake(r.processor.rush)
+	if r.app != nil {
+		r.app.Rush()
 	}
 	r.sleep(r.between(0, rushTime))
 }

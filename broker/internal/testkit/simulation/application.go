@@ -1,0 +1,126 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gregor/internal/apptest"
+	"gregor/log/batch"
+)
+
+const (
+	loginPort    = 9093
+	registryPort = 8081
+	// dialTimeout is that of franz-go's own dialer.
+	dialTimeout = 10 * time.Second
+)
+
+func (w *world) applicationOptions() apptest.Options {
+	return apptest.Options{
+		Seed: w.options.Seed, Pace: maxPause / 2, Batch: 1, MoveTime: 30 * time.Second, Timeout: 90 * time.Second,
+		Tiered: true, Dial: w.dial, Logf: w.journal.printf,
+	}
+}
+
+// dial connects from the machine of the clients, which needs no name server.
+func (w *world) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return w.clients.DialContext(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
+}
+
+// applicationSettings returns what a node needs for the application.
+func (r *run) applicationSettings(n *node) map[string]string {
+	listeners := func(host string) string {
+		return fmt.Sprintf("PLAINTEXT://%s:%d,SASL_PLAINTEXT://%[1]s:%[3]d", host, port, loginPort)
+	}
+	settings := r.applicationOptions().BrokerSettings()
+	maps.Copy(settings, map[string]string{
+		"listeners":                    listeners(""),
+		"advertised.listeners":         listeners(n.name()),
+		"default.replication.factor":   fmt.Sprint(r.replicas()),
+		"gregor.registry.listener":     fmt.Sprint("0.0.0.0:", registryPort),
+		"gregor.http.behind.tls.proxy": "true",
+		"gregor.remote.url":            "file://" + filepath.Join(r.options.Dir, "store"), // start puts r.store in its place
+	})
+	return settings
+}
+
+func (r *run) addresses() (c apptest.Cluster) {
+	for _, n := range r.nodes {
+		c.Servers = append(c.Servers, fmt.Sprint(n.name(), ":", loginPort))
+		c.OperatorServers = append(c.OperatorServers, n.address())
+	}
+	return c
+}
+
+// startApplication starts the application on this cluster, and checks it.
+func (r *run) startApplication() {
+	r.journal.printf("start the application on %v", r.nodeIDs())
+	r.check(r.app.Start(r.ctx, r.addresses()))
+	r.checkApplication()
+	r.awaitWhole(recoveryTime)
+}
+
+// checkApplication fails the run if an invariant is broken, and adds whether the cluster has said so.
+func (w *world) checkApplication() {
+	if w.app == nil || w.ctx.Err() != nil {
+		return
+	}
+	violation := w.app.Check(w.ctx)
+	if violation == nil {
+		return
+	}
+	problems, err := w.app.Explain(w.ctx, violation)
+	if err != nil {
+		w.failf("%w; %w", violation, err)
+		return
+	}
+	w.result.Reported = problems
+	w.failf("%w; health reports %q", violation, problems)
+}
+
+// dropResponses breaks the connections of the application after the brokers have acted on its requests.
+func (r *run) dropResponses(*node) {
+	if r.app != nil {
+		r.app.DropResponses(true)
+		defer r.app.DropResponses(false)
+	}
+	r.hold()
+}
+
+// flap kills and restarts a node again and again, so that each fault meets clients that are recovering from the last.
+func (r *run) flap(n *node) {
+	if r.app != nil {
+		r.app.DropResponses(true)
+		defer r.app.DropResponses(false)
+	}
+	for range 8 {
+		if clean := r.random.IntN(2) == 0; clean && n.process.serving.Load() {
+			r.shutDown(n)
+		}
+		r.kill(n)
+		r.sleep(r.between(0, time.Second))
+		r.start(n)
+		r.sleep(r.between(0, 5*time.Second))
+		r.rush()
+	}
+}
+
+// offloaded reports whether offset 0 of the tiered topic has left all disks.
+func (r *run) offloaded() bool {
+	return !slices.ContainsFunc(r.nodes, func(n *node) bool {
+		log, _ := n.read(&partition{topic: apptest.Ledger}) // not every node has a replica
+		first, err := batch.ReadHeader(log)
+		return err == nil && first.BaseOffset == 0
+	})
+}

@@ -1,0 +1,111 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/apptest"
+	"gregor/log/batch"
+)
+
+// record is a key and a value, which is empty in a tombstone.
+type record struct{ key, value string }
+
+// table returns the last value of each key, which is what compaction must keep.
+func table(records []record) map[string]string {
+	last := map[string]string{}
+	for _, r := range records {
+		last[r.key] = r.value
+	}
+	maps.DeleteFunc(last, func(_, value string) bool { return value == "" })
+	return last
+}
+
+// checkReplicasAgree compares the disks for the topics that have no producer: the application's and the internal ones.
+func (r *run) checkReplicasAgree() error {
+	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
+	if err != nil {
+		return err
+	}
+	for _, p := range r.otherPartitions(m) {
+		if err := r.compareReplicas(p, describe(m, p).Replicas); err != nil {
+			return fmt.Errorf("%s: %w", p, err)
+		}
+	}
+	return nil
+}
+
+// compareReplicas allows for each replica deleting and compacting at its own time. Two replicas agree if one is the end
+// of the other or, in a compacted topic, if they have the same last values.
+func (r *run) compareReplicas(p *partition, replicas []int32) error {
+	var previousLog []byte
+	var previousTable map[string]string
+	for _, n := range r.nodes {
+		if !slices.Contains(replicas, n.id) {
+			continue
+		}
+		log, err := n.read(p)
+		if err != nil {
+			return err
+		}
+		records, err := committedRecords(log)
+		if err != nil {
+			return fmt.Errorf("on the disk of %s: %w", n.name(), err)
+		}
+		agree := maps.Equal(table(records), previousTable)
+		if !isCompacted(p.topic) {
+			agree = bytes.HasSuffix(log, previousLog) || bytes.HasSuffix(previousLog, log)
+		}
+		if previousTable != nil && !agree {
+			return fmt.Errorf("%s differs from another of the replicas %v", n.name(), replicas)
+		}
+		previousLog, previousTable = log, table(records)
+	}
+	return nil
+}
+
+func isCompacted(topic string) bool {
+	return topic == apptest.Table || strings.HasPrefix(topic, "_") && topic != systemtopic.RemoteMetadata
+}
+
+// committedRecords verifies and decodes a log that has at most one transactional producer.
+func committedRecords(log []byte) (committed []record, err error) {
+	const commitMarkerKey = "\x00\x00\x00\x01"
+	var open []record
+	var reader batch.Reader
+	for len(log) > 0 {
+		header, err := batch.ReadHeader(log)
+		if err != nil {
+			return nil, err
+		}
+		b := log[:min(header.Size(), len(log))]
+		log = log[len(b):]
+		if err := batch.Verify(b); err != nil {
+			return nil, err
+		}
+		if err := reader.Reset(b, 0); err != nil {
+			return nil, err
+		}
+		for next := (batch.Record{}); reader.Next(&next); {
+			switch found := (record{string(next.Key), string(next.Value)}); {
+			case header.Control() && found.key == commitMarkerKey:
+				committed = append(committed, open...)
+				open = nil
+			case header.Control():
+				open = nil
+			case header.Transactional():
+				open = append(open, found)
+			default:
+				committed = append(committed, found)
+			}
+		}
+		if err := reader.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return committed, nil
+}

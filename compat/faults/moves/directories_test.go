@@ -1,0 +1,131 @@
+package moves
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/long"
+	"gregor/compat/peer"
+	"gregor/internal/apptest"
+	"gregor/internal/inventory"
+)
+
+// The application keeps running, since the broker keeps its address.
+func TestGrowingToACluster(t *testing.T) {
+	t.Parallel()
+	app := newApplication(t)
+	s := app.newSite(1).start()
+	app.begin(s)
+
+	s.nodes[0].Stop(t)
+	s.addNode()
+	s.addNode()
+	s.start()
+	s.command("health", "--wait", hangLimit.String())
+	output := s.command("replicas", "3", "--yes")
+	app.check()
+
+	// The new nodes must have everything.
+	app.must(app.Stop())
+	app.moved(inventory.Grow, output)
+	s.nodes[0].Stop(t)
+	app.must(os.RemoveAll(s.dirs[0]))
+	s.nodes[0].Up(t)
+	app.resume(s)
+}
+
+func TestExportToKafkaAndImport(t *testing.T) {
+	t.Parallel()
+	app := newApplication(t, func(o *apptest.Options) { o.Tiered = false }) // Kafka has no plugin for the bucket
+	s := app.newSite(1).start()
+	app.begin(s)
+	app.must(app.Stop())
+	s.nodes[0].Stop(t)
+
+	output := app.command("export-kraft", "--data-dir", s.dirs[0], "--dry-run")
+	app.command("export-kraft", "--data-dir", s.dirs[0])
+	app.moved(inventory.Export, output)
+	kafka := s.startKafka()
+	app.resume(s)
+	app.must(app.Stop())
+	kafka.Stop(t)
+
+	for _, name := range []string{"gregor-meta.db", "gregor-meta.location"} {
+		app.must(os.RemoveAll(filepath.Join(s.dirs[0], name)))
+	}
+	output = app.command("import", "--config", kafka.File)
+	app.moved(inventory.Import, output)
+	s.Kafka = false
+	app.resume(s.start())
+}
+
+// startKafka starts Apache Kafka in the place of a single broker.
+func (s *site) startKafka() *peer.Kafka {
+	t := s.app.t
+	controller := harness.FreeAddr(t)
+	settings := s.app.options.BrokerSettings()
+	maps.Copy(settings, map[string]string{
+		"process.roles":             "broker,controller",
+		"node.id":                   "1",
+		"log.dirs":                  s.dirs[0],
+		"controller.quorum.voters":  "1@" + controller,
+		"controller.listener.names": "CONTROLLER",
+		"listeners": fmt.Sprintf("PLAINTEXT://%s,SASL_PLAINTEXT://%s,CONTROLLER://%s",
+			s.OperatorServers[0], s.Servers[0], controller),
+		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+		"listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": "org.apache.kafka.common.security.scram." +
+			"ScramLoginModule required;",
+	})
+	s.Kafka = true
+	return peer.StartWithFile(t, "4.4.0", s.app.writeProperties(settings), s.OperatorServers[0], s.dirs[0])
+}
+
+// The application keeps running while one node after the other is replaced.
+func TestUpgradeFromTheLastRelease(t *testing.T) {
+	long.Only(t)
+	released := buildRelease(t, "1bcb46a5")
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
+			app := newApplication(t)
+			s := app.newSite(nodes)
+			upgraded := s.joined()
+			for i := range s.configs {
+				s.configs[i].Binary = released
+			}
+			app.begin(s.start())
+			for i, config := range upgraded {
+				app.must(app.Stop()) // for a backlog, with reminders that are pending during the restart
+				app.must(app.Start(t.Context(), s.Cluster))
+				s.nodes[i].Stop(t)
+				s.nodes[i] = harness.Start(t, config)
+				app.command("health", "--strict", "--wait", hangLimit.String(), "-b", config.Listen)
+				app.check()
+			}
+			s.nodes.Kill(t)
+		})
+	}
+}
+
+// buildRelease builds a commit from the history of this clone, once.
+func buildRelease(t *testing.T, commit string) (binary string) {
+	const script = `git archive "$0" | tar -x -C "$1" && go -C "$1" build -o "$2" ./cmd/gregor`
+	err := harness.Once("release-"+commit, func(cache string) error {
+		binary = filepath.Join(cache, "bin", "release-"+commit)
+		if _, err := os.Stat(binary); err == nil {
+			return nil
+		}
+		build := exec.CommandContext(t.Context(), "sh", "-c", script, commit, t.TempDir(), binary)
+		build.Dir = filepath.Dir(harness.CompatDir(t))
+		build.Stderr = t.Output()
+		return build.Run()
+	})
+	if err != nil {
+		t.Fatalf("building %s: %v; in a shallow clone, run git fetch --unshallow", commit, err)
+	}
+	return binary
+}
