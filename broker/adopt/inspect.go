@@ -55,8 +55,8 @@ func Inspect(ctx context.Context, o Options) (*Plan, error) {
 		defer release()
 	}
 	for _, step := range []func() error{
-		in.lookAtDirs, in.readMetadata, in.planBrokerSettings, in.planGroups, in.planTopics, in.readPartitions,
-		in.keepOverdue, in.replayInternal, in.finish,
+		in.lookAtDirs, in.readMetadata, in.planBrokerSettings, in.noteSecurity, in.planGroups, in.planTopics,
+		in.readPartitions, in.keepOverdue, in.replayInternal, in.finish,
 	} {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -248,6 +248,5 @@ func (in *inspection) readMetadata() error {
 		p.block("this is a broker of Kafka in KRaft mode, but " + kraft.DirName + " is in none of the directories; name the one of metadata.log.dir too, " +
 			"or copy from the running cluster with gregor mirror create")
 	}
-	in.noteSecurity()
 	return nil
 }

@@ -54,7 +54,7 @@ func (in *inspection) planSecurity(s kraft.Security) {
 }
 
 // noteSecurity says what the settings have to add to the metadata, or expect of it in vain.
-func (in *inspection) noteSecurity() {
+func (in *inspection) noteSecurity() error {
 	p, authorizer := in.plan, config.Merge(in.Settings...)["authorizer.class.name"] != ""
 	if !p.KRaft && !in.metadataLost { // every start checks that case
 		var flags []string
@@ -70,6 +70,7 @@ func (in *inspection) noteSecurity() {
 	if !authorizer && len(p.security.ACLs) > 0 {
 		p.Notes = append(p.Notes, "the ACLs are enforced only if gregor runs with authorizer.class.name")
 	}
+	return nil
 }
 
 func ruleOf(a kraft.ACL) acl.Rule {

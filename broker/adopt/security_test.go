@@ -148,15 +148,12 @@ func TestTheScriptIsForKafka3WhateverTheRelease(t *testing.T) {
 
 func TestAnImportWithoutTheACLsOpensNothing(t *testing.T) {
 	for _, open := range []bool{false, true} {
-		in := &inspection{plan: &Plan{}}
-		in.Settings = []config.Layer{{Values: map[string]string{
+		settings := []config.Layer{{Values: map[string]string{
 			"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": fmt.Sprint(open),
 		}}}
-		if err := in.planBrokerSettings(); err != nil {
-			t.Fatal(err)
-		}
-		if in.noteSecurity(); (in.plan.Err() != nil) != open {
-			t.Errorf("allow.everyone.if.no.acl.found=%t: got %v", open, in.plan.Err())
+		plan := newFixture(t).inspect(Options{Settings: settings})
+		if (plan.Err() != nil) != open {
+			t.Errorf("allow.everyone.if.no.acl.found=%t: got %v", open, plan.Err())
 		}
 	}
 }
