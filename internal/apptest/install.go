@@ -94,15 +94,21 @@ func (o Options) topics() []topic {
 	if o.Tiered {
 		maps.Copy(ledger, settings{"remote.storage.enable": "true", "local.retention.ms": segmentTime})
 	}
+	jobs := settings{"gregor.retention.groups": Workers}
+	if o.OlderRelease {
+		clear(jobs)
+	}
 	return []topic{
 		{Orders, partitions, settings{"gregor.value.schema.validation": "true", "compression.type": "snappy"}},
 		{Ledger, partitions, ledger},
 		// A mirror that is behind by more than delete.retention.ms may fail.
 		{Table, 1, settings{"cleanup.policy": "compact", "segment.ms": segmentTime, "delete.retention.ms": "300000"}},
-		{Jobs, partitions, settings{"gregor.retention.groups": Workers}},
+		{Jobs, partitions, jobs},
 		{DeadLetters, 1, settings{"errors.deadletterqueue.group.enable": "true"}},
 		{Reminders, 1, nil},
-		{Later, partitions, settings{"gregor.deliver.to": Reminders, "gregor.deliver.headers": "true"}},
+		{Later, partitions, settings{
+			"gregor.deliver.to": Reminders, "gregor.deliver.headers": "true", "message.timestamp.type": "LogAppendTime",
+		}},
 	}
 }
 
@@ -122,6 +128,7 @@ func (o Options) groups() map[string]settings {
 }
 
 // Install creates the topics, settings, user, ACLs and quota on a gregor. Topics get its default replication factor.
+// After a move, it adds what was not carried.
 func (a *App) Install(ctx context.Context, c Cluster) error {
 	client := a.Operator(c)
 	defer client.Close()
@@ -142,7 +149,10 @@ func (a *App) createTopics(ctx context.Context, client *kgo.Client) error {
 			values[key] = &value
 		}
 		created, err := kadm.NewClient(client).CreateTopic(ctx, t.partitions, -1, values, t.name)
-		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		if errors.Is(err, kerr.TopicAlreadyExists) {
+			err = Configure(ctx, client, kmsg.ConfigResourceTypeTopic, t.name, t.settings)
+		}
+		if err != nil {
 			return fmt.Errorf("topic %s: %s: %w", t.name, created.ErrMessage, err)
 		}
 	}
@@ -169,7 +179,12 @@ func Configure(ctx context.Context, client *kgo.Client, kind kmsg.ConfigResource
 	if err != nil {
 		return err
 	}
-	return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+	result := resp.Resources[0]
+	err = kerr.ErrorForCode(result.ErrorCode)
+	if err != nil && result.ErrorMessage != nil {
+		return fmt.Errorf("%s: %w", *result.ErrorMessage, err)
+	}
+	return err
 }
 
 func addUser(ctx context.Context, client *kgo.Client) error {

@@ -28,6 +28,9 @@ func (a *App) Moved(m Move) {
 		h.forget(finished(group), m.keptUpTo(inventory.Records, inventory.Offsets))
 	}
 	h.forget(finished(Workers), m.keptUpTo(inventory.Records, inventory.ShareProgress))
+	if m.Path == inventory.FromKafka {
+		h.forget(finished(Workers), time.Time{}) // Kafka shows only a start offset, and that lags
+	}
 	h.forget(written(Reminders), m.keptUpTo(inventory.Records, inventory.Deliveries))
 	uneven := !m.CopiedUpTo.IsZero() && !m.OneMoment
 	if !m.carries(inventory.Records, inventory.Offsets) || uneven && !m.carries(inventory.Transactions) {

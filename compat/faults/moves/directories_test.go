@@ -39,8 +39,8 @@ func TestGrowingToACluster(t *testing.T) {
 	app.resume(s)
 }
 
-func TestExportToKafkaAndImport(t *testing.T) {
-	t.Parallel()
+// exportToKafka returns a site at which the application has begun on gregor, and runs on Apache Kafka.
+func exportToKafka(t *testing.T) (*site, *peer.Kafka) {
 	app := newApplication(t, func(o *apptest.Options) { o.Tiered = false }) // Kafka has no plugin for the bucket
 	s := app.newSite(1).start()
 	app.begin(s)
@@ -52,13 +52,20 @@ func TestExportToKafkaAndImport(t *testing.T) {
 	app.moved(inventory.Export, output)
 	kafka := s.startKafka()
 	app.resume(s)
+	return s, kafka
+}
+
+func TestExportToKafkaAndImport(t *testing.T) {
+	t.Parallel()
+	s, kafka := exportToKafka(t)
+	app := s.app
 	app.must(app.Stop())
 	kafka.Stop(t)
 
 	for _, name := range []string{"gregor-meta.db", "gregor-meta.location"} {
 		app.must(os.RemoveAll(filepath.Join(s.dirs[0], name)))
 	}
-	output = app.command("import", "--config", kafka.File)
+	output := app.command("import", "--config", kafka.File)
 	app.moved(inventory.Import, output)
 	s.Kafka = false
 	app.resume(s.start())
@@ -91,7 +98,7 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 	released := buildRelease(t, "1bcb46a5")
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
-			app := newApplication(t)
+			app := newApplication(t, func(o *apptest.Options) { o.OlderRelease = true })
 			s := app.newSite(nodes)
 			upgraded := s.joined()
 			for i := range s.configs {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/compat/internal/long"
 	"gregor/compat/internal/poll"
 	"gregor/internal/apptest"
 	"gregor/internal/inventory"
@@ -26,7 +27,10 @@ func newLink(from, to *site, more ...string) *link {
 	l := &link{
 		from: from, to: to,
 		source: to.app.writeProperties(map[string]string{"bootstrap.servers": strings.Join(from.OperatorServers, ",")}),
-		flags:  append([]string{"--topics", ".*", "--groups", ".*", "--acls", "--credentials"}, more...),
+		flags:  append([]string{"--topics", ".*", "--groups", ".*", "--acls"}, more...),
+	}
+	if !from.Kafka {
+		l.flags = append(l.flags, "--credentials")
 	}
 	l.output = to.command(append([]string{"mirror", "create", "other", "--source", l.source}, l.flags...)...)
 	to.command("mirror", "status", "--wait", hangLimit.String())
@@ -37,9 +41,13 @@ func newLink(from, to *site, more ...string) *link {
 func (l *link) promote() {
 	app := l.to.app
 	app.must(app.Stop())
-	l.from.command("partitions", "close", apptest.Reminders) // or the source would deliver the pending ones too
+	path := inventory.FromKafka
+	if !l.from.Kafka {
+		path = inventory.Promote
+		l.from.command("partitions", "close", apptest.Reminders) // or the source would deliver the pending ones too
+	}
 	l.output += l.to.command("mirror", "promote", "--yes", "--quiet-period", "300ms", "--wait", hangLimit.String())
-	app.moved(inventory.Promote, l.output, l.flags...)
+	app.moved(path, l.output, l.flags...)
 }
 
 // awaitRound waits until the link has copied the progress of groups once more.
@@ -108,4 +116,20 @@ func TestFailoverWithAnOpenTransactionAndTheWayBack(t *testing.T) {
 	primary.awaitEmptyGroups()
 	back.promote()
 	app.resume(primary)
+}
+
+func TestPromoteFromKafkaAndCopyBack(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	kafka, _ := exportToKafka(t)
+	app := kafka.app
+	ours := app.newSite(1).start()
+	l := newLink(kafka, ours)
+	l.promote()
+	app.must(app.Install(t.Context(), ours.Cluster)) // for the user, and the settings that Kafka does not show
+	app.resume(ours)
+
+	app.must(app.Stop())
+	app.moved(inventory.CopyBack, ours.command("mirror", "copy-back", "--source", l.source, "--yes"))
+	app.resume(kafka)
 }

@@ -5,6 +5,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,10 +30,14 @@ func onOneBroker(happen func(*run)) func(Options) Result {
 }
 
 func TestApplicationSurvivesFaultsOfASingleBroker(t *testing.T) {
+	names := passingFaults()
+	if *faults != "" {
+		names = strings.Split(*faults, ",")
+	}
 	for seed := range seedtest.Range(t, 2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			result := simulate(t, onOneBroker(func(r *run) {
-				for _, f := range r.schedule(passingFaults()) {
+				for _, f := range r.schedule(names) {
 					r.survive(f)
 				}
 			}), Options{Seed: seed})
