@@ -54,7 +54,7 @@ func onFailover(k Kind) Cell {
 func fromKafka(k Kind) Cell {
 	switch k {
 	case ShareProgress:
-		return withGroups().noting("Kafka shows only the start offset, so finished jobs above it are delivered again.")
+		return withGroups().noting("Unless a partition has no lag, finished jobs above its start offset are delivered again.")
 	case ReplayProgress, Deliveries:
 		return carried("Only gregor has this state.")
 	case Schemas:

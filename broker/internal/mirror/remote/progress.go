@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,7 +28,7 @@ func (c *Client) Shares(ctx context.Context, groups Groups) (map[string]SharePro
 			shares, err := askBroker(ctx, c, broker, progress.AskShares, []byte(id), "DESCRIBE on it")
 			onlyStarts := errors.Is(err, peers.ErrUnsupported)
 			if onlyStarts {
-				shares, err = c.shareOffsets(ctx, broker, id)
+				shares, err = c.shareStarts(ctx, broker, id)
 			}
 			if err == nil {
 				merge(func() { all[id] = ShareProgress{shares, onlyStarts} })
@@ -46,12 +47,45 @@ func (c *Client) Shares(ctx context.Context, groups Groups) (map[string]SharePro
 	return all, err
 }
 
-func (c *Client) shareOffsets(ctx context.Context, broker int32, id string) (shares []progress.Share, _ error) {
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}
-	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, broker, req, 0)
+// shareStarts moves the start offsets of partitions without lag to their ends. Kafka stores a start offset only with
+// the next acknowledgement, so the last jobs of a finished queue lie above the one that it shows.
+func (c *Client) shareStarts(ctx context.Context, broker int32, id string) ([]progress.Share, error) {
+	shares, finished, err := c.shareOffsets(ctx, broker, id)
+	if err != nil || len(finished) == 0 {
+		return shares, err
+	}
+	if isGregor, err := c.IsGregor(ctx); isGregor || err != nil {
+		return shares, err
+	}
+	var names []string
+	for _, i := range finished {
+		names = append(names, shares[i].Topic)
+	}
+	listing, err := c.Topics(ctx, slices.Compact(names))
 	if err != nil {
 		return nil, err
+	}
+	ends, err := c.Ends(ctx, listing)
+	if err != nil {
+		return nil, err
+	}
+	shares, finished, err = c.shareOffsets(ctx, broker, id) // only a lag that is read after the ends covers them
+	for _, i := range finished {
+		if s := &shares[i]; s.Partition >= 0 && int(s.Partition) < len(ends[s.Topic]) {
+			s.Start = max(s.Start, ends[s.Topic][s.Partition])
+		}
+	}
+	return shares, err
+}
+
+// shareOffsets also returns the indexes of the partitions that are known to have no lag.
+func (c *Client) shareOffsets(ctx context.Context, broker int32, id string) (shares []progress.Share, finished []int, _ error) {
+	const lagVersion = 1
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}
+	resp, err := request[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, broker, req, lagVersion)
+	if err != nil {
+		return nil, nil, err
 	}
 	var code int16
 	for _, g := range resp.Groups {
@@ -59,11 +93,14 @@ func (c *Client) shareOffsets(ctx context.Context, broker int32, id string) (sha
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				code = cmp.Or(code, p.ErrorCode)
+				if req.Version == lagVersion && p.Lag == 0 && p.StartOffset >= 0 {
+					finished = append(finished, len(shares))
+				}
 				shares = append(shares, progress.Share{Topic: t.Topic, Partition: p.Partition, Start: p.StartOffset})
 			}
 		}
 	}
-	return shares, groupRefusal(code)
+	return shares, finished, groupRefusal(code)
 }
 
 // Deliveries returns the progress of delayed delivery. Its errors are those of Ask.
