@@ -105,12 +105,24 @@ func (o *stopping) warnBeforeFailover() {
 			o.warnAll(lagWarnings(t))
 		}
 	}
+	o.warnAll(retentionWarnings(o.link.Topics))
 	o.Warnf("whatever the source accepted after the last contact is missing here")
 	for _, kind := range inventory.Kinds() {
 		if cell := inventory.Of(kind, inventory.Failover); cell.Fate == inventory.Named {
 			o.Warnf("%s", cell.Sentence)
 		}
 	}
+}
+
+// retentionWarnings is for copies that have stood still, and so have records that expired in the meantime.
+func retentionWarnings(topics []mirrorapi.Topic) []string {
+	for _, t := range topics {
+		if t.State != mirrorapi.Promoted && t.LagMs > time.Minute.Milliseconds() {
+			return []string{"retention starts to apply, and deletes expired records even if they are unread; to keep them, " +
+				"pause the link and raise retention.ms first"}
+		}
+	}
+	return nil
 }
 
 func (o *stopping) apply(ctx context.Context) error {
