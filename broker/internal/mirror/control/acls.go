@@ -146,6 +146,9 @@ func (c *comparison) compareACLs(ctx context.Context) (err error) {
 	c.leftOut(distinct(leftOut)...)
 	c.noticeEach(onCluster, "rights on the cluster, on users and on tokens are not copied, so these principals lack some",
 		"add those that an application needs with gregor acl add")
+	if c.definition.ACLs {
+		c.nameLeftoverACLs(local)
+	}
 	return c.compareRestrictions(ctx)
 }
 

@@ -30,6 +30,7 @@ func (m *Manager) answerController() {
 	relay.AnswerBrokers(m.Questions, offsetsQuestion, m.commitOffsets)
 	relay.AnswerBrokers(m.Questions, sharesQuestion, m.commitShares)
 	relay.AnswerBrokers(m.Questions, copiesQuestion, m.countCopies)
+	relay.AnswerBrokers(m.Questions, readersQuestion, m.localReaders)
 	relay.AnswerBrokers(m.Questions, renewQuestion, m.renewCopies)
 	relay.AnswerBrokers(m.Questions, extentsQuestion, m.extents)
 	relay.AnswerBrokers(m.Questions, openQuestion, m.openTransactions)

@@ -124,6 +124,7 @@ func (p *plan) checkCredentials(ctx context.Context) error {
 		p.warn("the users' credentials travel from the source without TLS; use security.protocol=SASL_SSL")
 	}
 	answer, err := readCredentials(ctx, p.source, credentials{})
+	p.users = answer.Users
 	if answer.HasTokens {
 		p.warn(tokensStay)
 	}

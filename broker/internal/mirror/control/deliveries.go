@@ -22,8 +22,9 @@ import (
 const (
 	deliverToKey = "gregor.deliver.to"
 	// stopMargin is how long no record may fall due at the source after the last reading of a promotion. The fetchers run
-	// until they hear of the stop, and would copy a delivery that the progress lacks.
-	stopMargin = 2 * time.Second
+	// until they hear of the stop, and would copy a delivery that the progress lacks. It is well above requestTimeout
+	// and the time for which a leader outlasts its contact with the controller.
+	stopMargin = 5 * time.Minute
 )
 
 // copyDeliveries copies which delayed records the source has delivered.
@@ -105,7 +106,7 @@ func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery
 		if !r.includes(w.Topic) {
 			continue
 		}
-		if !w.Blocked && w.DueInMs < stopMargin.Milliseconds() {
+		if w.DueInMs < stopMargin.Milliseconds() {
 			err = cmp.Or(err, fmt.Errorf("records of topic %s are falling due at the source%s", w.Topic, closeTarget(w.Target)))
 		}
 		r.lacks(inventory.Gap{

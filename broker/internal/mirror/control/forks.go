@@ -47,7 +47,7 @@ func (r *round) watchForks(ctx context.Context) {
 	}
 	var warnings []string
 	var reversed []topic
-	targets := r.deliveryTargets(passed)
+	targets := deliveryTargets(r.topics())
 	for _, t := range passed {
 		// A copy-back may have begun since the topics were read.
 		if r.stored().records[t.name].Reversed || adoptedSince(t.record.Stop, histories[t.name]) {
@@ -56,7 +56,7 @@ func (r *round) watchForks(ctx context.Context) {
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the source has %s of topic %s above the fork, missing here; %s",
-			prose.Count(leftBehind(t), "record"), t.name, leftBehindAdvice(t.name, targets[t.name])))
+			prose.Count(leftBehind(t), "record"), t.name, r.leftBehindAdvice(t, targets[t.name])))
 	}
 	_ = r.storeReversed(ctx, reversed) // after an error, the next round tries again
 	_ = r.note(aboutForks, nil, warnings...)
@@ -65,10 +65,12 @@ func (r *round) watchForks(ctx context.Context) {
 	r.afterStop = ends
 }
 
-func leftBehindAdvice(topic string, deliveryTarget bool) string {
+func (r *round) leftBehindAdvice(t topic, deliveryTarget bool) string {
 	const advice = "move the producer that was left behind, and produce its records here again"
-	switch {
-	case topic == systemtopic.Schemas:
+	switch _, hasReplays := r.deadLettersOf(t.name); {
+	case hasReplays || t.local.Config().AcceptsDeadLetters:
+		return "stop the queue's workers and replays there, and do not produce these records here, where that work is done again"
+	case t.name == systemtopic.Schemas:
 		return "move the registry's clients, and import those schemas here with their ids"
 	case deliveryTarget:
 		return advice + ", but not those with the header gregor-original-timestamp, which both clusters deliver"
@@ -88,18 +90,6 @@ func adoptedSince(stop *link.Stop, there link.History) bool {
 		}
 	}
 	return there.Mirror
-}
-
-// deliveryTargets tells which of the topics get delayed records from another topic of the link.
-func (w *worker) deliveryTargets(topics []topic) map[string]bool {
-	if len(topics) == 0 {
-		return nil
-	}
-	targets := map[string]bool{}
-	for _, t := range w.topics() {
-		targets[t.local.Config().Delivery.To] = true
-	}
-	return targets
 }
 
 // beginReturn is asked by copy-back, once it has found that the source has no records of its own above the forks.

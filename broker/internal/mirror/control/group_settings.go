@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/progress"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -19,11 +20,12 @@ import (
 type groupPlaces struct {
 	topics   map[string][]string // by group, those that are being copied
 	moved    map[string]bool     // the groups that read a topic that has moved
+	resident map[string]bool     // the groups for which a topic outside the link keeps its jobs
 	anyMoved bool                // of the link's topics
 }
 
 func (r *round) placeGroups() groupPlaces {
-	places := groupPlaces{topics: map[string][]string{}, moved: map[string]bool{}}
+	places := groupPlaces{topics: map[string][]string{}, moved: map[string]bool{}, resident: r.residentGroups()}
 	readers := map[string][]string{}
 	for s := range r.subscriptions {
 		readers[s.topic] = append(readers[s.topic], s.group)
@@ -42,6 +44,18 @@ func (r *round) placeGroups() groupPlaces {
 	return places
 }
 
+func (r *round) residentGroups() map[string]bool {
+	resident := map[string]bool{}
+	for _, t := range r.Catalog.Unsorted() {
+		for _, id := range t.Config().RetentionGroups() {
+			if _, ours := r.topic(t.Name); !ours && linkOf(t) == "" {
+				resident[id] = true
+			}
+		}
+	}
+	return resident
+}
+
 // copyGroupSettings copies the keys of the matching groups that have not moved. It runs after their progress was read.
 func (r *round) copyGroupSettings(ctx context.Context, topics []topic) error {
 	if len(topics) == 0 {
@@ -53,7 +67,7 @@ func (r *round) copyGroupSettings(ctx context.Context, topics []topic) error {
 	}
 	places, wanted := r.placeGroups(), map[string]map[string]string{}
 	for s := range r.subscriptions { // a group that the source hides or has deleted keeps its keys
-		if !places.moved[s.group] && r.hasCopiedSettings(s.group) {
+		if !places.moved[s.group] && !places.resident[s.group] && r.hasCopiedSettings(s.group) {
 			wanted[s.group] = nil
 		}
 	}
@@ -65,7 +79,15 @@ func (r *round) copyGroupSettings(ctx context.Context, topics []topic) error {
 		case g.Denied:
 			hasJobs := func(name string) bool { return r.includes(name) && r.subscriptions[subscription{id, name, true}] }
 			r.lacksGroupSettings(id, slices.ContainsFunc(places.topics[id], hasJobs))
+		case places.resident[id]:
+			if !maps.Equal(r.Progress.GroupSettings.Keys(id), g.Keys) {
+				r.noticeEach([]string{id}, "these groups also work on topics outside the link, and keep their settings here",
+					"compare them with the source's, above all their dead-letter topics")
+			}
 		default:
+			if err := r.checkHiddenLetters(ctx, r.deadLetterTopic(g.Keys), places.topics[id]); err != nil {
+				return err
+			}
 			wanted[id] = r.knownGroupKeys(id, g.Keys)
 			for _, name := range places.topics[id] {
 				r.moveTogether(name, r.deadLetterTopic(g.Keys))
@@ -77,7 +99,23 @@ func (r *round) copyGroupSettings(ctx context.Context, topics []topic) error {
 			return fmt.Errorf("the settings of group %s are not copied: %w", prose.Quote(id), err)
 		}
 	}
+	r.nameLeftoverSettings(all, places)
 	return nil
+}
+
+// nameLeftoverSettings names the groups of adopted topics whose keys the source may have removed.
+func (r *round) nameLeftoverSettings(source []progress.GroupSettings, places groupPlaces) {
+	without := maps.Clone(places.topics)
+	for _, g := range source {
+		delete(without, string(g.Group))
+	}
+	adopted := func(name string) bool { return r.adopts(r.definition, name) }
+	for id, topics := range without {
+		if r.definition.matchGroup(id) && len(r.Progress.GroupSettings.Keys(id)) > 0 && slices.ContainsFunc(topics, adopted) {
+			r.noticeEach([]string{id}, "these groups of adopted topics have settings only here",
+				"if the source has removed them, unset them with gregor config set")
+		}
+	}
 }
 
 // followsSettings reports whether a group here gets the keys that it has at the source. One that has read nothing yet

@@ -145,8 +145,11 @@ func (w *worker) carryOut(ctx context.Context, p *plan) error {
 	if _, err := w.source(ctx); err != nil { // ends a round that waits for an old address
 		return err
 	}
-	if len(p.adopted) > 0 {
+	if p.request.Adopt {
 		if err := w.change(ctx, func(ctx context.Context) error {
+			if err := w.takeOver(ctx, p.takeover); err != nil {
+				return err
+			}
 			if _, _, err := w.applyACLs(ctx, p.acls, slices.Collect(maps.Keys(p.adopted))); err != nil {
 				return err
 			}

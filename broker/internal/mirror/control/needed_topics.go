@@ -17,6 +17,8 @@ import (
 	"gregor/internal/inventory"
 )
 
+const readAdvice = "allow it READ and DESCRIBE_CONFIGS on them, or name them in gregor mirror update --exclude"
+
 // including returns s with a pattern that also matches the needed topics.
 func (s stored) including(needed map[string][]string) *stored {
 	matches := s.matchTopic
@@ -75,8 +77,7 @@ func (c *comparison) checkNeeded(ctx context.Context, name string) (copied bool,
 		err = cmp.Or(err, settings[name].Err)
 	}
 	if errors.As(err, new(remote.Denial)) {
-		c.lacksNeeded(name, inventory.Missing, "the link's user may not read",
-			"allow it READ and DESCRIBE_CONFIGS on them, or name them in gregor mirror update --exclude")
+		c.lacksNeeded(name, inventory.Missing, "the link's user may not read", readAdvice)
 		return false, nil
 	}
 	return err == nil, err

@@ -234,7 +234,8 @@ func (r *round) sendTo(ctx context.Context, broker int32, at stamp, groups []gro
 				}
 			case kerr.UnknownMemberID:
 				warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" has members here, so its "+
-					"newer offsets at the source are not copied; run it on one side only")
+					"newer offsets at the source are not copied; run it on one side only; members that were killed leave "+
+					"with their session timeout")
 			default:
 				first = cmp.Or(first, fmt.Errorf("group %s here: %w", prose.Quote(string(req.Groups[i].ID)), err))
 			}

@@ -35,6 +35,9 @@ type plan struct {
 	tiered  map[string]remote.Topic      // the added topics that are tiered at the source
 	keys    map[string]map[string]string // of the added topics
 	acls    []acl.Rule
+	users   map[string]string // the credentials of the source
+
+	takeover takeover
 }
 
 func (p *plan) warn(format string, args ...any) {
@@ -72,7 +75,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	defer p.source.Close()
 	for _, check := range []func(context.Context) error{
 		m.checkCapable, p.checkSource, p.includeNeeded, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
-		p.checkGroups, p.checkACLs, p.checkCredentials, p.compare,
+		p.checkGroups, p.checkACLs, p.checkCredentials, p.planTakeover, p.compare,
 	} {
 		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
 			return p, noController()

@@ -111,19 +111,23 @@ func (r *round) copyQuotas(ctx context.Context, _ []topic) error {
 	return r.change(ctx, func(ctx context.Context) error { return r.applyQuotas(ctx, wanted, local) })
 }
 
+// quotasOf returns a function that reports whether a quota may apply to the applications of a move.
+func quotasOf(move rules.Move) func(name string) bool {
+	return func(name string) bool {
+		if entity, _ := quotaAt(name); entity.User != "" && entity.User != quota.Default {
+			return move.Uses(principalOf(entity.User))
+		}
+		return move.Uses(acl.Everyone) // any application may have that client id or address
+	}
+}
+
 // applyQuotas is called with changing held.
 func (r *round) applyQuotas(ctx context.Context, wanted, local map[string]string) error {
 	owned, err := readOptional[[]string](ctx, r.Config, link.QuotasPath(r.name))
 	if err != nil || !r.stored().followsAccess() {
 		return err
 	}
-	move := r.completedMove()
-	plan := rules.PlanEntries(wanted, local, owned.value, func(name string) bool {
-		if entity, _ := quotaAt(name); entity.User != "" && entity.User != quota.Default {
-			return move.Uses(principalOf(entity.User))
-		}
-		return move.Uses(acl.Everyone) // any application may have that client id or address
-	})
+	plan := rules.PlanEntries(wanted, local, owned.value, quotasOf(r.completedMove()))
 	r.noticeEach(quotaTexts(plan.Local), "these quotas were set here, and differ from the source's",
 		"to follow the source, delete them here")
 	r.noticeEach(quotaTexts(plan.Moved), "these quotas do not follow the source, because they apply to what has been promoted",

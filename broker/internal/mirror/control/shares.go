@@ -30,6 +30,8 @@ func (r *round) copyShares(ctx context.Context, topics []topic) error {
 	fresh, readErr := r.readShares(ctx)
 	if readErr == nil {
 		r.findOrphanedShares(ctx)
+		r.nameLeftoverGroups(ctx)
+		readErr = r.checkHiddenGroups(ctx, topics)
 	}
 	current := map[string][]progress.Share{}
 	for id, shares := range fresh {
@@ -218,11 +220,13 @@ func (c *comparison) compareShares(ctx context.Context) error {
 		c.nameStartOffsets(all)
 	}
 	for id, g := range all {
-		if !copied(id) && c.readsAny(g) {
-			c.lacks(inventory.Gap{
-				Level: inventory.Notice, Name: id, What: "the progress of these share groups is not copied",
-				Fix: "match them with gregor mirror update --groups",
-			})
+		const what = "the progress of these share groups is not copied"
+		switch {
+		case copied(id) || !c.readsAny(g):
+		case c.definition.matchGroup(id):
+			c.notCarried(id, what)
+		default:
+			c.noticeEach([]string{id}, what, "match them with gregor mirror update --groups")
 		}
 	}
 	if err := cmp.Or(listErr, err); err != nil { // groups that were not asked for hold nothing up

@@ -72,6 +72,15 @@ func (p *keyPlanner) plan(
 			Fix:  "if that was to close the source, set gregor.deliver.to there again, and close its target for writes instead",
 		})
 	}
+	if p.here.adopts(p.definition, name) {
+		for _, key := range s.Leftovers(next) {
+			gaps = append(gaps, inventory.Gap{
+				Level: inventory.Notice, Name: name, Topic: name,
+				What: fmt.Sprintf("these adopted topics have the setting %q only here", key),
+				Fix:  "if the source has removed it, unset it here; otherwise name it in --exclude-settings",
+			})
+		}
+	}
 	return next, gaps, err
 }
 

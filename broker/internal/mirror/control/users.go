@@ -30,6 +30,7 @@ func (r *round) copyUsers(ctx context.Context, _ []topic) (err error) {
 	if err != nil {
 		return fmt.Errorf("users are not copied: %w", err)
 	}
+	r.nameLeftoverUsers()
 	if r.credentials.HasTokens {
 		r.notice(tokensStay)
 	}

@@ -74,7 +74,6 @@ type Waiting struct {
 	Topic   string `json:"topic"`
 	Target  string `json:"target"`
 	DueInMs int64  `json:"due_in_ms"` // of the next record
-	Blocked bool   `json:"blocked,omitempty"`
 }
 
 // GroupSettings is the keys that are stored for a group.

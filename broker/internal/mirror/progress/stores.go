@@ -91,7 +91,7 @@ func (s *Stores) waiting(_ context.Context, req api.Request, _ struct{}) (all []
 		for _, p := range t.Partitions() {
 			if status, _ := s.Engine.Status(p); status.Waiting > 0 {
 				dueIn := status.NextDue.Sub(s.Now())
-				all = append(all, Waiting{t.Name, target.Name, dueIn.Milliseconds(), status.Problem != nil})
+				all = append(all, Waiting{t.Name, target.Name, dueIn.Milliseconds()})
 			}
 		}
 	}

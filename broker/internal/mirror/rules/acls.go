@@ -71,6 +71,19 @@ func PlanACLs(source, local []acl.Rule, owned []string, move Move) (plan ACLPlan
 	return plan
 }
 
+// CommonACLs returns the digests of the rules that both sides have, and that do not concern the other applications.
+func CommonACLs(source, local []acl.Rule, others Move) (digests []string) {
+	exists := setOf(local)
+	for _, r := range source {
+		// A DENY may be all that limits a wider right of another application.
+		limitsOthers := r.Permission == acl.Deny && others.Uses(r.Principal)
+		if exists[r] && CopiesACL(r) && !others.Concerns(r) && !limitsOthers {
+			digests = append(digests, digest(r))
+		}
+	}
+	return digests
+}
+
 func setOf(rules []acl.Rule) map[acl.Rule]bool {
 	set := make(map[acl.Rule]bool, len(rules))
 	for _, r := range rules {

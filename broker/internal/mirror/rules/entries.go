@@ -51,6 +51,20 @@ func PlanEntries(source, local map[string]string, owned []string, moved func(nam
 	return plan
 }
 
+// CommonEntries returns the digests of the local entries that the source has too, and the names of those that differ.
+func CommonEntries(source, local map[string]string, skip func(name string) bool) (digests, differing []string) {
+	for _, name := range slices.Sorted(maps.Keys(local)) {
+		if source[name] == "" || skip(name) {
+			continue
+		}
+		digests = append(digests, EntryDigest(name, local[name]))
+		if source[name] != local[name] {
+			differing = append(differing, name)
+		}
+	}
+	return digests, differing
+}
+
 // EntryDigest is stored, so it must not change.
 func EntryDigest(name, value string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%x %x", name, value))

@@ -102,6 +102,14 @@ func (s Settings) Apply(local map[string]string) (next map[string]string, refuse
 	return next, refused, nil
 }
 
+// Leftovers returns the keys of a topic that the link would copy, but that the source's topic does not have.
+func (s Settings) Leftovers(keys map[string]string) []string {
+	copied := topics.CopiedKeys(keys)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(keys)), func(key string) bool {
+		return !s.Copies(key) || s.Own[key] || keys[key] == s.Source[key] || slices.Contains(copied, key)
+	})
+}
+
 // base returns the keys that users have set here, with the source's topics.MirroredKeys. Where one of those is missing
 // or refused, the mirror deletes nothing by it: a local default might delete what the source keeps.
 func (s Settings) base(local map[string]string, refused map[string]error) map[string]string {

@@ -153,13 +153,28 @@ func (l *link) stop(question string, move apptest.Move) {
 	l.app.Moved(move)
 }
 
-// promote leaves the source running, which therefore delivers the pending reminders too.
+// closeReminders keeps the source from delivering the pending reminders too.
+func (l *link) closeReminders() {
+	client := l.app.Operator(l.from.addresses())
+	defer client.Close()
+	closed := []kadm.AlterConfig{{Name: "gregor.write.enabled", Value: new("false")}}
+	l.await(ErrMove, "closing "+apptest.Reminders, time.Minute, func() error {
+		results, err := kadm.NewClient(client).AlterTopicConfigs(l.ctx, closed, apptest.Reminders)
+		if err != nil {
+			return err
+		}
+		return results[0].Err
+	})
+}
+
+// promote leaves the source running.
 func (l *link) promote() (diverging []string) {
 	l.sleep(l.between(0, 5*time.Second))
 	l.check(l.app.Stop())
 	l.check(l.app.DenyWrites(l.ctx, l.from.addresses(), true))
+	l.closeReminders()
 	l.stop(mirrorapi.Promote, apptest.Move{Path: inventory.Promote})
-	return []string{apptest.Reminders}
+	return nil
 }
 
 // failOver loses the source in the middle of writes. Its nodes lose contact with the mirror one after the other, so
