@@ -70,6 +70,7 @@ type StopRequest struct {
 	KeepOffsets bool `json:"keep_offsets,omitempty"`
 	// Reopen says whether to give back the rights and users that the topics' applications have lately lost at the source.
 	// If it is nil, only the rights of producers come back, and Promote refuses if others were lost.
+	// Failover then undoes only a DENY for everyone.
 	Reopen *bool `json:"reopen,omitempty"`
 }
 

@@ -76,6 +76,16 @@ func (c *Config) closureOf(ctx context.Context, linkName string, moving, staying
 	return closed, nil
 }
 
+// unplanned returns the closure as a failover sees it. That may follow an attack, so it takes only a DENY for everyone
+// as closing the source.
+func (c closure) unplanned() closure {
+	specific := func(r acl.Rule) bool { return r.Permission != acl.Deny || r.Principal != acl.Everyone }
+	general := slices.DeleteFunc(slices.Clone(c.writes), specific)
+	c.reads = slices.Concat(c.reads, rules.Without(c.writes, general))
+	c.writes = general
+	return c
+}
+
 func restrictionTexts(restrictions []acl.Rule, users []string) (texts []string) {
 	for _, name := range users {
 		texts = append(texts, "deleted user "+name)
@@ -106,7 +116,10 @@ func (c *comparison) compareRestrictions(ctx context.Context) error {
 			"give them back there before the promotion")
 	}
 	if !c.final { // the stop says what it does about them
-		c.noticeEach(restrictionTexts(closed.writes, nil), "promote and failover undo these changes, which close the "+
+		general := closed.unplanned().writes
+		c.noticeEach(restrictionTexts(rules.Without(closed.writes, general), nil), "promote undoes these changes, which lock "+
+			"producers out, and failover keeps them", "to decide otherwise, add --reopen=false or --reopen")
+		c.noticeEach(restrictionTexts(general, nil), "promote and failover undo these changes, which close the "+
 			"source to producers", "to keep them, add --reopen=false")
 		c.noticeEach(restrictionTexts(closed.reads, closed.users), lockedOut, lockedOutFix)
 	}
@@ -123,7 +136,7 @@ func (c *comparison) compareRestrictions(ctx context.Context) error {
 
 // reopen undoes the closure of topics that are about to stop; see mirrorapi.StopRequest.Reopen for the choice. If the
 // stop then fails, the next round follows the source again. The caller holds changing.
-func (w *worker) reopen(ctx context.Context, topics []topic, choice *bool, mustChoose bool) (warnings []string, _ error) {
+func (w *worker) reopen(ctx context.Context, topics []topic, choice *bool, planned bool) (warnings []string, _ error) {
 	if choice != nil && !*choice {
 		return nil, nil
 	}
@@ -136,8 +149,11 @@ func (w *worker) reopen(ctx context.Context, topics []topic, choice *bool, mustC
 	if err != nil {
 		return nil, err
 	}
+	if !planned {
+		closed = closed.unplanned()
+	}
 	if undecided := restrictionTexts(closed.reads, closed.users); choice == nil && len(undecided) > 0 {
-		if mustChoose {
+		if planned {
 			return nil, refuse("%s: %s; %s", lockedOut, listed(undecided), lockedOutFix)
 		}
 		warnings = append(warnings, fmt.Sprintf("%s: %s; to undo them, run the command again with --reopen",

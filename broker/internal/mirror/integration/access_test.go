@@ -106,6 +106,16 @@ func TestClosingWritesAtTheSourceStopsNoMovedProducer(t *testing.T) {
 	mirror.must(mirrorapi.Delete, named())
 }
 
+func TestAFailoverLetsNoRevokedProducerBackInUnasked(t *testing.T) {
+	source, mirror, user := linkedWithAccess(t)
+	source.addACL("copy", api.Write, api.Topic("t"), acl.Deny)
+	mirror.awaitWarning("DENY User:copy WRITE")
+	wantText(t, mirror.must(mirrorapi.Failover, named()), "again with --reopen")
+	kafkatest.WantCode(t, "writing", user.tryWrite("t", "d"), kerr.TopicAuthorizationFailed)
+	mirror.must(mirrorapi.Failover, mirrorapi.StopRequest{Reopen: new(true)})
+	user.write("t", "d")
+}
+
 func TestOnlyTheOperatorLetsReadersAndUsersBackIn(t *testing.T) {
 	source, mirror, user := linkedWithAccess(t)
 	credential := source.userKey("app", sha256Key)
