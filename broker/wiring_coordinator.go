@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 )
 
@@ -31,6 +32,9 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 		CreateTopic:    s.controlPlane.topics.Ensure,
 		PartitionCount: b.store.Controller.PartitionCount,
 		Gate:           s.server.turnAway,
+	}
+	if setting.Tiering.Of(b.conf) {
+		s.coordinators.runtime.Barrier = new(coordinator.Barrier)
 	}
 	shares := b.startShareCoordinator(ctx, s)
 	b.startGroupsAndTransactions(ctx, s)

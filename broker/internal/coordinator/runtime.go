@@ -38,6 +38,8 @@ type Config struct {
 	PartitionCount func(ctx context.Context, topic string) (int, error)
 	// Gate, which may be nil, says whether the clients of a partition are sent to other brokers.
 	Gate *turnaway.Gate
+	// Barrier is nil on a broker without a store for backups.
+	Barrier *Barrier
 }
 
 // Loadable is a coordinator's state for one partition: a pointer to a struct that embeds a Shard and can fill it.

@@ -11,6 +11,7 @@
 //
 // Outermost first. None is held over a sync of a log.
 //
+//   - Barrier.switching of package coordinator, whose other lock is a leaf
 //   - the slot of a transactional id, held over the appends of its records, batches, offsets and markers
 //   - the replica.Verifications of a partition
 //   - the locks of package groupcoord

@@ -79,6 +79,9 @@ func isLedElsewhere(p *replica.Partition) bool {
 
 // marked is the event that tells the transaction of the marker.
 func (d *delivery) marked(t *txn.Txn, now txn.Instant) txn.Effects {
+	if !d.mayEnd() {
+		return txn.Effects{}
+	}
 	return t.Marked(now, d.round, d.at, nil)
 }
 

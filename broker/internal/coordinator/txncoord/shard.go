@@ -15,6 +15,8 @@ type shard struct {
 	*coordinator.Shard[*txn.Txn, txn.Instant, txn.Effects]
 	c       *Coordinator
 	clients clientTable
+	// committing counts the commit markers in flight by producer id. The barrier guards it.
+	committing map[int64]int
 }
 
 type slot = coordinator.Slot[*txn.Txn, txn.Instant, txn.Effects]
@@ -25,7 +27,7 @@ type receiver interface {
 }
 
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
-	p := &shard{c: c}
+	p := &shard{c: c, committing: map[int64]int{}}
 	p.Shard = coordinator.NewShard(l, c.newTxn, p.apply)
 	return p
 }
@@ -34,6 +36,7 @@ func (c *Coordinator) newTxn(id string) *txn.Txn { return txn.New(id, &c.limits)
 
 // apply delivers the replies of an event and starts its writes. The slot is locked.
 func (p *shard) apply(s *slot, e txn.Effects) {
+	e = p.beginCommits(s, e)
 	for _, r := range e.Replies {
 		if request, ok := r.To.(fromClient); ok && r.Err == nil {
 			p.clients.set(s.Key, request.sender())

@@ -1,5 +1,12 @@
 package sharestate
 
+import (
+	"math"
+)
+
+// NothingLost is the end of a log whose share-partitions Rewind keeps as they are.
+const NothingLost = math.MaxInt64
+
 // Rewind returns a snapshot of each share-partition for logs that have lost their newest records. end returns where
 // such a log ends now, or false if it is gone. Only the start offsets are kept, so entries may lack all updates of a key
 // but the last.
@@ -12,7 +19,9 @@ func Rewind(entries []*Entry, end func(Key) (int64, bool)) (snapshots []Record) 
 	}
 	for key, v := range values {
 		if end, ok := end(key); ok && v.exists {
-			v.StartOffset, v.Batches, v.DeliveryCompleteCount = min(v.StartOffset, end), nil, 0
+			if end != NothingLost {
+				v.StartOffset, v.Batches, v.DeliveryCompleteCount = min(v.StartOffset, end), nil, 0
+			}
 			snapshots = append(snapshots, (&Entry{Key: key, recordType: snapshotType, value: v}).encode())
 		}
 	}

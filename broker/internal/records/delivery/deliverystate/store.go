@@ -166,5 +166,6 @@ func (s *Store) serve(ctx context.Context, req request) (response, error) {
 	if !p.AwaitCommitted(end, func() bool { return ctx.Err() != nil }) {
 		return response{}, kerr.CoordinatorNotAvailable
 	}
-	return resp, nil
+	// A backup must not have the records of a round without the progress that names it.
+	return resp, s.config.Barrier.Wait(ctx)
 }
