@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/broker/internal/tiered/backup"
 	"gregor/log/logdir"
 )
 
@@ -20,6 +21,7 @@ type lifecycle struct {
 
 	stops    []func()              // see onStop
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
+	backups  *backup.Service       // flushed by a clean stop; may be nil
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
@@ -109,7 +111,8 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 			b.monitor.Detach() // not ready from here on
 		}
 		if b.life.handOver != nil {
-			b.life.handOver(ctx) // does nothing once ctx has ended, as it has for kill
+			b.life.backups.Flush(ctx) // while all partitions have leaders, and the cluster its majority
+			b.life.handOver(ctx)      // does nothing once ctx has ended, as it has for kill
 		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)
@@ -152,6 +155,9 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	}
 	if b.listener != nil {
 		_ = b.listener.Close() // the server has closed it, unless it was never used
+	}
+	if !b.conf.InCluster() {
+		b.life.backups.Flush(ctx) // after the last response
 	}
 	b.stopServices()
 	if b.store.Dirs != nil {

@@ -7,12 +7,14 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/broker/internal/tiered/segments"
 )
 
 // tieredParts holds tiered storage. They are nil while it is off.
@@ -22,6 +24,7 @@ type tieredParts struct {
 	store   *owner.Guard
 	service *remotelog.Service
 	reader  *reader.Reader
+	backups *backup.Service // set by startBackup; nil in a drill
 }
 
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
@@ -95,6 +98,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 		Config: metastore.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree, Self: b.newRelay().Self},
 		Store:  s.tiered.store, Current: b.settings.Current, Maintenance: b.maintenance, NodeID: b.store.NodeID,
 		CheckpointStarts: b.store.Dirs.CheckpointStarts, ReadOnly: s.tiered.drill,
+		NeededFrom: func(p segments.Partition) int64 { return s.tiered.backups.NeededFrom(p.Topic, p.TopicID, p.Index) },
 	}
 	testhook.Visit(ctx, &c, &s.tiered.service, &s.tiered.store, &s.tiered.reader)
 	s.tiered.service = remotelog.New(ctx, c)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"strings"
+	"time"
 
 	"gregor/broker/internal/core/setting"
 )
@@ -14,6 +15,10 @@ func (b *builder) remote() {
 		if address != "" && !s.given(implied) {
 			s.values[implied] = true
 		}
+	}
+	setting.BackupInterval.Set(s.values, 5*time.Second)
+	if s.given(setting.RemoteBackupInterval.Name) {
+		setting.BackupInterval.Set(s.values, setting.RemoteBackupInterval.Of(s))
 	}
 	store, enabled := b.remoteStore(address)
 	setting.Tiering.Set(s.values, enabled)

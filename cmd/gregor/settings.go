@@ -28,6 +28,7 @@ type options struct {
 	cluster     []string
 	http        string
 	registry    string
+	backup      string
 	set         []string
 	logLevel    string
 	logFormat   string
@@ -49,6 +50,8 @@ func (o *options) flags(c *cobra.Command) {
 		"PORT, HOST:PORT or https://HOST:PORT of the web console and the HTTP API, as gregor.http.listener (default off)")
 	f.StringVar(&o.registry, "registry", "",
 		"PORT, HOST:PORT or https://HOST:PORT of the schema registry, as gregor.registry.listener (default off)")
+	f.StringVar(&o.backup, "backup", "",
+		"s3://BUCKET/PREFIX or file:///FOLDER for a continuous backup, as gregor.remote.url and gregor.backup.scope=all")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
@@ -82,6 +85,10 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	}
 	if o.registry != "" {
 		flags.Values["gregor.registry.listener"] = o.registry
+	}
+	if o.backup != "" {
+		flags.Values["gregor.remote.url"], flags.Values["gregor.remote.backup"] = o.backup, "true"
+		flags.Values["gregor.backup.scope"] = "all"
 	}
 	env, unknown := config.Environment(environ)
 	if unknown = slices.DeleteFunc(unknown, connect.IsVariable); len(unknown) > 0 {

@@ -1,5 +1,18 @@
 package inventory
 
+func onRestoreMoment(k Kind) Cell {
+	switch k {
+	case Records:
+		return carried("As of one moment, seconds before the loss.")
+	case Transactions:
+		return named("transactions that were open or only prepared are aborted, and all others are whole")
+	case TopicSettings, GroupSettings, Offsets, ShareProgress, ReplayProgress, Deliveries, StreamsGroups, Schemas, Users,
+		ACLs, Quotas:
+		return carried("")
+	}
+	return Cell{}
+}
+
 func onRestore(k Kind) Cell {
 	switch k {
 	case Records:

@@ -11,17 +11,19 @@ const (
 	Failover  Path = "Failover"   // a mirror of a gregor that is lost
 	FromKafka Path = "From Kafka" // a mirror of another product, however it ends
 	CopyBack  Path = "Copy back"
-	Restore   Path = "Restore"
-	Import    Path = "Import" // of the directories of a Kafka in KRaft mode
-	Export    Path = "Export"
-	Grow      Path = "Grow" // from one broker to a cluster
+	// Restore is from a backup with the scope tiered, and RestoreMoment from a continuous one.
+	Restore       Path = "Restore (scope `tiered`)"
+	RestoreMoment Path = "Restore"
+	Import        Path = "Import" // of the directories of a Kafka in KRaft mode
+	Export        Path = "Export"
+	Grow          Path = "Grow" // from one broker to a cluster
 
 	ImportZooKeeper Path = "Import (ZooKeeper)"
 )
 
 // Paths returns all paths, in the order of the manual.
 func Paths() []Path {
-	return []Path{Promote, Failover, FromKafka, CopyBack, Restore, Import, ImportZooKeeper, Export, Grow}
+	return []Path{Promote, Failover, FromKafka, CopyBack, RestoreMoment, Restore, Import, ImportZooKeeper, Export, Grow}
 }
 
 // Fate is what a path does with a kind. The zero value is no answer.
@@ -73,6 +75,8 @@ func Of(k Kind, p Path) Cell {
 		return fromKafka(k)
 	case CopyBack:
 		return onCopyBack(k)
+	case RestoreMoment:
+		return onRestoreMoment(k)
 	case Restore:
 		return onRestore(k)
 	case Import:

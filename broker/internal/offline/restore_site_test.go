@@ -30,13 +30,14 @@ import (
 type site struct {
 	*testing.T
 	folder string
+	scope  string
 	store  objectstore.Store
 	report strings.Builder
 }
 
 func newSite(t *testing.T) *site {
 	t.Parallel()
-	s := &site{T: t, folder: t.TempDir()}
+	s := &site{T: t, folder: t.TempDir(), scope: setting.ScopeTiered}
 	store, err := bucket.Open(t.Context(), setting.Store{Dir: s.folder})
 	s.must(err)
 	t.Cleanup(func() { store.Close() })
@@ -66,7 +67,7 @@ func (s *site) settings(more ...string) []string {
 	return append(kafkatest.QuickGroups("gregor.remote.url", "file://"+s.folder, "gregor.remote.backup.interval.ms", "100",
 		"remote.log.manager.task.interval.ms", "20", "rlmm.config.remote.log.metadata.topic.num.partitions", "2",
 		"transaction.state.log.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1",
-		"log.retention.ms", "-1"), more...)
+		"log.retention.ms", "-1", "gregor.backup.scope", s.scope), more...)
 }
 
 func (s *site) start(dir string, more ...string) *brokertest.Broker {
@@ -171,7 +172,7 @@ func (s *site) awaitBackup() (b *backup.Backup) {
 	kafkatest.WaitFor(s.T, func() bool {
 		var err error
 		b, _, err = backup.Load(s.Context(), s.store)
-		return err == nil && b.Time.After(now)
+		return err == nil && b.Time.After(now) && (b.Moment == nil || b.Moment.Behind == nil)
 	})
 	return b
 }

@@ -5,6 +5,7 @@ var BrokerKeys = [...]Declaration{
 	&Profiling,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,
+	&BackupScope, &BackupRetention,
 	&RemoteURL, &RemoteSystemEnable, &RemoteBackup, &RemoteBackupInterval, &RemoteMetadataPartitions,
 	&RemoteCacheBytes, &RemotePluginPrefix, &RemoteTaskInterval, &RemoteRetryBackoff, &RemoteRetryBackoffMax,
 	&RemoteCopierThreads, &RemoteExpirationThreads, &RemoteCopyBytesPerSecond, &RemoteFetchBytesPerSecond,
@@ -15,6 +16,7 @@ var BrokerKeys = [...]Declaration{
 // TopicKeys lists every Topic.
 var TopicKeys = [...]Declaration{
 	&MirrorOrigins,
+	&BackupEnable,
 	&RemoteStorageEnable, &RemoteCopyDisable, &RemoteDeleteOnDisable, &LocalRetentionMs, &LocalRetentionBytes,
 	&RemoteCopyLagMs, &RemoteCopyLagBytes,
 	&KeySubjectStrategy, &ValueSubjectStrategy,

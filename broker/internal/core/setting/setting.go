@@ -107,14 +107,15 @@ func (v BrokerValues) brokerValue(name string) any { return v[name] }
 func (v *TopicValues) topicValue(index int) any    { return v[index] }
 
 func typed[T any](parsed any) (value T) {
+	if value, ok := parsed.(T); ok {
+		return value
+	}
 	number, _ := parsed.(int64)
 	switch p := any(&value).(type) {
 	case *int:
 		*p = int(number)
 	case *time.Duration:
 		*p = Milliseconds(number)
-	default:
-		value, _ = parsed.(T)
 	}
 	return value
 }

@@ -22,11 +22,11 @@ var (
 		Doc: "Whether topics may use tiered storage. It needs a store, and defaults to true with gregor.remote.url."}
 	RemoteBackup = Broker[bool]{
 		Name: "gregor.remote.backup", Default: "false",
-		Doc: "Also copy the metadata, schemas and group offsets to the store, for gregor restore. " +
+		Doc: "Keep a backup in the store, for gregor restore; see gregor.backup.scope. " +
 			"Defaults to true with gregor.remote.url."}
 	RemoteBackupInterval = Broker[time.Duration]{
 		Name: "gregor.remote.backup.interval.ms", Default: "60000", Min: 100,
-		Doc: "Milliseconds between backups to the store."}
+		Doc: "Milliseconds between backups to the store. Unless it is set, the continuous backup takes 5000."}
 	RemoteMetadataPartitions = Broker[int]{
 		Name: "rlmm.config.remote.log.metadata.topic.num.partitions", Default: "50", Min: 1, Hidden: true,
 		Doc: "Partitions of __remote_log_metadata, when it is created."}

@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/extents"
+	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/mirrorlog"
-	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -51,12 +53,30 @@ func (p *plan) writeLogs(ctx context.Context, metadataDir string) (err error) {
 	if err != nil {
 		return err
 	}
+	return p.fillLogs(ctx, all, created)
+}
+
+func (p *plan) fillLogs(ctx context.Context, all []*partition, dirs []*logdir.Partition) error {
+	writers, targets := make([]*seed.Writer, len(all)), make([]extents.Target, len(all))
+	err := p.inParallel(ctx, "Creating partitions", len(all), func(i int) (err error) {
+		dirs[i].Log().SetConfig(p.logConfig(p.topic(all[i].Topic)))
+		if writers[i], err = all[i].Begin(dirs[i].Log()); err != nil {
+			return fmt.Errorf("partition %s: %w", all[i].Partition, err)
+		}
+		targets[i] = writers[i].Target()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := p.download(ctx, "Downloading records (MiB)", targets); err != nil {
+		return err
+	}
 	segmentRecords := p.segmentRecords(all)
-	return p.inParallel(ctx, "Writing partitions", len(all), func(i int) (err error) {
-		if part, l := all[i], created[i].Log(); part.end > 0 {
-			err = part.seed(l)
-		} else {
-			err = appendRecords(l, part.epoch, slices.Concat(p.backup.Logs[part.Partition], segmentRecords[part]))
+	return p.inParallel(ctx, "Writing partitions", len(all), func(i int) error {
+		err := writers[i].Finish()
+		if err == nil {
+			err = p.finishLog(all[i], dirs[i].Log(), segmentRecords[all[i]])
 		}
 		if err != nil {
 			return fmt.Errorf("partition %s: %w", all[i].Partition, err)
@@ -65,21 +85,42 @@ func (p *plan) writeLogs(ctx context.Context, metadataDir string) (err error) {
 	})
 }
 
-// seed lets an empty log continue the segments in the bucket.
-func (part *partition) seed(l *log.Log) error {
-	err := tierlog.Of(l).Seed(tierlog.Seed{
-		Start: part.start, Next: part.end, Snapshot: part.snapshot, Epochs: encodeEpochs(epochsOf(part.segments)),
-	})
-	if err != nil || len(l.Producers()) == 0 {
-		return err
+// logConfig gives the segments their usual size, and leaves the sync to the end.
+func (p *plan) logConfig(t *topic) log.Config {
+	conf, err := p.Settings.Topic(t.config)
+	if err != nil { // the broker reports that
+		conf = p.Settings.Defaults
 	}
-	// The producers are another cluster's, as at the end of a mirror: their transactions are aborted, and the log then
-	// forgets them.
-	role := mirrorlog.RoleOf(l)
-	role.Set(true)
+	c := replica.LogConfig(conf, p.Settings.ProducerIDExpiration.Milliseconds())
+	c.FlushMessages, c.FlushMs = math.MaxInt64, math.MaxInt64
+	return c
+}
+
+// finishLog appends what the bucket does not have as it is.
+func (p *plan) finishLog(part *partition, l *log.Log, segmentRecords []backup.Record) error {
 	if err := l.Lead(part.epoch, log.NoLimit); err != nil {
 		return err
 	}
+	switch {
+	case part.End == 0:
+		return appendRecords(l, part.epoch, slices.Concat(p.backup.Logs[part.Partition], segmentRecords))
+	case p.topic(part.Topic).keepsProducers():
+		return seed.EndTransactions(l, part.epoch, p.committing(part))
+	}
+	return part.forgetProducers(l)
+}
+
+// keepsProducers reports whether the logs go on recognizing the batches of the old cluster's producers. Delayed delivery
+// relies on that when it repeats its last round.
+func (t *topic) keepsProducers() bool { return t.continuous && !t.wasMirror }
+
+// forgetProducers treats the producers as another cluster's, as at the end of a mirror, and aborts their transactions.
+func (part *partition) forgetProducers(l *log.Log) error {
+	if len(l.Producers()) == 0 {
+		return nil
+	}
+	role := mirrorlog.RoleOf(l)
+	role.Set(true)
 	w, err := role.Open(part.epoch)
 	if err != nil {
 		return err
@@ -91,13 +132,16 @@ func (part *partition) seed(l *log.Log) error {
 
 // storeForks tells the brokers where the old cluster's producers end. Forks from the backup may lie above that.
 func (t *topic) storeForks() {
+	if t.keepsProducers() {
+		return
+	}
 	delete(t.config, setting.MirrorForks.Name)
-	if !slices.ContainsFunc(t.partitions, func(part *partition) bool { return part.end > 0 }) {
+	if !slices.ContainsFunc(t.partitions, func(part *partition) bool { return part.End > 0 }) {
 		return
 	}
 	forks := make(mirrorlog.Forks, len(t.partitions))
 	for i, part := range t.partitions {
-		forks[i] = mirrorlog.Fork{Offset: part.end, LeaderEpoch: part.epoch}
+		forks[i] = mirrorlog.Fork{Offset: part.End, LeaderEpoch: part.epoch}
 	}
 	t.config[setting.MirrorForks.Name] = forks.String()
 }
@@ -107,7 +151,7 @@ func (p *plan) segmentRecords(all []*partition) map[*partition][]backup.Record {
 	records := map[*partition][]backup.Record{}
 	metadata := p.topic(replica.RemoteMetadataTopic)
 	for _, part := range all {
-		for _, m := range part.segments {
+		for _, m := range part.Segments {
 			id := segments.Partition{Topic: part.Topic, TopicID: m.Segment.TopicID, Index: part.Index}
 			home := metadata.partition(id.MetadataPartition(len(metadata.partitions)))
 			for _, r := range id.History(segments.FromManifest(m)) {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,9 +12,18 @@ import (
 // notCarried returns a line for each kind of state that does not come back whole.
 func (p *plan) notCarried() string {
 	var out strings.Builder
+	path := inventory.Restore
+	if p.backup.Moment != nil {
+		path = inventory.RestoreMoment
+	}
+	if !p.At.IsZero() {
+		fmt.Fprintf(&out, "Later changes are undone. The bucket has them up to %s, until they expire.\n", moment(p.newest.Time))
+	} else if p.backup.Moment != nil {
+		out.WriteString("Any later changes are not in the bucket, and are lost.\n")
+	}
 	delays := slices.ContainsFunc(p.topics, (*topic).delivers)
 	for _, kind := range inventory.Kinds() {
-		if c := inventory.Of(kind, inventory.Restore); !c.Carries() && (kind != inventory.Deliveries || delays) {
+		if c := inventory.Of(kind, path); !c.Carries() && (kind != inventory.Deliveries || delays) {
 			out.WriteString(strings.ToUpper(c.Sentence[:1]) + c.Sentence[1:] + ".\n")
 		}
 	}

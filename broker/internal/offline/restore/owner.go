@@ -20,7 +20,7 @@ func (p *plan) checkOwner(ctx context.Context, ownID string) (owner.Ownership, e
 		return o, err
 	}
 	// For the backup, the time of the plan counts, because the question may have been open for long.
-	old := p.backup
+	old := p.newest
 	if asked.After(o.AliveUntil) && p.made.After(old.AliveUntil) {
 		return o, nil
 	}

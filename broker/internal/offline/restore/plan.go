@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/meta"
 	"gregor/internal/mirrorapi"
 )
@@ -28,7 +28,9 @@ type plan struct {
 	backup     *backup.Backup // changed into the state of the new cluster, but for the assignments
 	topics     []*topic       // sorted
 	clusterID  string
-	incomplete []string // the partitions that lack segments
+	incomplete []string       // the partitions that lack segments
+	behind     []string       // see backup.Moment
+	newest     backup.Summary // which is not that of backup if the past is restored
 
 	// For the report.
 	notes           []string
@@ -41,18 +43,24 @@ type topic struct {
 	id         [16]byte
 	config     map[string]string
 	tiered     bool
+	wasMirror  bool
+	continuous bool // the continuous backup has its records
 	partitions []*partition
 }
 
 type partition struct {
-	backup.Partition
+	seed.Plan
 	replicas []int32 // in the old cluster
 	epoch    int32
-	// The segments have the records from start up to end, the oldest first.
-	start, end int64
-	segments   []*layout.Manifest
-	snapshot   []byte // of the producers at end
-	old        backup.Tiered
+	old      backup.Tiered
+	exact    bool // it has all records up to the moment of a continuous backup
+}
+
+func (p *plan) partitions() (all []*partition) {
+	for _, t := range p.topics {
+		all = append(all, t.partitions...)
+	}
+	return all
 }
 
 func (p *plan) notef(format string, args ...any) {
@@ -62,7 +70,7 @@ func (p *plan) notef(format string, args ...any) {
 // plan only reads the bucket.
 func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	p := &plan{restorer: r, made: time.Now(), groups: map[string]bool{}, rewound: map[string]bool{}}
-	b, skipped, err := backup.Load(ctx, r.store)
+	b, skipped, err := backup.LoadAt(ctx, r.store, r.At)
 	if errors.Is(err, backup.ErrNone) {
 		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
 			"with gregor.remote.backup=true", setting.RemoteStore.Of(r.Settings))
@@ -70,11 +78,15 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	if p.backup = b; err != nil {
 		return nil, err
 	}
+	p.newest = b.Summary
 	for _, err := range skipped {
 		p.notef("A newer backup is skipped: %v.", err)
 	}
 	for _, step := range []func() error{
-		p.checkAuthorizer, p.readTopics, p.keepRetention, func() error { return p.findSegments(ctx) },
+		p.checkAuthorizer, p.readTopics, p.readMoment, p.keepRetention,
+		func() error { return p.inheritCounters(ctx) },
+		func() error { return p.findSegments(ctx) },
+		func() error { return p.replayState(ctx) },
 		p.rewriteTopics, p.rewindGroups, p.skipIDs,
 	} {
 		if err := step(); err != nil {
@@ -90,7 +102,7 @@ func (p *plan) readTopics() error {
 		return err
 	}
 	for _, t := range systemtopic.All() {
-		if t.Transient {
+		if t.Transient && (t.Name != systemtopic.Delivery || p.backup.Moment == nil) {
 			delete(nodes, t.Name)
 		}
 	}
@@ -103,6 +115,7 @@ func (p *plan) readTopics() error {
 		}
 		if p.topics = append(p.topics, t); t.config[link.TopicKey] != "" {
 			link.Topic{State: mirrorapi.Promoted}.Store(t.config)
+			t.wasMirror = true
 			mirrors = append(mirrors, name)
 		}
 	}
@@ -129,9 +142,9 @@ func readTopic(tree backup.Tree, name string, node meta.TopicNode) (t *topic, er
 			}
 		}
 		t.partitions = append(t.partitions, &partition{
-			Partition: backup.Partition{Topic: name, TopicID: controller.FormatID(t.id), Index: n},
-			replicas:  slices.DeleteFunc(node.Replicas[n], func(id int32) bool { return slices.Contains(node.Removing[n], id) }),
-			epoch:     state.LeaderEpoch,
+			Plan:     seed.Plan{Partition: backup.Partition{Topic: name, TopicID: controller.FormatID(t.id), Index: n}},
+			replicas: slices.DeleteFunc(node.Replicas[n], func(id int32) bool { return slices.Contains(node.Removing[n], id) }),
+			epoch:    state.LeaderEpoch,
 		})
 	}
 	return t, nil

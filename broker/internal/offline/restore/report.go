@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/layout"
 )
 
@@ -40,7 +41,7 @@ func (p *plan) describe() string {
 	fmt.Fprintln(table, "TOPIC\tPARTITIONS\tOFFSETS\tSIZE\tRECORDS UP TO")
 	for _, t := range p.topics {
 		if systemtopic.Named(t.name) == nil {
-			fmt.Fprintln(table, t.describe())
+			fmt.Fprintln(table, t.describe(p.backup.Time))
 		}
 	}
 	_ = table.Flush() // into memory
@@ -64,8 +65,12 @@ func (p *plan) expiring() (names []string) {
 	for _, t := range p.topics {
 		if slices.ContainsFunc(t.partitions, func(part *partition) bool {
 			ms, bytes := part.old.RetentionMs, part.old.RetentionBytes
-			return len(part.segments) > 0 && (ms > 0 && p.made.UnixMilli()-part.segments[0].Segment.MaxTimestamp > ms ||
-				bytes > 0 && sizeOf(part.segments[1:]) >= bytes)
+			if stored := part.Extents(part.Start); len(stored) > 0 && ms > 0 && t.expires() &&
+				p.made.UnixMilli()-1000*int64(stored[0].Pack.Time) > ms {
+				return true
+			}
+			return len(part.Segments) > 0 && (ms > 0 && p.made.UnixMilli()-part.Segments[0].Segment.MaxTimestamp > ms ||
+				bytes > 0 && sizeOf(part.Segments[1:]) >= bytes)
 		}) {
 			names = append(names, t.name)
 		}
@@ -80,19 +85,24 @@ func sizeOf(segments []*layout.Manifest) (size int64) {
 	return size
 }
 
-// describe returns the topic's row. Its moment is that of the partition whose copies end first.
-func (t *topic) describe() string {
+// describe returns the topic's row. Without a continuous backup, its moment is that
+// of the partition whose copies end first.
+func (t *topic) describe(backedUp time.Time) string {
 	var offsets, size int64
 	var ends []int64
 	for _, part := range t.partitions {
-		offsets += part.end - part.start
-		size += sizeOf(part.segments)
-		if n := len(part.segments); n > 0 {
-			ends = append(ends, part.segments[n-1].Segment.MaxTimestamp)
+		offsets += part.End - part.Start
+		size += sizeOf(part.Segments) + part.Extents(part.LocalStart()).Bytes()
+		if n := len(part.Segments); n > 0 {
+			ends = append(ends, part.Segments[n-1].Segment.MaxTimestamp)
 		}
 	}
 	var upTo string
 	switch empty := len(t.partitions) - len(ends); {
+	case t.continuous:
+		upTo = moment(backedUp)
+	case !t.tiered && backup.OptedOut(t.name, t.config):
+		upTo = "empty: " + setting.BackupEnable.Name + "=false"
 	case !t.tiered:
 		upTo = "empty: not tiered"
 	case len(ends) == 0:

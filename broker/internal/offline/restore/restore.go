@@ -22,15 +22,17 @@ import (
 
 // Options are the choices of a restore. The zero value is the most careful.
 type Options struct {
+	// At chooses the last moment up to that time, instead of the newest.
+	At time.Time
 	// Force takes the bucket from a cluster that may still run.
 	Force bool
 	// ReadOnly makes a broker for a drill, which leaves the bucket to its owner and never changes it.
 	ReadOnly bool
-	// AcceptMissing goes on although segments are missing from the bucket.
+	// AcceptMissing goes on although records are missing from the bucket.
 	AcceptMissing bool
 	// IgnoreLogStart also restores the records below the log starts of the backup.
 	IgnoreLogStart bool
-	// NoRetention turns off the retention of all tiered topics.
+	// NoRetention turns off the retention of all topics that get records.
 	NoRetention bool
 	// NodeIDs are those of the new cluster. Without them, the nodes are numbered from 1.
 	NodeIDs []int32
@@ -107,10 +109,8 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	if _, err := fmt.Fprintln(c.Out, shown); err != nil {
 		return err
 	}
-	if len(p.incomplete) > 0 && !c.AcceptMissing {
-		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish; if "+
-			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
-			listed(p.incomplete))
+	if err := p.checkComplete(); err != nil {
+		return err
 	}
 	if err := c.Confirm(); err != nil {
 		return err
@@ -140,6 +140,9 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 		}
 	}
 	if p, err = r.plan(ctx); err != nil { // the old cluster could change the bucket until now
+		return nil, err
+	}
+	if err := p.checkComplete(); err != nil {
 		return nil, err
 	}
 	p.clusterID = t.clusterID

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,13 +11,17 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/log/producer"
+	"gregor/broker/internal/tiered/seed"
 )
 
-// findSegments gives each partition of a tiered topic its segments.
+// findSegments gives each partition of a tiered topic its segments, and looks for the packs of all.
 func (p *plan) findSegments(ctx context.Context) error {
 	objects, listing := map[layout.Name]int{}, layout.Listing{}
+	packs := p.backup.Partitions.ExpectPacks()
 	for object, err := range p.store.List(ctx, "") {
+		if err == nil {
+			err = packs.Found(ctx, p.store, object)
+		}
 		if err != nil {
 			return err
 		}
@@ -31,9 +34,9 @@ func (p *plan) findSegments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var all []*partition
-	for _, t := range p.topics {
-		all = append(all, t.partitions...)
+	all, missing := p.partitions(), packs.Missing()
+	for _, part := range all {
+		p.dropMissing(part, missing)
 	}
 	notes := make([][]string, len(all))
 	err = p.inParallel(ctx, "Reading partitions", len(all), func(i int) (err error) {
@@ -43,7 +46,7 @@ func (p *plan) findSegments(ctx context.Context) error {
 	p.notes = append(p.notes, slices.Concat(notes...)...)
 	for _, part := range all {
 		p.noteMissing(part, copies[part])
-		for _, m := range part.segments {
+		for _, m := range part.Segments {
 			delete(objects, m.Segment.Name)
 		}
 	}
@@ -81,7 +84,7 @@ func (p *plan) readManifests(
 			found[i] = nil
 			return nil
 		}
-		return unreadable(err, names[i])
+		return seed.Unreadable(err, names[i])
 	})
 	copies := map[*partition][]*layout.Manifest{}
 	for i, m := range found {
@@ -101,54 +104,20 @@ func (p *plan) checkObjects(ctx context.Context, listing layout.Listing, m *layo
 	return err
 }
 
-func unreadable(err error, name layout.Name) error { return withDryRun(layout.Unreadable(err, name)) }
-
-// withDryRun completes the advice of layout.Unreadable.
-func withDryRun(err error) error {
-	if !layout.MayBeDamage(err) {
-		return err
-	}
-	return fmt.Errorf("%w and see with --dry-run what remains", err)
-}
-
-// choose sets the segments and offsets of a partition whose start is that of the backup, and returns notes for the user.
+// choose completes the plan of a partition whose start is that of the backup, and returns notes for the user.
 func (part *partition) choose(
 	ctx context.Context, store objectstore.Store, copies []*layout.Manifest,
 ) (notes []string, err error) {
-	part.end, part.snapshot = part.start, producer.EncodeEntries(nil, nil)
-	if len(copies) == 0 {
-		return nil, nil
-	}
-	for _, m := range copies {
-		part.epoch = max(part.epoch, lastEpoch(m))
-	}
-	copies, note, err := dropAbandoned(ctx, store, copies)
-	if err != nil {
+	part.epoch = max(part.epoch, seed.HighestEpoch(copies))
+	if err := part.Choose(ctx, store, copies); err != nil {
 		return nil, err
 	}
-	if note != "" {
-		notes = append(notes, note)
+	if part.Note != "" {
+		notes = append(notes, part.Note)
 	}
-	last := newest(copies)
-	if last.Segment.EndOffset < part.start {
-		return nil, nil
-	}
-	indexes, err := last.ReadIndexes(ctx, store)
-	history, errEpochs := parseEpochs(indexes.LeaderEpoch)
-	producers, errProducers := producer.DecodeSnapshot(indexes.ProducerSnapshot)
-	if err := cmp.Or(err, errEpochs, errProducers); err != nil {
-		return nil, unreadable(err, last.Segment.Name)
-	}
-	if err := checkLatest(last, copies, history); err != nil {
-		return nil, err
-	}
-	part.segments, part.snapshot = lineage(last, copies, history), indexes.ProducerSnapshot
-	// The broker would delete those below the start, which may be all that an earlier restore has lacked.
-	part.segments = slices.DeleteFunc(part.segments, func(m *layout.Manifest) bool { return m.Segment.EndOffset < part.start })
-	part.start, part.end = max(part.start, part.segments[0].Segment.StartOffset), last.Segment.EndOffset+1
-	if open := slices.DeleteFunc(producers, func(e producer.Entry) bool { return e.TxnFirstOffset < 0 }); len(open) > 0 {
+	if part.Stored == nil && part.Open > 0 {
 		notes = append(notes, fmt.Sprintf("%s ends inside %s, which the restore aborts.",
-			part.Partition, prose.Count(len(open), "transaction")))
+			part.Partition, prose.Count(part.Open, "transaction")))
 	}
 	return notes, nil
 }
@@ -175,19 +144,23 @@ func (p *plan) noteUnused(objects map[layout.Name]int) {
 // noteMissing compares a partition with what the backup and the other copies show of it.
 func (p *plan) noteMissing(part *partition, copies []*layout.Manifest) {
 	gap := slices.ContainsFunc(copies, func(m *layout.Manifest) bool {
-		return part.old.LogStart <= m.Segment.EndOffset && m.Segment.EndOffset < part.start
+		return part.old.LogStart <= m.Segment.EndOffset && m.Segment.EndOffset < part.Start
 	})
-	if gap {
+	if part.Stored != nil && part.Start > part.old.LogStart { // no segment of a moment expires
+		gap = true
+		p.notef("%s starts at offset %d instead of %d: the segment with offset %d is missing.",
+			part.Partition, part.Start, part.old.LogStart, part.Start-1)
+	} else if gap {
 		p.notef("%s starts at offset %d, although the bucket has older records: the segment with offset %d is missing.",
-			part.Partition, part.start, part.start-1)
-	} else if part.start > part.old.LogStart {
+			part.Partition, part.Start, part.Start-1)
+	} else if part.Start > part.old.LogStart {
 		p.notef("%s starts at offset %d. Those from %d on have left the bucket since the backup, as by retention.",
-			part.Partition, part.start, part.old.LogStart)
+			part.Partition, part.Start, part.old.LogStart)
 	}
-	short := max(part.end, part.old.LogStart) < part.old.LocalStart
+	short := max(part.End, part.old.LogStart) < part.old.LocalStart
 	if short {
 		p.notef("%s lacks the offsets from %d to %d, which were in the bucket at the time of the backup.",
-			part.Partition, part.end, part.old.LocalStart-1)
+			part.Partition, part.End, part.old.LocalStart-1)
 	}
 	if gap || short {
 		p.incomplete = append(p.incomplete, part.Partition.String())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/meta"
 )
 
@@ -21,7 +22,12 @@ func (p *plan) checkAuthorizer() error {
 	return nil
 }
 
-// keepRetention gives a tiered topic its old retention as its own, if the new broker's default is shorter. Otherwise a
+// expires reports whether a topic gets records that retention may delete.
+func (t *topic) expires() bool {
+	return (t.tiered || t.continuous) && systemtopic.Named(t.name) == nil && t.config["cleanup.policy"] != "compact"
+}
+
+// keepRetention gives a topic with records its old retention as its own, if the new broker's default is shorter. Otherwise a
 // lost configuration file would cost the records in the bucket.
 func (p *plan) keepRetention() error {
 	dynamic, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
@@ -29,19 +35,22 @@ func (p *plan) keepRetention() error {
 		return err
 	}
 	for _, t := range p.topics {
-		if t.tiered && p.NoRetention {
+		if t.expires() && p.NoRetention {
 			t.config["retention.ms"], t.config["retention.bytes"] = "-1", "-1"
 		}
 	}
 	var changed []string
 	for _, old := range p.backup.Tiered {
 		t := p.topic(old.Topic)
-		if t.partition(old.Index) == nil || !t.tiered {
+		if t.partition(old.Index) == nil || !t.tiered && !t.continuous {
 			continue
 		}
 		part := t.partitions[old.Index]
 		if part.old = old; !p.IgnoreLogStart {
-			part.start = old.LogStart
+			part.Start = old.LogStart
+		}
+		if !t.expires() {
+			continue
 		}
 		now := p.Settings.Defaults
 		for key, limits := range map[string][2]int64{

@@ -60,8 +60,8 @@ func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err
 		if err := old.ReadFrom(r.Value); err != nil {
 			return nil, fmt.Errorf("an offset of group %q: %w", key.Group, err)
 		}
-		if p.groups[key.Group] = true; old.Offset > part.end {
-			p.rewound[key.Group], old.Offset, old.Metadata = true, part.end, "" // which may describe lost records
+		if p.groups[key.Group] = true; old.Offset > part.End {
+			p.rewound[key.Group], old.Offset, old.Metadata = true, part.End, "" // which may describe lost records
 		}
 		// The offsets of a group without members expire by their timestamps.
 		value := kmsg.OffsetCommitValue{Version: offsetValueVersion, Offset: old.Offset, LeaderEpoch: replica.NoEpoch,
@@ -84,7 +84,10 @@ func (p *plan) rewindShareState(records []backup.Record, byID map[[16]byte]*topi
 			return 0, false
 		}
 		p.groups[k.Group] = true
-		return part.end, true
+		if part.exact {
+			return sharestate.NothingLost, true
+		}
+		return part.End, true
 	}
 	for _, r := range sharestate.Rewind(entries, end) {
 		kept = append(kept, backup.Record{Timestamp: p.made.UnixMilli(), Key: r.Key, Value: r.Value})

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,14 @@ type Backup struct {
 	Summary
 	Tree   Tree
 	Tiered []Tiered
-	Logs   map[Partition][]Record
+	// Logs has the last record of each key in the partitions of internal topics that Partitions does not have.
+	Logs map[Partition][]Record
+	// Moment and Partitions are nil unless the backup is continuous.
+	Moment     *Moment
+	Partitions Logs
+
+	number int64
+	index  *index
 }
 
 // Summary says which cluster a backup is of, and when.
@@ -56,58 +64,6 @@ type Tiered struct {
 	RetentionBytes int64 `json:"retention_bytes"`
 }
 
-// Load returns the newest backup that is intact, and what is wrong with the newer ones. It does not go back beyond a
-// restore, because the ids and epochs that the restored cluster has used would be given out again.
-func Load(ctx context.Context, store objectstore.Store) (b *Backup, skipped []error, err error) {
-	o := objects{store}
-	l, err := o.list(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	var aliveUntil time.Time
-	for _, number := range l.numbers {
-		if number/seriesLength != l.newest()/seriesLength {
-			break
-		}
-		b, err := o.load(ctx, number)
-		if b.AliveUntil.After(aliveUntil) {
-			aliveUntil = b.AliveUntil
-		}
-		if b.AliveUntil = aliveUntil; !unusable(err) {
-			return b, skipped, err
-		}
-		skipped = append(skipped, err)
-	}
-	if skipped != nil {
-		return nil, nil, fmt.Errorf("no backup is intact: %w; bring that object back from a copy or an earlier version",
-			skipped[0])
-	}
-	return nil, nil, ErrNone
-}
-
-// load returns as much as it has read, even after an error.
-func (o objects) load(ctx context.Context, number int64) (*Backup, error) {
-	b := &Backup{Tree: Tree{}, Logs: map[Partition][]Record{}}
-	var x index
-	if err := o.readJSON(ctx, indexKey(number), &x); err != nil {
-		return b, err
-	}
-	b.Summary = x.Summary
-	nodes, err := o.readRecords(ctx, x.Tree)
-	if err != nil {
-		return b, err
-	}
-	for _, n := range nodes {
-		b.Tree[string(n.Key)] = n.Value
-	}
-	for _, l := range x.Logs {
-		if b.Logs[l.Partition], err = o.readRecords(ctx, l.Key); err != nil {
-			return b, err
-		}
-	}
-	return b, o.readJSON(ctx, x.Tiered, &b.Tiered)
-}
-
 // BeginSeries stores b as the first backup of a restored cluster. It returns the data for that cluster's NumberNode.
 func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byte, error) {
 	o := objects{store}
@@ -123,8 +79,28 @@ func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byt
 		}
 		x.Logs = append(x.Logs, logPart{Partition: p, Key: key, LeaderEpoch: -1})
 	}
-	if err := o.writeMetadata(ctx, number, x, b.Tree, b.Tiered); err != nil {
+	tiered := b.Tiered
+	if b.Moment != nil {
+		tiered = nil
+		if x.Delta, err = o.firstMoment(ctx, l, number, b); err != nil {
+			return nil, err
+		}
+	}
+	if err := o.writeMetadata(ctx, number, x, b.Tree, tiered); err != nil {
 		return nil, err
 	}
 	return encodeNumber(number), o.writeIndex(ctx, number, x)
+}
+
+// firstMoment follows the newest index, not that of b, so that the moments in between can still be restored.
+func (o objects) firstMoment(ctx context.Context, l listing, number int64, b *Backup) (*delta, error) {
+	newest, _, err := o.firstReadable(ctx, l.numbers)
+	if err != nil {
+		return nil, err
+	}
+	d := &delta{Base: number, Floor: number, Resumed: []int64{number}}
+	d.Taken, d.Committing = time.Now(), b.Moment.Committing
+	d.Changed, _ = b.Partitions.since(nil)
+	d.follow(cmp.Or(newest, b.index).Delta, number, 0, b.Partitions)
+	return d, nil
 }

@@ -13,8 +13,9 @@ import (
 
 // An object is the magic, the version in one byte, the content in gzip, and the SHA-256 of all that.
 const (
-	magic   = "gregor-backup"
-	version = 1
+	magic = "gregor-backup"
+	// Only the index of a moment has version 2. Releases that cannot restore it therefore refuse it, and delete nothing.
+	firstVersion, version = 1, 2
 	// maxContent limits the content of one object.
 	maxContent = 1 << 30
 )
@@ -27,7 +28,7 @@ type Record struct {
 	Key, Value []byte
 }
 
-func seal(content []byte) ([]byte, error) {
+func seal(version byte, content []byte) ([]byte, error) {
 	if len(content) > maxContent {
 		return nil, fmt.Errorf("it has %d bytes, and the limit is %d", len(content), maxContent)
 	}
@@ -44,7 +45,7 @@ func unseal(object []byte) ([]byte, error) {
 	if end <= len(magic) || string(object[:len(magic)]) != magic || sha256.Sum256(object[:end]) != [32]byte(object[end:]) {
 		return nil, errDamaged
 	}
-	if v := object[len(magic)]; v != version {
+	if v := object[len(magic)]; v < firstVersion || v > version {
 		return nil, fmt.Errorf("it has format %d, and this gregor reads format %d; use a newer release", v, version)
 	}
 	r, err := gzip.NewReader(bytes.NewReader(object[len(magic)+1 : end]))

@@ -8,7 +8,7 @@ import (
 )
 
 func TestEveryDamageIsFound(t *testing.T) {
-	object, _ := seal([]byte("content"))
+	object, _ := seal(version, []byte("content"))
 	for i := range object {
 		changed := bytes.Clone(object)
 		changed[i] ^= 1
@@ -37,7 +37,7 @@ func FuzzRecords(f *testing.F) {
 			return
 		}
 		content = encodeRecords(records)
-		object, _ := seal(content)
+		object, _ := seal(version, content)
 		read, errSeal := unseal(object)
 		again, err := decodeRecords(read)
 		if errSeal != nil || err != nil || !bytes.Equal(encodeRecords(again), content) {

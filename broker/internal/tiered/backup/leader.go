@@ -41,16 +41,17 @@ func answer[In, Out any](c Config, q relay.Question[In, Out], f func(context.Con
 }
 
 func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, err error) {
+	if s.Status().Scope == "" { // the controller may be of a release that sends no notices
+		s.noticed.Store(&notice{Status: Status{Scope: setting.ScopeTiered}})
+	}
 	for _, t := range s.config.Catalog.Unsorted() {
 		c := t.Config()
 		if !setting.RemoteStorageEnable.Of(c) {
 			continue
 		}
-		one := Tiered{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}
+		var one Tiered
 		one.Topic, one.TopicID = t.Name, controller.FormatID(t.ID)
-		if !c.CleanupPolicy.Delete {
-			one.RetentionMs, one.RetentionBytes = -1, -1
-		}
+		one.RetentionMs, one.RetentionBytes = retentionOf(c)
 		for _, p := range t.Partitions() {
 			if p.Log != nil && p.CheckLeader() == nil {
 				one.Index, one.LocalStart, one.LogStart = p.Index, tierlog.Of(p.Log).LocalStart(), p.Log.StartOffset()

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
 )
@@ -28,6 +30,15 @@ type index struct {
 	Tree   string    `json:"tree"`
 	Tiered string    `json:"tiered"`
 	Logs   []logPart `json:"logs"`
+	// Delta is nil with the scope tiered.
+	Delta *delta `json:"moment,omitempty"`
+}
+
+func (x *index) taken() time.Time {
+	if x.Delta == nil {
+		return x.Time
+	}
+	return x.Delta.Taken
 }
 
 // logPart has the last record of each key in a partition.
@@ -55,7 +66,7 @@ func partSuffix(content []byte) string { return fmt.Sprintf("-%.16x.part", sha25
 // objects reads and writes the objects of backups.
 type objects struct{ store objectstore.Store }
 
-// listing is what the bucket has below Prefix.
+// listing is what the bucket has below Prefix, without the packs.
 type listing struct {
 	numbers []int64          // of the indexes, the newest first
 	keys    map[string]int64 // with their numbers
@@ -70,17 +81,17 @@ func (l listing) newest() int64 {
 
 func (o objects) list(ctx context.Context) (listing, error) {
 	l := listing{keys: map[string]int64{}}
-	for object, err := range o.store.List(ctx, Prefix) {
+	for object, err := range o.store.List(ctx, Prefix+"0") { // no number has all its digits
 		if err != nil {
 			return l, err
 		}
-		name := strings.TrimPrefix(object.Key, Prefix)
-		number, err := strconv.ParseUint(name[:min(len(name), numberDigits)], 10, 62)
-		if err != nil {
+		number, ok := numberOf(object.Key, Prefix)
+		if !ok {
 			continue
 		}
-		if l.keys[object.Key] = int64(number); object.Key == indexKey(int64(number)) {
-			l.numbers = append(l.numbers, int64(number))
+		l.keys[object.Key] = number
+		if object.Key == indexKey(number) {
+			l.numbers = append(l.numbers, number)
 		}
 	}
 	slices.Sort(l.numbers)
@@ -88,9 +99,15 @@ func (o objects) list(ctx context.Context) (listing, error) {
 	return l, nil
 }
 
+func numberOf(key, prefix string) (int64, bool) {
+	name := strings.TrimPrefix(key, prefix)
+	number, err := strconv.ParseUint(name[:min(len(name), numberDigits)], 10, 62)
+	return int64(number), err == nil
+}
+
 // unusable reports whether reading again would not help.
 func unusable(err error) bool {
-	return errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound)
+	return errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrArchived)
 }
 
 func (o objects) read(ctx context.Context, key string, decode func(content []byte) error) error {
@@ -122,8 +139,8 @@ func (o objects) readRecords(ctx context.Context, key string) (records []Record,
 	return records, err
 }
 
-func (o objects) write(ctx context.Context, key string, content []byte) error {
-	object, err := seal(content)
+func (o objects) write(ctx context.Context, key string, version byte, content []byte) error {
+	object, err := seal(version, content)
 	if err == nil {
 		err = objectstore.PutBytes(ctx, o.store, key, object)
 	}
@@ -143,7 +160,7 @@ func (o objects) writePart(ctx context.Context, number int64, content []byte, pr
 		return previous, nil
 	}
 	key := fmt.Sprintf("%s%0*d%s", Prefix, numberDigits, number, suffix)
-	return key, o.write(ctx, key, content)
+	return key, o.write(ctx, key, firstVersion, content)
 }
 
 // writeMetadata stores the parts of x that are no logs, unless x names them already.
@@ -164,7 +181,10 @@ func (o objects) writeIndex(ctx context.Context, number int64, x *index) error {
 	if err != nil {
 		return err
 	}
-	return o.write(ctx, indexKey(number), content)
+	if x.Delta == nil {
+		return o.write(ctx, indexKey(number), firstVersion, content)
+	}
+	return o.write(ctx, indexKey(number), version, content)
 }
 
 // prune deletes what the newest backups do not need. It leaves the parts of a backup that is still being made.
@@ -178,17 +198,18 @@ func (o objects) prune(ctx context.Context) error {
 		if err := o.readJSON(ctx, indexKey(number), &x); err != nil && (!unusable(err) || number == l.newest()) {
 			return err
 		}
+		if x.Delta != nil && number == l.newest() { // another controller has changed the scope
+			return nil
+		} else if x.Delta != nil {
+			break // the moments go with the scope all
+		}
 		for _, key := range append(x.parts(), indexKey(number)) {
 			delete(l.keys, key)
 		}
 	}
-	for key, number := range l.keys {
-		if number > l.newest() {
-			continue
-		}
-		if err := o.store.Delete(ctx, key); err != nil {
-			return err
-		}
+	maps.DeleteFunc(l.keys, func(_ string, number int64) bool { return number > l.newest() })
+	if err := objectstore.DeleteAll(ctx, o.store, slices.Sorted(maps.Keys(l.keys))); err != nil {
+		return err
 	}
-	return nil
+	return (&expiry{objects: o, floor: l.newest()}).sweepPacks(ctx)
 }

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -24,7 +26,7 @@ func stateTopics() (names []string) {
 	return names
 }
 
-// round is one attempt to make a backup.
+// round is one attempt to make a backup with the scope tiered.
 type round struct {
 	*Service
 	caller   relay.Caller
@@ -36,18 +38,9 @@ type round struct {
 // backUp makes a backup. If nothing has changed, it only updates the time of the last one.
 func (s *Service) backUp(ctx context.Context) error {
 	began := s.config.Now()
-	found, err := s.objects.list(ctx)
+	found, last, version, err := s.findNewest(ctx)
 	if err != nil {
 		return err
-	}
-	last, version, err := readNumber(ctx, s.config.Tree)
-	if err != nil {
-		return fmt.Errorf("reading %s: %w", NumberNode, err)
-	}
-	if found.newest() > last {
-		return fmt.Errorf("the bucket has backup %d, which is newer than this cluster's metadata (backup %d); use it "+
-			"with gregor restore, or delete the folder %s from the bucket to back up this cluster instead",
-			found.newest(), last, Prefix)
 	}
 	r := &round{Service: s, caller: s.config.Asking.Self(), number: last + 1}
 	if err := r.readPrevious(ctx, found); err != nil {
@@ -57,10 +50,8 @@ func (s *Service) backUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	acls := s.config.Settings.Authorization
-	next.Summary = Summary{ClusterID: s.config.ClusterID, Time: began, Authorizer: acls.Enabled,
-		AllowIfNoACL: acls.AllowIfNoACL, AliveUntil: AliveUntil(s.config.Now(), s.config.Settings)}
-	if found.newest() == last && slices.Equal(next.parts(), r.previous.parts()) {
+	next.Summary = s.summary(began)
+	if found.newest() == last && r.previous.Delta == nil && slices.Equal(next.parts(), r.previous.parts()) {
 		return s.objects.writeIndex(ctx, last, next)
 	}
 	// Of two brokers that both act as the controller, only one gets this number.
@@ -171,4 +162,43 @@ func (r *round) storeLogs(ctx context.Context) (parts []logPart, err error) {
 		}
 	}
 	return parts, nil
+}
+
+// backUpTiered is an attempt with the scope tiered.
+func (s *Service) backUpTiered(ctx context.Context) error {
+	interval, began := setting.RemoteBackupInterval.Of(s.config.Settings), s.config.Now()
+	s.known = s.outlines()
+	if err := s.backUp(ctx); err != nil {
+		s.due = time.Now().Add(s.retry.Next(retryDelay, interval))
+		s.announce(ctx, notice{Status: Status{Scope: setting.ScopeTiered, Newest: s.Status().Newest}})
+		return err
+	}
+	s.retry.Reset()
+	s.due = time.Now().Add(interval)
+	s.announce(ctx, notice{Status: Status{Scope: setting.ScopeTiered, Newest: began}})
+	if s.mustPrune {
+		s.mustPrune = s.pruning.Do(ctx, s.objects.prune) != nil
+	}
+	return nil
+}
+
+func (s *Service) mustNotWait() bool {
+	return !maps.Equal(s.outlines(), s.known) || setting.BackupScope.Of(s.config.Current()) == setting.ScopeAll
+}
+
+// outline is what must not wait for the next interval, because a restore would lose copied records without it.
+type outline struct {
+	partitions                  int
+	retentionMs, retentionBytes int64
+}
+
+// outlines returns those of the tiered topics by id.
+func (s *Service) outlines() map[[16]byte]outline {
+	all := map[[16]byte]outline{}
+	for _, t := range s.config.Catalog.Unsorted() {
+		if c := t.Config(); setting.RemoteStorageEnable.Of(c) {
+			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
+		}
+	}
+	return all
 }

@@ -2,13 +2,17 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
-	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/config"
-	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
@@ -22,58 +26,87 @@ import (
 const (
 	// pollInterval is how soon a broker makes a backup once it is the controller, or a tiered topic has changed.
 	pollInterval = time.Second
-	// retryDelay follows a failure, and doubles up to the interval.
-	retryDelay = 5 * time.Second
+	// The delay after a failure doubles up to the interval: from firstRetry, or from retryDelay with the scope tiered.
+	firstRetry, retryDelay = 200 * time.Millisecond, 5 * time.Second
 	// partTimeout is how long a leader may take to store one partition.
 	partTimeout = 3 * time.Minute
 )
 
 // Config is what a Service needs. All fields are required.
 type Config struct {
-	Store     objectstore.Store
-	Tree      meta.Tree
-	Catalog   *replica.Catalog
-	Settings  *config.Server
-	ClusterID string
+	Store        objectstore.Store
+	Outage       func() (since time.Time, err error) // see owner.Guard
+	Tree         meta.Tree
+	Catalog      *replica.Catalog
+	Transactions *txncoord.Coordinator
+	Settings     *config.Server
+	Current      func() *config.Server // the settings in effect
+	ClusterID    string
 	// Questions is where other brokers ask. Asking must be the service's own, because its questions are not checked.
 	Questions, Asking *relay.Registry
-	Now               func() time.Time
-	Jobs              *jobs.Supervisor
-	Logger            *slog.Logger
+	// Moments expire by Earliest, which says how late it is at least.
+	Now, Earliest func() time.Time
+	Jobs          *jobs.Supervisor
+	Logger        *slog.Logger
 }
 
-// Service makes backups while its broker is the controller, and stores parts for the controller otherwise.
+// Service makes backups while its broker is the controller, and uploads for the controller from the logs that it leads.
 type Service struct {
-	config       Config
-	objects      objects
-	storing      sync.Mutex
-	rounds       int
-	job, pruning *jobs.Job
-	mustPrune    bool // a new backup has replaced an old one
-	cancel       context.CancelFunc
-	running      sync.WaitGroup
+	config                  Config
+	objects                 objects
+	started                 time.Time
+	storing                 sync.Mutex
+	job, pruning, rewriting *jobs.Job
+	noticed                 atomic.Pointer[notice]
+	flushes                 chan flushRequest
+	lifetime                context.Context
+	cancel                  context.CancelFunc
+	running                 sync.WaitGroup
+
+	// Only the goroutine of run uses these.
+	scope    string
+	due      time.Time
+	retry    backoff.Backoff
+	recorder *recorder // with the scope all
+	// With the scope tiered.
+	rounds    int
+	known     map[[16]byte]outline
+	mustPrune bool // a new backup has replaced an old one
 }
 
 // Start returns a running service. Without gregor.remote.backup, it only answers the controller.
 func Start(c Config) *Service {
-	ctx, cancel := context.WithCancel(context.Background())
-	s := &Service{config: c, objects: objects{c.Store}, cancel: cancel}
+	s := &Service{config: c, objects: objects{c.Store}, started: time.Now(), flushes: make(chan flushRequest)}
+	s.lifetime, s.cancel = context.WithCancel(context.Background())
+	s.noticed.Store(new(notice))
 	s.job = c.Jobs.Job(jobs.Spec{
 		Kind:    problem.RemoteBackup,
 		Symptom: "the controller has stored no backup in the bucket",
-		Fix:     "check the bucket, and the leaders of the internal topics",
-		Quiet:   time.Second, // any change of a leader can cause one failure
+		Fix:     "check the bucket, and the leaders of all partitions",
+		Quiet:   5 * time.Second, // any change of a leader can cause failures
 		Grace:   min(setting.RemoteBackupInterval.Of(c.Settings), jobs.ClusterGrace/2),
 		Stall:   10 * partTimeout,
 	})
 	s.pruning = c.Jobs.Job(jobs.Spec{
 		Symptom: "old backups cannot be deleted from the bucket",
 		Fix:     "check that the broker may delete objects",
+		Stall:   expiryInterval,
 	})
+	s.rewriting = c.Jobs.Job(jobs.Spec{
+		Symptom: "objects of the backup cannot be replaced, so it grows and keeps deleted records",
+		Fix:     "check the bucket, and see gregor explain topic",
+		Quiet:   5 * time.Minute, // retention or compaction can overtake any attempt
+		Grace:   15 * time.Minute,
+	})
+	own := &participant{config: &s.config, sources: map[Partition]source{}}
+	answer(c, cutQuestion, own.answerCut)
+	answer(c, copyQuestion, own.answerCopy)
+	answer(c, noticeQuestion, s.answerNotice)
+	answer(c, flushQuestion, s.answerFlush)
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
 	if setting.RemoteBackup.Of(c.Settings) {
-		s.running.Go(func() { s.run(ctx) })
+		s.running.Go(func() { s.run(s.lifetime) })
 	}
 	return s
 }
@@ -89,47 +122,102 @@ func AliveUntil(now time.Time, settings *config.Server) time.Time {
 	return now.Add(2*setting.RemoteBackupInterval.Of(settings) + time.Minute)
 }
 
+func (s *Service) summary(began time.Time) Summary {
+	acls := s.config.Settings.Authorization
+	return Summary{
+		ClusterID: s.config.ClusterID, Time: began, AliveUntil: AliveUntil(s.config.Now(), s.config.Settings),
+		Authorizer: acls.Enabled, AllowIfNoACL: acls.AllowIfNoACL,
+	}
+}
+
+func (s *Service) interval() time.Duration  { return setting.BackupInterval.Of(s.config.Settings) }
+func (s *Service) retention() time.Duration { return setting.BackupRetention.Of(s.config.Current()) }
+
 func (s *Service) run(ctx context.Context) {
-	interval := setting.RemoteBackupInterval.Of(s.config.Settings)
-	var due time.Time
-	var known map[[16]byte]outline
-	var retry backoff.Backoff
-	for ctxtime.Sleep(ctx, min(interval, pollInterval)) == nil {
-		if live := s.config.Asking.Self().Cluster(); live.Controller != live.Self {
-			s.job.Forget()
-			s.pruning.Forget()
-			continue
-		}
-		topics := s.outlines()
-		if time.Now().Before(due) && maps.Equal(topics, known) {
-			continue
-		}
-		known = topics
-		if s.job.Do(ctx, s.backUp) != nil {
-			due = time.Now().Add(retry.Next(retryDelay, interval))
-			continue
-		}
-		retry.Reset()
-		due = time.Now().Add(interval)
-		if s.mustPrune {
-			s.mustPrune = s.pruning.Do(ctx, s.objects.prune) != nil
+	s.due = time.Now().Add(min(s.interval(), pollInterval))
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case flush := <-s.flushes:
+			flush.result <- s.attempt(ctx, flush.Final)
+		case <-time.After(min(time.Until(s.due), pollInterval)):
+			if !time.Now().Before(s.due) || s.scope == setting.ScopeTiered && s.mustNotWait() {
+				_ = s.attempt(ctx, false) // the job has the error
+			}
 		}
 	}
 }
 
-// outline is what must not wait for the next interval, because a restore would lose copied records without it.
-type outline struct {
-	partitions                  int
-	retentionMs, retentionBytes int64
+// attempt makes a backup if this broker is the controller, and sets when the next is due.
+func (s *Service) attempt(ctx context.Context, final bool) error {
+	if live := s.config.Asking.Self().Cluster(); live.Controller != live.Self {
+		s.scope, s.due = "", time.Now().Add(min(s.interval(), pollInterval))
+		s.dropRecorder()
+		s.job.Forget()
+		s.pruning.Forget()
+		return kerr.NotController
+	}
+	return s.job.Do(ctx, func(ctx context.Context) error {
+		if err := s.chooseScope(ctx); err != nil {
+			s.due = time.Now().Add(s.retry.Next(firstRetry, s.interval()))
+			return err
+		}
+		if s.scope == setting.ScopeAll {
+			return s.recordMoment(ctx, final)
+		}
+		s.dropRecorder()
+		return s.backUpTiered(ctx)
+	})
 }
 
-// outlines returns those of the tiered topics by id.
-func (s *Service) outlines() map[[16]byte]outline {
-	all := map[[16]byte]outline{}
-	for _, t := range s.config.Catalog.Unsorted() {
-		if c := t.Config(); setting.RemoteStorageEnable.Of(c) {
-			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
-		}
+func (s *Service) recordMoment(ctx context.Context, final bool) (err error) {
+	began, again := time.Now(), false
+	if s.recorder == nil {
+		s.recorder, err = s.newRecorder(ctx)
 	}
-	return all
+	if err == nil {
+		again, err = s.recorder.record(ctx, final)
+	}
+	if errors.Is(err, errOvertaken) {
+		s.dropRecorder()
+	} else if s.recorder != nil {
+		s.announce(ctx, s.recorder.notice())
+	}
+	switch {
+	case err == nil:
+		s.retry.Reset()
+		s.due = began.Add(s.interval())
+	case again:
+		s.due = began
+	default:
+		s.due = began.Add(s.retry.Next(firstRetry, s.interval()))
+	}
+	return err
+}
+
+func (s *Service) dropRecorder() {
+	if s.recorder != nil {
+		s.recorder.stopTasks()
+		s.recorder = nil
+		s.rewriting.Forget()
+	}
+}
+
+// findNewest lists the backups, and reads NumberNode.
+func (s *Service) findNewest(ctx context.Context) (found listing, last int64, version int32, err error) {
+	found, err = s.objects.list(ctx)
+	if err != nil {
+		return found, 0, 0, err
+	}
+	last, version, err = readNumber(ctx, s.config.Tree)
+	if err != nil {
+		return found, 0, 0, fmt.Errorf("reading %s: %w", NumberNode, err)
+	}
+	if found.newest() > last {
+		return found, 0, 0, fmt.Errorf("the bucket has backup %d, which is newer than this cluster's metadata (backup %d); use it "+
+			"with gregor restore, or delete the folder %s from the bucket to back up this cluster instead",
+			found.newest(), last, Prefix)
+	}
+	return found, last, version, nil
 }

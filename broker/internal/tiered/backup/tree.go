@@ -19,6 +19,9 @@ import (
 // NumberNode is the node of the metadata tree that has the number of the last backup.
 const NumberNode = "/gregor/backup"
 
+// RetiredSchemaIDsNode is the parent of the nodes with the schema ids that must not be given out again.
+const RetiredSchemaIDsNode = "/gregor/retired-schema-ids"
+
 // Tree has the data of metadata nodes by their paths. Parents without data may be missing.
 type Tree map[string][]byte
 
@@ -69,7 +72,7 @@ func included(path string) bool {
 	}
 	return slices.ContainsFunc([]string{
 		meta.TopicsPath, meta.DeleteTopicsPath, meta.ProducerIDBlockPath, metatree.FoundedPath, "/config",
-		"/kafka-acl", "/kafka-acl-extended", "/gregor/acls", "/gregor/features", "/gregor/retired-schema-ids",
+		"/kafka-acl", "/kafka-acl-extended", "/gregor/acls", "/gregor/features", RetiredSchemaIDsNode,
 	}, func(root string) bool {
 		rest, ok := strings.CutPrefix(path, root)
 		return ok && (rest == "" || rest[0] == '/')

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"time"
 
 	"gregor/broker/internal/tiered/layout"
@@ -93,9 +94,16 @@ func (s *Session) settled(segment segments.Segment) bool {
 
 // toSweep returns the next segments whose objects are to be deleted now.
 func (s *Session) toSweep(remote *segments.Set) (due []segments.Segment) {
+	needed := int64(math.MaxInt64)
+	if s.shared.NeededFrom != nil {
+		needed = s.shared.NeededFrom(remote.Partition)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, segment := range remote.Unfinished {
+		if segment.End >= needed && !segment.Abandoned {
+			continue
+		}
 		at, swept := s.swept[segment.ID]
 		if segment.State == segments.DeleteStarted && (!swept || time.Since(at) >= s.shared.Settle) {
 			if due = append(due, segment); len(due) == deleteBatch {

@@ -43,9 +43,11 @@ type Shared struct {
 	Pace func(ctx context.Context, wanted int) (int, error)
 	// Settle is the longest time that a request which was given up may still take effect in the store.
 	Settle time.Duration
-	Broker int32
-	Now    func() time.Time
-	Logger *slog.Logger
+	// NeededFrom, unless it is nil, returns the offset from which a backup needs the segments that have been given up.
+	NeededFrom func(segments.Partition) int64
+	Broker     int32
+	Now        func() time.Time
+	Logger     *slog.Logger
 
 	CopiedSegments, CopiedBytes, DeletedSegments atomic.Int64
 }

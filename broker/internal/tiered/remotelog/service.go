@@ -46,7 +46,8 @@ type Config struct {
 	Maintenance *maintenance.Manager
 	NodeID      int32
 	// ReadOnly turns copies and deletions off.
-	ReadOnly bool
+	ReadOnly   bool
+	NeededFrom func(segments.Partition) int64 // see leader.Shared
 	// CheckpointStarts makes the log start offsets durable.
 	CheckpointStarts func() error
 }
@@ -74,7 +75,7 @@ func New(ctx context.Context, c Config) *Service {
 	testhook.Visit(ctx, &s.metadata)
 	var pacer pacing.Pacer
 	s.shared = leader.Shared{
-		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
+		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger, NeededFrom: c.NeededFrom,
 		Pace: func(ctx context.Context, wanted int) (int, error) {
 			return pacer.Take(ctx, wanted, setting.RemoteCopyBytesPerSecond.Of(c.Current()))
 		},

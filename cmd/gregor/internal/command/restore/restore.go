@@ -22,10 +22,10 @@ func Command(t terminal.Streams, run func(context.Context, config.Layer, broker.
 	c := &cobra.Command{
 		Use:   "restore [URL]",
 		Short: "Restore a lost broker or cluster from its bucket",
-		Long: `Fills an empty data directory from the bucket of tiered storage: with topics,
-settings, users, ACLs, schemas and group offsets. The records of tiered topics
-stay in the bucket, and other topics come back empty. The command says up to
-which moment it can restore, and asks before it changes anything.
+		Long: `Fills an empty data directory from the backup in a bucket: with topics and their
+records, settings, users, ACLs, schemas and group offsets. The segments of
+tiered topics stay in the bucket. The command says which moment it can restore
+and what that lacks, and asks before it changes anything.
 
 Give it the settings of the new broker. URL stands for gregor.remote.url.
 For a cluster, run it on one node only, and start the others empty.
@@ -34,6 +34,7 @@ The new cluster takes over the bucket, and the old one can no longer write
 there, unless you add --read-only. If the command is interrupted, run it again.`,
 		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
   gregor restore file:///mnt/tier --data-dir /var/lib/gregor
+  gregor restore file:///mnt/tier --at '10 minutes ago'
   gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092`,
 		Args: cobra.MaximumNArgs(1),
 	}
@@ -52,12 +53,13 @@ there, unless you add --read-only. If the command is interrupted, run it again.`
 		return run(c.Context(), given, options)
 	}
 	f := c.Flags()
+	f.Var(momentFlag{&options.At}, "at", "restore the last moment up to this time: 14:05, 2026-01-31T14:05:00Z or '10 minutes ago'")
 	f.Int32SliceVar(&options.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
 	f.BoolVar(&options.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
 	f.BoolVar(&options.ReadOnly, "read-only", false, "restore for a drill: neither this command nor the broker changes the bucket")
-	f.BoolVar(&options.AcceptMissing, "accept-missing", false, "go on although segments are missing from the bucket")
+	f.BoolVar(&options.AcceptMissing, "accept-missing", false, "go on although records are missing from the bucket")
 	f.BoolVar(&options.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
-	f.BoolVar(&options.NoRetention, "no-retention", false, "let tiered topics keep their records until you set a retention")
+	f.BoolVar(&options.NoRetention, "no-retention", false, "let topics keep their records until you set a retention")
 	return c
 }
 

@@ -1,4 +1,4 @@
-package restore
+package seed
 
 import (
 	"cmp"
@@ -54,3 +54,5 @@ func checkLatest(last *layout.Manifest, copies []*layout.Manifest, history []log
 	}
 	return nil
 }
+
+func moment(t time.Time) string { return t.UTC().Format(time.DateTime + " UTC") }

@@ -1,0 +1,27 @@
+package setting
+
+import "time"
+
+// The values of BackupScope.
+const (
+	ScopeAuto   = "auto"
+	ScopeAll    = "all"
+	ScopeTiered = "tiered"
+)
+
+// BackupInterval is the time between two moments of the continuous backup.
+const BackupInterval Derived[time.Duration] = "backup interval"
+
+// The settings of the continuous backup.
+var (
+	BackupScope = Broker[string]{
+		Name: "gregor.backup.scope", Default: ScopeAuto, OneOf: []string{ScopeAuto, ScopeAll, ScopeTiered}, Dynamic: true,
+		Doc: "Whose records are backed up: all topics, continuously, or only the closed segments of tiered topics. " +
+			"auto is all for a new store, and otherwise what the store has."}
+	BackupRetention = Broker[time.Duration]{
+		Name: "gregor.backup.retention.ms", Default: "86400000", Dynamic: true,
+		Doc: "Milliseconds for which past moments can be restored. 0 keeps only the newest, and erases deleted records."}
+	BackupEnable = Topic[bool]{
+		Name: "gregor.backup.enable", Default: "true", Hidden: true,
+		Doc: "Whether the continuous backup has the topic's records."}
+)

@@ -1,0 +1,166 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/tiered/extents"
+	"gregor/log"
+)
+
+const copyQuestion relay.Question[copyRequest, []copyResult] = "backup.copy"
+
+const (
+	// Each upload takes 5 MiB of memory.
+	tailUploads, rewriteUploads = 4, 2
+	// roundBytes is about the most that a broker uploads at a time, so that the progress through a backlog is stored.
+	roundBytes = 1 << 30
+	// rewriterID is like readerID, for a reader that keeps no tombstone from being removed.
+	rewriterID = readerID - 1
+)
+
+type copyRequest struct {
+	Cut    int64 `json:"cut"`
+	Number int64 `json:"number"`
+	// Rewrite says that the backup has these offsets already. They belong to no cut.
+	Rewrite bool        `json:"rewrite,omitempty"`
+	Orders  []copyOrder `json:"orders"`
+}
+
+// copyOrder asks a leader to store a span of its log.
+type copyOrder struct {
+	Partition
+	extents.Span
+	Source int64 `json:"source"`
+	// Follows says that the backup has earlier records. PurgesSeen is the generation of log.Log.Purged that they reflect.
+	Follows    bool  `json:"follows,omitempty"`
+	PurgesSeen int64 `json:"purges_seen,omitempty"`
+	// Previous is the batch that must precede the span, if that has come from another source.
+	Previous *extents.BatchID `json:"previous,omitempty"`
+}
+
+type copyResult struct {
+	// Stored has the span or its beginning, also after an error.
+	Stored     extents.List `json:"stored,omitempty"`
+	PurgesSeen int64        `json:"purges_seen,omitempty"`
+	// Diverged says that the log does not have the batch Previous.
+	Diverged bool `json:"diverged,omitempty"`
+	// Purged says that compaction may have removed a tombstone or a marker that the earlier records need.
+	Purged bool   `json:"purged,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// copyTask is an order in progress.
+type copyTask struct {
+	extents.Copy
+	order  copyOrder
+	source source
+	result *copyResult
+}
+
+func (t *participant) answerCopy(ctx context.Context, in copyRequest) ([]copyResult, error) {
+	results := make([]copyResult, len(in.Orders))
+	var tasks []*copyTask
+	var copies []*extents.Copy
+	for i, order := range in.Orders {
+		task := &copyTask{order: order, result: &results[i]}
+		if err := t.prepare(in, task); err != nil {
+			results[i].Error = err.Error()
+		} else if !results[i].Diverged {
+			tasks, copies = append(tasks, task), append(copies, &task.Copy)
+		}
+	}
+	u := extents.Uploader{
+		Store: t.config.Store, Workers: tailUploads, Budget: roundBytes,
+		Template: extents.Pack{Number: in.Number, Time: uint32(t.config.Now().Unix()), Rewritten: in.Rewrite},
+	}
+	if in.Rewrite {
+		u.Workers, u.Budget = rewriteUploads, math.MaxInt64
+	}
+	u.Upload(ctx, copies)
+	for _, task := range tasks {
+		if err := task.finish(in.Rewrite); err != nil {
+			task.result.Error = err.Error()
+		}
+	}
+	return results, nil
+}
+
+func (t *participant) prepare(in copyRequest, task *copyTask) error {
+	t.mu.Lock()
+	s, known := t.sources[task.order.Partition]
+	t.mu.Unlock()
+	if !known || s.id != task.order.Source || !in.Rewrite && s.cut != in.Cut {
+		return errors.New("its leader or the controller has changed")
+	}
+	task.source, task.Log, task.Span = s, s.replica.Log, task.order.Span
+	if task.order.Previous == nil {
+		return nil
+	}
+	same, err := endsWith(task.Log, task.From, *task.order.Previous)
+	if err = cmp.Or(err, s.check()); err == nil {
+		task.result.Diverged = !same
+	}
+	return err
+}
+
+// endsWith reports whether the part of a log below an offset ends with a batch.
+func endsWith(l *log.Log, end int64, want extents.BatchID) (bool, error) {
+	entry, found, err := extents.BatchAt(l, end-1)
+	if err != nil || entry.LastOffset == end-1 && found == want {
+		return err == nil, err
+	}
+	epoch, epochEnd, _ := l.EpochEnd(want.LeaderEpoch)
+	return l.CleanBelow() >= end && epoch == want.LeaderEpoch && epochEnd >= end, nil
+}
+
+// check returns nil if the log cannot have been truncated since it was reported.
+func (s source) check() error { return cmp.Or(s.replica.CheckLeader(), s.replica.CheckEpoch(s.epoch)) }
+
+// finish accepts what has been stored only if the log has not changed under the upload.
+func (c *copyTask) finish(rewrite bool) error {
+	if err := c.source.check(); err != nil {
+		return err
+	}
+	c.result.PurgesSeen = c.order.PurgesSeen
+	if len(c.Stored) > 0 && (c.source.segments != nil || c.Log.CleanBelow() > 0) {
+		if err := c.checkCompaction(rewrite); err != nil || c.result.Purged {
+			return err
+		}
+	}
+	c.result.Stored = c.Stored
+	return c.Err
+}
+
+func (c *copyTask) checkCompaction(rewrite bool) error {
+	stored := c.Stored.Span()
+	reader, position := int32(readerID), stored.To
+	if rewrite {
+		reader, position = rewriterID, math.MaxInt64
+	}
+	purged, generation := c.Log.Purged(reader, position, c.order.PurgesSeen)
+	unchanged := slices.Equal(holding(c.source.segments, stored), holding(c.Log.SegmentIDs(), stored))
+	if c.Sparse && !unchanged { // the cleaner may have removed a record because of one that is beyond the cut
+		return errors.New("it was compacted during the upload")
+	}
+	c.result.Purged = c.order.Follows && c.Sparse && purged > stored.From
+	if !c.order.Follows && unchanged {
+		c.result.PurgesSeen = generation
+	}
+	return nil
+}
+
+// holding returns the segments that may have offsets of a span.
+func holding(segments []log.SegmentID, s extents.Span) []log.SegmentID {
+	for len(segments) > 1 && segments[1].Base() <= s.From {
+		segments = segments[1:]
+	}
+	for len(segments) > 0 && segments[len(segments)-1].Base() >= s.To {
+		segments = segments[:len(segments)-1]
+	}
+	return segments
+}
