@@ -49,6 +49,7 @@ func (b *Broker) startSteps() []step {
 		b.openMonitor,
 		b.createServer,
 		b.openBucket,
+		b.prepareRefill,
 		b.openStore,
 		b.checkDrill,
 		b.createFileWatcher,

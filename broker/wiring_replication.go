@@ -50,6 +50,9 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)
 	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
 	s.replication.fetchers = b.startFetchers(fence, repairer, s)
+	if refiller := s.tiered.refiller; refiller != nil {
+		b.onStop(refiller.Follow(b.replicas, b.jobs))
+	}
 	cut := isolation.Config{
 		Cluster: b.cluster, Heartbeats: s.replication.heartbeats, Tree: session, Replicas: b.replicas,
 		TurnAway: s.server.turnAway.SetExcept, Depose: s.controlPlane.member.DeposeCutOff, Logger: b.logger,

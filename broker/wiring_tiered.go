@@ -13,18 +13,20 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
+	"gregor/broker/internal/tiered/refill"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/internal/tiered/segments"
 )
 
 // tieredParts holds tiered storage. They are nil while it is off.
 type tieredParts struct {
-	drill   bool
-	bucket  objectstore.Store // without the checks of store
-	store   *owner.Guard
-	service *remotelog.Service
-	reader  *reader.Reader
-	backups *backup.Service // set by startBackup; nil in a drill
+	drill    bool
+	bucket   objectstore.Store // without the checks of store
+	store    *owner.Guard
+	service  *remotelog.Service
+	reader   *reader.Reader
+	refiller *refill.Refiller // only in a cluster that makes backups
+	backups  *backup.Service  // set by startBackup; nil in a drill
 }
 
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,

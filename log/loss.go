@@ -111,6 +111,22 @@ func (l *Log) AcceptLosses() error {
 	return l.storeLosses(nil)
 }
 
+// EndLossesBelow durably takes the offsets below end out of Losses, after a Rebuild has brought their records back.
+func (l *Log) EndLossesBelow(end int64) error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	var left []Loss
+	for _, m := range l.Losses() {
+		if m.From < end {
+			m.From, m.file = end, segmentFile{}
+		}
+		if m.To == UnknownEnd || m.To > end {
+			left = append(left, m)
+		}
+	}
+	return l.storeLosses(left)
+}
+
 // expireLosses ends the losses that a deletion up to start would have taken anyway. Log.files must be held.
 func (l *Log) expireLosses(start int64) error {
 	var left []Loss

@@ -98,7 +98,7 @@ func (h *handler) collect(in *kmsg.LeaderAndISRRequestTopicState, accepted *upda
 		accepted.add(in.Topic, in.TopicID, s.Partition, replica.PartitionUpdate{
 			Partition: controller.Partition{
 				Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, Version: s.ZKVersion,
-				Replicas: s.Replicas, ISR: s.ISR, Adding: s.AddingReplicas,
+				Replicas: s.Replicas, ISR: s.ISR, Adding: s.AddingReplicas, Recovering: s.LeaderRecoveryState != 0,
 			},
 			Existed: !s.IsNew,
 		})

@@ -70,6 +70,19 @@ func (p *logPlan) logConfig(topic string) log.Config {
 	return replica.LogConfig(c, current.ProducerIDExpiration.Milliseconds())
 }
 
+// soleReplicas returns the partitions that only this broker has, and that may have had records.
+func (p *logPlan) soleReplicas(nodeID int32) (all []logdir.Spec) {
+	for _, t := range p.topics {
+		for n, state := range t.Partitions {
+			id := logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}
+			if !t.Deleting && slices.Contains(state.Replicas, nodeID) && !p.replicated(id) && state.LeaderEpoch >= 0 {
+				all = append(all, logdir.Spec{TopicPartition: id, TopicID: t.ID})
+			}
+		}
+	}
+	return all
+}
+
 // replicasOn returns a broker's replicas of the topics that are not being deleted.
 func replicasOn(nodeID int32, topics []controller.Topic) (all []logdir.TopicPartition) {
 	for _, t := range topics {

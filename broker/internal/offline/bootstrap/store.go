@@ -68,6 +68,8 @@ type Store struct {
 	// Fit reports whether a registered broker can take new partitions. The caller sets it before the broker joins its
 	// cluster. Without it, all can.
 	Fit func(broker int32) bool
+	// Refill, if the caller sets it before Open, gets the logs that have no other replica before they are used.
+	Refill func(context.Context, []logdir.Spec) error
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
@@ -179,6 +181,11 @@ func (s *Store) planLogs(
 func (s *Store) openTopics(ctx context.Context, plan *logPlan) error {
 	if err := s.Ledger.Review(ctx, s.Dirs, s.Controller, plan.topics); err != nil {
 		return fmt.Errorf("comparing the logs with the metadata: %w", err)
+	}
+	if s.Refill != nil {
+		if err := s.Refill(ctx, plan.soleReplicas(s.NodeID)); err != nil {
+			return err
+		}
 	}
 	s.warnOfMissing(plan.replicas)
 	if s.config.Initial.InCluster() {

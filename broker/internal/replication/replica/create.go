@@ -128,6 +128,6 @@ func (m *Manager) leadershipOf(p *controller.Partition) *Leadership {
 	return &Leadership{
 		Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
 		IsLeader: p.Leader == m.nodeID, AppliedEpoch: NoEpoch, PartitionEpoch: p.Version, Adding: p.Adding,
-		follow: slices.Contains(p.Replicas, m.nodeID), standalone: !m.inCluster(),
+		follow: slices.Contains(p.Replicas, m.nodeID), standalone: !m.inCluster(), unclean: p.Recovering,
 	}
 }

@@ -42,6 +42,8 @@ type Leadership struct {
 
 	// follow asks SetLeadership for a Follower.
 	follow bool
+	// unclean says that the leader was elected uncleanly, and has not changed the ISR since.
+	unclean bool
 	// standalone is set on a broker without a cluster, whose imported metadata may still name other replicas.
 	standalone bool
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/topiclock"
 	"gregor/broker/meta"
+	"gregor/log"
 	"gregor/log/logdir"
 )
 
@@ -52,6 +53,8 @@ type Manager struct {
 	peers     *Peers                                      // nil without a cluster
 	catchUp   func(context.Context) error                 // nil without a cluster
 	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
+
+	electedUncleanly func(*Partition, *log.Follower) // see DelayUncleanLeaders
 
 	remoteReader atomic.Pointer[RemoteReader]
 

@@ -30,6 +30,8 @@ type Partition struct {
 	// followers is set while this broker leads a replicated partition; guarded by mu.
 	followers *isr.Leader
 	check     checkRequest
+	// delayed is set while a leadership waits for EndDelay; guarded by mu.
+	delayed *delayedLead
 	// excluded are the replicas that are known not to be eligible to lead; guarded by mu.
 	excluded Exclusion
 	// emptyFollowers are those that AdmitEmpty has seen; guarded by mu.

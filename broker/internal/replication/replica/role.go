@@ -22,6 +22,9 @@ func (m *Manager) SetLeadership(p *Partition, l *Leadership) {
 
 // Deactivate stops the local replica of a partition, whether it leads or follows.
 func (m *Manager) Deactivate(p *Partition) {
+	p.mu.Lock()
+	p.cancelDelay()
+	p.mu.Unlock()
 	l := *p.Leadership()
 	l.IsLeader, l.follow = false, false
 	m.SetLeadership(p, &l)
@@ -48,7 +51,7 @@ func (p *Partition) takeFirstRole() {
 func (p *Partition) takeRole(before, l *Leadership) {
 	l.Follower = nil
 	switch {
-	case p.Log == nil:
+	case p.Log == nil, p.delayLead(before, l):
 	case l.IsLeader:
 		p.lead(before, l)
 	default:

@@ -101,21 +101,11 @@ func (t *participant) prepare(in copyRequest, task *copyTask) error {
 	if task.order.Previous == nil {
 		return nil
 	}
-	same, err := endsWith(task.Log, task.From, *task.order.Previous)
+	same, err := extents.EndsWith(task.Log, task.From, *task.order.Previous)
 	if err = cmp.Or(err, s.check()); err == nil {
 		task.result.Diverged = !same
 	}
 	return err
-}
-
-// endsWith reports whether the part of a log below an offset ends with a batch.
-func endsWith(l *log.Log, end int64, want extents.BatchID) (bool, error) {
-	entry, found, err := extents.BatchAt(l, end-1)
-	if err != nil || entry.LastOffset == end-1 && found == want {
-		return err == nil, err
-	}
-	epoch, epochEnd, _ := l.EpochEnd(want.LeaderEpoch)
-	return l.CleanBelow() >= end && epoch == want.LeaderEpoch && epochEnd >= end, nil
 }
 
 // check returns nil if the log cannot have been truncated since it was reported.

@@ -18,7 +18,7 @@ func firstExtent(l *log.Log, s Span) (Extent, error) {
 	size, err := measure(l, s)
 	for reach := (s.To - s.From) / 2; err == nil && size > maxExtentBytes; reach /= 2 {
 		var middle batch.Entry
-		if middle, _, err = BatchAt(l, s.From+reach); err != nil {
+		if middle, _, err = batchAt(l, s.From+reach); err != nil {
 			break
 		}
 		if middle.Size > 0 {
@@ -64,8 +64,8 @@ func measureSegment(l *log.Log, s Span) (size, next int64, err error) {
 	return int64(first.Size), s.To, nil
 }
 
-// BatchAt describes the committed batch that holds an offset, or else the next one. Without one, the size is 0.
-func BatchAt(l *log.Log, offset int64) (batch.Entry, BatchID, error) {
+// batchAt describes the committed batch that holds an offset, or else the next one. Without one, the size is 0.
+func batchAt(l *log.Log, offset int64) (batch.Entry, BatchID, error) {
 	slice, err := l.Read(offset, batch.EntryHeaderSize, log.ToHighWatermark, false)
 	if err != nil {
 		return batch.Entry{}, BatchID{}, err
@@ -76,6 +76,16 @@ func BatchAt(l *log.Log, offset int64) (batch.Entry, BatchID, error) {
 	}
 	entry, err := batch.ReadEntry(header)
 	return entry, idOf(entry, header), err
+}
+
+// EndsWith reports whether the part of a log below an offset ends with a batch.
+func EndsWith(l *log.Log, end int64, want BatchID) (bool, error) {
+	entry, found, err := batchAt(l, end-1)
+	if err != nil || entry.LastOffset == end-1 && found == want {
+		return err == nil, err
+	}
+	epoch, epochEnd, _ := l.EpochEnd(want.LeaderEpoch)
+	return l.CleanBelow() >= end && epoch == want.LeaderEpoch && epochEnd >= end, nil
 }
 
 func idOf(e batch.Entry, stored []byte) BatchID {
@@ -167,7 +177,7 @@ func (r *packReader) nextBatch(p *piece) ([]byte, error) {
 	if e.LastOffset >= p.To || r.sent+e.Size > int(p.Size) {
 		return nil, log.ErrSegmentChanged
 	}
-	p.sparse = p.sparse || e.BaseOffset > r.next || lacksRecords(e, stored)
+	p.sparse = p.sparse || e.BaseOffset > r.next || LacksRecords(e, stored)
 	p.Checksum, p.Last = checksum(p.Checksum, stored), idOf(e, stored)
 	r.next = e.LastOffset + 1
 	return stored, nil
@@ -191,10 +201,11 @@ func (r *packReader) nextEntry(l *log.Log, left int) (stored []byte, err error) 
 	return stored, err
 }
 
-func lacksRecords(e batch.Entry, stored []byte) bool {
+// LacksRecords reports whether compaction has removed records from a batch.
+func LacksRecords(e batch.Entry, stored []byte) bool {
 	if e.Magic < 2 {
 		return false
 	}
-	h, _ := batch.ReadHeader(stored) // it has been verified
+	h, _ := batch.ReadHeader(stored) // as ReadEntry has
 	return h.Count <= h.LastDelta
 }

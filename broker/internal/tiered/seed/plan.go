@@ -116,6 +116,19 @@ func (p *Plan) LocalStart() int64 {
 	return p.Start
 }
 
+// LastEpoch returns the leader epoch of the last record, or -1.
+func (p *Plan) LastEpoch() int32 {
+	for _, e := range slices.Backward(p.Extents(p.Start)) {
+		if e.Size > 0 {
+			return e.Last.LeaderEpoch
+		}
+	}
+	if n := len(p.Segments); n > 0 {
+		return lastEpoch(p.Segments[n-1])
+	}
+	return replica.NoEpoch
+}
+
 // Extents returns those that have offsets at or above from.
 func (p *Plan) Extents(from int64) extents.List {
 	if p.Stored == nil {

@@ -19,10 +19,9 @@ type Writer struct {
 	from     int64 // the first offset to append
 }
 
-// Begin takes a log that is new, or that has the beginning of what the plan has. Pass Target to extents.Download, and
-// then call Finish.
+// Begin takes a new log. Pass Target to extents.Download, and then call Finish.
 func (p *Plan) Begin(l *log.Log) (*Writer, error) {
-	if l.EndOffset() == 0 && p.Segments != nil {
+	if p.Segments != nil {
 		err := tierlog.Of(l).Seed(tierlog.Seed{
 			Start: p.Start, Next: p.LocalStart(), Snapshot: p.snapshot, Epochs: encodeEpochs(epochsOf(p.Segments)),
 		})
@@ -30,7 +29,7 @@ func (p *Plan) Begin(l *log.Log) (*Writer, error) {
 			return nil, err
 		}
 	}
-	return &Writer{plan: p, log: l, follower: l.Follow(math.MaxInt32), from: max(p.Start, l.EndOffset())}, nil
+	return &Writer{plan: p, log: l, follower: l.Follow(math.MaxInt32), from: p.LocalStart()}, nil
 }
 
 // Target returns what the log lacks.

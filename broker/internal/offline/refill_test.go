@@ -1,0 +1,98 @@
+package offline_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/broker"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/log"
+)
+
+func TestLostFilesComeFromTheBucket(t *testing.T) {
+	s, dir := newContinuousSite(t), t.TempDir()
+	b := s.start(dir)
+	for _, topic := range []string{"first", "middle", "whole", "newer"} {
+		b.Dial().CreateTopic(topic, 1)
+		for _, value := range []string{"a", "b"} {
+			s.put(b, topic, value)
+			tieredtest.Roll(b, topic)
+		}
+		s.put(b, topic, "c")
+	}
+	s.commit(b, "g", "whole", 2)
+	b.Stop()
+	b = s.start(dir, "gregor.remote.backup", "false")
+	s.put(b, "middle", "d")
+	s.put(b, "newer", "d", "e")
+	b.Stop()
+	brokertest.RemoveSegment(t, filepath.Join(dir, "first-0"), 0)
+	brokertest.RemoveSegment(t, filepath.Join(dir, "middle-0"), 1)
+	offsets, err := filepath.Glob(filepath.Join(dir, "__consumer_offsets-*"))
+	for _, path := range append(offsets, filepath.Join(dir, "whole-0"), filepath.Join(dir, "newer-0")) {
+		s.must(err, os.RemoveAll(path))
+	}
+	for range 2 {
+		b = s.start(dir)
+		for topic, want := range map[string]string{"first": "[a b c]", "middle": "[a b c d]", "whole": "[a b c]"} {
+			s.want(topic, s.values(b, topic), want)
+			s.want("losses of "+topic, b.Partition(topic, 0).Log.Losses(), "[]")
+		}
+		s.want("newer", s.values(b, "newer"), "[a b c]")
+		s.wantText(b.Partition("newer", 0).Log.Losses(), "offsets 3 to 4 are missing")
+		s.want("offset", s.committed(b, "g", "whole"), 2)
+		b.Kill()
+	}
+
+	s.must(os.Remove(filepath.Join(dir, "newer-0", log.LossFile)))
+	b = s.start(dir)
+	s.put(b, "newer", "f")
+	s.awaitBackup()
+	s.want("after the loss is accepted", s.values(s.drill(), "newer"), "[a b c f]")
+}
+
+func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
+	s := newContinuousSite(t)
+	q := brokertest.StartQuorum(t, 3, s.settings("log.local.retention.bytes", "1")...)
+	id := (q.Controller().NodeID() + 1) % 3
+	q.CreateTopic("t", []int32{id}, tiered()...)
+	s.write(q.WaitForISR("t", 0, id), "abc")
+	tieredtest.AwaitLocalStart(q.Brokers[id], "t", 2)
+	q.Brokers[id].Stop()
+	q.Dirs[id] = t.TempDir()
+	q.Start(id)
+	b := q.WaitForISR("t", 0, id)
+	s.write(b, "de")
+	s.want("records", s.values(b, "t"), "[a b c d e]")
+	s.awaitBackup()
+	s.want("in the backup", s.values(s.drill(), "t"), "[a b c d e]")
+}
+
+func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {
+	s := newContinuousSite(t)
+	c := brokertest.NewCluster(t, 3, s.settings("unclean.leader.election.enable", "true", "min.insync.replicas", "1")...)
+	for id := range int32(3) {
+		c.Start(id, broker.Config{})
+	}
+	topics := map[string]string{"short": "[a b c]", "empty": "[b c]"}
+	for topic := range topics {
+		c.CreateTopic(topic, []int32{1, 2})
+	}
+	s.put(c.WaitForISR("short", 0, 1, 2), "short", "a")
+	c.Brokers[2].Stop()
+	for topic := range topics {
+		s.put(c.WaitForISR(topic, 0, 1), topic, "b")
+	}
+	c.Brokers[1].Stop()
+	c.Start(2, broker.Config{})
+	for topic, want := range topics {
+		s.put(c.WaitForISR(topic, 0, 2), topic, "c")
+		s.want(topic, s.values(c.Brokers[2], topic), want)
+	}
+	c.Start(1, broker.Config{})
+	for topic := range topics {
+		c.WaitForISR(topic, 0, 1, 2)
+	}
+}

@@ -1,0 +1,179 @@
+package refill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/extents"
+	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/seed"
+	"gregor/log"
+	"gregor/log/logdir"
+)
+
+const (
+	// parallel is how many logs are filled at once. Each has a dozen requests in flight.
+	parallel = 4
+	// copyBytes is how much of a local log is copied at a time.
+	copyBytes = 1 << 20
+)
+
+// Refiller fills the logs of one broker. It only reads the store.
+type Refiller struct {
+	Store  objectstore.Store
+	Dirs   *logdir.Set
+	Logger *slog.Logger
+
+	mu      sync.Mutex
+	elected []elected
+}
+
+// target is a log that nothing else writes to meanwhile.
+type target struct {
+	logdir.Spec
+	log      *log.Log
+	follower *log.Follower
+}
+
+// source is the newest backup, and the store through which to read its records.
+type source struct {
+	*backup.Backup
+	store objectstore.Store
+}
+
+// open returns a source without partitions if this cluster has no backup.
+func (r *Refiller) open(ctx context.Context, store objectstore.Store) (source, error) {
+	b, _, err := backup.Load(ctx, store)
+	if errors.Is(err, backup.ErrNone) || err == nil && b.ClusterID != r.Dirs.ClusterID() {
+		return source{new(backup.Backup), store}, nil
+	}
+	return source{b, store}, err
+}
+
+// patient returns a store that waits out failures. It ends ctx when they have lasted for a time.
+func (r *Refiller) patient(ctx context.Context, limit time.Duration) (context.Context, objectstore.Store, func()) {
+	const recovered = 45 * time.Second // Retrying reports an outage more often than that
+	ctx, cancel := context.WithCancel(ctx)
+	var since, last time.Time
+	return ctx, objectstore.Retrying(r.Store, func(cause error) {
+		if time.Since(last) > recovered {
+			since = time.Now()
+		}
+		last = time.Now()
+		r.Logger.Warn("waiting for the remote store, which may have records that this broker lacks", "error", cause)
+		if last.Sub(since) >= limit {
+			cancel()
+		}
+	}), cancel
+}
+
+// plan returns what the bucket has of a partition. Without a continuous backup, that is its tiered segments.
+func (s source) plan(ctx context.Context, id logdir.Spec) (*seed.Plan, error) {
+	p := &seed.Plan{Partition: backup.Partition{Topic: id.Topic, TopicID: controller.FormatID(id.TopicID), Index: id.Partition}}
+	stored, found := s.Partitions[p.Partition]
+	if found && !stored.Excluded {
+		p.Stored = &stored
+	}
+	if s.Moment == nil {
+		if i := slices.IndexFunc(s.Tiered, func(t backup.Tiered) bool { return t.Partition == p.Partition }); i >= 0 {
+			stored.Start, stored.Tiered = s.Tiered[i].LogStart, true
+		}
+	}
+	p.Start, p.End = stored.Start, stored.To
+	var copies []*layout.Manifest
+	var err error
+	if stored.Tiered {
+		copies, err = seed.Copies(ctx, s.store, layout.Name{Topic: id.Topic, TopicID: id.TopicID, Partition: id.Partition})
+	}
+	if err == nil {
+		err = p.Choose(ctx, s.store, copies)
+	}
+	if err == nil && p.Stored != nil && p.Start > stored.Start { // the leader would delete the segments before the gap
+		err = fmt.Errorf("the segment with offset %d is missing from the store", p.Start-1)
+	}
+	return p, err
+}
+
+// replace gives a log the records of a plan, followed by its own from there on.
+func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan) error {
+	rebuild, err := t.follower.Rebuild(0)
+	if err != nil {
+		return err
+	}
+	defer rebuild.Discard()
+	w, err := p.Begin(rebuild.Log)
+	if err != nil {
+		return err
+	}
+	if err := extents.Download(ctx, s.store, []extents.Target{w.Target()}, nil); err != nil {
+		return err
+	}
+	if err := w.Finish(); err != nil {
+		return err
+	}
+	if err := copyRest(rebuild.Log, t.log); err != nil {
+		return err
+	}
+	// The checkpoints of the old log must not apply to the new one.
+	for _, step := range []func() error{r.Dirs.Checkpoint, rebuild.Install, r.Dirs.Checkpoint} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if err := t.follower.SetNeedsRebuild(false); err != nil {
+		return err
+	}
+	return t.log.EndLossesBelow(p.End)
+}
+
+// copyRest appends what old has beyond the end of l, and passes over the offsets that it has lost there.
+func copyRest(l, old *log.Log) error {
+	follower := l.Follow(math.MaxInt32)
+	for l.EndOffset() < old.EndOffset() {
+		end := l.EndOffset()
+		if i := slices.IndexFunc(old.Losses(), func(m log.Loss) bool { return m.From <= end && end < m.To }); i >= 0 {
+			loss := old.Losses()[i]
+			if err := skip(l, loss.To, loss.Reason); err != nil {
+				return err
+			}
+			if err := l.AcceptLosses(); err != nil { // the old log's list stays in force
+				return err
+			}
+			continue
+		}
+		slice, err := old.Read(end, copyBytes, log.ToLogEnd, true)
+		if err != nil {
+			return err
+		}
+		batches, err := slice.Detach()
+		if err != nil || len(batches) == 0 {
+			return err
+		}
+		if _, err := follower.Append(batches); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skip reports the offsets from the end of a log up to next as lost, and continues it there.
+func skip(l *log.Log, next int64, reason string) error {
+	if err := l.ReportLoss(log.Loss{From: l.EndOffset(), To: next, Reason: reason}); err != nil {
+		return err
+	}
+	return l.SkipLostEnd()
+}
+
+func (r *Refiller) logFilled(s source, t target, p *seed.Plan) {
+	r.Logger.Warn("records that no replica had are back from the bucket; those after its newest moment are not",
+		"partition", t.TopicPartition.String(), "below_offset", p.End, "moment", s.Time)
+}

@@ -1,0 +1,150 @@
+package refill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/extents"
+	"gregor/broker/internal/tiered/seed"
+	"gregor/broker/meta"
+	"gregor/log"
+	"gregor/log/logdir"
+)
+
+const (
+	// pendingNode, followed by a broker's id, exists while that broker has created logs that are not filled yet. After a
+	// crash, nothing else would tell them from logs that never had a record.
+	pendingNode = "/gregor/refill-"
+	// startPatience is how long a start waits for the store if the losses are on record, so that the next can try again.
+	startPatience = 10 * time.Second
+)
+
+// AtStart fills those of the logs that are gone or have losses. They must have no other replica, and not be in use yet.
+// It uses the store only if there are any, and then waits for it rather than let a partition begin again at offset 0.
+func (r *Refiller) AtStart(ctx context.Context, tree meta.Tree, logs []logdir.Spec) error {
+	node := fmt.Sprint(pendingNode, r.Dirs.BrokerID())
+	_, _, err := tree.Get(ctx, node)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	interrupted := err == nil
+	missing, suspect := r.findSuspects(logs, interrupted)
+	if !interrupted && len(missing) == 0 {
+		if err := r.fillAll(ctx, suspect, startPatience); err != nil {
+			r.Logger.Error("missing offsets cannot be read from the bucket; the next start tries again", "error", err)
+		}
+		return ctx.Err()
+	}
+	if err := metatree.Ensure(ctx, tree, node, nil); err != nil {
+		return err
+	}
+	r.Logger.Warn("partitions are in no log directory, and get what the bucket has; if log.dirs lacks a directory, stop "+
+		"and add it", "partitions", len(missing))
+	if _, err := r.Dirs.Create(missing...); err != nil {
+		return err
+	}
+	if err := r.fillAll(ctx, append(suspect, missing...), math.MaxInt64); err != nil {
+		return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, start with %s=false",
+			err, setting.RemoteBackup.Name)
+	}
+	return tree.Multi(ctx, meta.DeleteOp(node, meta.AnyVersion))
+}
+
+func (r *Refiller) findSuspects(logs []logdir.Spec, interrupted bool) (missing, suspect []logdir.Spec) {
+	for _, id := range logs {
+		switch dir, found := r.Dirs.Get(id.TopicPartition); {
+		case !found && r.Dirs.Offline() == nil:
+			missing = append(missing, id)
+		case !found || dir.Log() == nil || !replica.SameID(dir.TopicID(), id.TopicID):
+		case len(dir.Log().Losses()) > 0, interrupted && dir.Log().EndOffset() == 0:
+			suspect = append(suspect, id)
+		}
+	}
+	return missing, suspect
+}
+
+func (r *Refiller) fillAll(ctx context.Context, logs []logdir.Spec, patience time.Duration) error {
+	if len(logs) == 0 {
+		return nil
+	}
+	ctx, store, cancel := r.patient(ctx, patience)
+	defer cancel()
+	r.Logger.Info("looking in the bucket for records that this broker has lost", "partitions", len(logs))
+	s, err := r.open(ctx, store)
+	if err != nil {
+		return err
+	}
+	var workers errgroup.Group
+	workers.SetLimit(parallel)
+	for _, id := range logs {
+		dir, found := r.Dirs.Get(id.TopicPartition)
+		if !found || dir.Log() == nil {
+			continue
+		}
+		workers.Go(func() error { return r.fillLost(ctx, s, target{Spec: id, log: dir.Log()}) })
+	}
+	return workers.Wait()
+}
+
+// fillLost leaves a log that cannot be filled with a loss on record, so that it does not keep the others from starting.
+func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
+	p, err := s.plan(ctx, t.Spec)
+	if err == nil && makesUpFor(p, t.log) {
+		if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata
+			p.Start = max(p.Start, min(t.log.StartOffset(), t.log.FirstMissing(0)))
+		}
+		t.follower = t.log.Follow(math.MaxInt32)
+		if err = r.replace(ctx, s, t, p); err == nil {
+			r.logFilled(s, t, p)
+		}
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	r.Logger.Error("lost records cannot be read from the bucket; the next start tries again",
+		"partition", t.TopicPartition.String(), "error", err)
+	if t.log.EndOffset() > 0 {
+		return nil
+	}
+	if p.End == 0 {
+		return err
+	}
+	return skip(t.log, p.End, "the log was gone, and could not be read from the bucket")
+}
+
+// makesUpFor reports whether a plan has offsets that a log has lost, and may replace all that precedes them.
+func makesUpFor(p *seed.Plan, l *log.Log) bool {
+	lost := l.FirstMissing(0)
+	switch {
+	case l.EndOffset() == 0:
+		return p.End > 0
+	case min(lost, l.EndOffset()) >= p.End, p.Start > max(lost, l.StartOffset()):
+		return false
+	case l.CleanBelow() > p.End: // the tombstones that follow the plan may be gone
+		return false
+	}
+	// Records that were written after a loss of unknown extent may have the offsets of the plan's.
+	if slices.ContainsFunc(l.Losses(), func(m log.Loss) bool {
+		return m.To == log.UnknownEnd && m.From < min(p.End, l.EndOffset())
+	}) {
+		return false
+	}
+	if p.End > l.EndOffset() || l.FirstMissing(p.End-1) == p.End-1 {
+		return true
+	}
+	stored := p.Extents(p.End - 1)
+	if len(stored) == 0 {
+		return false
+	}
+	same, _ := extents.EndsWith(l, p.End, stored[0].Last)
+	return same
+}
