@@ -43,6 +43,9 @@ func (b *Broker) openBucket(ctx context.Context, s *services) error {
 	b.onStop(objects.Close)
 	s.tiered.bucket = objects
 	testhook.Visit(ctx, &s.tiered.bucket)
+	if err := b.restoreIfEmpty(ctx, s.tiered.bucket); err != nil {
+		return err
+	}
 	if b.conf.InCluster() || !b.bucketMayHoldCluster() || !b.hasEmptyDisk() {
 		return nil
 	}

@@ -2,10 +2,14 @@ package broker
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/refill"
 	"gregor/log/logdir"
 )
@@ -38,6 +42,26 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 			s.tiered.refiller = refiller
 		}
 		return refiller.AtStart(ctx, b.store.Tree, logs)
+	}
+	return nil
+}
+
+// restoreIfEmpty does what gregor restore would, if the settings ask for it.
+func (b *Broker) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) error {
+	mode := setting.RestoreIfEmpty.Of(b.conf)
+	if mode == "false" {
+		return nil
+	}
+	var report strings.Builder
+	c := restore.Config{Settings: b.conf, Logger: b.logger, Out: &report}
+	c.Force, c.Waiting = mode == "force", b.reportWaitForBucket
+	c.Confirm = func() error {
+		b.reportProgress("restoring from the remote store")
+		b.logger.Warn("the data directory is empty, and is restored from the bucket", "report", report.String())
+		return nil
+	}
+	if err := restore.AtStart(ctx, c, bucket); err != nil {
+		return fmt.Errorf("the empty data directory cannot be filled; gregor restore says: %w", err)
 	}
 	return nil
 }

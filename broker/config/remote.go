@@ -23,6 +23,10 @@ func (b *builder) remote() {
 	store, enabled := b.remoteStore(address)
 	setting.Tiering.Set(s.values, enabled)
 	setting.RemoteStore.Set(s.values, store)
+	if setting.RestoreIfEmpty.Of(s) != "false" && (!enabled || s.InCluster()) {
+		b.fail(setting.RestoreIfEmpty.Name, "is for a single broker with "+setting.RemoteURL.Name+
+			"; restore a cluster with gregor restore on one node")
+	}
 	if !enabled && address == "" && setting.RemoteBackup.Of(s) {
 		b.fail(setting.RemoteBackup.Name, "needs a store; set "+setting.RemoteURL.Name)
 	}

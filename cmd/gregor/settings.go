@@ -22,18 +22,19 @@ const clusterKey = "gregor.cluster"
 
 // options are the flags of serve.
 type options struct {
-	file        string
-	dataDir     string
-	listen      []string
-	cluster     []string
-	http        string
-	registry    string
-	backup      string
-	set         []string
-	logLevel    string
-	logFormat   string
-	kafkaEnv    bool
-	addressFile string
+	file           string
+	dataDir        string
+	listen         []string
+	cluster        []string
+	http           string
+	registry       string
+	restoreIfEmpty string
+	backup         string
+	set            []string
+	logLevel       string
+	logFormat      string
+	kafkaEnv       bool
+	addressFile    string
 
 	fileHadSettings bool // when it was last read
 	advice          advice
@@ -52,6 +53,9 @@ func (o *options) flags(c *cobra.Command) {
 		"PORT, HOST:PORT or https://HOST:PORT of the schema registry, as gregor.registry.listener (default off)")
 	f.StringVar(&o.backup, "backup", "",
 		"s3://BUCKET/PREFIX or file:///FOLDER for a continuous backup, as gregor.remote.url and gregor.backup.scope=all")
+	f.StringVar(&o.restoreIfEmpty, "restore-if-empty", "",
+		"restore the backup if the data directory is empty; =force does not wait for a former broker that crashed")
+	f.Lookup("restore-if-empty").NoOptDefVal = "true"
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
@@ -89,6 +93,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	if o.backup != "" {
 		flags.Values["gregor.remote.url"], flags.Values["gregor.remote.backup"] = o.backup, "true"
 		flags.Values["gregor.backup.scope"] = "all"
+	}
+	if o.restoreIfEmpty != "" {
+		flags.Values["gregor.backup.restore.if.empty"] = o.restoreIfEmpty
 	}
 	env, unknown := config.Environment(environ)
 	if unknown = slices.DeleteFunc(unknown, connect.IsVariable); len(unknown) > 0 {

@@ -1,12 +1,15 @@
 package offline_test
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/log"
 )
@@ -95,4 +98,26 @@ func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {
 	for topic := range topics {
 		c.WaitForISR(topic, 0, 1, 2)
 	}
+}
+
+func TestEmptyDiskRestoresItself(t *testing.T) {
+	const key = "gregor.backup.restore.if.empty"
+	s := newContinuousSite(t)
+	old := s.start(t.TempDir(), key, "true")
+	old.Dial().CreateTopic("t", 1)
+	old.Stop()
+	old = s.start(old.DataDir(), key, "true")
+
+	var logged kafkatest.LogBuffer
+	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))}, t.TempDir(), s.settings(key, "true")...)
+	started := make(chan error, 1)
+	go func() { started <- b.Start(t.Context()) }()
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "--restore-if-empty=force") })
+	s.put(old, "t", "a")
+	old.Stop()
+	s.must(<-started)
+	s.put(b, "t", "b")
+	s.awaitBackup()
+	b.Kill()
+	s.want("records", s.values(s.start(t.TempDir(), key, "force"), "t"), "[a b]")
 }

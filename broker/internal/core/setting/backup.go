@@ -21,6 +21,10 @@ var (
 	BackupRetention = Broker[time.Duration]{
 		Name: "gregor.backup.retention.ms", Default: "86400000", Dynamic: true,
 		Doc: "Milliseconds for which past moments can be restored. 0 keeps only the newest, and erases deleted records."}
+	RestoreIfEmpty = Broker[string]{
+		Name: "gregor.backup.restore.if.empty", Default: "false", OneOf: []string{"false", "true", "force"},
+		Doc: "Whether a single broker with an empty data directory restores the backup at its start. " +
+			"true waits until the former owner of the store cannot be running, and force does not."}
 	BackupEnable = Topic[bool]{
 		Name: "gregor.backup.enable", Default: "true", Hidden: true,
 		Doc: "Whether the continuous backup has the topic's records."}

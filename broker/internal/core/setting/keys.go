@@ -5,7 +5,7 @@ var BrokerKeys = [...]Declaration{
 	&Profiling,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,
-	&BackupScope, &BackupRetention,
+	&BackupScope, &BackupRetention, &RestoreIfEmpty,
 	&RemoteURL, &RemoteSystemEnable, &RemoteBackup, &RemoteBackupInterval, &RemoteMetadataPartitions,
 	&RemoteCacheBytes, &RemotePluginPrefix, &RemoteTaskInterval, &RemoteRetryBackoff, &RemoteRetryBackoffMax,
 	&RemoteCopierThreads, &RemoteExpirationThreads, &RemoteCopyBytesPerSecond, &RemoteFetchBytesPerSecond,

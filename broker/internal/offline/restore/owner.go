@@ -24,9 +24,22 @@ func (p *plan) checkOwner(ctx context.Context, ownID string) (owner.Ownership, e
 	if asked.After(o.AliveUntil) && p.made.After(old.AliveUntil) {
 		return o, nil
 	}
-	return o, fmt.Errorf("cluster %s used this bucket at %s and may still run; stop it for good, and then add --force or "+
+	if old.Stopped && o.ClusterID == old.ClusterID && !o.LastSeen.After(old.Stored) { // each start gives a sign of life
+		return o, nil
+	}
+	return o, aliveError{cmp.Or(o.ClusterID, old.ClusterID), later(o.LastSeen, old.Time), later(o.AliveUntil, old.AliveUntil)}
+}
+
+// aliveError is a bucket whose owner may still run.
+type aliveError struct {
+	clusterID   string
+	seen, until time.Time
+}
+
+func (e aliveError) Error() string {
+	return fmt.Sprintf("cluster %s used this bucket at %s and may still run; stop it for good, and then add --force or "+
 		"wait until %s. For a drill, add --read-only. Of a new cluster, only one node is restored",
-		cmp.Or(o.ClusterID, old.ClusterID), moment(later(o.LastSeen, old.Time)), moment(later(o.AliveUntil, old.AliveUntil)))
+		e.clusterID, moment(e.seen), moment(e.until))
 }
 
 func later(a, b time.Time) time.Time {

@@ -52,6 +52,8 @@ type Config struct {
 	// Out is told what would be restored. Nothing changes unless Confirm then returns nil.
 	Out     io.Writer
 	Confirm func() error
+
+	starting bool // see AtStart
 }
 
 // restorer is one run of a restore.
@@ -89,7 +91,9 @@ func Run(ctx context.Context, c Config) error {
 }
 
 func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
-	testhook.Visit(ctx, &store)
+	if !c.starting {
+		testhook.Visit(ctx, &store)
+	}
 	if c.Progress == nil {
 		c.Progress = func(string, int, int) {}
 	}
@@ -124,7 +128,9 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	if now := p.describe(); now != shown {
 		fmt.Fprintf(c.Out, "The bucket has changed meanwhile.\n\n%s\n", now)
 	}
-	_, err = fmt.Fprintln(c.Out, p.nextStep())
+	if !c.starting {
+		_, err = fmt.Fprintln(c.Out, p.nextStep())
+	}
 	return err
 }
 
@@ -154,6 +160,7 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 	}
 	// This backup keeps the old assignments, in case the restore is repeated for other nodes.
 	first := *p.backup
+	first.Stopped = false
 	first.ClusterID, first.AliveUntil = t.clusterID, backup.AliveUntil(time.Now(), r.Settings)
 	number, err := backup.BeginSeries(ctx, r.store, &first)
 	if err != nil {

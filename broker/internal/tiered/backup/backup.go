@@ -39,6 +39,10 @@ type Summary struct {
 	Time time.Time `json:"time"`
 	// AliveUntil is the time by which the cluster, if it runs, has stored an index again.
 	AliveUntil time.Time `json:"alive_until"`
+	// Stopped marks the last backup of a single broker that stopped cleanly.
+	Stopped bool `json:"stopped,omitempty"`
+	// Stored is when the index was written, by the store's clock.
+	Stored time.Time `json:"-"`
 	// Authorizer and AllowIfNoACL are the static settings that the ACLs relied on.
 	Authorizer   bool `json:"authorizer"`
 	AllowIfNoACL bool `json:"allow_if_no_acl"`

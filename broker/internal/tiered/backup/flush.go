@@ -27,6 +27,7 @@ const (
 type flushRequest struct {
 	Final bool `json:"final"` // see recorder.record
 
+	last   bool // only from this broker
 	result chan error
 }
 
@@ -63,7 +64,7 @@ func (s *Service) awaitCommitted(ctx context.Context) {
 }
 
 func (s *Service) askToFlush(ctx context.Context) error {
-	caller := s.config.Asking.Self()
+	caller, single := s.config.Asking.Self(), !s.config.Settings.InCluster()
 	for attempt := 1; ; attempt++ {
 		final := attempt == flushAttempts
 		// Without a majority, the controller would wait for the metadata.
@@ -73,7 +74,7 @@ func (s *Service) askToFlush(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("reading the metadata: %w", err)
 		}
-		_, err = relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{Final: final})
+		_, err = relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{Final: final, last: single})
 		if silent, _ := errors.AsType[relay.Unreachable](err); silent.Unsupported && s.Status().Scope == "" {
 			return nil // an upgrade has not reached the controller yet
 		}

@@ -30,22 +30,40 @@ func LoadAt(ctx context.Context, store objectstore.Store, at time.Time) (b *Back
 	if err != nil {
 		return nil, nil, err
 	}
-	if at.IsZero() || len(l.numbers) == 0 {
-		return o.loadFirst(ctx, l.numbers)
+	numbers := l.numbers
+	if !at.IsZero() && len(numbers) > 0 {
+		var next time.Time
+		if numbers, next, err = o.takenBy(ctx, numbers, at); err != nil {
+			return nil, nil, err
+		}
+		if len(numbers) == 0 {
+			return nil, nil, fmt.Errorf("the backup does not go back to %s; its oldest moment is %s", FormatTime(at),
+				FormatTime(next))
+		}
 	}
-	numbers, next, err := o.takenBy(ctx, l.numbers, at)
-	if err != nil {
+	if b, skipped, err = o.loadFirst(ctx, numbers); err != nil {
 		return nil, nil, err
 	}
-	if len(numbers) == 0 {
-		return nil, nil, fmt.Errorf("the backup does not go back to %s; its oldest moment is %s", FormatTime(at),
-			FormatTime(next))
-	}
-	b, skipped, err = o.loadFirst(ctx, numbers)
-	if err == nil && b.Time.After(at) { // the cluster was idle
+	b.Stored = l.stored[b.number]
+	if !at.IsZero() && b.Time.After(at) { // the cluster was idle
 		b.Time = at
 	}
-	return b, skipped, err
+	return b, skipped, nil
+}
+
+// Newest returns the summary of the newest index that can be read, or the zero value.
+func Newest(ctx context.Context, store objectstore.Store) (Summary, error) {
+	o := objects{store}
+	l, err := o.list(ctx)
+	if err != nil {
+		return Summary{}, err
+	}
+	x, i, err := o.firstReadable(ctx, l.numbers)
+	if err != nil || x == nil {
+		return Summary{}, err
+	}
+	x.Stored = l.stored[l.numbers[i]]
+	return x.Summary, nil
 }
 
 // FormatTime returns the argument of gregor restore --at that selects a moment which was taken at t.

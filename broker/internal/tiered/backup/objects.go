@@ -68,8 +68,9 @@ type objects struct{ store objectstore.Store }
 
 // listing is what the bucket has below Prefix, without the packs.
 type listing struct {
-	numbers []int64          // of the indexes, the newest first
-	keys    map[string]int64 // with their numbers
+	numbers []int64             // of the indexes, the newest first
+	keys    map[string]int64    // with their numbers
+	stored  map[int64]time.Time // by the number of the index
 }
 
 func (l listing) newest() int64 {
@@ -80,7 +81,7 @@ func (l listing) newest() int64 {
 }
 
 func (o objects) list(ctx context.Context) (listing, error) {
-	l := listing{keys: map[string]int64{}}
+	l := listing{keys: map[string]int64{}, stored: map[int64]time.Time{}}
 	for object, err := range o.store.List(ctx, Prefix+"0") { // no number has all its digits
 		if err != nil {
 			return l, err
@@ -92,6 +93,7 @@ func (o objects) list(ctx context.Context) (listing, error) {
 		l.keys[object.Key] = number
 		if object.Key == indexKey(number) {
 			l.numbers = append(l.numbers, number)
+			l.stored[number] = object.Modified
 		}
 	}
 	slices.Sort(l.numbers)

@@ -158,7 +158,7 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 	case full:
 		d.Base, next.Tree = r.number+1, ""
 		d.Changed, d.Removed = r.logs.since(nil)
-	case quiet && c.began.Sub(r.last.Time).Abs() < setting.RemoteBackupInterval.Of(r.config.Settings)*9/10:
+	case quiet && !r.stopping && c.began.Sub(r.last.Time).Abs() < setting.RemoteBackupInterval.Of(r.config.Settings):
 		return nil
 	case quiet && r.quiet:
 		return r.renew(ctx, next.Summary)

@@ -65,6 +65,7 @@ type Service struct {
 
 	// Only the goroutine of run uses these.
 	scope    string
+	stopping bool // a single broker has answered its last request
 	due      time.Time
 	retry    backoff.Backoff
 	recorder *recorder // with the scope all
@@ -126,7 +127,7 @@ func (s *Service) summary(began time.Time) Summary {
 	acls := s.config.Settings.Authorization
 	return Summary{
 		ClusterID: s.config.ClusterID, Time: began, AliveUntil: AliveUntil(s.config.Now(), s.config.Settings),
-		Authorizer: acls.Enabled, AllowIfNoACL: acls.AllowIfNoACL,
+		Authorizer: acls.Enabled, AllowIfNoACL: acls.AllowIfNoACL, Stopped: s.stopping,
 	}
 }
 
@@ -140,6 +141,7 @@ func (s *Service) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case flush := <-s.flushes:
+			s.stopping = flush.last
 			flush.result <- s.attempt(ctx, flush.Final)
 		case <-time.After(min(time.Until(s.due), pollInterval)):
 			if !time.Now().Before(s.due) || s.scope == setting.ScopeTiered && s.mustNotWait() {
