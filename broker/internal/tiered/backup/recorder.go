@@ -101,7 +101,7 @@ func (r *recorder) record(ctx context.Context, final bool) (again bool, err erro
 		r.acceptRewrite(c)
 	}
 	r.behind = len(c.behind)
-	if r.behind > 0 && time.Now().Before(r.patientUntil) && !(final && r.advanced) {
+	if r.behind > 0 && !r.worthStoring(c, final) {
 		return again && c.onlyCatchesUp(), c.err()
 	}
 	if err := r.store(ctx, c); err != nil {
@@ -114,6 +114,14 @@ func (r *recorder) record(ctx context.Context, final bool) (again bool, err erro
 	r.startRewrite(c)
 	r.startExpiry()
 	return again && c.onlyCatchesUp(), c.err()
+}
+
+// worthStoring decides on a moment in which partitions are behind. It makes a restore ask, so it must add something.
+func (r *recorder) worthStoring(c *cut, final bool) bool {
+	if time.Now().Before(r.patientUntil) {
+		return final && r.advanced
+	}
+	return r.advanced || !strings.HasSuffix(r.last.Tree, partSuffix(c.tree.encode()))
 }
 
 func (c *cut) onlyCatchesUp() bool {

@@ -97,7 +97,7 @@ func (l List) NextMerge() List {
 		return nil
 	}
 	// An extent that is large beside the rest waits, or a slow log would be uploaded again and again.
-	for first < len(l)-2 && int64(l[first].Size) > bytes/4 {
+	for first < len(l)-2 && int64(l[first].Size) > bytes/8 {
 		bytes -= int64(l[first].Size)
 		first++
 	}
