@@ -14,7 +14,7 @@ func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func
 	return offline.Tools(*m).Recover(ctx, out, confirm)
 }
 
-// RestoreOptions has the flags of gregor restore as the fields Force, ReadOnly, AcceptMissing, IgnoreLogStart,
+// RestoreOptions has the flags of gregor restore as the fields At, Force, ReadOnly, AcceptMissing, IgnoreLogStart,
 // NoRetention and NodeIDs, and the optional functions Progress and Waiting. The zero value is the most careful.
 type RestoreOptions = restore.Options
 

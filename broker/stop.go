@@ -43,6 +43,7 @@ func (b *Broker) Done() <-chan struct{} { return b.life.done }
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
 // seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
 // logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
+// With a continuous backup it stores a last moment, for which ctx or 15 seconds are the limit.
 // A Start that has not returned yet is cancelled first.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 

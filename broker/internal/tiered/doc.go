@@ -11,7 +11,10 @@
 //	leader       does that for one partition, in an order that survives crashes
 //	remotelog    the service, which schedules the work and answers for the views
 //	reader       serves remote segments to consumers from a cache
-//	backup       stores the metadata, group offsets and schemas, for offline/restore
+//	extents      keeps ranges of logs in shared objects
+//	backup       stores consistent moments of the whole cluster
+//	seed         fills a log from the segments and the backup, for offline/restore and refill
+//	refill       brings back what no replica has any more
 //	status       sums all this up for health checks and metrics
 //
 // Package integration tests all of these in running brokers.

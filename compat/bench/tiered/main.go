@@ -109,6 +109,7 @@ func (b *benchmark) withBroker(
 ) error {
 	settings := append([]string{
 		"gregor.remote.url=" + seaweed.URL(addr, prefix), "gregor.remote.cache.bytes=268435456",
+		"gregor.backup.scope=tiered",
 		"remote.log.manager.task.interval.ms=100", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0",
 	}, b.settings...)
 	broker, err := target.Gregor(prefix, b.gregor, settings).Until(ctx).New(ctx, filepath.Join(b.dir, prefix), false)

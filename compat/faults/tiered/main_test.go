@@ -71,7 +71,7 @@ func (s *site) config(more ...string) harness.Config {
 		"gregor.remote.url=" + s.url, "gregor.remote.backup.interval.ms=500", "remote.log.manager.task.interval.ms=100",
 		"remote.log.manager.task.retry.backoff.max.ms=1000", "log.retention.check.interval.ms=200",
 		"log.initial.task.delay.ms=0", "offsets.topic.num.partitions=3",
-		"rlmm.config.remote.log.metadata.topic.num.partitions=3",
+		"rlmm.config.remote.log.metadata.topic.num.partitions=3", "gregor.backup.scope=tiered",
 	}, more...)}
 }
 

@@ -20,7 +20,7 @@ import (
 // configs returns the settings of a single broker, or of the nodes of a cluster.
 func (s *site) configs(n int) (all []harness.Config) {
 	for range n {
-		all = append(all, s.config("group.initial.rebalance.delay.ms=0"))
+		all = append(all, s.config("group.initial.rebalance.delay.ms=0", "gregor.backup.scope=all"))
 	}
 	cluster.Join(all)
 	return all
@@ -75,8 +75,8 @@ func (s *site) restoreWithKill(c harness.Config) int {
 		s.Fatal("the report lacks the topic")
 	}
 	records, _ := strconv.Atoi(row[1]) // it has only digits
-	if records < 300 {
-		s.Fatal("records that had left the disk are missing")
+	if records != 600 {
+		s.Fatal("records are missing")
 	}
 	return records
 }

@@ -150,7 +150,7 @@ func (a *Admin) AlterConfig(
 		if err := a.checkSchemaSettings(ctx, req, name, t.Config(), &validated); err != nil {
 			return err
 		}
-		if err := a.checkStrategies(ctx, name, stored, overrides); err != nil {
+		if err := a.checkNewerKeys(ctx, name, stored, overrides); err != nil {
 			return err
 		}
 		if err := a.checkRetentionGroups(ctx, name, stored, overrides); err != nil {

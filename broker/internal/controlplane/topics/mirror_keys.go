@@ -97,7 +97,7 @@ func (a *Admin) CheckCopied(ctx context.Context, c CopiedChange) error {
 	if err := a.checkSchemaSettings(ctx, api.Request{}, c.Topic, &before, &next); err != nil {
 		return err
 	}
-	if err := a.checkStrategies(ctx, c.Topic, c.Before, c.After); err != nil {
+	if err := a.checkNewerKeys(ctx, c.Topic, c.Before, c.After); err != nil {
 		return err
 	}
 	return a.checkCopiedTiering(ctx, c.Topic, &before, &next)

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 )
 
@@ -39,7 +38,7 @@ func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t c
 	if err != nil {
 		return nil // the creation reports it
 	}
-	if err := a.checkStrategies(ctx, t.Name, nil, givenKeys(t)); err != nil {
+	if err := a.checkNewerKeys(ctx, t.Name, nil, givenKeys(t)); err != nil {
 		return err
 	}
 	return a.checkSchemaSettings(ctx, req, t.Name, new(config.Topic), &conf)
@@ -71,20 +70,4 @@ func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name s
 		}
 	}
 	return err
-}
-
-// checkStrategies refuses a subject name strategy while a broker would reject the topic's configuration for it.
-func (a *Admin) checkStrategies(ctx context.Context, topic string, before, after map[string]string) error {
-	for _, key := range []string{setting.KeySubjectStrategy.Name, setting.ValueSubjectStrategy.Name} {
-		if after[key] == "" || after[key] == before[key] {
-			continue
-		}
-		id, found, err := a.findBrokerWithout(ctx, StrategiesCapability, topic)
-		if found {
-			return kafkaerr.New(kerr.InvalidConfig,
-				"broker %d runs Apache Kafka or an older gregor: upgrade it before you set %s", id, key)
-		}
-		return err
-	}
-	return nil
 }

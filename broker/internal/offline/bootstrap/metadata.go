@@ -121,7 +121,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	capabilities := []string{
 		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
 		topics.TieredLogsCapability, features.StreamsGroups, knownbrokers.CordonCapability, topics.RetentionGroupsCapability,
-		topics.StrategiesCapability, link.ForksCapability,
+		topics.StrategiesCapability, topics.BackupCapability, link.ForksCapability,
 	}
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)

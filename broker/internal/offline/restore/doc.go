@@ -1,8 +1,8 @@
 // Package restore fills empty data directories from the bucket of tiered storage. It is the logic of gregor restore.
 //
-// The metadata, group offsets and schemas come from the newest backup. The segments are found by listing the bucket, so
-// those that were copied or deleted after the backup count too. The records stay there: each log starts where its
-// copies end. For a cluster, this node leads every partition at first, and the others join it as empty followers.
+// All comes from one backup, but for the segments of tiered storage, which are found by listing the bucket. Those stay
+// there, and the log begins where they end. For a cluster, this node leads every partition at first, and the others
+// join it as empty followers.
 //
 // # Guarantees
 //

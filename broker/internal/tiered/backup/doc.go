@@ -1,8 +1,12 @@
-// Package backup keeps in the bucket what a restore needs besides the segments: the metadata tree, the log starts of
-// tiered topics, and the topics that hold group offsets and schemas.
+// Package backup keeps in the bucket what a restore needs besides the segments. See docs/design/restore.md.
 //
-// A backup is an index and the parts that it names. A part never changes, and later backups share it for as long as its
-// content is current. The controller makes the backups, and each leader stores the parts of its own partitions.
+// A backup is an index and the objects that it names. These never change, and later backups share them. The controller
+// makes the backups, and each leader uploads from its own logs.
+//
+//	the scope all     recorder makes a moment from a cut and the tails of the logs; rewrite and expire run beside it;
+//	                  cut_answer and copy_answer are the leaders' side
+//	the scope tiered  round and leader store only the metadata, group offsets and schemas
+//	reading           load
 //
 // # Guarantees
 //
@@ -11,7 +15,9 @@
 //     bucket has old metadata, and neither stores nor deletes anything.
 //   - A backup has no password, delegation token or login of a mirror link. It has the salted keys of SCRAM users.
 //
-// Locks: Service.storing lets a broker hold only one partition's records in memory at a time.
+// Locks:
+//   - participant.mu, held while the barrier of the coordinators closes or opens
+//   - Service.storing, which lets a broker hold only one partition's records in memory at a time
 //
-// Goroutines: one, from Start until Stop.
+// Goroutines: one for the rounds, and at most one each for a rewrite and an expiry, all ended by Stop.
 package backup
