@@ -37,11 +37,11 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 		return nil
 	}
 	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
-		refiller := &refill.Refiller{Store: s.tiered.bucket, Dirs: b.store.Dirs, Logger: b.logger}
+		refiller := &refill.Refiller{Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Logger: b.logger}
 		if b.conf.InCluster() {
 			s.tiered.refiller = refiller
 		}
-		return refiller.AtStart(ctx, b.store.Tree, logs)
+		return refiller.AtStart(ctx, logs)
 	}
 	return nil
 }

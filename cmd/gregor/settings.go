@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -91,7 +92,8 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["gregor.registry.listener"] = o.registry
 	}
 	if o.backup != "" {
-		flags.Values["gregor.remote.url"], flags.Values["gregor.remote.backup"] = o.backup, "true"
+		flags.Values["gregor.remote.url"] = o.backup
+		flags.Values["gregor.remote.backup"] = cmp.Or(set.Values["gregor.remote.backup"], "true")
 		flags.Values["gregor.backup.scope"] = "all"
 	}
 	if o.restoreIfEmpty != "" {

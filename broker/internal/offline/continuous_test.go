@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -17,6 +18,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
@@ -321,4 +323,43 @@ func TestOfflinePartitionDoesNotStopTheOthers(t *testing.T) {
 	s.want("consistent", append(s.values(b, "offline"), s.values(b, "online")...), "[a]")
 	b = s.restoreWith(restore.Options{AcceptMissing: true})
 	s.want("newest", append(s.values(b, "offline"), s.values(b, "online")...), "[a b]")
+}
+
+func TestRequestsDoNotGrowWithPartitions(t *testing.T) {
+	s, store := newContinuousSite(t), memstore.New()
+	b := tieredtest.Start(t, t.TempDir(), store,
+		s.settings("gregor.remote.backup", "true", "gregor.remote.backup.interval.ms", "86400000")...)
+	c := b.Dial()
+	c.CreateTopic("t", 20)
+	s.commit(b, "g", "t", 0)
+	backups, now := brokertest.Part[*backup.Service](b), time.Now()
+	kafkatest.WaitFor(t, func() bool {
+		backups.Flush(t.Context())
+		return backups.Status().Newest.After(now)
+	})
+	before := len(store.Keys())
+	for n := range int32(20) {
+		c.Produce("t", n, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "v", kafkatest.NowMillis())))
+		c.CommitOffset(fmt.Sprint("g", n), "t", 1)
+	}
+	backups.Flush(t.Context())
+	s.want("a pack and an index", len(store.Keys())-before, 2)
+}
+
+func TestShareGroupKeepsWhatItHasFinishedOutOfOrder(t *testing.T) {
+	s := newContinuousSite(t)
+	old := s.start(t.TempDir())
+	old.Dial().CreateTopic("t", 1)
+	old.Dial().MustAlter(kmsg.ConfigResourceTypeGroupConfig, "q", kafkatest.Set("share.auto.offset.reset", "earliest"))
+	s.put(old, "t", "a", "b", "c")
+	queue := []kgo.Opt{kgo.ShareGroup("q"), kgo.FetchIsolationLevel(kgo.ReadUncommitted()), kgo.ConsumeTopics("t")}
+	worker := s.client(old, queue...)
+	jobs := worker.PollFetches(t.Context()).Records()
+	if len(jobs) != 3 {
+		t.Fatalf("got %d jobs", len(jobs))
+	}
+	jobs[1].Ack(kgo.AckAccept)
+	s.must(worker.FlushAcks(t.Context()))
+	s.awaitBackup()
+	s.want("unfinished jobs", s.read(s.drill(), queue...), "ac")
 }

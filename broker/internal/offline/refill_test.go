@@ -10,7 +10,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log"
 )
 
@@ -65,6 +67,9 @@ func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
 	tieredtest.AwaitLocalStart(q.Brokers[id], "t", 2)
 	q.Brokers[id].Stop()
 	q.Dirs[id] = t.TempDir()
+	unmounted := q.New(id)
+	brokertest.Replace(unmounted, func(objectstore.Store) objectstore.Store { return memstore.New() })
+	s.wantText(unmounted.Start(t.Context()), "check its mount") // which leaves an empty log
 	q.Start(id)
 	b := q.WaitForISR("t", 0, id)
 	s.write(b, "de")

@@ -89,6 +89,7 @@ func (p *plan) dropMissing(part *partition, missing map[extents.Pack]bool) {
 		part.Partition, l.To-l.From, had.From, had.To-1, first.Pack.Key())
 	p.incomplete = append(p.incomplete, part.Partition.String())
 	p.backup.Partitions[part.Partition] = *l
+	p.backup.Moment.Behind = append(p.backup.Moment.Behind, part.Partition) // for a restore that follows this one
 	part.old.LogStart, part.old.LocalStart, part.exact = l.Start, l.From, false
 }
 

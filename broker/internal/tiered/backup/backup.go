@@ -103,7 +103,7 @@ func (o objects) firstMoment(ctx context.Context, l listing, number int64, b *Ba
 		return nil, err
 	}
 	d := &delta{Base: number, Floor: number, Resumed: []int64{number}}
-	d.Taken, d.Committing = time.Now(), b.Moment.Committing
+	d.Moment = Moment{Taken: time.Now(), Committing: b.Moment.Committing, Behind: b.Moment.Behind}
 	d.Changed, _ = b.Partitions.since(nil)
 	d.follow(cmp.Or(newest, b.index).Delta, number, 0, b.Partitions)
 	return d, nil

@@ -116,6 +116,12 @@ func readTree(ctx context.Context, from meta.Tree, previous string) (Tree, error
 
 func encodeNumber(number int64) []byte { return strconv.AppendInt(nil, number, 10) }
 
+// WasMade reports whether a cluster has ever stored a backup.
+func WasMade(ctx context.Context, tree meta.Tree) bool {
+	data, _, err := tree.Get(ctx, NumberNode)
+	return err == nil && !bytes.Equal(data, encodeNumber(0))
+}
+
 // readNumber creates the node if it is missing.
 func readNumber(ctx context.Context, tree meta.Tree) (number int64, version int32, err error) {
 	if err := metatree.Sync(ctx, tree); err != nil {

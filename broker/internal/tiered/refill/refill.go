@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/seed"
+	"gregor/broker/meta"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -30,6 +31,7 @@ const (
 // Refiller fills the logs of one broker. It only reads the store.
 type Refiller struct {
 	Store  objectstore.Store
+	Tree   meta.Tree
 	Dirs   *logdir.Set
 	Logger *slog.Logger
 
@@ -53,6 +55,9 @@ type source struct {
 // open returns a source without partitions if this cluster has no backup.
 func (r *Refiller) open(ctx context.Context, store objectstore.Store) (source, error) {
 	b, _, err := backup.Load(ctx, store)
+	if errors.Is(err, backup.ErrNone) && backup.WasMade(ctx, r.Tree) {
+		return source{}, errors.New("the store lacks this cluster's backup; check its mount and gregor.remote.url")
+	}
 	if errors.Is(err, backup.ErrNone) || err == nil && b.ClusterID != r.Dirs.ClusterID() {
 		return source{new(backup.Backup), store}, nil
 	}

@@ -30,9 +30,9 @@ const (
 
 // AtStart fills those of the logs that are gone or have losses. They must have no other replica, and not be in use yet.
 // It uses the store only if there are any, and then waits for it rather than let a partition begin again at offset 0.
-func (r *Refiller) AtStart(ctx context.Context, tree meta.Tree, logs []logdir.Spec) error {
+func (r *Refiller) AtStart(ctx context.Context, logs []logdir.Spec) error {
 	node := fmt.Sprint(pendingNode, r.Dirs.BrokerID())
-	_, _, err := tree.Get(ctx, node)
+	_, _, err := r.Tree.Get(ctx, node)
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return err
 	}
@@ -44,7 +44,7 @@ func (r *Refiller) AtStart(ctx context.Context, tree meta.Tree, logs []logdir.Sp
 		}
 		return ctx.Err()
 	}
-	if err := metatree.Ensure(ctx, tree, node, nil); err != nil {
+	if err := metatree.Ensure(ctx, r.Tree, node, nil); err != nil {
 		return err
 	}
 	r.Logger.Warn("partitions are in no log directory, and get what the bucket has; if log.dirs lacks a directory, stop "+
@@ -53,10 +53,10 @@ func (r *Refiller) AtStart(ctx context.Context, tree meta.Tree, logs []logdir.Sp
 		return err
 	}
 	if err := r.fillAll(ctx, append(suspect, missing...), math.MaxInt64); err != nil {
-		return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, start with %s=false",
+		return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, add --set %s=false",
 			err, setting.RemoteBackup.Name)
 	}
-	return tree.Multi(ctx, meta.DeleteOp(node, meta.AnyVersion))
+	return r.Tree.Multi(ctx, meta.DeleteOp(node, meta.AnyVersion))
 }
 
 func (r *Refiller) findSuspects(logs []logdir.Spec, interrupted bool) (missing, suspect []logdir.Spec) {
