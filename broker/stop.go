@@ -43,7 +43,7 @@ func (b *Broker) Done() <-chan struct{} { return b.life.done }
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
 // seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
 // logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
-// With a continuous backup it stores a last moment, for which ctx or 15 seconds are the limit.
+// With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx.
 // A Start that has not returned yet is cancelled first.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 
@@ -112,8 +112,9 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 			b.monitor.Detach() // not ready from here on
 		}
 		if b.life.handOver != nil {
-			b.life.backups.Flush(ctx) // while all partitions have leaders, and the cluster its majority
-			b.life.handOver(ctx)      // does nothing once ctx has ended, as it has for kill
+			// Now all partitions have leaders, and the cluster its majority. The last nodes to stop can only log a failure.
+			_ = b.life.backups.Flush(ctx)
+			b.life.handOver(ctx) // does nothing once ctx has ended, as it has for kill
 		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)
@@ -158,7 +159,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 		_ = b.listener.Close() // the server has closed it, unless it was never used
 	}
 	if !b.conf.InCluster() {
-		b.life.backups.Flush(ctx) // after the last response
+		keep("storing the last moment", b.life.backups.Flush(ctx)) // after the last response
 	}
 	b.stopServices()
 	if b.store.Dirs != nil {

@@ -38,7 +38,7 @@ var machinePlaces = []string{
 	// What it knows about its replicas.
 	"/gregor/elr-epoch", "/gregor/ledger", "/gregor/runs", "/gregor/unread-losses",
 	// Its links and its bucket.
-	"/gregor/mirrors", "/gregor/backup", "/gregor/remote-store",
+	"/gregor/mirrors", "/gregor/backup", "/gregor/refill-", "/gregor/remote-store",
 	// Where its data came from, or went.
 	"/gregor/founded-on-quorum", "/gregor/generation", "/gregor/groups_imported", "/gregor/imported-retention",
 	"/gregor/moved", "/gregor/security_imported", "/gregor/unfinished",

@@ -85,11 +85,11 @@ func (s *site) setDefault(b *brokertest.Broker, key, value string) {
 	b.Dial().MustAlter(kmsg.ConfigResourceTypeBroker, "", kafkatest.Set(key, value))
 }
 
-// has reports whether any object may contain a text.
+// has reports whether any object contains a text.
 func (s *site) has(text string) bool {
 	return slices.ContainsFunc(s.keys(""), func(key string) bool {
 		data, err := objectstore.ReadAll(s.Context(), s.store, key, 1<<30)
-		return err != nil || bytes.Contains(data, []byte(text))
+		return err == nil && bytes.Contains(data, []byte(text))
 	})
 }
 
@@ -152,6 +152,10 @@ func TestBucketInUseKeepsItsScope(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return s.awaitBackup().Moment != nil })
 	s.want("records", s.values(s.drill(), "plain"), "[a record]")
 	s.setDefault(b, "gregor.backup.scope", "tiered")
+	kafkatest.WaitFor(t, func() bool { return s.awaitBackup().Moment == nil })
+	s.awaitBackup()
+	s.want("kept for the past", s.has("a record"), true)
+	s.setDefault(b, "gregor.backup.retention.ms", "0")
 	kafkatest.WaitFor(t, func() bool { return !s.has("a record") })
 }
 
@@ -219,7 +223,10 @@ func TestNoRetentionErasesWhatIsDeleted(t *testing.T) {
 	s.want("kept for the past", s.has("secret") && len(s.keys("t-")) == 3, true)
 
 	s.setDefault(b, "gregor.backup.retention.ms", "0")
-	kafkatest.WaitFor(t, func() bool { return !s.has("secret") && len(s.keys("t-")) == 0 && len(s.indexes()) <= 2 })
+	deleted := time.Now()
+	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*backup.Service](b).Status().Erased.After(deleted) })
+	s.want("still in the bucket", s.has("secret"), false)
+	kafkatest.WaitFor(t, func() bool { return len(s.keys("t-")) == 0 && len(s.indexes()) <= 2 })
 	b.Kill()
 	b = s.restore()
 	s.want("records", append(s.values(b, "trimmed"), s.values(b, "table")...), "[stays k=stays]")
@@ -332,17 +339,14 @@ func TestRequestsDoNotGrowWithPartitions(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("t", 20)
 	s.commit(b, "g", "t", 0)
-	backups, now := brokertest.Part[*backup.Service](b), time.Now()
-	kafkatest.WaitFor(t, func() bool {
-		backups.Flush(t.Context())
-		return backups.Status().Newest.After(now)
-	})
+	backups := brokertest.Part[*backup.Service](b)
+	s.must(backups.Flush(t.Context()))
 	before := len(store.Keys())
 	for n := range int32(20) {
 		c.Produce("t", n, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "v", kafkatest.NowMillis())))
 		c.CommitOffset(fmt.Sprint("g", n), "t", 1)
 	}
-	backups.Flush(t.Context())
+	s.must(backups.Flush(t.Context()))
 	s.want("a pack and an index", len(store.Keys())-before, 2)
 }
 
@@ -362,4 +366,11 @@ func TestShareGroupKeepsWhatItHasFinishedOutOfOrder(t *testing.T) {
 	s.must(worker.FlushAcks(t.Context()))
 	s.awaitBackup()
 	s.want("unfinished jobs", s.read(s.drill(), queue...), "ac")
+}
+
+func TestStopWithoutALastMomentFails(t *testing.T) {
+	s, store := newContinuousSite(t), memstore.New()
+	b := tieredtest.Start(t, t.TempDir(), store, "gregor.remote.backup", "true", "gregor.backup.scope", "all")
+	store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+	s.wantText(b.Shutdown(t.Context()), "keep this broker's data")
 }

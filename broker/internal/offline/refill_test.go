@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -65,6 +67,10 @@ func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
 	q.CreateTopic("t", []int32{id}, tiered()...)
 	s.write(q.WaitForISR("t", 0, id), "abc")
 	tieredtest.AwaitLocalStart(q.Brokers[id], "t", 2)
+	p := s.client(q.Controller(), kgo.TransactionalID("p"))
+	s.must(p.BeginTransaction(), p.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())
+	s.commit(q.Controller(), "ahead", "t", 5) // as if it had read a record after the last moment
+	s.awaitBackup()
 	q.Brokers[id].Stop()
 	q.Dirs[id] = t.TempDir()
 	unmounted := q.New(id)
@@ -76,6 +82,8 @@ func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
 	s.want("records", s.values(b, "t"), "[a b c d e]")
 	s.awaitBackup()
 	s.want("in the backup", s.values(s.drill(), "t"), "[a b c d e]")
+	s.want("group that was ahead", s.read(b, kgo.ConsumerGroup("ahead")), "de")
+	s.awaitProblem(b, "offsets from 4 on may be missing")
 }
 
 func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {

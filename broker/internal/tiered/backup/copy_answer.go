@@ -75,11 +75,11 @@ func (t *participant) answerCopy(ctx context.Context, in copyRequest) ([]copyRes
 		}
 	}
 	u := extents.Uploader{
-		Store: t.config.Store, Workers: tailUploads, Budget: roundBytes,
+		Store: t.config.Store, Workers: tailUploads, Budget: roundBytes, Progress: t.progress,
 		Template: extents.Pack{Number: in.Number, Time: uint32(t.config.Now().Unix()), Rewritten: in.Rewrite},
 	}
 	if in.Rewrite {
-		u.Workers, u.Budget = rewriteUploads, math.MaxInt64
+		u.Workers, u.Budget, u.Progress = rewriteUploads, math.MaxInt64, nil
 	}
 	u.Upload(ctx, copies)
 	for _, task := range tasks {

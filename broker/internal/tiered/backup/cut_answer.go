@@ -87,7 +87,8 @@ type source struct {
 
 // participant is a broker's part in the cuts.
 type participant struct {
-	config *Config
+	config   *Config
+	progress func()
 
 	mu      sync.Mutex
 	cut     int64

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 const flushQuestion relay.Question[flushRequest, struct{}] = "backup.flush"
 
 const (
-	// flushTimeout is how long a store that is slow may delay a stop.
+	// flushTimeout is how long a store that hangs may delay a stop.
 	flushTimeout = 15 * time.Second
 	// flushAttempts outlast a partition that is being loaded, but hardly delay a cluster whose other nodes are gone.
 	flushAttempts = 5
@@ -32,21 +33,55 @@ type flushRequest struct {
 }
 
 // Flush has the controller store all that this broker has acknowledged. It is for a broker that stops, and logs a
-// failure. It does nothing for a nil Service.
-func (s *Service) Flush(ctx context.Context) {
-	if s == nil || ctx.Err() != nil || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
-		return
+// failure. A single broker may have the only copy, so it outlasts a deadline of ctx while its uploads make progress.
+// Flush does nothing for a nil Service.
+func (s *Service) Flush(ctx context.Context) error {
+	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	ctx, cancel := s.flushContext(ctx)
 	defer cancel()
 	_, err := s.config.Outage()
 	if err == nil {
 		s.awaitCommitted(ctx)
 		err = s.askToFlush(ctx)
 	}
-	if err != nil {
-		s.config.Logger.Warn("the backup may lack the newest changes; keep this broker's data until it has run again",
-			"complete_until", s.Status().Newest, "error", err)
+	if err == nil {
+		return nil
+	}
+	const advice = "the backup may lack the newest changes; keep this broker's data until it has run again"
+	err = cmp.Or(context.Cause(ctx), err)
+	s.config.Logger.Warn(advice, "complete_until", s.Status().Newest, "error", err)
+	if cmp.Or(s.Status().Scope, setting.BackupScope.Of(s.config.Current())) != setting.ScopeAll {
+		return nil // the store may have the other scope, which promises no last backup
+	}
+	return fmt.Errorf("%s: %w", advice, err)
+}
+
+func (s *Service) flushContext(parent context.Context) (context.Context, func()) {
+	if s.config.Settings.InCluster() {
+		return context.WithTimeout(parent, flushTimeout)
+	}
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() {
+		if errors.Is(parent.Err(), context.Canceled) {
+			cancel(nil)
+		}
+	})
+	stalled := time.AfterFunc(flushTimeout, func() { cancel(fmt.Errorf("the store has taken nothing for %v", flushTimeout)) })
+	s.stalled.Store(stalled)
+	return ctx, func() {
+		stop()
+		stalled.Stop()
+		cancel(nil)
+	}
+}
+
+// noteProgress is called whenever the store takes some new records.
+func (s *Service) noteProgress() {
+	s.job.Progress()
+	if stalled := s.stalled.Load(); stalled != nil {
+		stalled.Reset(flushTimeout)
 	}
 }
 
@@ -78,7 +113,9 @@ func (s *Service) askToFlush(ctx context.Context) error {
 		if silent, _ := errors.AsType[relay.Unreachable](err); silent.Unsupported && s.Status().Scope == "" {
 			return nil // an upgrade has not reached the controller yet
 		}
-		if err == nil || final || ctxtime.Sleep(ctx, firstRetry) != nil {
+		if errors.Is(err, errCatchingUp) {
+			attempt--
+		} else if err == nil || final || ctxtime.Sleep(ctx, firstRetry) != nil {
 			return err
 		}
 	}

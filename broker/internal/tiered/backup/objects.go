@@ -32,6 +32,8 @@ type index struct {
 	Logs   []logPart `json:"logs"`
 	// Delta is nil with the scope tiered.
 	Delta *delta `json:"moment,omitempty"`
+	// LastMoment is when the scope was changed from all to tiered, if it was.
+	LastMoment time.Time `json:"last_moment,omitzero"`
 }
 
 func (x *index) taken() time.Time {

@@ -53,6 +53,8 @@ type recorder struct {
 	expiry     *expiry // in progress
 	expired    expired // the latest result
 	expiredAt  time.Time
+	erasing    erasure
+	erased     time.Time // see Status.Erased
 }
 
 // newRecorder continues the newest backup.

@@ -47,6 +47,11 @@ func (p rewritePolicy) age(e extents.Extent) time.Duration {
 	return max(0, p.now.Sub(time.Unix(int64(e.Pack.Time), 0)))
 }
 
+// keepsDeleted reports whether the pack of an extent may have records that no log has any more.
+func (p rewritePolicy) keepsDeleted(logStart int64, e extents.Extent) bool {
+	return e.Size > 0 && (p.used[e.Pack] < e.Pack.Size || e.From < logStart)
+}
+
 func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 	if at.Compacted {
 		removed := l.Extents.Bytes() - at.CompactedBytes
@@ -55,9 +60,8 @@ func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 		}
 	}
 	chosen := l.Extents.NextMatching(func(e extents.Extent) bool {
-		used := p.used[e.Pack]
-		keepsDeleted := used < e.Pack.Size || e.From < l.Start
-		return p.lost[e.Pack] || keepsDeleted && p.age(e) >= p.retention || used < e.Pack.Size/2 && p.age(e) >= settleTime
+		return p.lost[e.Pack] || p.keepsDeleted(l.Start, e) && p.age(e) >= p.retention ||
+			p.used[e.Pack] < e.Pack.Size/2 && p.age(e) >= settleTime
 	})
 	if chosen == nil {
 		return l.Extents.NextMerge()
@@ -72,6 +76,7 @@ func (r *recorder) startRewrite(c *cut) {
 	policy := rewritePolicy{now: c.taken, retention: r.retention(), used: r.logs.Packs(), lost: r.expired.lost}
 	r.rewriteDue = time.Now().Add(min(rewriteRounds*r.interval(), policy.retention))
 	maps.DeleteFunc(policy.lost, func(p extents.Pack, _ bool) bool { return policy.used[p] == 0 })
+	r.trackErasure(c, policy)
 	orders, bytes := map[int32][]copyOrder{}, map[int32]int64{}
 	for p, at := range c.positions {
 		l := r.logs[p]

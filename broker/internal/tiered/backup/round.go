@@ -50,7 +50,12 @@ func (s *Service) backUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	next.Summary = s.summary(began)
+	next.Summary, next.LastMoment = s.summary(began), r.previous.LastMoment
+	if r.previous.Delta != nil {
+		next.LastMoment = began
+	}
+	s.mustPrune = s.mustPrune || !s.lastMoment.Equal(next.LastMoment)
+	s.lastMoment = next.LastMoment
 	if found.newest() == last && r.previous.Delta == nil && slices.Equal(next.parts(), r.previous.parts()) {
 		return s.objects.writeIndex(ctx, last, next)
 	}
@@ -177,9 +182,19 @@ func (s *Service) backUpTiered(ctx context.Context) error {
 	s.due = time.Now().Add(interval)
 	s.announce(ctx, notice{Status: Status{Scope: setting.ScopeTiered, Newest: began}})
 	if s.mustPrune {
-		s.mustPrune = s.pruning.Do(ctx, s.objects.prune) != nil
+		_ = s.pruning.Do(ctx, s.prune) // the job has the error
 	}
 	return nil
+}
+
+// prune waits until the moments that the scope all has left are beyond their retention.
+func (s *Service) prune(ctx context.Context) error {
+	if !s.lastMoment.IsZero() && s.config.Earliest().Sub(s.lastMoment) < s.retention() {
+		return nil
+	}
+	err := s.objects.prune(ctx)
+	s.mustPrune = err != nil
+	return err
 }
 
 func (s *Service) mustNotWait() bool {

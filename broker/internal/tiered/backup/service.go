@@ -58,6 +58,7 @@ type Service struct {
 	storing                 sync.Mutex
 	job, pruning, rewriting *jobs.Job
 	noticed                 atomic.Pointer[notice]
+	stalled                 atomic.Pointer[time.Timer] // ends a flush
 	flushes                 chan flushRequest
 	lifetime                context.Context
 	cancel                  context.CancelFunc
@@ -70,9 +71,10 @@ type Service struct {
 	retry    backoff.Backoff
 	recorder *recorder // with the scope all
 	// With the scope tiered.
-	rounds    int
-	known     map[[16]byte]outline
-	mustPrune bool // a new backup has replaced an old one
+	rounds     int
+	known      map[[16]byte]outline
+	lastMoment time.Time // see index
+	mustPrune  bool      // a new backup has replaced an old one
 }
 
 // Start returns a running service. Without gregor.remote.backup, it only answers the controller.
@@ -99,7 +101,7 @@ func Start(c Config) *Service {
 		Quiet:   5 * time.Minute, // retention or compaction can overtake any attempt
 		Grace:   15 * time.Minute,
 	})
-	own := &participant{config: &s.config, sources: map[Partition]source{}}
+	own := &participant{config: &s.config, progress: s.noteProgress, sources: map[Partition]source{}}
 	answer(c, cutQuestion, own.answerCut)
 	answer(c, copyQuestion, own.answerCopy)
 	answer(c, noticeQuestion, s.answerNotice)

@@ -21,6 +21,8 @@ type Status struct {
 	Newest time.Time `json:"newest,omitzero"`
 	// Oldest is that of the oldest moment, if it is known.
 	Oldest time.Time `json:"oldest,omitzero"`
+	// Erased is a time such that the records which left the leaders' logs before it have left the backup, or zero.
+	Erased time.Time `json:"erased,omitzero"`
 	// Behind counts the partitions that the last round could not bring up to date.
 	Behind int `json:"behind_partitions"`
 	// Bytes is the size of the newest moment's records, without the segments of tiered storage.
@@ -39,7 +41,7 @@ type notice struct {
 func (r *recorder) notice() notice {
 	n := notice{Needed: map[string]map[int32]int64{}, Status: Status{
 		Scope: setting.ScopeAll, Newest: r.wholeAt, Oldest: r.expired.oldest.Taken, Behind: r.behind,
-		LostObjects: len(r.expired.lost),
+		Erased: r.erased, LostObjects: len(r.expired.lost),
 	}}
 	for _, l := range r.stored {
 		n.Bytes += l.Extents.Bytes()

@@ -104,8 +104,9 @@ type piece struct {
 // packReader is the body of a pack. It verifies each batch before it returns any byte of it. If one of several logs
 // fails, zeros take its place, so that the others are stored.
 type packReader struct {
-	pieces []*piece // the current one first
-	shared bool
+	pieces   []*piece // the current one first
+	shared   bool
+	progress func() // may be nil
 
 	sent    int   // bytes of the current piece
 	next    int64 // its next offset
@@ -121,6 +122,9 @@ func (r *packReader) Read(out []byte) (n int, err error) {
 	p := r.pieces[0]
 	if len(r.unsent) == 0 && p.err == nil {
 		r.unsent, p.err = r.nextBatch(p)
+		if r.progress != nil {
+			r.progress()
+		}
 	}
 	switch {
 	case p.err == nil:

@@ -36,6 +36,8 @@ type Uploader struct {
 	Workers  int
 	// Budget is the number of bytes after which only small spans are still stored.
 	Budget int64
+	// Progress, unless it is nil, is called for each batch that the store takes, by several goroutines.
+	Progress func()
 }
 
 // Upload fills in the results of copies.
@@ -115,7 +117,7 @@ func group(pieces []*piece) (packs [][]*piece) {
 func (u Uploader) put(ctx context.Context, pieces []*piece) error {
 	pack, last := u.Template, pieces[len(pieces)-1]
 	pack.Random, pack.Size = rand.Int64(), int64(last.Pos+last.Size)
-	body := &packReader{pieces: pieces, shared: len(pieces) > 1}
+	body := &packReader{pieces: pieces, shared: len(pieces) > 1, progress: u.Progress}
 	defer body.slice.Release()
 	err := u.Store.Put(ctx, pack.Key(), body, pack.Size)
 	if !body.shared && last.err != nil {

@@ -89,7 +89,7 @@ func (r *Refiller) fillElected(running context.Context, replicas *replica.Manage
 
 // catchUp compares as an election does: the later leader epoch wins, and then the longer log.
 func (r *Refiller) catchUp(ctx context.Context, s source, t target) error {
-	p, err := s.plan(ctx, t.Spec)
+	p, err := s.plan(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (r *Refiller) catchUp(ctx context.Context, s source, t target) error {
 	if errors.Is(err, errNoPrefix) {
 		err = r.Dirs.Truncate(t.TopicPartition, t.follower, p.End) // what follows was never committed
 		if err == nil {
-			err = r.replace(ctx, s, t, p)
+			err = r.replace(ctx, s, t, p, nil)
 		}
 	}
 	if err == nil {

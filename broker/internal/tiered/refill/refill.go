@@ -82,7 +82,7 @@ func (r *Refiller) patient(ctx context.Context, limit time.Duration) (context.Co
 }
 
 // plan returns what the bucket has of a partition. Without a continuous backup, that is its tiered segments.
-func (s source) plan(ctx context.Context, id logdir.Spec) (*seed.Plan, error) {
+func (s source) plan(ctx context.Context, id target) (*seed.Plan, error) {
 	p := &seed.Plan{Partition: backup.Partition{Topic: id.Topic, TopicID: controller.FormatID(id.TopicID), Index: id.Partition}}
 	stored, found := s.Partitions[p.Partition]
 	if found && !stored.Excluded {
@@ -99,6 +99,12 @@ func (s source) plan(ctx context.Context, id logdir.Spec) (*seed.Plan, error) {
 	if stored.Tiered {
 		copies, err = seed.Copies(ctx, s.store, layout.Name{Topic: id.Topic, TopicID: id.TopicID, Partition: id.Partition})
 	}
+	if p.Stored != nil && id.log.EndOffset() == 0 && slices.ContainsFunc(copies, func(m *layout.Manifest) bool {
+		// An older copy beyond the moment is of a history that a restore has undone.
+		return m.Segment.EndOffset >= stored.To && m.Segment.EventTimestamp/1000 >= s.Moment.Whole.Taken.Unix()
+	}) {
+		p.Stored = nil // the segments reach further
+	}
 	if err == nil {
 		err = p.Choose(ctx, s.store, copies)
 	}
@@ -108,8 +114,8 @@ func (s source) plan(ctx context.Context, id logdir.Spec) (*seed.Plan, error) {
 	return p, err
 }
 
-// replace gives a log the records of a plan, followed by its own from there on.
-func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan) error {
+// replace gives a log the records of a plan, and what complete, unless it is nil, appends to them.
+func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan, complete func(*log.Log) error) error {
 	rebuild, err := t.follower.Rebuild(0)
 	if err != nil {
 		return err
@@ -125,8 +131,10 @@ func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan
 	if err := w.Finish(); err != nil {
 		return err
 	}
-	if err := copyRest(rebuild.Log, t.log); err != nil {
-		return err
+	if complete != nil {
+		if err := complete(rebuild.Log); err != nil {
+			return err
+		}
 	}
 	// The checkpoints of the old log must not apply to the new one.
 	for _, step := range []func() error{r.Dirs.Checkpoint, rebuild.Install, r.Dirs.Checkpoint} {

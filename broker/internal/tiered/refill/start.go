@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/seed"
@@ -97,13 +98,13 @@ func (r *Refiller) fillAll(ctx context.Context, logs []logdir.Spec, patience tim
 
 // fillLost leaves a log that cannot be filled with a loss on record, so that it does not keep the others from starting.
 func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
-	p, err := s.plan(ctx, t.Spec)
+	p, err := s.plan(ctx, t)
 	if err == nil && makesUpFor(p, t.log) {
 		if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata
 			p.Start = max(p.Start, min(t.log.StartOffset(), t.log.FirstMissing(0)))
 		}
 		t.follower = t.log.Follow(math.MaxInt32)
-		if err = r.replace(ctx, s, t, p); err == nil {
+		if err = r.replace(ctx, s, t, p, func(l *log.Log) error { return s.complete(l, t, p) }); err == nil {
 			r.logFilled(s, t, p)
 		}
 	}
@@ -118,7 +119,47 @@ func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
 	if p.End == 0 {
 		return err
 	}
-	return skip(t.log, p.End, "the log was gone, and could not be read from the bucket")
+	return skip(t.log, p.End+reserve(p.End), "the log was gone, and could not be read from the bucket")
+}
+
+// reserve returns how many offsets a log may have had beyond its backup, generously.
+func reserve(end int64) int64 { return min(max(end, 1<<20), 1<<29) }
+
+// complete continues l, which has the records of a plan, with what is known of the rest of the old log.
+func (s source) complete(l *log.Log, old target, p *seed.Plan) (err error) {
+	end := old.log.EndOffset()
+	switch t := systemtopic.Named(old.Topic); {
+	case end >= p.End:
+		err = copyRest(l, old.log)
+		if end == p.End || old.log.FirstMissing(end-1) != end-1 {
+			return err // the old log has its newest records
+		}
+	case t == nil || !t.Internal: // progress that is seconds old only repeats work
+		err = passUnknownEnd(l, old.log)
+	}
+	if err != nil {
+		return err
+	}
+	// Markers may be lost. A transaction would stay open for ever, or end with the next one of its producer.
+	var committing []int64
+	if p.Stored != nil && !slices.Contains(s.Moment.Behind, p.Partition) {
+		committing = s.Moment.Committing
+	}
+	epoch, _ := l.LatestEpoch()
+	if err := l.Lead(epoch, log.NoLimit); err != nil {
+		return err
+	}
+	return seed.EndTransactions(l, epoch, committing)
+}
+
+// passUnknownEnd leaves out the offsets that consumers may have seen, or else they would skip new records.
+func passUnknownEnd(l, old *log.Log) error {
+	const reason = "the log was gone, and its backup ends there"
+	end := l.EndOffset()
+	if err := old.ReportLoss(log.Loss{From: end, To: log.UnknownEnd, Reason: reason}); err != nil {
+		return err
+	}
+	return seed.SkipTo(l, l.Follow(math.MaxInt32), end+reserve(end))
 }
 
 // makesUpFor reports whether a plan has offsets that a log has lost, and may replace all that precedes them.

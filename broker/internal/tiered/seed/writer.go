@@ -71,12 +71,7 @@ func (w *Writer) Finish() error {
 		return err
 	}
 	if l.EndOffset() < p.End { // compaction has removed the last batches, whose offsets must not be used again
-		epoch, _ := l.LatestEpoch()
-		_, err := w.follower.Append(batch.AppendEmpty(nil, &batch.Header{
-			BaseOffset: p.End - 1, LeaderEpoch: epoch, Magic: 2, MaxTimestamp: -1,
-			ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-		}))
-		if err != nil {
+		if err := SkipTo(l, w.follower, p.End); err != nil {
 			return err
 		}
 	}
@@ -87,6 +82,16 @@ func (w *Writer) Finish() error {
 		return err
 	}
 	return l.MoveStart(p.Start)
+}
+
+// SkipTo continues a log at a later offset, after an empty batch.
+func SkipTo(l *log.Log, f *log.Follower, next int64) error {
+	epoch, _ := l.LatestEpoch()
+	_, err := f.Append(batch.AppendEmpty(nil, &batch.Header{
+		BaseOffset: next - 1, LeaderEpoch: epoch, Magic: 2, MaxTimestamp: -1,
+		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+	}))
+	return err
 }
 
 // EndTransactions commits the open transactions of the given producers in a log that leads, and aborts the others.
