@@ -75,6 +75,7 @@ func (b *Broker) startSteps() []step {
 		b.joinCluster,
 		b.startMirrorControl,
 		b.startBackup,
+		b.answerBackupQuestions,
 		b.serve,
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/archives"
+	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/command/cluster"
 	"gregor/cmd/gregor/internal/command/configcheck"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -100,7 +101,7 @@ func rootCommand(s streams) *cobra.Command {
 	configCommand := configs.Command(t)
 	configCommand.AddCommand(configcheck.Command(t, &checkedSettings{environ: s.environ}))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
-		scrub.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
+		scrub.Command(t), backup.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), schemas.Command(t), queue.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

@@ -15,6 +15,7 @@
 //	backup       stores consistent moments of the whole cluster
 //	seed         fills a log from the segments and the backup, for offline/restore and refill
 //	refill       brings back what no replica has any more
+//	backupapi    answers gregor backup, and reads one topic of a moment
 //	status       sums all this up for health checks and metrics
 //
 // Package integration tests all of these in running brokers.

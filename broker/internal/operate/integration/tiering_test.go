@@ -73,3 +73,14 @@ func addSegment(t *testing.T, c *kafkatest.Client) {
 	records := kafkatest.Batch(t, 0, kafkatest.NewRecord("k", strings.Repeat("x", 600<<10), kafkatest.NowMillis()))
 	kafkatest.WaitFor(t, func() bool { return c.Produce("events", 0, records).ErrorCode == 0 })
 }
+
+func TestAgeOfTheBackupIsShown(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir(), webtest.Settings(listenerKey, anyPort, "gregor.remote.url", "file://"+t.TempDir(),
+		"gregor.remote.backup.interval.ms", "100")...)
+	b.Dial().CreateTopic("events", 1)
+	web := webtest.For(b)
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(web.Get("/").Body, "<dt>Backup</dt>") })
+	if !strings.Contains(b.Scrape(), "\ngregor_backup_age_seconds ") {
+		t.Error("the metrics lack the age")
+	}
+}

@@ -16,6 +16,9 @@ func writeTiered(p *page, r *status.Reporter) {
 	if r.Service == nil {
 		return
 	}
+	if age, enabled := r.BackupAge(); enabled {
+		p.gauge("gregor_backup_age_seconds", "Age of the newest moment that can be restored.").set(int64(age.Seconds()))
+	}
 	_, outage := r.Store.Outage()
 	work, reads := r.Service.Totals(), r.Reader.Stats()
 	p.gauge("gregor_remote_store_up", "Whether the remote store responds and belongs to this cluster.").set(oneIf(outage == nil))

@@ -34,6 +34,8 @@ type Reporter struct {
 	Store   *owner.Guard
 	Service *remotelog.Service
 	Reader  *reader.Reader
+	// BackupAge returns that of the newest moment that can be restored. It is set before the broker serves.
+	BackupAge func() (age time.Duration, enabled bool)
 }
 
 // Usage is the state of one or more partitions, as their leaders see it.

@@ -58,3 +58,6 @@ func (b *TieredBroker) DuringOutage(f func()) {
 	f()
 	Check(b.t, os.Rename(b.store+".away", b.store))
 }
+
+// Store returns the folder.
+func (b *TieredBroker) Store() string { return b.store }

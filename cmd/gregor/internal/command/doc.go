@@ -16,7 +16,8 @@
 //	scrub     has brokers check their segments for damage
 //	mirror    manages links to other clusters; mirror/records compares and returns their records
 //	logfiles  gregor log, which reads segment files
-//	archives  gregor archive, which reads archived segments
+//	archives  gregor archive, which reads archived segments; it also fills the topic of gregor restore --topic
+//	backup    shows and verifies the backup in the bucket
 //	restore   fills a data directory from the bucket of tiered storage
 //	security  sets up a secured broker; security/pki is its certificate authority
 //

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 // Summary is the state of the cluster as far as a user may see it.
@@ -43,6 +44,8 @@ type Totals struct {
 	LogBytes int64 `json:"log_bytes"` // of all replicas
 	// FullestDisk is nil if no log directory is online. Disks are not added up, since directories may share one.
 	FullestDisk *Disk `json:"fullest_disk,omitempty"`
+	// BackupAgeMs is the age of the newest moment that can be restored, or nil if there is none.
+	BackupAgeMs *int64 `json:"backup_age_ms,omitempty"`
 
 	OfflinePartitions         int `json:"offline_partitions"`
 	UnderReplicatedPartitions int `json:"under_replicated_partitions"`
@@ -99,6 +102,9 @@ func (s *Summary) addBrokers(ctx context.Context, c relay.Caller, p placement) (
 	}
 	s.Totals = totalsOf(brokers)
 	s.Totals.OfflinePartitions = p.Cluster.Offline.Count
+	if backup, err := relay.Ask(ctx, c, s.Broker, protocol.DescribeBackup, struct{}{}); err == nil {
+		s.Totals.BackupAgeMs = backup.AgeMs
+	}
 	for _, b := range brokers {
 		if b.ID != s.Broker {
 			b.status.addTo(p.Cluster, b.ID)

@@ -28,11 +28,15 @@ type copier struct {
 	next    int64 // the offset after request and the batch in builder
 }
 
-func (r *restorer) copyPartition(ctx context.Context, p *broker.ArchivePartition) (restored, error) {
-	c := copier{
-		target: target{Session: r.Session, topic: r.topic, partition: p.Partition},
-		result: restored{Topic: r.topic, Partition: p.Partition},
+func (r *restorer) newCopier(partition int32) *copier {
+	return &copier{
+		target: target{Session: r.Session, topic: r.topic, partition: partition},
+		result: restored{Topic: r.topic, Partition: partition},
 	}
+}
+
+func (r *restorer) copyPartition(ctx context.Context, p *broker.ArchivePartition) (restored, error) {
+	c := r.newCopier(p.Partition)
 	wanted := r.within(p)
 	if err := c.begin(ctx, wanted.From); err != nil {
 		return c.result, err

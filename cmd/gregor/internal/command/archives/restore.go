@@ -109,8 +109,7 @@ func (r *restorer) restore(ctx context.Context, original string, dirs []string) 
 		results = append(results, result)
 	}
 	if err := r.finish(ctx); err != nil {
-		return fmt.Errorf("all records are restored, but topic %q refuses other writes until its setting %s is "+
-			"removed: %w", r.topic, restoringKey, r.Connection.Explain(err))
+		return r.notWritable(err)
 	}
 	return r.Print(results, func(page *terminal.Page) {
 		page.Row("TOPIC", "PARTITION", "OFFSETS", "RECORDS")
@@ -196,6 +195,11 @@ func (r *restorer) finish(ctx context.Context) error {
 	}
 	response, err := responses.On(r.topic, nil)
 	return admin.BrokerError(cmp.Or(err, response.Err), response.ErrMessage)
+}
+
+func (r *restorer) notWritable(err error) error {
+	return fmt.Errorf("all records are restored, but topic %q refuses other writes until its setting %s is "+
+		"removed: %w", r.topic, restoringKey, r.Connection.Explain(err))
 }
 
 // unfinished says what a failed run has left.

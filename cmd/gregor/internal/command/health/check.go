@@ -15,8 +15,10 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 var errUnhealthy = errors.New("unhealthy")
@@ -34,6 +36,8 @@ type report struct {
 	// Impairment says what is wrong although the check may have passed.
 	Impairment string       `json:"impairment,omitempty"`
 	List       problem.List `json:"problem_list,omitempty"`
+	// BackupAgeMs is the age of the newest moment that can be restored.
+	BackupAgeMs *int64 `json:"backup_age_ms,omitempty"`
 
 	failure problem.Problem
 }
@@ -45,6 +49,9 @@ func (r report) show(p *terminal.Page) {
 			verdict = "ready, but " + r.Impairment
 		}
 		p.Linef("%s: %s, %s", verdict, terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
+	}
+	if r.BackupAgeMs != nil {
+		p.Linef("backup: %s old", backup.FormatAge(*r.BackupAgeMs))
 	}
 	for _, found := range r.List {
 		switch {
@@ -76,6 +83,9 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 			continue
 		}
 		r, err = examine(ctx, seed, metadata, strict, connection.Timeout/3)
+		var status protocol.BackupStatus
+		_ = question.AskBroker(ctx, seed, protocol.DescribeBackup, struct{}{}, &status) // not every broker or user has it
+		r.BackupAgeMs = status.AgeMs
 		break
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
@@ -21,7 +22,7 @@ func Command(t terminal.Streams, run func(context.Context, config.Layer, broker.
 	var options broker.RestoreOptions
 	c := &cobra.Command{
 		Use:   "restore [URL]",
-		Short: "Restore a lost broker or cluster from its bucket",
+		Short: "Restore a lost broker or cluster, or one topic, from the bucket",
 		Long: `Fills an empty data directory from the backup in a bucket: with topics and their
 records, settings, users, ACLs, schemas and group offsets. The segments of
 tiered topics stay in the bucket. The command says which moment it can restore
@@ -31,11 +32,15 @@ Give it the settings of the new broker. URL stands for gregor.remote.url.
 For a cluster, run it on one node only, and start the others empty.
 
 The new cluster takes over the bucket, and the old one can no longer write
-there, unless you add --read-only. If the command is interrupted, run it again.`,
+there, unless you add --read-only. If the command is interrupted, run it again.
+
+With --topic, it instead asks a running cluster for one topic of its backup, and
+writes the committed records to a new topic, at their original offsets.`,
 		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
   gregor restore file:///mnt/tier --data-dir /var/lib/gregor
   gregor restore file:///mnt/tier --at '10 minutes ago'
-  gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092`,
+  gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092
+  gregor restore --topic orders --as orders-before --at 14:05`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -53,13 +58,14 @@ there, unless you add --read-only. If the command is interrupted, run it again.`
 		return run(c.Context(), given, options)
 	}
 	f := c.Flags()
-	f.Var(momentFlag{&options.At}, "at", "restore the last moment up to this time: 14:05, 2026-01-31T14:05:00Z or '10 minutes ago'")
+	f.Var(backup.MomentFlag{At: &options.At}, "at", "restore the last moment up to this time: 14:05, 2026-01-31T14:05:00Z or '10 minutes ago'")
 	f.Int32SliceVar(&options.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
 	f.BoolVar(&options.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
 	f.BoolVar(&options.ReadOnly, "read-only", false, "restore for a drill: neither this command nor the broker changes the bucket")
 	f.BoolVar(&options.AcceptMissing, "accept-missing", false, "go on although records are missing from the bucket")
 	f.BoolVar(&options.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
 	f.BoolVar(&options.NoRetention, "no-retention", false, "let topics keep their records until you set a retention")
+	addTopicMode(c, t, &options)
 	return c
 }
 

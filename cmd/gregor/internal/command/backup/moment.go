@@ -1,4 +1,4 @@
-package restore
+package backup
 
 import (
 	"errors"
@@ -9,14 +9,18 @@ import (
 	"gregor/internal/admin"
 )
 
-// momentFlag is the value of --at.
-type momentFlag struct{ at *time.Time }
+// MomentFlag is the value of --at.
+type MomentFlag struct{ At *time.Time }
 
-func (momentFlag) Type() string   { return "time" }
-func (momentFlag) String() string { return "" }
+// Type implements pflag.Value.
+func (MomentFlag) Type() string { return "time" }
 
-func (f momentFlag) Set(text string) (err error) {
-	*f.at, err = parseMoment(text, time.Now())
+// String implements pflag.Value.
+func (MomentFlag) String() string { return "" }
+
+// Set implements pflag.Value.
+func (f MomentFlag) Set(text string) (err error) {
+	*f.At, err = parseMoment(text, time.Now())
 	return err
 }
 

@@ -1,0 +1,7 @@
+// Package backupapi answers what the commands ask about the backup: its status, whether its objects are there, and the
+// records that one topic had at a moment. It only reads the store, so users need no credentials for that.
+//
+// Locks: Service.mu, a leaf.
+//
+// Goroutines: one for each task, until it is done, its command stops asking, or Service.Stop.
+package backupapi

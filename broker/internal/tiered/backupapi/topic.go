@@ -1,0 +1,134 @@
+package backupapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/meta"
+	"gregor/internal/protocol"
+)
+
+// topicReader reads each partition of a topic twice. The first pass verifies it and finds the aborted transactions,
+// before the command creates anything.
+type topicReader struct {
+	*task
+	asked       protocol.BackupTask
+	showsConfig bool
+	brokers     int
+
+	topic      protocol.BackupTopic
+	partitions []*partitionReader
+}
+
+func (s *Service) answerRead(ctx context.Context, req api.Request, asked protocol.BackupTask) (protocol.BackupProgress, error) {
+	topic := api.Topic(asked.Topic)
+	if err := req.Check(api.Read, topic); err != nil {
+		return protocol.BackupProgress{}, err
+	}
+	r := &topicReader{
+		asked: asked, showsConfig: req.May(api.DescribeConfigs, topic),
+		brokers: len(s.config.Questions.Self().Cluster().Brokers),
+	}
+	progress, err := s.poll(ctx, asked, topic, r.run)
+	if progress.Result != nil {
+		s.config.Questions.ChargeFetch(req, int64(len(progress.Result.Batches)))
+	}
+	return progress, err
+}
+
+func (r *topicReader) run(ctx context.Context, t *task) error {
+	r.task = t
+	b, skipped, err := backup.LoadAt(ctx, r.store, r.asked.At)
+	if err != nil {
+		return err
+	}
+	for _, err := range skipped {
+		r.topic.Missing = append(r.topic.Missing, fmt.Sprintf("a newer moment cannot be restored: %v", err))
+	}
+	if err := r.describe(b); err != nil {
+		return err
+	}
+	if err := r.plan(ctx, b); err != nil {
+		return err
+	}
+	for _, p := range r.partitions {
+		if err := p.findAborted(ctx); err != nil {
+			return fmt.Errorf("partition %s: %w; put that object back, or try another moment", p.plan.Partition, err)
+		}
+	}
+	if err := r.emit(ctx, protocol.BackupResult{Topic: &r.topic}); err != nil {
+		return err
+	}
+	for _, p := range r.partitions {
+		if err := p.send(ctx); err != nil {
+			return fmt.Errorf("partition %s: %w", p.plan.Partition, err)
+		}
+	}
+	return nil
+}
+
+func (r *topicReader) describe(b *backup.Backup) error {
+	name := r.asked.Topic
+	topics, err := b.Tree.Topics()
+	if err != nil {
+		return err
+	}
+	keys, err := b.Tree.Config(meta.TopicConfigPath(name))
+	node, existed := topics[name]
+	switch {
+	case err != nil:
+		return err
+	case b.Moment == nil:
+		return errors.New("that backup is not continuous, and can only be restored whole, as with --read-only; " +
+			"for later moments, set gregor.backup.scope=all")
+	case !existed:
+		return fmt.Errorf("there was no topic %q at %s; name another time with --at", name, backup.FormatTime(b.Time))
+	case backup.OptedOut(name, keys):
+		return fmt.Errorf("topic %q had gregor.backup.enable=false at %s; name another time with --at", name,
+			backup.FormatTime(b.Time))
+	}
+	r.topic.Moment = b.Time
+	r.topic.Replicas = int16(max(1, min(len(node.Replicas[0])-len(node.Removing[0]), r.brokers)))
+	r.topic.Partitions = make([]protocol.BackupPartition, len(node.Replicas))
+	if r.showsConfig {
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			r.topic.Settings = append(r.topic.Settings, key+"="+keys[key])
+		}
+	}
+	return nil
+}
+
+func (r *topicReader) plan(ctx context.Context, b *backup.Backup) error {
+	behind := map[int32]bool{}
+	for _, p := range b.Moment.Behind {
+		if p.Topic == r.asked.Topic {
+			behind[p.Index] = true
+			r.topic.Missing = append(r.topic.Missing, describeBehind(p))
+		}
+	}
+	for _, p := range b.Tiered {
+		if p.Topic != r.asked.Topic || p.Index < 0 || int(p.Index) >= len(r.topic.Partitions) {
+			continue
+		}
+		plan, gap, err := planPartition(ctx, r.store, b, p)
+		if err != nil {
+			return fmt.Errorf("partition %s: %w", p.Partition, err)
+		}
+		if gap != "" {
+			r.topic.Missing = append(r.topic.Missing, gap)
+		}
+		reader := &partitionReader{task: r.task, plan: plan}
+		if !behind[p.Index] { // otherwise its open transactions may be earlier ones
+			reader.committing = b.Moment.Committing
+		}
+		r.partitions = append(r.partitions, reader)
+		r.topic.Partitions[p.Index] = protocol.BackupPartition{Start: plan.Start, End: plan.End}
+		r.total.Add(2 * (plan.End - plan.Start))
+	}
+	return nil
+}

@@ -1,0 +1,18 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/internal/tiered/backupapi"
+)
+
+// answerBackupQuestions also runs without a bucket, so that the commands can say what is missing.
+func (b *Broker) answerBackupQuestions(_ context.Context, s *services) error {
+	answers := backupapi.New(backupapi.Config{
+		Store: s.tiered.bucket, Backups: s.tiered.backups, Catalog: b.replicas.Catalog(), Settings: b.conf,
+		Questions: s.inspection.questions, Now: b.clock.Now,
+	})
+	b.onStop(answers.Stop)
+	s.inspection.tiered.BackupAge = answers.Age
+	return nil
+}

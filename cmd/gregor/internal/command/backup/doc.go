@@ -1,0 +1,2 @@
+// Package backup implements "gregor backup", and has what it shares with "gregor restore".
+package backup

@@ -1,0 +1,84 @@
+package protocol
+
+import "time"
+
+const (
+	// DescribeBackup asks any broker for the state of the backup.
+	DescribeBackup Question[struct{}, BackupStatus] = "backup.status"
+	// VerifyBackup has a broker look for the objects of a moment. It has one result.
+	VerifyBackup Question[BackupTask, BackupProgress] = "backup.verify"
+	// ReadBackup has a broker read one topic of a moment. The first result describes it, and the others have its batches.
+	ReadBackup Question[BackupTask, BackupProgress] = "backup.read"
+)
+
+// BackupStatus is the state of the backup.
+type BackupStatus struct {
+	Enabled bool   `json:"enabled"`
+	Store   string `json:"store,omitempty"`
+	Scope   string `json:"scope,omitempty"`
+	// Newest is the newest moment that can be restored, and AgeMs its age. Both are absent while none is known.
+	Newest      time.Time `json:"newest,omitzero"`
+	AgeMs       *int64    `json:"age_ms,omitempty"`
+	Oldest      time.Time `json:"oldest,omitzero"`
+	Bytes       int64     `json:"size_bytes"`
+	Behind      int       `json:"behind_partitions"`
+	LostObjects int       `json:"lost_objects"`
+	// NotCovered are the topics without any records in the backup, and OnlySegments those with only their tiered
+	// segments there. Both have only topics that the user may describe.
+	NotCovered   []string `json:"topics_not_covered,omitempty"`
+	OnlySegments []string `json:"topics_with_only_segments,omitempty"`
+}
+
+// BackupTask names work that outlasts a request. It is sent to the same broker again and again, until that is done.
+type BackupTask struct {
+	ID    string    `json:"id"`
+	At    time.Time `json:"at,omitzero"` // zero for the newest moment
+	Topic string    `json:"topic,omitempty"`
+	// Received counts the results so far, so that a lost answer is an error and not a gap.
+	Received int  `json:"received"`
+	Cancel   bool `json:"cancel,omitempty"`
+}
+
+// BackupProgress says how far a task is, and may have its next result.
+type BackupProgress struct {
+	Finished bool          `json:"finished"`
+	Done     int64         `json:"done"`
+	Total    int64         `json:"total"`
+	Waiting  string        `json:"waiting,omitempty"` // why the task waits for the store
+	Result   *BackupResult `json:"result,omitempty"`
+}
+
+// BackupResult has a verdict, a topic, or batches.
+type BackupResult struct {
+	Verdict *BackupVerdict `json:"verdict,omitempty"`
+	Topic   *BackupTopic   `json:"topic,omitempty"`
+	// Batches are the next of a partition, without markers and aborted batches. The partitions come in order.
+	Partition int32  `json:"partition"`
+	Batches   []byte `json:"batches,omitempty"`
+}
+
+// BackupVerdict is the result of VerifyBackup.
+type BackupVerdict struct {
+	Moment     time.Time `json:"moment"`
+	Partitions int       `json:"partitions"`
+	Objects    int       `json:"objects"`
+	FaultCount int       `json:"fault_count"`
+	Faults     []string  `json:"faults,omitempty"` // only the first of many
+}
+
+// BackupTopic is a topic as it was at a moment.
+type BackupTopic struct {
+	Moment     time.Time         `json:"moment"`
+	Replicas   int16             `json:"replicas"`
+	Partitions []BackupPartition `json:"partitions"`
+	// Settings are the topic's own, as KEY=VALUE, if the user may describe them.
+	Settings []string `json:"settings,omitempty"`
+	// Missing says which of its records the store lacks.
+	Missing []string `json:"missing,omitempty"`
+}
+
+// BackupPartition has the offsets from Start up to End.
+type BackupPartition struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+}
