@@ -29,7 +29,7 @@ func TestDefaults(t *testing.T) {
 		Magic: 2, DownConversion: true,
 	}
 	want.topicValues = topicValues{
-		nil, false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1), "TopicNameStrategy", "TopicNameStrategy", nil,
+		nil, true, false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1), "TopicNameStrategy", "TopicNameStrategy", nil,
 	}
 	if s.Defaults != want {
 		t.Errorf("got  %+v\nwant %+v", s.Defaults, want)

@@ -20,6 +20,7 @@ type BackupStatus struct {
 	Newest      time.Time `json:"newest,omitzero"`
 	AgeMs       *int64    `json:"age_ms,omitempty"`
 	Oldest      time.Time `json:"oldest,omitzero"`
+	Erased      time.Time `json:"erased,omitzero"` // records that were deleted before it have left the backup
 	Bytes       int64     `json:"size_bytes"`
 	Behind      int       `json:"behind_partitions"`
 	LostObjects int       `json:"lost_objects"`

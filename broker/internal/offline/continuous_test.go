@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/owner"
 	"gregor/log/batch"
 )
 
@@ -372,5 +373,16 @@ func TestStopWithoutALastMomentFails(t *testing.T) {
 	s, store := newContinuousSite(t), memstore.New()
 	b := tieredtest.Start(t, t.TempDir(), store, "gregor.remote.backup", "true", "gregor.backup.scope", "all")
 	store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+	s.want("outage", brokertest.Part[*owner.Guard](b).Check(t.Context()) != nil, true)
+	store.SetFaults(nil)
+	s.must(b.Shutdown(t.Context())) // an outage that is over does not count
+
+	b = tieredtest.Start(t, b.DataDir(), store, "gregor.remote.backup", "true", "gregor.backup.scope", "all")
+	store.SetFaults(func(_ memstore.Op, key string) memstore.Fault {
+		if strings.HasPrefix(key, backup.Prefix) {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
 	s.wantText(b.Shutdown(t.Context()), "keep this broker's data")
 }

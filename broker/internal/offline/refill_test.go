@@ -20,7 +20,8 @@ import (
 
 func TestLostFilesComeFromTheBucket(t *testing.T) {
 	s, dir := newContinuousSite(t), t.TempDir()
-	b := s.start(dir)
+	b := s.startWith(dir, "abc", "log.local.retention.bytes", "1")
+	tieredtest.AwaitLocalStart(b, "t", 2)
 	for _, topic := range []string{"first", "middle", "whole", "newer"} {
 		b.Dial().CreateTopic(topic, 1)
 		for _, value := range []string{"a", "b"} {
@@ -37,13 +38,13 @@ func TestLostFilesComeFromTheBucket(t *testing.T) {
 	b.Stop()
 	brokertest.RemoveSegment(t, filepath.Join(dir, "first-0"), 0)
 	brokertest.RemoveSegment(t, filepath.Join(dir, "middle-0"), 1)
-	offsets, err := filepath.Glob(filepath.Join(dir, "__consumer_offsets-*"))
-	for _, path := range append(offsets, filepath.Join(dir, "whole-0"), filepath.Join(dir, "newer-0")) {
+	internal, err := filepath.Glob(filepath.Join(dir, "__*"))
+	for _, path := range append(internal, filepath.Join(dir, "whole-0"), filepath.Join(dir, "newer-0")) {
 		s.must(err, os.RemoveAll(path))
 	}
 	for range 2 {
 		b = s.start(dir)
-		for topic, want := range map[string]string{"first": "[a b c]", "middle": "[a b c d]", "whole": "[a b c]"} {
+		for topic, want := range map[string]string{"first": "[a b c]", "middle": "[a b c d]", "whole": "[a b c]", "t": "[a b c]"} {
 			s.want(topic, s.values(b, topic), want)
 			s.want("losses of "+topic, b.Partition(topic, 0).Log.Losses(), "[]")
 		}

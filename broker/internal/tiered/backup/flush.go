@@ -14,6 +14,8 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/committed"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/owner"
 )
 
 const flushQuestion relay.Question[flushRequest, struct{}] = "backup.flush"
@@ -39,23 +41,34 @@ func (s *Service) Flush(ctx context.Context) error {
 	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
 		return nil
 	}
+	if _, outage := s.config.Outage(); outage != nil && !s.isContinuous() {
+		return nil
+	}
 	ctx, cancel := s.flushContext(ctx)
 	defer cancel()
-	_, err := s.config.Outage()
-	if err == nil {
-		s.awaitCommitted(ctx)
-		err = s.askToFlush(ctx)
-	}
+	s.awaitCommitted(ctx)
+	err := s.askToFlush(ctx)
 	if err == nil {
 		return nil
 	}
 	const advice = "the backup may lack the newest changes; keep this broker's data until it has run again"
 	err = cmp.Or(context.Cause(ctx), err)
 	s.config.Logger.Warn(advice, "complete_until", s.Status().Newest, "error", err)
-	if cmp.Or(s.Status().Scope, setting.BackupScope.Of(s.config.Current())) != setting.ScopeAll {
-		return nil // the store may have the other scope, which promises no last backup
+	if !s.isContinuous() {
+		return nil
 	}
 	return fmt.Errorf("%s: %w", advice, err)
+}
+
+// isContinuous is false while the store may have the scope tiered, which promises no last backup.
+func (s *Service) isContinuous() bool {
+	return cmp.Or(s.Status().Scope, setting.BackupScope.Of(s.config.Current())) == setting.ScopeAll
+}
+
+// storeMayReturn reports whether the store has an outage that is worth waiting out.
+func (s *Service) storeMayReturn() bool {
+	_, err := s.config.Outage()
+	return objectstore.IsOutage(err) && !errors.Is(err, owner.ErrTakenOver)
 }
 
 func (s *Service) flushContext(parent context.Context) (context.Context, func()) {
@@ -113,9 +126,10 @@ func (s *Service) askToFlush(ctx context.Context) error {
 		if silent, _ := errors.AsType[relay.Unreachable](err); silent.Unsupported && s.Status().Scope == "" {
 			return nil // an upgrade has not reached the controller yet
 		}
-		if errors.Is(err, errCatchingUp) {
+		if errors.Is(err, errCatchingUp) || single && s.storeMayReturn() {
 			attempt--
-		} else if err == nil || final || ctxtime.Sleep(ctx, firstRetry) != nil {
+		}
+		if err == nil || attempt == flushAttempts || ctxtime.Sleep(ctx, firstRetry) != nil {
 			return err
 		}
 	}

@@ -70,7 +70,7 @@ func (s *Service) describe(_ context.Context, req api.Request, _ struct{}) (prot
 	now := s.config.Backups.Status()
 	status := protocol.BackupStatus{
 		Enabled: true, Store: setting.RemoteStore.Of(s.config.Settings).String(), Scope: now.Scope, Newest: now.Newest,
-		Oldest: now.Oldest, Bytes: now.Bytes, Behind: now.Behind, LostObjects: now.LostObjects,
+		Oldest: now.Oldest, Erased: now.Erased, Bytes: now.Bytes, Behind: now.Behind, LostObjects: now.LostObjects,
 	}
 	if age, _ := s.Age(); !now.Newest.IsZero() {
 		status.AgeMs = new(age.Milliseconds())

@@ -98,6 +98,9 @@ func (r *Refiller) fillAll(ctx context.Context, logs []logdir.Spec, patience tim
 
 // fillLost leaves a log that cannot be filled with a loss on record, so that it does not keep the others from starting.
 func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
+	if t.Topic == systemtopic.RemoteMetadata && s.Moment != nil { // the leaders find their segments in the bucket again
+		return t.log.AcceptLosses()
+	}
 	p, err := s.plan(ctx, t)
 	if err == nil && makesUpFor(p, t.log) {
 		if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata

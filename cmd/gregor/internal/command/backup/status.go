@@ -63,6 +63,9 @@ func (s *status) print(p *terminal.Page) {
 	if !s.Oldest.IsZero() {
 		p.Row("Oldest moment:", FormatMoment(s.Oldest))
 	}
+	if !s.Erased.IsZero() {
+		p.Row("Erased:", "records that were deleted before "+FormatMoment(s.Erased))
+	}
 	if s.Scope == "all" {
 		p.Row("Records:", humanize.IBytes(uint64(s.Bytes))+", without tiered segments")
 	}
