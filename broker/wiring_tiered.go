@@ -25,7 +25,7 @@ type tieredParts struct {
 	store    *owner.Guard
 	service  *remotelog.Service
 	reader   *reader.Reader
-	refiller *refill.Refiller // only in a cluster that makes backups
+	refiller *refill.Refiller // nil without gregor.remote.backup
 	backups  *backup.Service  // set by startBackup; nil in a drill
 }
 
@@ -110,6 +110,9 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 	s.tiered.service.Follow(b.replicas)
 	b.maintenance.SetCopied(s.tiered.service.CopiedBelow)
 	b.maintenance.SetConfirming(s.tiered.service.Confirming)
+	if s.tiered.refiller != nil {
+		s.storage.scrubber.ReadBackup = s.tiered.refiller.ReadDamaged
+	}
 	s.storage.scrubber.VerifyRemote = s.tiered.service.Verify
 	reading := reader.Config{
 		Store: s.tiered.store, Segments: reader.SegmentsOf(s.tiered.service), FS: b.fs, Dir: b.conf.LogDirs[0],

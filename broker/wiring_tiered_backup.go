@@ -38,9 +38,7 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 	}
 	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
 		refiller := &refill.Refiller{Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Logger: b.logger}
-		if b.conf.InCluster() {
-			s.tiered.refiller = refiller
-		}
+		s.tiered.refiller = refiller
 		return refiller.AtStart(ctx, logs)
 	}
 	return nil

@@ -135,3 +135,19 @@ func TestEmptyDiskRestoresItself(t *testing.T) {
 	b.Kill()
 	s.want("records", s.values(s.start(t.TempDir(), key, "force"), "t"), "[a b]")
 }
+
+func TestDamagedBatchComesFromTheBucket(t *testing.T) {
+	s := newContinuousSite(t)
+	b := s.start(t.TempDir())
+	b.Dial().CreateTopic("t", 1)
+	s.put(b, "t", "a", "intact", "c")
+	s.awaitBackup()
+	l := b.Partition("t", 0).Log
+	file, err := os.OpenFile(filepath.Join(l.Dir(), "00000000000000000000.log"), os.O_RDWR, 0)
+	s.must(err)
+	_, err = file.WriteAt([]byte("xx"), l.Size()/2+30)
+	s.must(err, file.Close())
+	s.want("damaged", l.Verify(1, 1) != nil, true)
+	kafkatest.WaitFor(t, func() bool { return l.Verify(1, 1) == nil })
+	s.want("records", s.values(b, "t"), "[a intact c]")
+}

@@ -115,8 +115,8 @@ func unpatched(damage []log.Damage, errs []error) (left []log.Damage) {
 	return left
 }
 
-// patch asks each other replica in turn, and returns the one whose batches have replaced the damage.
-func (s *Scrubber) patch(ctx context.Context, p *replica.Partition, d log.Damage) (source int32, err error) {
+// patchFromReplicas asks each other replica in turn, and returns the one whose batches have replaced the damage.
+func (s *Scrubber) patchFromReplicas(ctx context.Context, p *replica.Partition, d log.Damage) (source int32, err error) {
 	l := p.Leadership()
 	if !l.Replicated() {
 		return replica.NoLeader, errAlone

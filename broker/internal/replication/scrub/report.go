@@ -104,7 +104,11 @@ type repairNote struct {
 
 func (s *Scrubber) noteRepair(p *replica.Partition, d log.Damage, source int32) {
 	f := describe(p, d, nil, source, nil)
-	s.logger.Warn("damaged records have been repaired from another replica; check this broker's disk",
+	from := "another replica"
+	if source == fromBackup {
+		from = "the backup"
+	}
+	s.logger.Warn("damaged records have been repaired from "+from+"; check this broker's disk",
 		"partition", p.ID().String(), "file", f.File, "position", f.Position, "first_offset", f.FirstOffset,
 		"last_offset", f.LastOffset, "source", source, "error", f.Error)
 	s.mu.Lock()

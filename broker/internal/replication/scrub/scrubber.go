@@ -39,6 +39,8 @@ type Config struct {
 type Scrubber struct {
 	// Rebuild asks for a new copy of a damaged replica, and must not block. It is set before Start, in a cluster.
 	Rebuild func(p *replica.Partition, damage error)
+	// ReadBackup returns what a backup has in place of some damage. It is set before Start, if there is one.
+	ReadBackup func(context.Context, *replica.Partition, log.Damage) ([]byte, error)
 	// VerifyRemote checks the objects of a partition in the remote store. It is set before Start, if there is one.
 	VerifyRemote func(context.Context, *replica.Partition) ([]protocol.ScrubFinding, error)
 

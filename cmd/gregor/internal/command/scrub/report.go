@@ -61,7 +61,9 @@ func (r *report) print(p *terminal.Page) {
 			} else {
 				p.Linef("  %s, %d bytes at byte %d", f.File, f.Bytes, f.Position)
 			}
-			if f.Source != nil {
+			if f.Source != nil && *f.Source < 0 {
+				p.Linef("  Repaired from the backup.")
+			} else if f.Source != nil {
 				p.Linef("  Repaired from broker %d.", *f.Source)
 			} else {
 				p.Linef("  Not repaired: %s.", f.Reason)
