@@ -143,7 +143,7 @@ func (s *Scrubber) problems() (all []problem.Problem) {
 	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {
 		all = append(all, problem.Problem{
 			Kind: problem.RepairedSegment, Subject: problem.Broker(self),
-			Cause: fmt.Sprintf("broker %d has repaired damage in %s from other replicas, last in %s at offsets %d to %d",
+			Cause: fmt.Sprintf("broker %d has repaired damage in %s from intact copies, last in %s at offsets %d to %d",
 				self, prose.Count(r.count, "place"), r.File, r.FirstOffset, r.LastOffset),
 			Fix: "check its disk",
 		})

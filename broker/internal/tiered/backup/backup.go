@@ -83,12 +83,20 @@ func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byt
 		}
 		x.Logs = append(x.Logs, logPart{Partition: p, Key: key, LeaderEpoch: -1})
 	}
+	newest, _, err := o.firstReadable(ctx, l.numbers)
+	if err != nil {
+		return nil, err
+	}
+	// The moments after that of b can still be restored, so the new index follows the newest.
+	newest = cmp.Or(newest, b.index)
 	tiered := b.Tiered
-	if b.Moment != nil {
-		tiered = nil
-		if x.Delta, err = o.firstMoment(ctx, l, number, b); err != nil {
-			return nil, err
-		}
+	switch {
+	case b.Moment != nil:
+		x.Delta, tiered = b.firstMoment(newest.Delta, number), nil
+	case newest.Delta != nil:
+		x.LastMoment = time.Now()
+	default:
+		x.LastMoment = newest.LastMoment
 	}
 	if err := o.writeMetadata(ctx, number, x, b.Tree, tiered); err != nil {
 		return nil, err
@@ -96,15 +104,10 @@ func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byt
 	return encodeNumber(number), o.writeIndex(ctx, number, x)
 }
 
-// firstMoment follows the newest index, not that of b, so that the moments in between can still be restored.
-func (o objects) firstMoment(ctx context.Context, l listing, number int64, b *Backup) (*delta, error) {
-	newest, _, err := o.firstReadable(ctx, l.numbers)
-	if err != nil {
-		return nil, err
-	}
+func (b *Backup) firstMoment(previous *delta, number int64) *delta {
 	d := &delta{Base: number, Floor: number, Resumed: []int64{number}}
 	d.Moment = Moment{Taken: time.Now(), Committing: b.Moment.Committing, Behind: b.Moment.Behind}
 	d.Changed, _ = b.Partitions.since(nil)
-	d.follow(cmp.Or(newest, b.index).Delta, number, 0, b.Partitions)
-	return d, nil
+	d.follow(previous, number, 0, b.Partitions)
+	return d
 }
