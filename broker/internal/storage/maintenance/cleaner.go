@@ -159,7 +159,7 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 	forEachLog(ctx, c.catalog, func(p *replica.Partition) {
 		logs++
 		conf := c.policies.of(p.Topic)
-		if !conf.CleanupPolicy.Compact || !c.available(p) {
+		if !conf.CleanupPolicy.Compact || !c.available(p) || p.CompactionDelayed() {
 			return
 		}
 		found, state, err := c.examine(p, conf)

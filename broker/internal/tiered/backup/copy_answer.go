@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/extents"
@@ -21,7 +22,11 @@ const (
 	roundBytes = 1 << 30
 	// rewriterID is like readerID, for a reader that keeps no tombstone from being removed.
 	rewriterID = readerID - 1
+	// maxCompactionDelay is the longest that the cleaner waits for an upload to be repeated.
+	maxCompactionDelay = 10 * time.Minute
 )
+
+var errCompacted = errors.New("it was compacted during the upload")
 
 type copyRequest struct {
 	Cut    int64 `json:"cut"`
@@ -83,9 +88,11 @@ func (t *participant) answerCopy(ctx context.Context, in copyRequest) ([]copyRes
 	}
 	u.Upload(ctx, copies)
 	for _, task := range tasks {
-		if err := task.finish(in.Rewrite); err != nil {
+		err := task.finish(in.Rewrite)
+		if err != nil {
 			task.result.Error = err.Error()
 		}
+		task.delayCleaner(err)
 	}
 	return results, nil
 }
@@ -126,6 +133,17 @@ func (c *copyTask) finish(rewrite bool) error {
 	return c.Err
 }
 
+// delayCleaner gives an upload that compaction has spoiled a second attempt in peace. A log that is compacted more often
+// than it can be uploaded would otherwise never be stored. The cleaner does not wait for a store that fails.
+func (c *copyTask) delayCleaner(err error) {
+	switch stored := c.result.Stored; {
+	case errors.Is(err, errCompacted), errors.Is(err, log.ErrSegmentChanged):
+		c.source.replica.DelayCompaction(maxCompactionDelay)
+	case err != nil, c.Sparse && len(stored) > 0 && stored.Span().To == c.To:
+		c.source.replica.DelayCompaction(0)
+	}
+}
+
 func (c *copyTask) checkCompaction(rewrite bool) error {
 	stored := c.Stored.Span()
 	reader, position := int32(readerID), stored.To
@@ -135,7 +153,7 @@ func (c *copyTask) checkCompaction(rewrite bool) error {
 	purged, generation := c.Log.Purged(reader, position, c.order.PurgesSeen)
 	unchanged := slices.Equal(holding(c.source.segments, stored), holding(c.Log.SegmentIDs(), stored))
 	if c.Sparse && !unchanged { // the cleaner may have removed a record because of one that is beyond the cut
-		return errors.New("it was compacted during the upload")
+		return errCompacted
 	}
 	c.result.Purged = c.order.Follows && c.Sparse && purged > stored.From
 	if !c.order.Follows && unchanged {
