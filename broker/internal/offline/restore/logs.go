@@ -151,15 +151,30 @@ func (p *plan) segmentRecords(all []*partition) map[*partition][]backup.Record {
 	records := map[*partition][]backup.Record{}
 	metadata := p.topic(replica.RemoteMetadataTopic)
 	for _, part := range all {
-		for _, m := range part.Segments {
-			id := segments.Partition{Topic: part.Topic, TopicID: m.Segment.TopicID, Index: part.Index}
+		id := segments.Partition{Topic: part.Topic, TopicID: p.topic(part.Topic).id, Index: part.Index}
+		for _, segment := range p.segmentsOf(part) {
 			home := metadata.partition(id.MetadataPartition(len(metadata.partitions)))
-			for _, r := range id.History(segments.FromManifest(m)) {
+			for _, r := range id.History(segment) {
 				records[home] = append(records[home], backup.Record{Timestamp: p.made.UnixMilli(), Value: r.Encode()})
 			}
 		}
 	}
 	return records
+}
+
+// segmentsOf includes those that are given up, which the leader deletes once no moment needs them.
+func (p *plan) segmentsOf(part *partition) (all []segments.Segment) {
+	if !p.ReadOnly {
+		for _, m := range part.givenUp {
+			segment := segments.FromManifest(m)
+			segment.State = segments.DeleteStarted
+			all = append(all, segment)
+		}
+	}
+	for _, m := range part.Segments {
+		all = append(all, segments.FromManifest(m))
+	}
+	return all
 }
 
 func appendRecords(l *log.Log, epoch int32, records []backup.Record) error {

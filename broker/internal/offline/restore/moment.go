@@ -102,7 +102,10 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.newest = newest.Summary
+	p.newest, p.present = newest.Summary, newest.At()
+	if err := p.inheritBackupSettings(newest.Tree); err != nil {
+		return err
+	}
 	for path, data := range newest.Tree {
 		if path == meta.ProducerIDBlockPath || strings.HasPrefix(path, backup.RetiredSchemaIDsNode+"/") {
 			p.backup.Tree[path] = data

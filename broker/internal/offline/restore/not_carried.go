@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/internal/inventory"
 )
 
@@ -17,7 +18,8 @@ func (p *plan) notCarried() string {
 		path = inventory.RestoreMoment
 	}
 	if !p.At.IsZero() {
-		fmt.Fprintf(&out, "Later changes are undone. The bucket has them up to %s, until they expire.\n", moment(p.newest.Time))
+		fmt.Fprintf(&out, "Later changes are undone. Until they expire, --at %s restores them.\n",
+			backup.FormatTime(p.present))
 	} else if p.backup.Moment != nil {
 		out.WriteString("Any later changes are not in the bucket, and are lost.\n")
 	}

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/meta"
 	"gregor/internal/mirrorapi"
@@ -31,6 +32,7 @@ type plan struct {
 	incomplete []string       // the partitions that lack segments
 	behind     []string       // see backup.Moment
 	newest     backup.Summary // which is not that of backup if the past is restored
+	present    time.Time      // which then selects the newest
 
 	// For the report.
 	notes           []string
@@ -53,7 +55,8 @@ type partition struct {
 	replicas []int32 // in the old cluster
 	epoch    int32
 	old      backup.Tiered
-	exact    bool // it has all records up to the moment of a continuous backup
+	givenUp  []*layout.Manifest // the segments that the old cluster has kept only for past moments
+	exact    bool               // it has all records up to the moment of a continuous backup
 }
 
 func (p *plan) partitions() (all []*partition) {
@@ -73,7 +76,8 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	b, skipped, err := backup.LoadAt(ctx, r.store, r.At)
 	if errors.Is(err, backup.ErrNone) {
 		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
-			"with gregor.remote.backup=true", setting.RemoteStore.Of(r.Settings))
+			"with gregor.remote.backup=true; if it was lost before its first backup, empty that prefix to start anew",
+			setting.RemoteStore.Of(r.Settings))
 	}
 	if p.backup = b; err != nil {
 		return nil, err
@@ -87,7 +91,7 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 		func() error { return p.inheritCounters(ctx) },
 		func() error { return p.findSegments(ctx) },
 		func() error { return p.replayState(ctx) },
-		p.rewriteTopics, p.rewindGroups, p.skipIDs,
+		p.keepPast, p.rewriteTopics, p.rewindGroups, p.skipIDs,
 	} {
 		if err := step(); err != nil {
 			return nil, err

@@ -46,12 +46,32 @@ func (p *plan) findSegments(ctx context.Context) error {
 	p.notes = append(p.notes, slices.Concat(notes...)...)
 	for _, part := range all {
 		p.noteMissing(part, copies[part])
-		for _, m := range part.Segments {
+		p.settleStart(part, copies[part])
+		for _, m := range slices.Concat(part.Segments, part.givenUp) {
 			delete(objects, m.Segment.Name)
 		}
 	}
 	p.noteUnused(objects)
 	return err
+}
+
+// settleStart passes on the segments that the old cluster was going to delete, or else the start that the restore has
+// chosen instead of that cluster's.
+func (p *plan) settleStart(part *partition, copies []*layout.Manifest) {
+	l := part.Stored
+	if l == nil {
+		return
+	}
+	if part.Start != l.Start || !part.exact {
+		l.Start, l.FirstStart = min(l.Start, part.Start), part.Start
+		p.backup.Partitions[part.Partition] = *l
+		return
+	}
+	for _, m := range copies {
+		if l.FirstStart <= m.Segment.EndOffset && m.Segment.EndOffset < l.Start {
+			part.givenUp = append(part.givenUp, m)
+		}
+	}
 }
 
 // partitionOf returns nil for a segment that belongs to no tiered partition of the backup.
@@ -138,6 +158,9 @@ func (p *plan) noteUnused(objects map[layout.Name]int) {
 	}
 	if slices.Sort(segments); segments != nil {
 		p.notef("These segments stay in the bucket unused: %s.", listed(segments))
+	}
+	if len(objects) > 0 && p.backup.Moment != nil {
+		p.notef("Do not delete those while the old cluster runs, or while you may need another moment.")
 	}
 }
 

@@ -1,11 +1,14 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/meta"
 )
 
@@ -65,5 +68,38 @@ func (p *plan) keepRetention() error {
 		p.notef("These settings have a shorter retention than the old cluster had, so the old one is set on: %s.",
 			listed(slices.Compact(changed)))
 	}
+	return nil
+}
+
+// inheritBackupSettings exempts the backup's own settings from a restore of the past. Those of an erasure would delete
+// the later moments at the start.
+func (p *plan) inheritBackupSettings(newest backup.Tree) error {
+	keys, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	current, errCurrent := newest.Config(meta.DefaultBrokerConfigPath)
+	if err := cmp.Or(err, errCurrent); err != nil {
+		return err
+	}
+	for _, name := range []string{setting.BackupRetention.Name, setting.BackupScope.Name} {
+		delete(keys, name)
+		if value, set := current[name]; set {
+			keys[name] = value
+		}
+	}
+	p.backup.Tree[meta.DefaultBrokerConfigPath] = meta.EncodeConfig(keys)
+	p.backup.RetentionMs = p.newest.RetentionMs
+	return nil
+}
+
+// keepPast does for the moments what keepRetention does for the records, unless the new settings name a retention.
+func (p *plan) keepPast() error {
+	name, old := setting.BackupRetention.Name, p.backup.RetentionMs
+	keys, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	given := keys[name] != "" || p.Settings.Static().Values[name] != ""
+	if err != nil || given || old <= setting.BackupRetention.Of(p.Settings).Milliseconds() {
+		return err
+	}
+	keys[name] = strconv.FormatInt(old, 10)
+	p.backup.Tree[meta.DefaultBrokerConfigPath] = meta.EncodeConfig(keys)
+	p.notef("The old cluster had %s=%d, which becomes a dynamic setting so that its moments stay.", name, old)
 	return nil
 }

@@ -32,6 +32,14 @@ type Backup struct {
 	index  *index
 }
 
+// At returns a time with which LoadAt selects this backup again.
+func (b *Backup) At() time.Time {
+	if b.Moment != nil && b.Moment.Taken.After(b.Time) {
+		return b.Moment.Taken
+	}
+	return b.Time
+}
+
 // Summary says which cluster a backup is of, and when.
 type Summary struct {
 	ClusterID string `json:"cluster_id"`
@@ -41,6 +49,8 @@ type Summary struct {
 	AliveUntil time.Time `json:"alive_until"`
 	// Stopped marks the last backup of a single broker that stopped cleanly.
 	Stopped bool `json:"stopped,omitempty"`
+	// RetentionMs is the gregor.backup.retention.ms of a continuous backup.
+	RetentionMs int64 `json:"retention_ms,omitempty"`
 	// Stored is when the index was written, by the store's clock.
 	Stored time.Time `json:"-"`
 	// Authorizer and AllowIfNoACL are the static settings that the ACLs relied on.

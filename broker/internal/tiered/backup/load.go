@@ -80,13 +80,20 @@ func (o objects) takenBy(ctx context.Context, numbers []int64, at time.Time) (_ 
 		switch {
 		case err != nil:
 			return nil, next, err
-		case x != nil && x.taken().After(at):
+		case x != nil && x.taken().After(at) && !x.isNamedBy(at):
 			low, next = middle+i+1, x.taken()
 		default:
 			high = middle
 		}
 	}
 	return numbers[low:], next, nil
+}
+
+// isNamedBy reports whether a time is the one that Status has shown for a moment: the beginning of its cut, perhaps
+// rounded up to a millisecond. The first moment of a restored cluster has the time of another, and does not count.
+func (x *index) isNamedBy(at time.Time) bool {
+	rounded := x.Time.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+	return x.Delta != nil && x.Delta.Base%seriesLength != 0 && (at.Equal(x.Time) || at.Equal(rounded))
 }
 
 // firstReadable returns an index and its place in numbers, or nil.

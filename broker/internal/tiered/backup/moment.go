@@ -30,6 +30,9 @@ type Bounds struct {
 	// The retention in effect, which may come from a configuration file that is lost with the broker.
 	RetentionMs    int64 `json:"retention_ms"`
 	RetentionBytes int64 `json:"retention_bytes"`
+	// FirstStart is where a running cluster has moved Start from, so it has given up the tiered segments in between.
+	// Those below may be all that a restore has lacked.
+	FirstStart int64 `json:"first_start,omitempty"`
 }
 
 // Moment is what a continuous backup has in addition to the others.

@@ -16,11 +16,11 @@ import (
 // The content of an index is stored data, which every later release must read.
 func TestIndexFormat(t *testing.T) {
 	const stored = `{"cluster_id":"c","time":"1970-01-01T00:00:01Z","alive_until":"1970-01-01T00:00:01Z","stopped":true,
-		"authorizer":false,"allow_if_no_acl":false,"tree":"key","tiered":"","logs":null,
+		"retention_ms":17,"authorizer":false,"allow_if_no_acl":false,"tree":"key","tiered":"","logs":null,
 		"moment":{"taken":"1970-01-01T00:00:01Z","committing":[10],"behind":[{"topic":"t","topic_id":"id",
 		"partition":2}],"whole":{"base":1,"taken":"1970-01-01T00:00:01Z"},"base":2,"changed":[{"topic":"t",
 		"topic_id":"id","partition":2,"start":5,"from":7,"to":9,"tiered":true,"excluded":true,"retention_ms":11,
-		"retention_bytes":12,"epochs":[{"Epoch":1,"Start":6}],
+		"retention_bytes":12,"first_start":4,"epochs":[{"Epoch":1,"Start":6}],
 		"extents":"DgQGAAAAAAAAAAToBwAAAAYBGhwAAAAPAgAAABA="}],"removed":[{"topic":"t","topic_id":"id",
 		"partition":2}],"floor":3,"resumed":[2],"tiered_topics":{"id":4}}}`
 	at, p := time.Unix(1, 0).UTC(), Partition{"t", "id", 2}
@@ -29,10 +29,11 @@ func TestIndexFormat(t *testing.T) {
 	want := index{Summary: Summary{ClusterID: "c", Time: at, AliveUntil: at, Stopped: true}, Tree: "key", Delta: &delta{
 		Moment: Moment{at, []int64{10}, []Partition{p}, Stamp{1, at}},
 		Base:   2, Floor: 3, Removed: []Partition{p}, Resumed: []int64{2}, TieredTopics: map[string]int64{"id": 4},
-		Changed: []Log{{p, Bounds{5, span, true, true, 11, 12}, []log.EpochStart{{Epoch: 1, Start: 6}}, extents.List{{
+		Changed: []Log{{p, Bounds{5, span, true, true, 11, 12, 4}, []log.EpochStart{{Epoch: 1, Start: 6}}, extents.List{{
 			Span: span, Pack: pack, Pos: 13, Size: 14, Checksum: 15, Last: extents.BatchID{LeaderEpoch: 1, Checksum: 16},
 		}}}},
 	}}
+	want.RetentionMs = 17
 	var got index
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
 		now, _ := json.Marshal(want)

@@ -158,6 +158,7 @@ func (r *recorder) takeCut(ctx context.Context) (*cut, error) {
 func (r *recorder) store(ctx context.Context, c *cut) error {
 	d := &delta{Moment: Moment{Taken: c.taken, Committing: c.committing, Behind: sortedPartitions(c.behind)}}
 	next, tree := &index{Summary: r.summary(c.began), Tree: r.last.Tree, Delta: d}, c.tree.encode()
+	next.RetentionMs = r.retention().Milliseconds()
 	d.Changed, d.Removed = r.logs.since(r.stored)
 	quiet := r.chained && d.Changed == nil && d.Removed == nil && strings.HasSuffix(r.last.Tree, partSuffix(tree)) &&
 		slices.Equal(d.Committing, r.last.Delta.Committing) && slices.Equal(d.Behind, r.last.Delta.Behind)

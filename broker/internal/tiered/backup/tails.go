@@ -66,7 +66,10 @@ var errLost = errors.New("its log has lost records, which the backup keeps until
 // trimmedTo returns what a leader's log may still have in common with l.
 func (l Log) trimmedTo(at position) Log {
 	next := Log{Partition: at.Partition, Bounds: at.Bounds}
-	next.To = at.From
+	next.To, next.FirstStart = at.From, l.FirstStart
+	if l.Partition != at.Partition { // it is new to the backup
+		next.FirstStart = at.Start
+	}
 	// The start of a new leader may lag, and so may its local start.
 	start, from := max(l.Start, at.Start), max(l.From, at.From)
 	kept := l.Extents.Within(extents.Span{From: from, To: at.To})

@@ -87,12 +87,12 @@ func (r *topicReader) describe(b *backup.Backup) error {
 		return errors.New("that backup is not continuous, and can only be restored whole, as with --read-only; " +
 			"for later moments, set gregor.backup.scope=all")
 	case !existed:
-		return fmt.Errorf("there was no topic %q at %s; name another time with --at", name, backup.FormatTime(timeOf(b)))
+		return fmt.Errorf("there was no topic %q at %s; name another time with --at", name, backup.FormatTime(b.At()))
 	case backup.OptedOut(name, keys):
 		return fmt.Errorf("topic %q had gregor.backup.enable=false at %s; name another time with --at", name,
-			backup.FormatTime(timeOf(b)))
+			backup.FormatTime(b.At()))
 	}
-	r.topic.Moment = timeOf(b)
+	r.topic.Moment = b.At()
 	r.topic.Replicas = int16(max(1, min(len(node.Replicas[0])-len(node.Removing[0]), r.brokers)))
 	r.topic.Partitions = make([]protocol.BackupPartition, len(node.Replicas))
 	if r.showsConfig {

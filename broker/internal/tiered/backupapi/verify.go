@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
@@ -36,7 +35,7 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 		if err != nil {
 			return err
 		}
-		v := &verifier{task: t, backup: b, verdict: protocol.BackupVerdict{Moment: timeOf(b), Partitions: len(b.Tiered)}}
+		v := &verifier{task: t, backup: b, verdict: protocol.BackupVerdict{Moment: b.At(), Partitions: len(b.Tiered)}}
 		for _, err := range skipped {
 			v.faultf("a newer moment cannot be restored: %v", err)
 		}
@@ -137,14 +136,6 @@ func (v *verifier) checkSegments(ctx context.Context, p backup.Tiered) error {
 		}
 	}
 	return err
-}
-
-// timeOf returns a time with which --at selects the same moment again.
-func timeOf(b *backup.Backup) time.Time {
-	if b.Moment != nil && b.Moment.Taken.After(b.Time) {
-		return b.Moment.Taken
-	}
-	return b.Time
 }
 
 func describeBehind(p backup.Partition) string {

@@ -1,0 +1,93 @@
+package offline_test
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/objectstore"
+)
+
+const backupRetention = "gregor.backup.retention.ms"
+
+// stopWithTrimmedTopic leaves a backup in which the tiered topic t has had a to e, and starts at b.
+func (s *site) stopWithTrimmedTopic() {
+	b := s.startWith(s.TempDir(), "abcde", "log.local.retention.bytes", "1", "log.initial.task.delay.ms", "0")
+	tieredtest.AwaitLocalStart(b, "t", 4)
+	s.awaitBackup()
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
+	b.Stop()
+}
+
+func TestTrimmedSegmentsExpireAfterARestore(t *testing.T) {
+	s := newContinuousSite(t)
+	s.stopWithTrimmedTopic()
+	s.restore().Stop()
+	b := s.restore("log.initial.task.delay.ms", "0")
+	s.awaitBackup()
+	s.want("kept for the past", s.has(padded("a")), true)
+	s.setDefault(b, backupRetention, "0")
+	kafkatest.WaitFor(t, func() bool { return !s.has(padded("a")) })
+	s.want("records", s.values(b, "t"), "[b c d e]")
+}
+
+func TestSegmentsBeforeAGapStayUntilTheyAreRestored(t *testing.T) {
+	s := newContinuousSite(t)
+	s.stopWithTrimmedTopic()
+	bringBack := s.lose(2)
+	s.restoreWith(restore.Options{AcceptMissing: true}).Stop()
+	bringBack()
+	s.restore().Stop()
+	s.wantText(&s.report, "stay in the bucket unused", "/00000000000000000001-")
+	s.restoreWith(restore.Options{IgnoreLogStart: true}).Stop()
+	s.want("in the next backup", s.values(s.drill(), "t"), "[a b c d e]")
+}
+
+func TestRestoreKeepsTheOtherMoments(t *testing.T) {
+	s := newContinuousSite(t)
+	old := s.start(t.TempDir(), backupRetention, "604800000")
+	old.Dial().CreateTopic("t", 1)
+	s.setDefault(old, backupRetention, "3600000")
+	past := s.awaitBackup().Moment.Taken
+	old.Dial().MustAlter(kmsg.ConfigResourceTypeBroker, "", kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		Name: backupRetention, Op: kmsg.IncrementalAlterConfigOpDelete,
+	})
+	s.put(old, "t", "later")
+	old.Stop()
+
+	s.restoreWith(restore.Options{At: past}).Stop()
+	newest, _, err := backup.Load(t.Context(), s.store)
+	s.must(err)
+	s.wantText(string(newest.Tree["/config/brokers/<default>"]), "604800000")
+	present, err := time.Parse("--at "+time.RFC3339, regexp.MustCompile(`--at \S+Z`).FindString(s.report.String()))
+	s.must(err)
+	s.want("with the advice", s.values(s.restoreWith(restore.Options{At: present}), "t"), "[later]")
+}
+
+func TestDiskLostBeforeTheFirstBackup(t *testing.T) {
+	const key = "gregor.backup.restore.if.empty"
+	s := newContinuousSite(t)
+	s.start(t.TempDir(), "gregor.remote.backup", "false").Kill()
+	b := brokertest.New(t, broker.Config{}, t.TempDir(), s.settings(key, "force")...)
+	s.wantText(b.Start(t.Context()), "before its first backup, empty that prefix")
+	s.must(objectstore.DeleteAll(t.Context(), s.store, s.keys("")))
+	s.start(t.TempDir(), key, "force")
+}
+
+func TestTimeOfTheStatusSelectsItsMoment(t *testing.T) {
+	s := newContinuousSite(t)
+	b := s.start(t.TempDir(), "gregor.remote.backup.interval.ms", "86400000")
+	b.Dial().CreateTopic("t", 1)
+	s.put(b, "t", "a")
+	backups := brokertest.Part[*backup.Service](b)
+	b.Stop()
+	s.want("records", s.values(s.restoreWith(restore.Options{At: backups.Status().Newest}), "t"), "[a]")
+}
