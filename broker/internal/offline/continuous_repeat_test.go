@@ -2,6 +2,7 @@ package offline_test
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
@@ -90,4 +92,17 @@ func TestTimeOfTheStatusSelectsItsMoment(t *testing.T) {
 	backups := brokertest.Part[*backup.Service](b)
 	b.Stop()
 	s.want("records", s.values(s.restoreWith(restore.Options{At: backups.Status().Newest}), "t"), "[a]")
+}
+
+func TestBrokerWithoutAVolumeNeedsALastMomentFromItsStart(t *testing.T) {
+	s, store := newContinuousSite(t), memstore.New()
+	store.SetFaults(func(_ memstore.Op, key string) memstore.Fault {
+		if strings.HasPrefix(key, backup.Prefix) {
+			return memstore.Fail
+		}
+		return memstore.None
+	})
+	b := tieredtest.Start(t, t.TempDir(), store,
+		"gregor.remote.backup", "true", "gregor.backup.scope", "auto", "gregor.backup.restore.if.empty", "true")
+	s.wantText(b.Shutdown(t.Context()), "keep this broker's data")
 }

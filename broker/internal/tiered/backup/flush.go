@@ -41,7 +41,9 @@ func (s *Service) Flush(ctx context.Context) error {
 	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
 		return nil
 	}
+	const advice = "the backup may lack the newest changes; keep this broker's data until it has run again"
 	if _, outage := s.config.Outage(); outage != nil && !s.isContinuous() {
+		s.config.Logger.Warn(advice, "error", outage)
 		return nil
 	}
 	ctx, cancel := s.flushContext(ctx)
@@ -51,7 +53,6 @@ func (s *Service) Flush(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	const advice = "the backup may lack the newest changes; keep this broker's data until it has run again"
 	err = cmp.Or(context.Cause(ctx), err)
 	s.config.Logger.Warn(advice, "complete_until", s.Status().Newest, "error", err)
 	if !s.isContinuous() {
@@ -60,8 +61,12 @@ func (s *Service) Flush(ctx context.Context) error {
 	return fmt.Errorf("%s: %w", advice, err)
 }
 
-// isContinuous is false while the store may have the scope tiered, which promises no last backup.
+// isContinuous is false while the store may have the scope tiered, which promises no last backup. A broker that
+// restores itself is about to lose its disk, so it does not take that chance.
 func (s *Service) isContinuous() bool {
+	if s.Status().Scope == "" && setting.RestoreIfEmpty.Of(s.config.Settings) != "false" {
+		return true
+	}
 	return cmp.Or(s.Status().Scope, setting.BackupScope.Of(s.config.Current())) == setting.ScopeAll
 }
 
