@@ -92,6 +92,7 @@ func (s *Service) newRecorder(ctx context.Context) (*recorder, error) {
 // the records of the other partitions do not wait for those that are behind.
 func (r *recorder) record(ctx context.Context, final bool) (again bool, err error) {
 	r.collectExpiry()
+	r.beginRepair()
 	rewritten := r.rewrite.finished() // before the cut, which then has all that their compaction has relied on
 	c, err := r.takeCut(ctx)
 	if err != nil {

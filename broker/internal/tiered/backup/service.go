@@ -59,6 +59,7 @@ type Service struct {
 	job, pruning, rewriting *jobs.Job
 	noticed                 atomic.Pointer[notice]
 	stalled                 atomic.Pointer[time.Timer] // ends a flush
+	repairAsked             atomic.Bool
 	flushes                 chan flushRequest
 	lifetime                context.Context
 	cancel                  context.CancelFunc
@@ -106,6 +107,7 @@ func Start(c Config) *Service {
 	answer(c, copyQuestion, own.answerCopy)
 	answer(c, noticeQuestion, s.answerNotice)
 	answer(c, flushQuestion, s.answerFlush)
+	answer(c, repairQuestion, s.answerRepair)
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
 	if setting.RemoteBackup.Of(c.Settings) {

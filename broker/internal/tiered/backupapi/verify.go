@@ -33,6 +33,7 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 	return s.poll(ctx, asked, api.Cluster(), func(ctx context.Context, t *task) error {
 		b, skipped, err := backup.LoadAt(ctx, t.store, asked.At)
 		if err != nil {
+			s.repair(ctx, asked)
 			return err
 		}
 		v := &verifier{task: t, backup: b, verdict: protocol.BackupVerdict{Moment: b.At(), Partitions: len(b.Tiered)}}
@@ -41,6 +42,9 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 		}
 		if err := v.checkPacks(ctx); err != nil {
 			return err
+		}
+		if v.verdict.FaultCount > 0 {
+			s.repair(ctx, asked)
 		}
 		t.total.Store(int64(len(b.Tiered)))
 		for _, p := range b.Tiered {
@@ -51,6 +55,13 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 		}
 		return t.emit(ctx, protocol.BackupResult{Verdict: &v.verdict})
 	})
+}
+
+// repair follows a fault. Only the newest moment can be made again from the logs.
+func (s *Service) repair(ctx context.Context, asked protocol.BackupTask) {
+	if asked.At.IsZero() {
+		s.config.Backups.Repair(ctx)
+	}
 }
 
 func (v *verifier) faultf(format string, args ...any) {

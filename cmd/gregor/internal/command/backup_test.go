@@ -138,7 +138,7 @@ func TestBackupStatusAndVerify(t *testing.T) {
 		b.Produce(&kgo.Record{Topic: topic, Value: []byte("a")})
 	}
 	b.Offload("tiered")
-	awaitMoment(t, b)
+	at := awaitMoment(t, b)
 	c := b.Command(backup.Command)
 	c.Prints("Not covered: logs", "status")
 	b.Command(health.Command).Prints("s old")
@@ -151,7 +151,7 @@ func TestBackupStatusAndVerify(t *testing.T) {
 			clitest.Check(t, os.Rename(file, file+"-away"))
 		}
 		for _, state := range []string{"is missing", "is too short"} {
-			if out, _, err := c.Run("verify"); err == nil || !strings.Contains(out, state) {
+			if out, _, err := c.Run("verify", "--at", at); err == nil || !strings.Contains(out, state) {
 				t.Errorf("%s %s: %v after\n%s", pattern, state, err, out)
 			}
 			b.Command(restoreTopic).Fails("another", "--topic", topic, "--as", "x")
@@ -163,6 +163,30 @@ func TestBackupStatusAndVerify(t *testing.T) {
 			clitest.Check(t, os.Rename(file+"-away", file))
 		}
 	}
+}
+
+func TestWhatVerifyMissesIsStoredAgain(t *testing.T) {
+	b := clitest.StartTieredBroker(t, quickBackups)
+	b.CreateTopic("orders", 1)
+	b.Produce(order("a"))
+	for _, pattern := range []string{"records/*", "*.index"} {
+		awaitMoment(t, b)
+		files, _ := filepath.Glob(filepath.Join(b.Store(), "gregor-backup", pattern))
+		for _, file := range files {
+			clitest.Check(t, os.WriteFile(file, []byte("x"), 0o600))
+		}
+		for began := time.Now(); ; awaitMoment(t, b) {
+			out, _, err := b.Command(backup.Command).Run("verify")
+			if err == nil {
+				break
+			}
+			if time.Since(began) > time.Minute {
+				t.Fatalf("%s: %v after\n%s", pattern, err, out)
+			}
+		}
+	}
+	b.Command(restoreTopic).Output(words("--topic orders --as again")...)
+	wantRestored(t, b, "again", "0:a")
 }
 
 func TestBackupThatIsOffOrNotContinuous(t *testing.T) {
