@@ -106,3 +106,21 @@ func TestBrokerWithoutAVolumeNeedsALastMomentFromItsStart(t *testing.T) {
 		"gregor.remote.backup", "true", "gregor.backup.scope", "auto", "gregor.backup.restore.if.empty", "true")
 	s.wantText(b.Shutdown(t.Context()), "keep this broker's data")
 }
+
+func TestRestoreFromBeforeTheFirstMomentHidesNone(t *testing.T) {
+	s, dir := newSite(t), t.TempDir()
+	b := s.start(dir, "gregor.remote.backup.interval.ms", "86400000")
+	b.Dial().CreateTopic("t", 1)
+	s.put(b, "t", "a")
+	kafkatest.WaitFor(t, func() bool { return len(s.indexes()) > 0 })
+	b.Stop()
+	past := time.Now()
+	s.start(dir, "gregor.backup.scope", "all").Stop()
+	present := time.Now()
+	for range len(s.indexes()) + 1 { // enough for a binary search to meet one
+		c := s.config(t.TempDir())
+		c.At = past
+		s.must(restore.Run(t.Context(), c))
+	}
+	s.want("records", s.values(s.restoreWith(restore.Options{At: present}), "t"), "[a]")
+}

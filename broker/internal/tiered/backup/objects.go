@@ -37,10 +37,13 @@ type index struct {
 }
 
 func (x *index) taken() time.Time {
-	if x.Delta == nil {
-		return x.Time
+	switch {
+	case x.Delta != nil:
+		return x.Delta.Taken
+	case x.LastMoment.After(x.Time): // a restore of the past has stored it, and it must not hide the moments in between
+		return x.LastMoment
 	}
-	return x.Delta.Taken
+	return x.Time
 }
 
 // logPart has the last record of each key in a partition.
