@@ -144,8 +144,8 @@ func (a *App) Kill() {
 	p.operator.Close()
 }
 
-// Hang makes the members of a group hang before their next commit, and waits until one does. They still send heartbeats,
-// and the Bank has an open transaction. Only Stop and Kill end this.
+// Hang makes the members of any group but StreamsGroup hang before their next commit, and waits until one does. They
+// still send heartbeats, and the Bank has an open transaction. Only Stop and Kill end this.
 func (a *App) Hang(ctx context.Context, group string) error {
 	reached := make(chan struct{})
 	a.running.hanging.Store(&hang{group, sync.OnceFunc(func() { close(reached) })})

@@ -37,7 +37,7 @@ type invariant struct {
 	violation  error
 	holds      func(*check, context.Context) error
 	onlyGregor bool
-	// explainedBy are the problems that tell of a violation, besides those that say that clients fail or data is missing.
+	// explainedBy tell of a violation, besides the problems that say that clients fail or data is missing.
 	explainedBy []problem.Kind
 }
 

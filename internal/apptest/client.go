@@ -162,6 +162,9 @@ func readPartition(ctx context.Context, leader *kgo.Broker, topic string, index 
 		req.IsolationLevel, req.MaxWaitMillis = 1, int32(time.Second.Milliseconds())
 		req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 		resp, err := req.RequestWith(ctx, leader)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
 		if err != nil {
 			return nil, err
 		}

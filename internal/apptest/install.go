@@ -42,7 +42,8 @@ const (
 	quotaKey   = "producer_byte_rate"
 	quotaValue = 1 << 30
 
-	partitions     = 2
+	partitions = 2
+	// sessionTimeout is also how long a group waits for a member that was replaced while its broker was down.
 	sessionTimeout = 15 * time.Second
 )
 

@@ -1,4 +1,4 @@
 // Package moves takes the application of package apptest through the paths of the inventory, with the real binary and
-// the commands that the manual gives. The long tests add a mirror of Apache Kafka, an upgrade from the last release, and
-// two minutes of faults under load. The simulation runs the same application through many more faults.
+// the commands that the manual gives. The long tests add a mirror of Apache Kafka, an upgrade from the last release,
+// and two minutes of faults under load. The simulation runs the same application through many more faults.
 package moves

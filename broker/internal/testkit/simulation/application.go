@@ -50,7 +50,7 @@ func (r *run) applicationSettings(n *node) map[string]string {
 		"default.replication.factor":   fmt.Sprint(r.replicas()),
 		"gregor.registry.listener":     fmt.Sprint("0.0.0.0:", registryPort),
 		"gregor.http.behind.tls.proxy": "true",
-		"gregor.remote.url":            "file://" + filepath.Join(r.options.Dir, "store"), // start puts r.store in its place
+		"gregor.remote.url":            "file://" + filepath.Join(r.options.Dir, "store"), // start replaces it
 	})
 	return settings
 }
