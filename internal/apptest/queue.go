@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +26,8 @@ func (s sale) outcome() kgo.AckStatus {
 func (p *process) work() {
 	var failed atomic.Bool
 	client := p.newClient(Workers, kgo.ShareGroup(Workers), kgo.ConsumeTopics(Jobs),
+		// franz-go 1.22 does not look for a new leader when a share fetch times out, as it does on a lost machine.
+		kgo.MetadataMaxAge(30*time.Second),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if err := results.Error(); err != nil {
 				failed.Store(true)
