@@ -69,6 +69,7 @@ func (b *Broker) serveFetch(s *services) {
 		Conversions:  b.conversions,
 		Settings:     b.settings.Current,
 		CountTraffic: b.countsTraffic(),
+		Gate:         s.server.turnAway,
 		Refetched:    s.storage.scrubber.Refetched,
 	})
 	b.router.Add(handler.Routes()...)

@@ -115,6 +115,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 		b.checks.Add(func() []problem.Problem { return queue.Problems(b.store.NodeID) })
 	}
 	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.replicas.Catalog(), b.logger)
+	testhook.Visit(ctx, &s.server.turnAway)
 	if err := b.serveConfigs(ctx, s); err != nil {
 		return err
 	}

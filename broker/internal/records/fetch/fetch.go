@@ -92,6 +92,10 @@ func (f *fetch) readPart(i int) {
 		err = f.readForComparison(p)
 	default:
 		err = f.readForConsumer(p)
+		if f.mayBeBehind(p, err) {
+			p.diverging = false
+			err = kerr.NotLeaderForPartition
+		}
 	}
 	if err != nil {
 		p.release()
@@ -100,6 +104,13 @@ func (f *fetch) readPart(i int) {
 	if p.errorCode == kerr.OffsetMovedToTieredStorage.Code {
 		p.readWatermarks() // the follower needs the log start to begin anew
 	}
+}
+
+// mayBeBehind reports whether the consumer's offset may come from a leader that this broker has not heard of. Calling
+// it out of range would make the consumer reset it, and so skip or repeat records.
+func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
+	rejected := p.diverging || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, log.ErrOffsetOutOfRange)
+	return rejected && p.FetchOffset >= p.partition.Log.StartOffset() && f.handler.gate.Refuses(p.partition)
 }
 
 // readRecords reads at most maxBytes of a partition, up to p.limit.

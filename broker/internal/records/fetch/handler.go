@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/quota"
 	"gregor/internal/budget"
 	"gregor/log"
@@ -44,6 +45,7 @@ type Config struct {
 	Brokers     leaderhint.Brokers
 	Quotas      *quota.Manager
 	Conversions *conversion.Counter
+	Gate        *turnaway.Gate // may be nil
 	// Settings returns the settings in effect. Only leader.replication.throttled.rate and remote.fetch.max.wait.ms are
 	// read again after New.
 	Settings func() *config.Server
@@ -60,6 +62,7 @@ type Handler struct {
 	brokers      leaderhint.Brokers
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
+	gate         *turnaway.Gate
 	settings     func() *config.Server
 	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
@@ -86,6 +89,7 @@ func New(c Config) *Handler {
 		brokers:      c.Brokers,
 		quotas:       c.Quotas,
 		conversions:  c.Conversions,
+		gate:         c.Gate,
 		settings:     c.Settings,
 		sessions:     sessioncache.New(int(s.FetchSessionSlots)),
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
