@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/simnet"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/vfs/crashfs"
 )
@@ -40,8 +41,9 @@ type process struct {
 	startEnded  chan struct{}
 	serving     atomic.Bool
 	// These are set during the start.
-	kill   testhook.Kill
-	checks *health.Checks
+	kill    testhook.Kill
+	checks  *health.Checks
+	backups *backup.Service
 }
 
 func hostName(id int32) string { return fmt.Sprint("node", id) }
@@ -140,6 +142,8 @@ func (p *process) visit(pointer any) {
 		p.kill = *part
 	case **health.Checks:
 		p.checks = *part
+	case **backup.Service:
+		p.backups = *part
 	}
 }
 

@@ -174,15 +174,21 @@ func (w *world) schedule(names []string) (schedule []fault) {
 
 // startCluster starts a cluster with its own remote store. One node is a single broker, without a quorum.
 func (w *world) startCluster(nodes int) *run {
-	r := &run{world: w, store: memstore.New(), client: newClient(w.network, w.clients)}
+	r := w.newCluster(nodes, memstore.New())
+	r.journal.printf("seed %d: start the nodes %v", r.options.Seed, r.nodeIDs())
+	r.startNodes()
+	r.availability.begin(fault{})
+	return r
+}
+
+// newCluster returns a cluster whose nodes are down and have empty disks.
+func (w *world) newCluster(nodes int, store *memstore.Store) *run {
+	r := &run{world: w, store: store, client: newClient(w.network, w.clients)}
 	r.admin = r.client.newSession(0)
 	w.clusters = append(w.clusters, r)
 	for range nodes {
 		r.addNode()
 	}
-	r.journal.printf("seed %d: start the nodes %v", r.options.Seed, r.nodeIDs())
-	r.startNodes()
-	r.availability.begin(fault{})
 	return r
 }
 

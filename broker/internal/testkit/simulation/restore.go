@@ -1,0 +1,83 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
+)
+
+// restore fills the disk of one node from a store that still fails, and gets late requests of the old cluster.
+func (r *run) restore(at time.Time) {
+	n := pick(r.random, r.nodes)
+	r.impairStore(0.1)
+	late := time.AfterFunc(r.between(0, time.Minute), r.store.Repeat)
+	defer late.Stop()
+	err := r.runRestore(n, at)
+	if advice := regexp.MustCompile(`--at (\S+) for the last consistent`).FindStringSubmatch(fmt.Sprint(err)); advice != nil {
+		r.journal.printf("follow the advice: %v", err)
+		if at, err = time.Parse(time.RFC3339, advice[1]); err == nil {
+			err = r.runRestore(n, at)
+		}
+	}
+	if err != nil {
+		r.failf("%w: restoring: %w", ErrMove, err)
+	}
+	r.store.SetFaults(nil)
+	r.store.Repeat()
+	r.check(n.moveToSimulatedDisk())
+}
+
+func (r *run) runRestore(n *node, at time.Time) error {
+	settings, _, err := config.NewServer(config.Layer{Values: r.settings(n)})
+	if err != nil {
+		return err
+	}
+	c := restore.Config{
+		Options: restore.Options{At: at, Force: true}, Settings: settings, Out: r.journal, Confirm: func() error { return nil },
+	}
+	if len(r.nodes) > 1 {
+		c.NodeIDs = r.nodeIDs()
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, time.Hour)
+	defer cancel()
+	return restore.Run(testhook.With(ctx, func(pointer any) {
+		if store, ok := pointer.(*objectstore.Store); ok {
+			*store = objectstore.Retrying(r.store, func(error) {})
+		}
+	}), c)
+}
+
+// moveToSimulatedDisk takes over what a command has written to the real directory. Only the metadata belongs there.
+func (n *node) moveToSimulatedDisk() error {
+	disk := n.disk.stored
+	err := filepath.WalkDir(n.dir, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.Name() == meta.FileName {
+			return err
+		}
+		if entry.IsDir() {
+			return disk.MkdirAll(name)
+		}
+		data, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		f, err := disk.Create(name)
+		if err != nil {
+			return err
+		}
+		_, err = f.WriteAt(data, 0)
+		return errors.Join(err, f.Close(), os.Remove(name))
+	})
+	return errors.Join(err, disk.SyncAll(n.dir))
+}
