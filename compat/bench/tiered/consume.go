@@ -33,9 +33,7 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 	if delay > 0 {
 		addr = proxy.Addr
 	}
-	client, err := minio.NewCore(addr, &minio.Options{
-		Creds: credentials.NewStaticV4(b.store.AccessKey, b.store.SecretKey, ""), Region: "us-east-1",
-	})
+	client, err := b.newClient(addr)
 	if err != nil {
 		return err
 	}
@@ -59,6 +57,12 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 			cpu, err := cpuPerGB(pid, batches*batchBytes, read)
 			return []float64{megabytesPerSecond(batches*batchBytes, began), cpu}, err
 		}, fmt.Sprintf("catching up with %v added, MB/s", delay), "  CPU s/GB")
+	})
+}
+
+func (b *benchmark) newClient(addr string) (*minio.Core, error) {
+	return minio.NewCore(addr, &minio.Options{
+		Creds: credentials.NewStaticV4(b.store.AccessKey, b.store.SecretKey, ""), Region: "us-east-1",
 	})
 }
 

@@ -3,5 +3,6 @@
 //	go run ./tiered
 //
 // It compares a consumer of remote segments with bare ranged reads from the same SeaweedFS, and a producer of a tiered
-// topic with one of an ordinary topic. README.md in the parent folder defines the figures.
+// topic with one of an ordinary topic. With -only, it measures the continuous backup or a restore instead.
+// README.md in the parent folder defines the figures.
 package main

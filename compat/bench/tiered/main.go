@@ -23,7 +23,7 @@ import (
 type benchmark struct {
 	megabytes, rounds  int
 	load               float64
-	delay              time.Duration
+	delay, duration    time.Duration
 	only               string
 	cache, dir, gregor string
 	settings           []string
@@ -35,11 +35,12 @@ type benchmark struct {
 func main() {
 	cache, _ := os.UserCacheDir() // without one, the folder is below the working directory
 	b := benchmark{table: tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)}
-	flag.IntVar(&b.megabytes, "mb", 600, "MB that a round reads; a round of the producer writes half as much")
+	flag.IntVar(&b.megabytes, "mb", 600, "MB that a round reads or restores; a round of the producer writes half as much")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each comparison")
 	flag.Float64Var(&b.load, "load", 50, "MB/s at which the producer's latency is measured")
 	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request in the second comparison of reads")
-	flag.StringVar(&b.only, "only", "", "consume or produce (default: both)")
+	flag.DurationVar(&b.duration, "duration", 20*time.Second, "length of a round of -only backup")
+	flag.StringVar(&b.only, "only", "", "consume, produce, backup or restore (default: the first two)")
 	flag.StringVar(&b.cache, "cache", filepath.Join(cache, "gregor-bench"), "folder on a disk for the data")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
 	flag.Func("set", "a broker setting as key=value; may be repeated", func(setting string) error {
@@ -70,14 +71,20 @@ func (b *benchmark) run() (err error) {
 		return err
 	}
 	defer b.store.Stop()
-	fmt.Fprintln(b.table, "figure\tbaseline\ttiered\tratio\t±")
-	if b.only != "produce" {
-		err = errors.Join(b.compareReads(ctx, 0), b.compareReads(ctx, b.delay))
+	fmt.Fprintln(b.table, "figure\tbaseline\tmeasured\tratio\t±")
+	switch b.only {
+	case "":
+		return errors.Join(b.compareReads(ctx, 0), b.compareReads(ctx, b.delay), b.compareProducers(ctx))
+	case "consume":
+		return errors.Join(b.compareReads(ctx, 0), b.compareReads(ctx, b.delay))
+	case "produce":
+		return b.compareProducers(ctx)
+	case "backup":
+		return b.compareBackup(ctx)
+	case "restore":
+		return b.compareRestore(ctx)
 	}
-	if b.only != "consume" {
-		err = errors.Join(err, b.compareProducers(ctx))
-	}
-	return err
+	return fmt.Errorf("-only %s is not known; use consume, produce, backup or restore", b.only)
 }
 
 // prepare builds gregor and starts the store. Brokers inherit its credentials.
@@ -107,12 +114,18 @@ func (b *benchmark) prepare(ctx context.Context) (err error) {
 func (b *benchmark) withBroker(
 	ctx context.Context, addr, prefix string, use func(*target.Broker, *raw.Conn) error,
 ) error {
-	settings := append([]string{
+	settings := []string{
 		"gregor.remote.url=" + seaweed.URL(addr, prefix), "gregor.remote.cache.bytes=268435456",
 		"gregor.backup.scope=tiered",
 		"remote.log.manager.task.interval.ms=100", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0",
-	}, b.settings...)
-	broker, err := target.Gregor(prefix, b.gregor, settings).Until(ctx).New(ctx, filepath.Join(b.dir, prefix), false)
+	}
+	return b.withSettings(ctx, settings, use)
+}
+
+// withSettings runs a broker on a new directory, and removes that afterwards.
+func (b *benchmark) withSettings(ctx context.Context, settings []string, use func(*target.Broker, *raw.Conn) error) error {
+	kind := target.Gregor("gregor", b.gregor, append(settings, b.settings...))
+	broker, err := kind.Until(ctx).New(ctx, filepath.Join(b.dir, "broker"), false)
 	if err != nil {
 		return err
 	}
