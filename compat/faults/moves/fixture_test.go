@@ -27,6 +27,7 @@ type application struct {
 	*apptest.App
 	t       *testing.T
 	options apptest.Options
+	env     []string // further variables of brokers and commands
 }
 
 func newApplication(t *testing.T, changes ...func(*apptest.Options)) *application {
@@ -37,7 +38,7 @@ func newApplication(t *testing.T, changes ...func(*apptest.Options)) *applicatio
 	for _, change := range changes {
 		change(&options)
 	}
-	a := &application{apptest.New(options), t, options}
+	a := &application{App: apptest.New(options), t: t, options: options}
 	t.Cleanup(a.Kill)
 	return a
 }
@@ -100,8 +101,10 @@ type site struct {
 }
 
 // newSite returns a site with a bucket of its own, and does not start it.
-func (a *application) newSite(nodes int) *site {
-	s := &site{app: a, bucket: "file://" + a.t.TempDir()}
+func (a *application) newSite(nodes int) *site { return a.newSiteOn("file://"+a.t.TempDir(), nodes) }
+
+func (a *application) newSiteOn(bucket string, nodes int) *site {
+	s := &site{app: a, bucket: bucket}
 	for range nodes {
 		s.addNode()
 	}
@@ -125,7 +128,7 @@ func (s *site) addNode() {
 	s.OperatorServers = append(s.OperatorServers, open)
 	s.Servers = append(s.Servers, login)
 	s.dirs = append(s.dirs, dir)
-	s.configs = append(s.configs, harness.Config{Listen: open, File: s.app.writeProperties(settings)})
+	s.configs = append(s.configs, harness.Config{Listen: open, Env: s.app.env, File: s.app.writeProperties(settings)})
 }
 
 func (a *application) writeProperties(settings map[string]string) string {
@@ -153,7 +156,9 @@ func (s *site) start() *site {
 // command runs gregor, and returns all that it has printed.
 func (a *application) command(args ...string) string {
 	a.t.Helper()
-	output, err := exec.CommandContext(a.t.Context(), harness.Binary(a.t), args...).CombinedOutput()
+	cmd := exec.CommandContext(a.t.Context(), harness.Binary(a.t), args...)
+	cmd.Env = append(os.Environ(), a.env...)
+	output, err := cmd.CombinedOutput()
 	a.t.Logf("gregor %s\n%s", strings.Join(args, " "), output)
 	a.must(err)
 	return string(output)

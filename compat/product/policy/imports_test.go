@@ -54,7 +54,7 @@ func mayImport() map[string][]string {
 		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
 		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
 
-		"compat/faults/moves": {"compat", "internal/apptest", "internal/inventory"}, // a client, and what it may expect
+		"compat/faults/moves": {"compat", "internal/apptest", "internal/inventory", "internal/protocol"}, // a client, and what it may expect
 
 		"compat/clients/registry": {"compat", "internal/schema/schematest"}, // only generates its input
 	}
