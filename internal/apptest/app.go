@@ -102,7 +102,7 @@ func (a *App) Start(ctx context.Context, c Cluster) error {
 	p.alive, p.kill = context.WithCancel(ctx)
 	p.working, p.finish = context.WithCancel(p.alive)
 	p.operator = a.Operator(c)
-	p.producer = p.newClient("producer")
+	p.producer = p.newClient("producer", asGregor())
 	a.running = p
 	if !c.Kafka {
 		if err := a.retry(ctx, p.registerSchema); err != nil {

@@ -23,8 +23,12 @@ import (
 // Operator returns a client with all rights, which the caller must close.
 func (a *App) Operator(c Cluster) *kgo.Client {
 	byName := kgo.MaxVersions(versionsUpTo(kmsg.Fetch, 12)) // later versions name topics by id
-	return connect(append(a.commonOptions(), kgo.SeedBrokers(c.OperatorServers...), kgo.Dialer(a.options.Dial), byName))
+	seeds := kgo.SeedBrokers(c.OperatorServers...)
+	return connect(append(a.commonOptions(), seeds, kgo.Dialer(a.options.Dial), byName, asGregor()))
 }
+
+// asGregor lets a client ask questions. Consumers go without it, so that a broker that is cut off turns them away.
+func asGregor() kgo.Opt { return kgo.SoftwareNameAndVersion(peers.SoftwareName, "test") }
 
 func (p *process) newClient(name string, more ...kgo.Opt) *kgo.Client {
 	return connect(p.clientOptions(name, more...))
@@ -41,7 +45,6 @@ func connect(options []kgo.Opt) *kgo.Client {
 func (a *App) commonOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.MaxVersions(versionsUpTo(peers.QuestionKey, 0)),
-		kgo.SoftwareNameAndVersion(peers.SoftwareName, "test"), // brokers hide questions from other software
 		kgo.MetadataMinAge(a.options.Pace),
 		kgo.DisableClientMetrics(),
 	}
