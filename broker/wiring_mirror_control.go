@@ -19,8 +19,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		GroupSettings: s.server.groupKeys,
 		Shares:        s.coordinators.shareState,
 		Deliveries:    s.records.deliveryState,
-		Engine:        s.records.delivery,
-		Now:           b.clock.Now,
+		Transactions:  s.coordinators.txns,
 	}
 	stores.Register(s.inspection.questions)
 	c := control.Config{

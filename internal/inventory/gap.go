@@ -9,6 +9,10 @@ const (
 	Missing Level = "missing"
 	// Differs is for progress that both sides have. Only the operator knows which is right, so a promotion asks.
 	Differs Level = "differs"
+	// Closes is for what may only have closed a cluster, and would stop the moved application. A promotion asks.
+	Closes Level = "closes"
+	// Risk matters only for a failover, and is named only before one.
+	Risk Level = "risk"
 	// Unknown says that the source did not tell what it has.
 	Unknown Level = "unknown"
 	// Notice is for state that the user has not asked for, or that the path cannot carry.

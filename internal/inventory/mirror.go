@@ -20,7 +20,7 @@ func onPromote(k Kind) Cell {
 	case ReplayProgress:
 		return carried("")
 	case Deliveries:
-		return carried("The source goes on delivering to its own copy of the target until you close that.")
+		return carried("While records wait, their target must be closed at the source.")
 	case Transactions:
 		return carried("The outcome of each transaction is carried. Producers get new ids when they restart.")
 	case Users:

@@ -130,11 +130,13 @@ func (c *comparison) compareACLs(ctx context.Context) (err error) {
 		return nil
 	}
 	if c.sourceACLs == nil {
-		if c.sourceACLs, err = c.client.ACLs(ctx); err != nil && !errors.Is(err, remote.ErrNoAuthorizer) {
-			return err
-		}
+		c.sourceACLs, err = c.client.ACLs(ctx)
 	}
 	_, local := c.here.localACLs()
+	c.nameClosingACLs(local)
+	if err != nil && !errors.Is(err, remote.ErrNoAuthorizer) {
+		return err
+	}
 	var leftOut, onCluster []string
 	for _, r := range rules.Without(c.sourceACLs, local) {
 		if !rules.CopiesACL(r) {

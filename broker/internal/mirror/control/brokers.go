@@ -35,6 +35,7 @@ func (m *Manager) answerController() {
 	relay.AnswerBrokers(m.Questions, extentsQuestion, m.extents)
 	relay.AnswerBrokers(m.Questions, openQuestion, m.openTransactions)
 	relay.AnswerBrokers(m.Questions, commitsQuestion, m.findCommits)
+	relay.AnswerBrokers(m.Questions, schemaSummaryQuestion, m.summarizeSchemas)
 }
 
 // askAll returns the answers of the live brokers that give one. This broker answers with local, which needs no rights.

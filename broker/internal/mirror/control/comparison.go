@@ -118,10 +118,13 @@ func atLevel(gaps []inventory.Gap, levels ...inventory.Level) []inventory.Gap {
 	return slices.DeleteFunc(slices.Clone(gaps), func(g inventory.Gap) bool { return !slices.Contains(levels, g.Level) })
 }
 
-// sentences describes gaps, with a limited number of sentences for each kind.
+// sentences describes gaps, with a limited number of sentences for each kind. It leaves risks to failoverWarnings.
 func sentences(gaps []inventory.Gap) (all []string) {
 	names := map[inventory.Gap][]string{}
 	for _, g := range gaps {
+		if g.Level == inventory.Risk {
+			continue
+		}
 		shared := inventory.Gap{Kind: g.Kind, What: g.What, Fix: g.Fix}
 		names[shared] = append(names[shared], g.Name)
 	}

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,13 +18,7 @@ import (
 	"gregor/internal/placement"
 )
 
-const (
-	deliverToKey = "gregor.deliver.to"
-	// stopMargin is how long no record may fall due at the source after the last reading of a promotion. The fetchers run
-	// until they hear of the stop, and would copy a delivery that the progress lacks. It is well above requestTimeout
-	// and the time for which a leader outlasts its contact with the controller.
-	stopMargin = 5 * time.Minute
-)
+const deliverToKey = "gregor.deliver.to"
 
 // copyDeliveries copies which delayed records the source has delivered.
 func (r *round) copyDeliveries(ctx context.Context, topics []topic) error {
@@ -87,7 +80,8 @@ func (r *round) saveDeliveries(ctx context.Context, passed reading[placement.ID,
 	})
 }
 
-// checkDeliveriesRest makes a promotion wait while the source delivers, and warns if it is going to deliver later.
+// checkDeliveriesRest makes a promotion wait while the source can still deliver. The fetchers run until they hear
+// of the stop, however long that takes, and would copy a delivery that the progress lacks.
 func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery) error {
 	for _, t := range r.topics() {
 		r.moveTogether(t.name, t.local.Config().Delivery.To)
@@ -98,22 +92,11 @@ func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery
 				"there for a moment, or see gregor explain topic", d.Topic)
 		}
 	}
-	if len(all) == 0 {
-		return nil
-	}
 	waiting, err := r.client.Waiting(ctx)
 	for _, w := range waiting {
-		if !r.includes(w.Topic) {
-			continue
+		if r.includes(w.Topic) {
+			return fmt.Errorf("records of topic %s could be delivered here and by the source%s", w.Topic, closeTarget(w.Target))
 		}
-		if w.DueInMs < stopMargin.Milliseconds() {
-			err = cmp.Or(err, fmt.Errorf("records of topic %s are falling due at the source%s", w.Topic, closeTarget(w.Target)))
-		}
-		r.lacks(inventory.Gap{
-			Level: inventory.Notice, Name: w.Target, Topic: w.Topic,
-			What: "delayed records are waiting, which the source will also deliver to its own copy of these topics",
-			Fix:  "close them there with gregor partitions close, or they cannot be adopted on the way back",
-		})
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/inventory"
+	"gregor/internal/mirrorapi"
 	"gregor/internal/protocol"
 )
 
@@ -139,6 +140,29 @@ func (c *comparison) findStreamsTopics(ctx context.Context, others []string, fou
 			}
 		}
 	})
+}
+
+// keepStreamsTogether refuses a promotion that would separate the inputs of an application from its internal topics.
+func (r *round) keepStreamsTogether(ctx context.Context) error {
+	mirrors := namesOf(inState(r.topics(), mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Failed))
+	found := dependencies{}
+	if err := r.findStreamsTopics(ctx, mirrors, found); err != nil {
+		return err
+	}
+	r.kind = inventory.StreamsGroups
+	for _, input := range mirrors {
+		together := append(found[input], input)
+		if !slices.ContainsFunc(together, r.includes) {
+			continue
+		}
+		for _, name := range slices.DeleteFunc(together, r.includes) {
+			r.lacks(inventory.Gap{
+				Level: inventory.Missing, Name: name,
+				What: "these topics belong to the same Kafka Streams application", Fix: "name them too",
+			})
+		}
+	}
+	return nil
 }
 
 // streamsApplication returns the group with the longest id for which a topic is named "ID-NAME-SUFFIX", or "".

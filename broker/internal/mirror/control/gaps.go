@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/meta"
 	"gregor/internal/inventory"
@@ -54,7 +55,7 @@ func (r *round) notCompared() (kept []inventory.Gap) {
 		t, ours := r.topic(g.Topic)
 		idle := ours && t.State != mirrorapi.Mirroring && g.Kind != inventory.Records
 		failed := slices.Contains(r.unfinished, g.Kind) && g.Level != inventory.Unknown
-		if idle || failed || len(r.names) == 0 && g.Level == inventory.Differs {
+		if idle || failed || len(r.names) == 0 && (g.Level == inventory.Differs || g.Level == inventory.Risk) {
 			kept = append(kept, g)
 		}
 	}
@@ -63,7 +64,9 @@ func (r *round) notCompared() (kept []inventory.Gap) {
 
 // compareGaps puts the gravest first.
 func compareGaps(a, b inventory.Gap) int {
-	levels := []inventory.Level{inventory.Missing, inventory.Differs, inventory.Unknown, inventory.Notice}
+	levels := []inventory.Level{
+		inventory.Missing, inventory.Differs, inventory.Closes, inventory.Risk, inventory.Unknown, inventory.Notice,
+	}
 	return cmp.Or(
 		cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level)), cmp.Compare(a.Kind, b.Kind),
 		cmp.Compare(a.What, b.What), cmp.Compare(a.Fix, b.Fix), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Topic, b.Topic))
@@ -139,7 +142,25 @@ func (w *worker) stopWarnings(named []string, topics []topic) []string {
 	} else if s.Paused {
 		warnings = append(warnings, "the link is paused, so it is not known what the source has added since")
 	}
+	_, staying := w.splitTopics(distinct(namesOf(topics)))
+	staying = slices.DeleteFunc(staying, func(name string) bool { return name == systemtopic.Schemas })
+	if len(named) > 0 && len(staying) > 0 {
+		warnings = append(warnings, "these topics stay mirrors: "+listed(staying)+"; name them too if an application "+
+			"reads or writes them together with the named ones, or its input and its output end up on different clusters")
+	}
 	return append(warnings, w.registryWarnings(topics)...)
+}
+
+// failoverWarnings returns what a failover adds to stopWarnings.
+func (w *worker) failoverWarnings() (warnings []string) {
+	for _, g := range atLevel(w.knownGaps(), inventory.Risk) {
+		warnings = append(warnings, g.What+"; "+g.Fix)
+	}
+	if w.stored().carries(inventory.Offsets) {
+		warnings = append(warnings, "a group whose first commit in a partition came after the last copy starts there by "+
+			"auto.offset.reset, and skips records with latest; set its offsets with gregor group reset before it starts")
+	}
+	return warnings
 }
 
 // awaitComparison starts a thorough round, and gives it a moment to end.

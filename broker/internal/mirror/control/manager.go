@@ -81,6 +81,7 @@ type Manager struct {
 	running  sync.WaitGroup
 	hasLinks atomic.Bool
 	sequence atomic.Int64 // numbers the copies of group offsets
+	schemas  schemaScan
 
 	starting sync.Mutex
 	epoch    int32 // of the controller that the workers belong to, or -1

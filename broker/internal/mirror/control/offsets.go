@@ -30,6 +30,7 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic) error {
 		r.groups = nil
 		return nil
 	}
+	r.nameUnseenCommits(ctx)
 	began := time.Now()
 	committed, readErr := r.readOffsets(ctx, r.final)
 	if readErr != nil {

@@ -97,6 +97,11 @@ func (p *promotion) attempt(ctx context.Context) error {
 			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
 				"right, add --keep-offsets", strings.Join(differences, "; "))
 		}
+		keepsClosed := p.reopens != nil && !*p.reopens || r.definition.Legacy()
+		if closed := errorOf(atLevel(gaps, inventory.Closes)); closed != nil && !keepsClosed {
+			p.decided = true
+			return refuse("%v; to promote with that in force, use --reopen=false", closed)
+		}
 		warnings := slices.Concat(p.warnings(aboutTopics), sentences(gaps), p.registryWarnings(p.mirroring))
 		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {
 			warnings = append(warnings, "these groups still have members at the source, and what they commit there from "+

@@ -168,10 +168,11 @@ func setOrDelete(keys configsync.Keys, key, value string) {
 	}
 }
 
-// compareQuotas is for the links whose copyQuotas does not run.
+// compareQuotas reads the source only for the links whose copyQuotas does not run.
 func (c *comparison) compareQuotas(ctx context.Context) error {
 	carried := c.definition.carries(inventory.Quotas)
 	if carried && !c.planning {
+		c.nameClosingQuotas()
 		return nil
 	}
 	if !c.thorough {

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/broker/peers"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -53,12 +54,15 @@ func (h *readings[K, V]) advance(
 		h.waiting = nil
 		return h.passed, nil
 	}
+	if h.waiting != nil {
+		r.readCommits(ctx)
+	}
 	ends, err := r.endsAfterReading(ctx, topics)
 	if err != nil {
 		return h.passed, err
 	}
 	if h.waiting != nil {
-		h.waiting.Observe(ends)
+		h.waiting.Observe(ends, r.hasMarkers)
 		if name := h.waiting.Lacking(r.gather(ctx, h.waiting.topics, false)); name != "" {
 			if time.Since(h.waitingSince) > quietBarrier {
 				r.notice("the copy of " + r.kind.Noun() + " waits for the records of topic " + name)
@@ -78,6 +82,31 @@ func (h *readings[K, V]) advance(
 		return h.passed, fmt.Errorf("topic %s has new records to copy", name)
 	}
 	return h.passed, nil
+}
+
+// readCommits asks once in a round, which covers the readings of all earlier rounds.
+func (r *round) readCommits(ctx context.Context) {
+	if r.committing == nil {
+		r.committing, r.commitsErr = r.client.Committing(ctx)
+	}
+}
+
+// hasMarkers has to assume them at a source that does not tell; see nameUnseenCommits.
+func (r *round) hasMarkers(topic string) bool {
+	return !r.committing[topic] && (r.commitsErr == nil || errors.Is(r.commitsErr, peers.ErrUnsupported))
+}
+
+func (r *round) nameUnseenCommits(ctx context.Context) {
+	gap := inventory.Gap{
+		Kind: r.kind, Level: inventory.Risk,
+		What: "the source does not show unfinished commits, so a transaction's offsets may be here although the failover " +
+			"aborts its output, and its group then skips that input",
+		Fix: "if aborted transactions are listed, check their groups and rewind them with gregor group reset",
+	}
+	r.readCommits(ctx)
+	if errors.Is(r.commitsErr, peers.ErrUnsupported) || r.commitsErr != nil && slices.Contains(r.previous, gap) {
+		r.lacks(gap)
+	}
 }
 
 // endsAfterReading lists the topics again, because a new topic or partition may have the records that matter.

@@ -51,6 +51,9 @@ type round struct {
 	readers     remote.Groups // the groups whose offsets this round has read
 
 	subscriptions map[subscription]bool // of the matching groups
+
+	committing map[string]bool // nil until readCommits
+	commitsErr error
 }
 
 // beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after
@@ -127,6 +130,8 @@ func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) err
 		if err := r.addTopics(ctx, r.incapable); err != nil {
 			return err
 		}
+	} else if err := r.keepStreamsTogether(ctx); err != nil {
+		return err
 	}
 	return r.carryAll(ctx, false, topics)
 }

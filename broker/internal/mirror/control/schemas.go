@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/registry/model"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -37,11 +38,26 @@ func (m *Manager) schemaIDs(ctx context.Context, req api.Request, _ struct{}) (m
 	return schemaids.Read(ctx, m.Tree)
 }
 
-// copySchemaIDs copies the highest ids of a gregor, which may be above all that its topic shows.
+// copySchemaIDs stores the highest ids of the copied records, and those that a gregor tells, which may be higher.
 func (r *round) copySchemaIDs(ctx context.Context, _ []topic) error {
 	if !r.includes(systemtopic.Schemas) {
 		return r.checkSchemasCopied(ctx)
 	}
+	summary, err := r.retireCopiedIDs(ctx)
+	if err != nil && r.final { // otherwise the next round or the failover asks again
+		return err
+	}
+	if summary.ReadOnly {
+		r.lacks(inventory.Gap{
+			Level: inventory.Closes, Topic: systemtopic.Schemas,
+			What: "the source's registry is READONLY, so the one here would refuse new schemas too",
+			Fix:  `send {"mode":"READWRITE"} with PUT /mode to the source's registry, or after the move to the one here`,
+		})
+	}
+	return r.askSchemaIDs(ctx)
+}
+
+func (r *round) askSchemaIDs(ctx context.Context) error {
 	if isGregor, err := r.client.IsGregor(ctx); !isGregor {
 		return err
 	}
@@ -49,11 +65,15 @@ func (r *round) copySchemaIDs(ctx context.Context, _ []topic) error {
 	if err != nil {
 		return r.unknownIfRefused(fmt.Errorf("reading the highest ids: %w", err))
 	}
+	return r.raiseSchemaIDs(ctx, highest)
+}
+
+func (w *worker) raiseSchemaIDs(ctx context.Context, highest map[string]int32) error {
 	if len(highest) > maxSchemaContexts {
 		return fmt.Errorf("the source has %d schema contexts, and a link copies at most %d", len(highest), maxSchemaContexts)
 	}
 	for schemaContext, id := range highest {
-		if err := schemaids.Raise(ctx, r.Tree, schemaContext, id); err != nil {
+		if err := schemaids.Raise(ctx, w.Tree, schemaContext, id); err != nil {
 			return err
 		}
 	}
@@ -159,9 +179,14 @@ func (w *worker) skipSchemaIDs(ctx context.Context, topics []topic) error {
 	if !hasSchemas(inState(topics, mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Failed)) {
 		return nil
 	}
+	_, unread := w.retireCopiedIDs(ctx)
 	highest, err := schemaids.Read(ctx, w.Tree)
 	if err != nil {
 		return err
+	}
+	if unread != nil && len(highest) == 1 && highest[model.DefaultContext] == 0 { // no round has stored an id either
+		return refuse("the highest schema id is not known, so ids could be reused (%v); try again, or name the topics "+
+			"other than %s", unread, systemtopic.Schemas)
 	}
 	for schemaContext, id := range highest {
 		if err := schemaids.Raise(ctx, w.Tree, schemaContext, schemaids.Beyond(id)); err != nil {

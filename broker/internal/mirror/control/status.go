@@ -59,6 +59,9 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		} else {
 			l.Warnings = append(l.Warnings, sentences(gaps)...)
 		}
+		if r.BeforeStop && !r.Fresh { // only a failover does without a fresh comparison
+			l.Warnings = append(l.Warnings, w.failoverWarnings()...)
+		}
 		l.Warnings, l.Missing = redact(req, l.Warnings, "warning"), redact(req, l.Missing, "difference")
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
 		reports := w.gather(ctx, unpromoted(topics), false)

@@ -3,11 +3,14 @@ package control
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
+	"gregor/broker/quota"
+	"gregor/internal/inventory"
 )
 
 // A link changes only the ACLs, users and quotas that it owns. On the way back they all exist already, so --adopt takes
@@ -123,4 +126,41 @@ func (r *round) nameLeftoverUsers() {
 	}
 	r.noticeEach(leftover, "these users may use adopted topics, and exist only here",
 		"if the source has deleted one, run gregor user delete")
+}
+
+// nameClosingACLs finds the DENY rules that may have closed this cluster when the applications left it.
+func (c *comparison) nameClosingACLs(local []acl.Rule) {
+	returning := c.returning()
+	for _, r := range rules.Without(local, c.sourceACLs) {
+		if r.Permission != acl.Deny || !rules.CopiesACL(r) || !returning.Concerns(r) || !returning.Uses(r.Principal) {
+			continue
+		}
+		wider := func(s acl.Rule) bool { return s.Entry == r.Entry && s.Type == r.Type && s.Covers(r.Name) }
+		if r.Kind == acl.Literal && slices.ContainsFunc(c.sourceACLs, wider) { // the link may have narrowed that one
+			continue
+		}
+		c.lacks(inventory.Gap{
+			Level: inventory.Closes, Name: r.String(),
+			What: "these DENY rules of this cluster would lock returning clients out", Fix: "remove them with gregor acl delete",
+		})
+	}
+}
+
+// nameClosingQuotas is nameClosingACLs for quotas.
+func (c *comparison) nameClosingQuotas() {
+	applies := quotasOf(c.returning())
+	var closing []string
+	for name, text := range c.here.localQuotas() {
+		_, key := quotaAt(name)
+		kind, _ := quota.KindOf(key)
+		if value, err := strconv.ParseFloat(text, 64); err == nil && rules.QuotaCloses(kind, value) && applies(name) {
+			closing = append(closing, name)
+		}
+	}
+	for _, text := range quotaTexts(closing) {
+		c.lacks(inventory.Gap{
+			Level: inventory.Closes, Name: text,
+			What: "these quotas of this cluster would stop returning clients", Fix: "remove them with gregor quota remove",
+		})
+	}
 }

@@ -11,6 +11,9 @@ import (
 // of all groups at the source, so only a thorough comparison does it.
 func (c *comparison) compareGroups(ctx context.Context) error {
 	const fix = "if they are to go on here, name them in gregor mirror update " + inventory.GroupsFlag
+	if c.definition.carries(inventory.Offsets) {
+		c.nameHidden(ctx)
+	}
 	switch {
 	case c.definition.Groups == ".*", c.planning && c.definition.Groups == "": // the command says that none is copied
 		return nil

@@ -200,14 +200,15 @@ func TestDelayedRecordsMoveThereAndBack(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return source.must(string(progress.AskWaiting), struct{}{}) != "null" })
 	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
 	mirror.awaitDelivered(3)
+	mirror.promoteUntil("could be delivered")
+	source.SetTopicConfig("t-out", "gregor.write.enabled", "false")
 	for _, half := range []string{"t", "t-out"} {
 		kafkatest.WaitFor(t, func() bool {
 			_, err := ask[any](mirror, mirrorapi.Promote, mirrorapi.StopRequest{Selection: named(half), QuietMs: 1})
 			return err != nil && strings.Contains(err.Error(), "name them too")
 		})
 	}
-	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), "gregor partitions close")
-	source.SetTopicConfig("t-out", "gregor.write.enabled", "false")
+	mirror.promoteUntil("")
 	mirror.awaitState("t", mirrorapi.Promoted)
 	for _, s := range []*side{source, mirror} {
 		s.SetTopicConfig("t", "gregor.deliver.after.ms", "1")

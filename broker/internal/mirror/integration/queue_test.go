@@ -67,7 +67,7 @@ func TestDelayedRecordsReturnAfterBothSidesHaveDelivered(t *testing.T) {
 	source.fill("t", "gregor.deliver.to", "t-out", delay, "290000")
 	kafkatest.WaitFor(t, func() bool { return source.must(string(progress.AskWaiting), struct{}{}) != "null" })
 	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
-	mirror.promoteUntil("falling due")
+	mirror.promoteUntil("could be delivered")
 	source.SetTopicConfig("t-out", "gregor.write.enabled", "false")
 	mirror.promoteAndUnlink("t", "t-out")
 

@@ -38,3 +38,17 @@ func TestASourceThatQuotesTheLoginDoesNotRevealIt(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTheStoredLinkIsPinned(t *testing.T) {
+	l := Link{
+		ClusterID: "c", Source: "s", Servers: []string{"h:1"}, Protocol: "SASL_SSL", Mechanism: "PLAIN",
+		Topics: "t", Exclude: "x", Groups: "g", ACLs: true, Rate: 5, Paused: true, Stopped: true,
+		Revision: CurrentRevision, Credentials: true, ExcludeSettings: "e", IncludeSettings: "i",
+	}
+	const want = `{"version":1,"value":{"cluster_id":"c","source":"s","servers":["h:1"],"protocol":"SASL_SSL",` +
+		`"mechanism":"PLAIN","topics":"t","exclude":"x","groups":"g","acls":true,"rate":5,"paused":true,"stopped":true,` +
+		`"revision":1,"credentials":true,"exclude_settings":"e","include_settings":"i"}}`
+	if got := string(Encode(l)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -15,6 +15,8 @@ const (
 	AskDeliveries protocol.Question[struct{}, []Delivery] = "progress.deliveries"
 	// AskWaiting asks a broker about the partitions that it leads, and whose target is open.
 	AskWaiting protocol.Question[struct{}, []Waiting] = "progress.waiting"
+	// AskCommits gives a broker a moment to complete the commits of transactions that it has decided.
+	AskCommits protocol.Question[struct{}, Commits] = "progress.commits"
 	// AskGroupSettings asks any broker for the groups that have keys.
 	AskGroupSettings protocol.Question[struct{}, []GroupSettings] = "progress.group_settings"
 )
@@ -71,9 +73,8 @@ type Delivery struct {
 
 // Waiting describes a partition with records that are yet to be delivered.
 type Waiting struct {
-	Topic   string `json:"topic"`
-	Target  string `json:"target"`
-	DueInMs int64  `json:"due_in_ms"` // of the next record
+	Topic  string `json:"topic"`
+	Target string `json:"target"`
 }
 
 // GroupSettings is the keys that are stored for a group.
@@ -81,4 +82,12 @@ type GroupSettings struct {
 	Group  []byte            `json:"group"`
 	Keys   map[string]string `json:"keys,omitempty"`
 	Denied bool              `json:"denied,omitempty"` // the user lacks DESCRIBE_CONFIGS on the group
+}
+
+// Commits describes the transactions that were decided before the question, and still lack COMMIT markers.
+type Commits struct {
+	Topics []string `json:"topics,omitempty"`
+	// The answer covers the Searched ones of all Partitions of __transaction_state.
+	Searched   []int32 `json:"searched,omitempty"`
+	Partitions int     `json:"partitions"`
 }

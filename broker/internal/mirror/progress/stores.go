@@ -3,11 +3,11 @@ package progress
 import (
 	"context"
 	"slices"
-	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/relay"
@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/placement"
 	"gregor/internal/protocol"
 )
 
@@ -25,15 +26,15 @@ type Stores struct {
 	GroupSettings *configsync.Resources
 	Shares        *sharecoord.Client
 	Deliveries    *deliverystate.Store
-	Engine        *delivery.Engine
-	Now           func() time.Time
+	Transactions  *txncoord.Coordinator
 }
 
 // Register answers the questions of this package, and protocol.TopicOrigins.
 func (s *Stores) Register(r *relay.Registry) {
 	relay.AnswerWaiting(r, AskShares, s.shares)
 	relay.AnswerWaiting(r, AskDeliveries, s.deliveries)
-	relay.Answer(r, AskWaiting, s.waiting)
+	relay.AnswerWaiting(r, AskWaiting, s.waiting)
+	relay.AnswerWaiting(r, AskCommits, s.commits)
 	relay.Answer(r, AskGroupSettings, s.groupSettings)
 	relay.Answer(r, protocol.TopicOrigins, s.origins)
 }
@@ -78,10 +79,18 @@ func (s *Stores) deliveries(ctx context.Context, req api.Request, _ struct{}) (a
 	return all, nil
 }
 
-func (s *Stores) waiting(_ context.Context, req api.Request, _ struct{}) (all []Waiting, _ error) {
-	for _, stats := range s.Engine.Stats() {
-		t := s.Catalog.ByName(stats.Topic)
-		if !mayDescribe(req, t) {
+// waiting goes by the stored cursors, because a new leader counts its waiting records only once it has read them.
+func (s *Stores) waiting(ctx context.Context, req api.Request, _ struct{}) (all []Waiting, _ error) {
+	deliveries, err := s.deliveries(ctx, req, struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	floors := map[placement.ID]int64{}
+	for _, d := range deliveries {
+		floors[placement.ID{Topic: d.Topic, Partition: d.Partition}] = d.Cursor.Floor
+	}
+	for _, t := range s.Catalog.Unsorted() {
+		if t.Config().Delivery.To == "" || !mayDescribe(req, t) {
 			continue
 		}
 		target := s.Catalog.ByName(t.Config().Delivery.To)
@@ -89,9 +98,9 @@ func (s *Stores) waiting(_ context.Context, req api.Request, _ struct{}) (all []
 			continue
 		}
 		for _, p := range t.Partitions() {
-			if status, _ := s.Engine.Status(p); status.Waiting > 0 {
-				dueIn := status.NextDue.Sub(s.Now())
-				all = append(all, Waiting{t.Name, target.Name, dueIn.Milliseconds()})
+			floor := floors[placement.ID{Topic: t.Name, Partition: p.Index}]
+			if p.CheckLeader() == nil && max(floor, p.Log.StartOffset()) < p.Log.EndOffset() {
+				all = append(all, Waiting{t.Name, target.Name})
 			}
 		}
 	}

@@ -117,3 +117,25 @@ func (c *Client) Waiting(ctx context.Context) (all []progress.Waiting, err error
 	})
 	return all, err
 }
+
+// Committing returns the topics that may lack the marker of a commit that was decided before the call.
+func (c *Client) Committing(ctx context.Context) (map[string]bool, error) {
+	topics, searched, partitions := map[string]bool{}, map[int32]bool{}, 0
+	err := c.eachBroker(func(broker int32, merge func(func())) error {
+		answer, err := askBroker(ctx, c, broker, progress.AskCommits, struct{}{}, "DESCRIBE on the topics")
+		merge(func() {
+			partitions = max(partitions, answer.Partitions)
+			for _, name := range answer.Topics {
+				topics[name] = true
+			}
+			for _, n := range answer.Searched {
+				searched[n] = true
+			}
+		})
+		return err
+	})
+	if err == nil && len(searched) < partitions {
+		err = errors.New("some transactions have no coordinator at the source")
+	}
+	return topics, err
+}

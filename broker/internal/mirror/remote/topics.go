@@ -61,6 +61,16 @@ func (c *Client) Topics(ctx context.Context, names []string) (map[string]Topic, 
 	return found, nil
 }
 
+// HidesAny reports whether the link's user may not describe one of the topics, which need not exist.
+func (c *Client) HidesAny(ctx context.Context, names []string) (bool, error) {
+	resp, err := request[*kmsg.MetadataResponse](ctx, c, anyBroker, metadataRequest(names), metadataVersion)
+	if err != nil {
+		return false, err
+	}
+	denied := func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode == kerr.TopicAuthorizationFailed.Code }
+	return slices.ContainsFunc(resp.Topics, denied), nil
+}
+
 func copyable(name string) bool {
 	return controller.CheckName(name) == nil && !controller.IsInternal(name)
 }

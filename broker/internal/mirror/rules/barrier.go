@@ -10,13 +10,14 @@ import (
 type Barrier struct {
 	// Ends were read after the progress, by topic and partition. One that the source has not told is -1.
 	Ends map[string][]int64
-	// later are those of the next round. A transaction's offsets can show just before its other markers are written, so
-	// those markers may lie between the two.
+	// later are those of a later round. A transaction's offsets can show before its other markers are written, so those
+	// markers may lie between the two.
 	later map[string][]int64
 }
 
-// Observe takes the ends of a later round, which also stand in for those that were not known.
-func (b *Barrier) Observe(ends map[string][]int64) {
+// Observe takes the ends of a later round, which also stand in for those that were not known. marked reports whether
+// a topic had, before they were read, the markers of all commits that the progress may rest on.
+func (b *Barrier) Observe(ends map[string][]int64, marked func(topic string) bool) {
 	if b.later == nil {
 		b.later = map[string][]int64{}
 	}
@@ -28,7 +29,7 @@ func (b *Barrier) Observe(ends map[string][]int64) {
 			if first[n] < 0 {
 				first[n] = ends[name][n]
 			}
-			if b.later[name][n] < 0 {
+			if b.later[name][n] < 0 && marked(name) {
 				b.later[name][n] = ends[name][n]
 			}
 		}
@@ -55,7 +56,7 @@ func (b *Barrier) passed(topic string, n int, reports Reports) bool {
 	if reports[n].LastStable >= end {
 		return true
 	}
-	// A transaction that was still open a round later is not one that the progress rests on, and may stay open for long.
+	// A transaction that is open at the later end is not one that the progress rests on, and may stay open for long.
 	later := b.later[topic]
 	return later != nil && later[n] >= 0 && reports[n].HighWatermark >= max(end, later[n])
 }

@@ -20,7 +20,7 @@ func TestBarrier(t *testing.T) {
 	} {
 		b := Barrier{Ends: map[string][]int64{"t": {c.ends[0]}}}
 		for _, end := range c.ends[1:] {
-			b.Observe(map[string][]int64{"t": {end}})
+			b.Observe(map[string][]int64{"t": {end}}, func(string) bool { return true })
 		}
 		reports := map[string]Reports{"t": {{Verified: true, HighWatermark: c.committed, LastStable: c.decided}}}
 		if passed := b.Lacking(reports) == ""; passed != c.passed {
