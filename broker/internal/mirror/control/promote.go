@@ -85,6 +85,9 @@ func (p *promotion) attempt(ctx context.Context) error {
 			return err
 		}
 		if len(p.named) == 0 {
+			if !slices.Equal(namesOf(p.topics()), p.result.Topics) { // a new topic would look as if it were left out
+				return errors.New("the link's topics have just changed")
+			}
 			r.publishGaps(ctx)
 		}
 		gaps := concerning(r.gaps, p.named)
