@@ -25,6 +25,9 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now, Earliest: b.clock.Earliest,
 		Jobs: b.jobs, Logger: b.logger,
 	})
+	if s.tiered.refiller != nil {
+		s.tiered.refiller.Backups.Store(s.tiered.backups)
+	}
 	b.life.backups = s.tiered.backups
 	b.onStop(s.tiered.backups.Stop)
 	testhook.Visit(ctx, &s.tiered.backups)

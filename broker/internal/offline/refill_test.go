@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/problem"
 	"gregor/log"
 )
 
@@ -150,4 +151,23 @@ func TestDamagedBatchComesFromTheBucket(t *testing.T) {
 	s.want("damaged", l.Verify(1, 1) != nil, true)
 	kafkatest.WaitFor(t, func() bool { return l.Verify(1, 1) == nil })
 	s.want("records", s.values(b, "t"), "[a intact c]")
+}
+
+func TestUncleanLeaderWaitsForTheBucket(t *testing.T) {
+	s := newContinuousSite(t)
+	c := brokertest.NewCluster(t, 3, s.settings("unclean.leader.election.enable", "true", "min.insync.replicas", "1")...)
+	for id := range int32(3) {
+		c.Start(id, broker.Config{})
+	}
+	c.CreateTopic("t", []int32{1, 2})
+	c.Brokers[2].Stop()
+	s.put(c.WaitForISR("t", 0, 1), "t", "a")
+	pack := storedLog(s.awaitBackup(), "t").Extents[0].Pack
+	c.Brokers[1].Stop()
+	s.must(s.store.Delete(t.Context(), pack.Key()))
+	b := c.Start(2, broker.Config{})
+	b.AwaitStuck(problem.JobStalled, "until their records are read from the bucket")
+	s.want("leads", b.Partition("t", 0).Leadership().IsLeader, false)
+	c.Brokers[0].Dial().SetTopicConfig("t", "gregor.backup.enable", "false")
+	s.put(c.WaitForISR("t", 0, 2), "t", "b")
 }

@@ -51,6 +51,9 @@ func (p *plan) checkComplete() error {
 		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish; if "+
 			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
 			listed(p.incomplete))
+	case p.fellBack && (p.backup.Moment != nil || p.starting):
+		return fmt.Errorf("the backups after %s are damaged; bring their objects back, or add --accept-missing to "+
+			"restore that moment", moment(p.backup.Time))
 	case len(p.behind) > 0:
 		advice := "add --accept-missing to restore it anyway"
 		if whole := p.backup.Moment.Whole.Taken; !whole.IsZero() {

@@ -29,6 +29,7 @@ type plan struct {
 	backup     *backup.Backup // changed into the state of the new cluster, but for the assignments
 	topics     []*topic       // sorted
 	clusterID  string
+	fellBack   bool           // a newer backup is damaged
 	incomplete []string       // the partitions that lack segments
 	behind     []string       // see backup.Moment
 	newest     backup.Summary // which is not that of backup if the past is restored
@@ -83,6 +84,7 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 		return nil, err
 	}
 	p.newest = b.Summary
+	p.fellBack = skipped != nil
 	for _, err := range skipped {
 		p.notef("A newer backup is skipped: %v.", err)
 	}

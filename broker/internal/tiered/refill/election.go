@@ -5,12 +5,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/extents"
@@ -19,9 +22,6 @@ import (
 	"gregor/log/batch"
 	"gregor/log/logdir"
 )
-
-// electionPatience is how long a partition waits for the store. Whoever allows an unclean election wants it available.
-const electionPatience = time.Minute
 
 // elected is a replica whose leadership waits.
 type elected struct {
@@ -44,7 +44,8 @@ func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor
 	})
 	job := supervisor.Job(jobs.Spec{
 		Symptom: "partitions take no requests until their records are read from the bucket",
-		Fix:     "wait, and check the speed of the store",
+		Fix:     "wait, and check the store; to give those records up, set " + setting.BackupEnable.Name + "=false on the topics",
+		Grace:   jobs.LocalGrace,
 		Stall:   jobs.LocalGrace,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -58,29 +59,56 @@ func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor
 	}
 }
 
-func (r *Refiller) fillElected(running context.Context, replicas *replica.Manager) error {
+// needsNothing reports whether the delay of a replica has been cancelled, or the bucket is not meant to have its records.
+func (r *Refiller) needsNothing(e elected) bool {
+	_, cancelled := e.follower.Append(nil)
+	conf := e.partition.Topic.Config()
+	return cancelled != nil || !setting.BackupEnable.Of(conf) ||
+		r.Backups.Load().Status().Scope == setting.ScopeTiered && !setting.RemoteStorageEnable.Of(conf)
+}
+
+func (r *Refiller) waiting() []elected {
 	r.mu.Lock()
-	all := r.elected
-	r.elected = nil
-	r.mu.Unlock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.elected)
+}
+
+func (r *Refiller) release(replicas *replica.Manager, e elected) {
+	replicas.EndDelay(e.partition, e.follower)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.elected = slices.DeleteFunc(r.elected, func(other elected) bool { return other == e })
+}
+
+// fillElected leaves the replicas that it cannot fill to the next attempt.
+func (r *Refiller) fillElected(ctx context.Context, replicas *replica.Manager) error {
+	var all []elected
+	for _, e := range r.waiting() {
+		if r.needsNothing(e) {
+			r.release(replicas, e)
+		} else {
+			all = append(all, e)
+		}
+	}
 	if len(all) == 0 {
 		return nil
 	}
-	ctx, store, cancel := r.patient(running, electionPatience)
+	ctx, store, cancel := r.patient(ctx, func(time.Duration) bool { return slices.ContainsFunc(r.waiting(), r.needsNothing) })
 	defer cancel()
-	s, unread := r.open(ctx, store)
+	s, err := r.open(ctx, store)
+	if err != nil {
+		return err
+	}
 	var workers errgroup.Group
 	workers.SetLimit(parallel)
 	for _, e := range all {
 		workers.Go(func() error {
-			p, err := e.partition, unread
-			if err == nil {
-				err = r.catchUp(ctx, s, target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower})
+			p := e.partition
+			err := r.catchUp(ctx, s, target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower})
+			if err != nil {
+				return fmt.Errorf("partition %s: %w", p.ID(), err)
 			}
-			if running.Err() == nil && replicas.EndDelay(p, e.follower) && err != nil {
-				r.Logger.Error("an unclean leader goes on without the records that the bucket may have; copy them from "+
-					"an earlier moment with gregor restore", "partition", p.ID().String(), "error", err)
-			}
+			r.release(replicas, e)
 			return nil
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/controller"
@@ -34,6 +35,9 @@ type Refiller struct {
 	Tree   meta.Tree
 	Dirs   *logdir.Set
 	Logger *slog.Logger
+
+	// Backups tells the scope, once it is set.
+	Backups atomic.Pointer[backup.Service]
 
 	mu      sync.Mutex
 	elected []elected
@@ -64,8 +68,10 @@ func (r *Refiller) open(ctx context.Context, store objectstore.Store) (source, e
 	return source{b, store}, err
 }
 
-// patient returns a store that waits out failures. It ends ctx when they have lasted for a time.
-func (r *Refiller) patient(ctx context.Context, limit time.Duration) (context.Context, objectstore.Store, func()) {
+// patient returns a store that waits out failures. It ends ctx when giveUp, which is told how long they last, says so.
+func (r *Refiller) patient(
+	ctx context.Context, giveUp func(time.Duration) bool,
+) (context.Context, objectstore.Store, func()) {
 	const recovered = 45 * time.Second // Retrying reports an outage more often than that
 	ctx, cancel := context.WithCancel(ctx)
 	var since, last time.Time
@@ -75,7 +81,7 @@ func (r *Refiller) patient(ctx context.Context, limit time.Duration) (context.Co
 		}
 		last = time.Now()
 		r.Logger.Warn("waiting for the remote store, which may have records that this broker lacks", "error", cause)
-		if last.Sub(since) >= limit {
+		if giveUp(last.Sub(since)) {
 			cancel()
 		}
 	}), cancel

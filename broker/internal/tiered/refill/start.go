@@ -77,7 +77,7 @@ func (r *Refiller) fillAll(ctx context.Context, logs []logdir.Spec, patience tim
 	if len(logs) == 0 {
 		return nil
 	}
-	ctx, store, cancel := r.patient(ctx, patience)
+	ctx, store, cancel := r.patient(ctx, func(outage time.Duration) bool { return outage >= patience })
 	defer cancel()
 	r.Logger.Info("looking in the bucket for records that this broker has lost", "partitions", len(logs))
 	s, err := r.open(ctx, store)
@@ -131,13 +131,13 @@ func reserve(end int64) int64 { return min(max(end, 1<<20), 1<<29) }
 // complete continues l, which has the records of a plan, with what is known of the rest of the old log.
 func (s source) complete(l *log.Log, old target, p *seed.Plan) (err error) {
 	end := old.log.EndOffset()
-	switch t := systemtopic.Named(old.Topic); {
+	switch {
 	case end >= p.End:
 		err = copyRest(l, old.log)
 		if end == p.End || old.log.FirstMissing(end-1) != end-1 {
 			return err // the old log has its newest records
 		}
-	case t == nil || !t.Internal: // progress that is seconds old only repeats work
+	default:
 		err = passUnknownEnd(l, old.log)
 	}
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/restore"
+	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
 )
@@ -202,4 +203,17 @@ func TestBackupThatIsOffOrNotContinuous(t *testing.T) {
 	b.Command(backup.Command).Prints("Only closed segments: orders", "status")
 	b.Command(backup.Command).Prints("1 partition in 3 objects", "verify")
 	b.Command(restoreTopic).Fails("not continuous", words("--topic orders --as x")...)
+}
+
+func TestScrubChecksTheBackup(t *testing.T) {
+	b := clitest.StartTieredBroker(t, quickBackups)
+	b.CreateTopic("orders", 1)
+	b.Produce(&kgo.Record{Topic: "orders", Value: []byte("a")})
+	awaitMoment(t, b)
+	awaitMoment(t, b) // the controller's own check follows its first moment
+	b.Command(scrub.Command).Prints("DAMAGED")
+	clitest.Check(t, os.RemoveAll(filepath.Join(b.Store(), "gregor-backup/records")))
+	if out, _, err := b.Command(scrub.Command).Run(); err == nil || !strings.Contains(out, ".pack is missing") {
+		t.Errorf("%v after\n%s", err, out)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
@@ -16,6 +17,8 @@ type Task struct {
 	Session  *admin.Session
 	Question protocol.Question[protocol.BackupTask, protocol.BackupProgress]
 	Label    string
+	// Impatient ends the task when the bucket fails.
+	Impatient bool
 	protocol.BackupTask
 }
 
@@ -29,6 +32,9 @@ func (t Task) Run(ctx context.Context, take func(*protocol.BackupResult) error) 
 		if err == nil && p.Result != nil {
 			t.Received++
 			err = take(p.Result)
+		}
+		if err == nil && t.Impatient && p.Waiting != "" && !p.Finished {
+			err = errors.New(p.Waiting)
 		}
 		if err != nil {
 			t.cancel(ctx)

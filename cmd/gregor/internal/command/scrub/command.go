@@ -37,6 +37,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Short:      "Check stored records for damage now, and repair it (gregor only)",
 		Long: `Has every broker read its replicas from the disk, and repair damage from other
 replicas. Leaders also look for the objects of tiered topics in the store.
+Without a topic or --broker, it also does what gregor backup verify does.
 It waits for the result. The exit code is 1 if damage remains, or if a
 replica could not be checked. It needs ALTER on the cluster.`,
 		Example: `  gregor scrub
@@ -103,6 +104,7 @@ func (o *scrubbing) run(ctx context.Context, _ []string) error {
 	}
 	running.Wait()
 	bar.Close()
+	r.Backup = o.verifyBackup(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

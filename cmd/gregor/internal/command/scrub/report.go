@@ -13,7 +13,8 @@ import (
 )
 
 type report struct {
-	Brokers []brokerResult `json:"brokers"`
+	Brokers []brokerResult          `json:"brokers"`
+	Backup  *protocol.BackupVerdict `json:"backup,omitempty"`
 }
 
 type brokerResult struct {
@@ -71,6 +72,12 @@ func (r *report) print(p *terminal.Page) {
 			}
 		}
 	}
+	if r.Backup != nil && r.Backup.FaultCount > 0 {
+		p.Linef("")
+		for _, fault := range r.Backup.Faults {
+			p.Linef("Backup: %s.", fault)
+		}
+	}
 }
 
 func (r *report) verdict() error {
@@ -85,6 +92,8 @@ func (r *report) verdict() error {
 		return fmt.Errorf("damage remains in %s", terminal.Count(damaged, "place"))
 	case incomplete > 0:
 		return fmt.Errorf("the check is incomplete on %s", terminal.Count(incomplete, "broker"))
+	case r.Backup != nil && r.Backup.FaultCount > 0:
+		return fmt.Errorf("the backup has %s", terminal.Count(r.Backup.FaultCount, "fault"))
 	}
 	return nil
 }
