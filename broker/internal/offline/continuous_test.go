@@ -142,7 +142,7 @@ func TestBucketInUseKeepsItsScope(t *testing.T) {
 	s.awaitBackup()
 	b.Stop()
 	s.scope = setting.ScopeAuto
-	b = s.start(dir)
+	b = s.start(dir, "log.initial.task.delay.ms", "0")
 	b.Dial().CreateTopic("plain", 1)
 	s.put(b, "plain", "a record")
 	b.DeleteTopic("t")

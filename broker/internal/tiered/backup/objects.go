@@ -215,7 +215,15 @@ func (o objects) prune(ctx context.Context) error {
 		}
 	}
 	maps.DeleteFunc(l.keys, func(_ string, number int64) bool { return number > l.newest() })
-	if err := objectstore.DeleteAll(ctx, o.store, slices.Sorted(maps.Keys(l.keys))); err != nil {
+	keys := slices.Sorted(maps.Keys(l.keys))
+	if len(keys) > deletionsPerRequest { // left by the scope all
+		err = objectstore.DeleteAll(ctx, o.store, keys)
+		keys = nil
+	}
+	for i := 0; i < len(keys) && err == nil; i++ { // DeleteAll waits after a start, and would hold up the next backup
+		err = o.store.Delete(ctx, keys[i])
+	}
+	if err != nil {
 		return err
 	}
 	return (&expiry{objects: o, floor: l.newest()}).sweepPacks(ctx)
