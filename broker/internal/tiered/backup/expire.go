@@ -24,10 +24,11 @@ const (
 // has lost of the newest moment.
 type expiry struct {
 	objects
-	number int64
-	last   *index
-	logs   Logs
-	cutoff time.Time
+	number    int64
+	last      *index
+	logs      Logs
+	cutoff    time.Time
+	retention time.Duration
 
 	floor int64           // objects with lower numbers go
 	used  map[string]bool // unless they are here
@@ -57,7 +58,7 @@ func (r *recorder) startExpiry() {
 	}
 	e := &expiry{
 		objects: r.objects, number: r.number, last: r.last, logs: r.stored, cutoff: r.config.Earliest().Add(-r.retention()),
-		used: map[string]bool{}, done: make(chan struct{}),
+		retention: r.retention(), used: map[string]bool{}, done: make(chan struct{}),
 	}
 	r.expiry, r.expiredAt = e, time.Now()
 	r.running.Go(func() {
@@ -93,7 +94,7 @@ func (e *expiry) run(ctx context.Context) error {
 	for n := e.last.Delta.Base; n <= e.number; n++ {
 		e.lostIndex = e.lostIndex || found.keys[indexKey(n)] == 0
 	}
-	if err := e.findUsed(ctx, found.numbers); err != nil {
+	if err := e.findUsed(ctx, found); err != nil {
 		return err
 	}
 	var unused []string
@@ -116,10 +117,14 @@ func (e *expiry) run(ctx context.Context) error {
 
 // findUsed finds the oldest full index to keep. Apart from those in Resumed, later ones use only its objects and newer
 // ones. If there is none, or it is damaged, nothing expires.
-func (e *expiry) findUsed(ctx context.Context, numbers []int64) error {
-	older, next, err := e.takenBy(ctx, numbers, e.cutoff)
+func (e *expiry) findUsed(ctx context.Context, found listing) error {
+	older, next, err := e.takenBy(ctx, found.numbers, e.cutoff)
 	if err != nil {
 		return err
+	}
+	// A moment looks older than it is if the cluster's clock was behind, so the store's clock has to agree.
+	for len(older) > 1 && found.stored[found.newest()].Sub(found.stored[older[0]]) < e.retention {
+		older = older[1:]
 	}
 	x, _, err := e.firstReadable(ctx, older)
 	e.oldest.Taken = next

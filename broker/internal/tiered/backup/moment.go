@@ -10,6 +10,10 @@ import (
 	"gregor/log"
 )
 
+// maxClockStep is how far the clock may go back without taking the times of moments along. Without a limit, a clock that
+// was once years ahead would keep all later moments from being selected, and from expiring.
+const maxClockStep = 24 * time.Hour
+
 // Log is one partition in a continuous backup.
 type Log struct {
 	Partition
@@ -130,6 +134,10 @@ func (logs Logs) Packs() map[extents.Pack]int64 {
 func (d *delta) follow(previous *delta, number, oldest int64, logs Logs) {
 	d.TieredTopics = map[string]int64{}
 	if previous != nil {
+		// The search by time needs the moments in order. Round drops the monotonic reading, which hides a step.
+		if step := previous.Taken.Sub(d.Taken.Round(0)); step >= 0 && step < maxClockStep {
+			d.Taken = previous.Taken.Add(time.Millisecond)
+		}
 		d.Whole = previous.Whole
 		d.Resumed = slices.DeleteFunc(slices.Concat(previous.Resumed, d.Resumed), func(n int64) bool { return n <= oldest })
 		maps.Copy(d.TieredTopics, previous.TieredTopics)
