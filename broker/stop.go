@@ -22,6 +22,7 @@ type lifecycle struct {
 	stops    []func()              // see onStop
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
 	backups  *backup.Service       // flushed by a clean stop; may be nil
+	turnAway func()                // keeps clients from writing during the last flush; set with backups
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
@@ -112,9 +113,9 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 			b.monitor.Detach() // not ready from here on
 		}
 		if b.life.handOver != nil {
-			// Now all partitions have leaders, and the cluster its majority. The last nodes to stop can only log a failure.
-			_ = b.life.backups.Flush(ctx)
-			b.life.handOver(ctx) // does nothing once ctx has ended, as it has for kill
+			// This does nothing once ctx has ended, as it has for kill.
+			checkBackup := b.life.backups.FlushAround(ctx, b.life.handOver, b.life.turnAway)
+			b.onStop(checkBackup)
 		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/refill"
@@ -29,6 +30,8 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 		s.tiered.refiller.Backups.Store(s.tiered.backups)
 	}
 	b.life.backups = s.tiered.backups
+	gate := s.server.turnAway
+	b.life.turnAway = func() { gate.Set("it completes the backup before it stops", true) }
 	b.onStop(s.tiered.backups.Stop)
 	testhook.Visit(ctx, &s.tiered.backups)
 	return nil
@@ -40,9 +43,19 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 		return nil
 	}
 	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
-		refiller := &refill.Refiller{Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Logger: b.logger}
+		refiller := &refill.Refiller{
+			Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Settings: b.settings.Current, Logger: b.logger,
+		}
 		s.tiered.refiller = refiller
-		return refiller.AtStart(ctx, logs)
+		if err := refiller.AtStart(ctx, logs); err != nil {
+			return err
+		}
+		// An old copy of a single broker's only directory has old metadata too, which the backup notices.
+		oneDirectory := !b.conf.InCluster() && len(metadatadir.SearchPath(b.conf)) == 1
+		if oneDirectory || setting.BackupScope.Of(b.settings.Current()) == setting.ScopeTiered {
+			return nil
+		}
+		return refiller.CatchUpOldCopies(ctx, logs)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
 )
 
 // seriesLength is how many numbers the backups between two restores may use. A restore begins the next series, so a late
@@ -38,6 +39,12 @@ func (b *Backup) At() time.Time {
 		return b.Moment.Taken
 	}
 	return b.Time
+}
+
+// IsKnownTo reports false if the metadata is older than the backup.
+func (b *Backup) IsKnownTo(ctx context.Context, tree meta.Tree) (bool, error) {
+	number, _, err := readNumber(ctx, tree)
+	return b.number <= number, err
 }
 
 // Summary says which cluster a backup is of, and when.

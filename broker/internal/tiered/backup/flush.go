@@ -27,6 +27,8 @@ const (
 	flushAttempts = 5
 )
 
+const incompleteAdvice = "the backup may lack the newest changes; keep this broker's data until it has run again"
+
 type flushRequest struct {
 	Final bool `json:"final"` // see recorder.record
 
@@ -41,9 +43,8 @@ func (s *Service) Flush(ctx context.Context) error {
 	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
 		return nil
 	}
-	const advice = "the backup may lack the newest changes; keep this broker's data until it has run again"
 	if _, outage := s.config.Outage(); outage != nil && !s.isContinuous() {
-		s.config.Logger.Warn(advice, "error", outage)
+		s.config.Logger.Warn(incompleteAdvice, "error", outage)
 		return nil
 	}
 	ctx, cancel := s.flushContext(ctx)
@@ -54,11 +55,11 @@ func (s *Service) Flush(ctx context.Context) error {
 		return nil
 	}
 	err = cmp.Or(context.Cause(ctx), err)
-	s.config.Logger.Warn(advice, "complete_until", s.Status().Newest, "error", err)
+	s.config.Logger.Warn(incompleteAdvice, "complete_until", s.Status().Newest, "error", err)
 	if !s.isContinuous() {
 		return nil
 	}
-	return fmt.Errorf("%s: %w", advice, err)
+	return fmt.Errorf("%s: %w", incompleteAdvice, err)
 }
 
 // isContinuous is false while the store may have the scope tiered, which promises no last backup. A broker that

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/config"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/layout"
@@ -31,10 +31,11 @@ const (
 
 // Refiller fills the logs of one broker. It only reads the store.
 type Refiller struct {
-	Store  objectstore.Store
-	Tree   meta.Tree
-	Dirs   *logdir.Set
-	Logger *slog.Logger
+	Store    objectstore.Store
+	Tree     meta.Tree
+	Dirs     *logdir.Set
+	Settings func() *config.Server
+	Logger   *slog.Logger
 
 	// Backups tells the scope, once it is set.
 	Backups atomic.Pointer[backup.Service]
@@ -89,7 +90,7 @@ func (r *Refiller) patient(
 
 // plan returns what the bucket has of a partition. Without a continuous backup, that is its tiered segments.
 func (s source) plan(ctx context.Context, id target) (*seed.Plan, error) {
-	p := &seed.Plan{Partition: backup.Partition{Topic: id.Topic, TopicID: controller.FormatID(id.TopicID), Index: id.Partition}}
+	p := &seed.Plan{Partition: partitionOf(id.Spec)}
 	stored, found := s.Partitions[p.Partition]
 	if found && !stored.Excluded {
 		p.Stored = &stored

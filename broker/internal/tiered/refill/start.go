@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/meta"
 	"gregor/log"
+	"gregor/log/batch"
 	"gregor/log/logdir"
 )
 
@@ -143,7 +144,11 @@ func (s source) complete(l *log.Log, old target, p *seed.Plan) (err error) {
 	if err != nil {
 		return err
 	}
-	// Markers may be lost. A transaction would stay open for ever, or end with the next one of its producer.
+	return s.endTransactions(l, p)
+}
+
+// endTransactions makes up for lost markers. A transaction would stay open for ever, or end with its producer's next.
+func (s source) endTransactions(l *log.Log, p *seed.Plan) error {
 	var committing []int64
 	if p.Stored != nil && !slices.Contains(s.Moment.Behind, p.Partition) {
 		committing = s.Moment.Committing
@@ -165,12 +170,19 @@ func passUnknownEnd(l, old *log.Log) error {
 	return seed.SkipTo(l, l.Follow(math.MaxInt32), end+reserve(end))
 }
 
+// hasLostAll reports whether a log has no record on the disk that a plan could overwrite.
+func hasLostAll(l *log.Log) bool {
+	return l.Size() <= batch.HeaderSize && l.FirstMissing(l.EndOffset()-1) < l.EndOffset() // see log.Log.SkipLostEnd
+}
+
 // makesUpFor reports whether a plan has offsets that a log has lost, and may replace all that precedes them.
 func makesUpFor(p *seed.Plan, l *log.Log) bool {
 	lost := l.FirstMissing(0)
 	switch {
 	case l.EndOffset() == 0:
 		return p.End > 0
+	case p.Stored != nil && lost < p.End && hasLostAll(l):
+		return true
 	case min(lost, l.EndOffset()) >= p.End, p.Start > max(lost, l.StartOffset()):
 		return false
 	case l.CleanBelow() > p.End: // the tombstones that follow the plan may be gone

@@ -1,0 +1,108 @@
+package offline_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
+	"gregor/log"
+)
+
+func (s *site) snapshot(dir string) (putBack func()) {
+	saved := s.TempDir()
+	s.must(os.CopyFS(saved, os.DirFS(dir)))
+	return func() { s.must(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(saved))) }
+}
+
+func TestOldCopyOfAPartitionCatchesUpFromTheBucket(t *testing.T) {
+	s, dir := newContinuousSite(t), t.TempDir()
+	b := s.start(dir)
+	b.Dial().CreateTopic("t", 1)
+	s.put(b, "t", "a")
+	b.Stop()
+	putBack := s.snapshot(filepath.Join(dir, "t-0"))
+	b = s.start(dir)
+	s.put(b, "t", "b")
+	b.Stop()
+	putBack()
+	s.want("records", s.values(s.start(dir), "t"), "[a b]")
+}
+
+func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
+	s := newContinuousSite(t)
+	c := brokertest.NewCluster(t, 2, s.settings()...)
+	c.Start(0, broker.Config{})
+	b := c.Start(1, broker.Config{})
+	topics := []string{"short", "empty", "trimmed"}
+	for _, topic := range topics {
+		c.CreateTopic(topic, []int32{1})
+	}
+	c.CreateTopic("unsynced", []int32{1}, "flush.messages", "1000")
+	topics = append(topics, "unsynced")
+	s.put(c.WaitForISR("unsynced", 0, 1), "unsynced", "a")
+	start := func() {
+		b = c.Start(1, broker.Config{})
+		for _, topic := range topics {
+			c.WaitForISR(topic, 0, 1)
+		}
+	}
+	s.put(c.WaitForISR("short", 0, 1), "short", "a")
+	s.put(c.WaitForISR("trimmed", 0, 1), "trimmed", "a")
+	b.Stop()
+	putBack := s.snapshot(b.DataDir())
+	start()
+	for _, topic := range topics {
+		s.put(b, topic, "b", "c")
+	}
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 2))
+	s.awaitBackup()
+	b.Stop()
+	putBack()
+
+	start()
+	s.put(b, "short", "d")
+	s.want("short", s.values(b, "short"), "[a b c d]")
+	s.want("unsynced", s.values(b, "unsynced"), "[a b c]")
+	s.want("losses that a power cut explains", b.Partition("unsynced", 0).Log.Losses(), "[]")
+	s.want("empty", s.values(b, "empty"), "[b c]")
+	s.awaitProblem(b, "offsets from 3 on may be missing (the log was an old copy")
+	s.awaitProblem(b, "move this log's directory away")
+	b.Stop()
+	s.must(os.RemoveAll(filepath.Join(b.DataDir(), "trimmed-0")))
+	start()
+	s.want("trimmed", s.values(b, "trimmed"), "[c]")
+}
+
+func TestInternalTopicOnANewDiskLoadsOnceItsLossIsAccepted(t *testing.T) {
+	s := newContinuousSite(t)
+	q := brokertest.StartQuorum(t, 3, s.settings("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
+	q.CreateTopic("t", []int32{0, 1, 2})
+	s.commit(q.Controller(), "g", "t", 7)
+	id := q.Leader(systemtopic.Offsets, 0).NodeID()
+	s.awaitBackup()
+	q.Brokers[id].Stop()
+	q.Dirs[id] = t.TempDir()
+	q.Start(id)
+	b := q.WaitForISR(systemtopic.Offsets, 0, id)
+	file := filepath.Join(q.Dirs[id], systemtopic.Offsets+"-0", log.LossFile)
+	s.awaitProblem(b, "whatever needs this partition waits")
+	s.awaitProblem(b, "delete "+file+" and restart the broker")
+	fetched := kafkatest.Do[*kmsg.OffsetFetchResponse](b.Dial(), 5, &kmsg.OffsetFetchRequest{Group: "g"})
+	s.want("refused", fetched.ErrorCode != 0, true)
+
+	s.must(os.Remove(file))
+	b.Stop()
+	q.Start(id)
+	b = q.WaitForISR(systemtopic.Offsets, 0, id)
+	s.want("offset", s.committed(b, "g", "t"), 7)
+	b.AwaitUnstuck(problem.MissingOffsets)
+	s.commit(b, "g", "t", 8)
+	s.awaitBackup()
+}
