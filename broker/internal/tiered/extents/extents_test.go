@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/objectstore"
@@ -126,5 +128,26 @@ func TestMergesKeepListsShortAndUploadsFew(t *testing.T) {
 		if !list.Covers(Span{0, rounds}) || len(list) > int(total/mergedBytes)+maxSmall || total+uploaded > mostUploads*total {
 			t.Errorf("%d bytes a round: %d extents, and %d bytes uploaded again for %d", size, len(list), uploaded, total)
 		}
+	}
+}
+
+func TestOnlyASlowUploadGetsMoreWorkers(t *testing.T) {
+	for putTime, want := range map[time.Duration]time.Duration{
+		100 * time.Millisecond: 300 * time.Millisecond,
+		time.Minute:            time.Minute + 2*workerDelay,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := memstore.New()
+			store.SetFaults(func(memstore.Op, string) memstore.Fault {
+				time.Sleep(putTime)
+				return memstore.None
+			})
+			c, _ := newCopy(t, sharedBytes/2)
+			began := time.Now()
+			Uploader{Store: store, Workers: 4}.Upload(t.Context(), []*Copy{c, new(*c), new(*c)})
+			if took := time.Since(began); took != want {
+				t.Errorf("three writes of %v have taken %v, want %v", putTime, took, want)
+			}
+		})
 	}
 }

@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"context"
 	"math/rand/v2"
-	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log"
 )
 
 // sharedBytes is the most that extents share a pack for. It is the largest object that takes only one request.
 const sharedBytes = 5 << 20
+
+// workerDelay is the time after which an upload gets another worker.
+const workerDelay = time.Second
 
 // Copy is a span of committed offsets to upload, and the result.
 type Copy struct {
@@ -43,20 +47,7 @@ type Uploader struct {
 // Upload fills in the results of copies.
 func (u Uploader) Upload(ctx context.Context, copies []*Copy) {
 	pieces := u.divide(copies)
-	var workers errgroup.Group
-	workers.SetLimit(u.Workers)
-	var failed atomic.Bool
-	for _, pack := range group(pieces) {
-		workers.Go(func() error {
-			if failed.Load() { // during an outage, each further request would wait for its timeout
-				return nil
-			}
-			err := u.put(ctx, pack)
-			failed.CompareAndSwap(false, err != nil)
-			return err
-		})
-	}
-	storeErr := workers.Wait()
+	storeErr := u.putAll(ctx, group(pieces))
 	ended := map[*Copy]bool{}
 	for _, p := range pieces {
 		switch c := p.of; {
@@ -111,6 +102,35 @@ func group(pieces []*piece) (packs [][]*piece) {
 		}
 	}
 	return packs
+}
+
+// putAll adds workers only as long as the upload lasts. Each takes memory, and CPU from the producers, and a fast store
+// needs few of them.
+func (u Uploader) putAll(ctx context.Context, packs [][]*piece) error {
+	queue := make(chan []*piece, len(packs))
+	for _, pack := range packs {
+		queue <- pack
+	}
+	close(queue)
+	// The first failure ends all workers: during an outage, each further request would wait for its timeout.
+	working, stop := context.WithCancel(context.Background())
+	defer stop()
+	var workers errgroup.Group
+	for range u.Workers {
+		workers.Go(func() error {
+			defer stop()
+			for pack := range queue {
+				if err := u.put(ctx, pack); err != nil || working.Err() != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if ctxtime.Sleep(working, workerDelay) != nil {
+			break
+		}
+	}
+	return workers.Wait()
 }
 
 // put returns only errors of the store.
