@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/broker/internal/testkit/memstore"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/internal/apptest"
 	"gregor/internal/inventory"
 	"gregor/internal/problem"
@@ -40,6 +41,7 @@ func disasters() map[string]func(*disaster) {
 	return map[string]func(*disaster){
 		"no-warning":    (*disaster).noWarning,
 		"failing-store": (*disaster).storeFails,
+		"mid-commit":    (*disaster).cutMeetsCommit,
 		"crashes":       (*disaster).nodesCrash,
 		"outage":        (*disaster).storeIsAway,
 		"mistake":       (*disaster).mistake,
@@ -129,7 +131,8 @@ func (d *disaster) notePromise() {
 func (d *disaster) workThroughCut() {
 	d.notePromise()
 	due := time.Now().Add(backupInterval - time.Since(d.promised)%backupInterval)
-	d.sleep(time.Until(due) - d.between(20*time.Millisecond, 200*time.Millisecond))
+	lead := pick(d.random, []time.Duration{40 * time.Millisecond, 100 * time.Millisecond})
+	d.sleep(time.Until(due) - d.between(0, lead))
 	for time.Since(due) <= 0 && d.sleep(d.between(time.Millisecond, 20*time.Millisecond)) {
 		d.app.Rush()
 	}
@@ -143,6 +146,22 @@ func (d *disaster) noWarning() {
 		}
 	}
 }
+
+// cutMeetsCommit looks for a moment in which a commit writes its markers, and lets no later one be stored.
+func (d *disaster) cutMeetsCommit() {
+	d.store.SetFaults(nil)
+	for range 20 {
+		d.workThroughCut()
+		d.sleep(time.Second)
+		stored, _, err := backup.Load(d.ctx, d.store)
+		if !d.check(err) || len(stored.Moment.Committing) > 0 {
+			break
+		}
+	}
+	d.store.SetFaults(failAll)
+}
+
+func failAll(memstore.Op, string) memstore.Fault { return memstore.Fail }
 
 func (d *disaster) storeFails() {
 	d.impairStore(pick(d.random, []float64{0.1, 0.3}))
@@ -176,7 +195,7 @@ func (d *disaster) nodesCrash() {
 func (d *disaster) storeIsAway() {
 	d.workThroughCut()
 	d.sleep(d.between(0, 2*maxStoreTime))
-	d.store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+	d.store.SetFaults(failAll)
 	tells := func(p problem.Problem) bool {
 		return p.Kind == problem.RemoteBackup || p.Kind == problem.RemoteStoreUnavailable
 	}
