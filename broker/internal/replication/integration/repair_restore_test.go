@@ -22,10 +22,22 @@ import (
 // backUp copies a directory, and returns the function that puts the copy in its place.
 func (c repairCluster) backUp(dir string) (restore func()) {
 	backup := c.T.TempDir()
-	kafkatest.WaitFor(c.T, func() bool { // a running broker may rename a checkpoint meanwhile
-		return os.RemoveAll(backup) == nil && os.CopyFS(backup, os.DirFS(dir)) == nil
+	kafkatest.WaitFor(c.T, func() bool { // a running broker may rename a checkpoint or create its commit log meanwhile
+		before := describeFiles(dir)
+		return os.RemoveAll(backup) == nil && os.CopyFS(backup, os.DirFS(dir)) == nil &&
+			slices.Equal(before, describeFiles(dir))
 	})
 	return func() { brokertest.Must(c.T, os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup))) }
+}
+
+func describeFiles(dir string) (files []string) {
+	entries, _ := os.ReadDir(dir) // the copy fails too
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil {
+			files = append(files, fmt.Sprint(e.Name(), info.Size()))
+		}
+	}
+	return files
 }
 
 // backUpStopped is backUp for a broker that is stopped meanwhile.
