@@ -186,7 +186,7 @@ func startProducing(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin
 	b.CreateTopic("t", 1)
 	r, w := io.Pipe()
 	t.Cleanup(func() { w.Close() })
-	c := produce.Command(terminal.Streams{In: r})
+	c := produce.Command(terminal.Streams{In: r, Err: io.Discard})
 	c.SilenceErrors, c.SilenceUsage = true, true
 	c.SetArgs([]string{"t", "-b", b.Addr(), "--timeout=3s"})
 	done := make(chan error, 1)
