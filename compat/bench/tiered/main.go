@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -24,7 +25,7 @@ type benchmark struct {
 	megabytes, rounds  int
 	load               float64
 	delay, duration    time.Duration
-	only               string
+	only, storeDir     string
 	cache, dir, gregor string
 	settings           []string
 
@@ -40,8 +41,9 @@ func main() {
 	flag.Float64Var(&b.load, "load", 50, "MB/s at which the producer's latency is measured")
 	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request in the second comparison of reads")
 	flag.DurationVar(&b.duration, "duration", 20*time.Second, "length of a round of -only backup")
-	flag.StringVar(&b.only, "only", "", "consume, produce, backup or restore (default: the first two)")
+	flag.StringVar(&b.only, "only", "", "consume, produce, backup, upload or restore (default: the first two)")
 	flag.StringVar(&b.cache, "cache", filepath.Join(cache, "gregor-bench"), "folder on a disk for the data")
+	flag.StringVar(&b.storeDir, "store-dir", "", "folder for the store, to keep it off the broker's disk")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
 	flag.Func("set", "a broker setting as key=value; may be repeated", func(setting string) error {
 		b.settings = append(b.settings, setting)
@@ -67,6 +69,10 @@ func (b *benchmark) run() (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.dir)
+	if b.storeDir, err = os.MkdirTemp(cmp.Or(b.storeDir, b.dir), "store-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(b.storeDir)
 	if err := b.prepare(ctx); err != nil {
 		return err
 	}
@@ -81,10 +87,12 @@ func (b *benchmark) run() (err error) {
 		return b.compareProducers(ctx)
 	case "backup":
 		return b.compareBackup(ctx)
+	case "upload":
+		return b.compareUpload(ctx)
 	case "restore":
 		return b.compareRestore(ctx)
 	}
-	return fmt.Errorf("-only %s is not known; use consume, produce, backup or restore", b.only)
+	return fmt.Errorf("-only %s is not known; use consume, produce, backup, upload or restore", b.only)
 }
 
 // prepare builds gregor and starts the store. Brokers inherit its credentials.
@@ -97,7 +105,7 @@ func (b *benchmark) prepare(ctx context.Context) (err error) {
 	if err := errors.Join(err, missing); err != nil {
 		return err
 	}
-	if b.store, err = seaweed.Start(ctx, weed, b.dir); err != nil {
+	if b.store, err = seaweed.Start(ctx, weed, b.storeDir); err != nil {
 		return err
 	}
 	for _, variable := range b.store.Env() {
