@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/internal/apptest"
 	"gregor/internal/problem"
+	"gregor/log/batch"
 )
 
 // These are shorter than the defaults, so that a run sees more of them.
@@ -95,6 +96,7 @@ type run struct {
 	availability availability
 	nodes        []*node
 	layout       *kmsg.MetadataResponse // as it was when the cluster was last seen whole
+	probe        *batch.Producer        // of the last checkCoordinator
 
 	topicsMu sync.Mutex // held to change topics, and by other goroutines to read them
 	topics   []*topic
@@ -216,6 +218,9 @@ func (r *run) survive(f fault) {
 	r.journal.printf("%s ends", f.name)
 	r.awaitWhole(recoveryTime)
 	r.checkServed()
+	if r.app != nil {
+		r.checkCoordinator()
+	}
 	r.checkApplication()
 	r.awaitWrites()
 	r.awaitStored()

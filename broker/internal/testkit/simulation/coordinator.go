@@ -1,0 +1,47 @@
+package simulation
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+// checkCoordinator requires a new producer epoch within maxWait. The application cannot check that, because its client
+// waits for longer and takes any epoch.
+func (r *run) checkCoordinator() {
+	r.await(ErrUnavailable, "starting a transactional producer", maxWait, func() error {
+		next, err := r.initProducer()
+		if err != nil {
+			return err
+		}
+		if last := r.probe; last != nil && (next.ID != last.ID || next.Epoch <= last.Epoch) {
+			r.failf("%w: producer %+v follows %+v", ErrRecords, next, *last)
+		}
+		r.probe = &next
+		return nil
+	})
+}
+
+func (r *run) initProducer() (none batch.Producer, _ error) {
+	const id, transactionKeyType = "probe", 1
+	node := r.admin.anyNode()
+	find := &kmsg.FindCoordinatorRequest{CoordinatorType: transactionKeyType, CoordinatorKeys: []string{id}}
+	found, err := ask[*kmsg.FindCoordinatorResponse](r.ctx, r.admin, node, shortTimeout, find)
+	if err == nil {
+		err = refusal(node, found.Coordinators[0].ErrorCode)
+	}
+	if err != nil {
+		return none, err
+	}
+	node = found.Coordinators[0].NodeID
+	req := kafkatest.InitProducerIDRequest(new(id), -1, -1)
+	req.TransactionTimeoutMillis = int32(time.Minute.Milliseconds())
+	resp, err := ask[*kmsg.InitProducerIDResponse](r.ctx, r.admin, node, 2*shortTimeout, req)
+	if err != nil {
+		return none, err
+	}
+	return batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}, refusal(node, resp.ErrorCode)
+}
