@@ -107,9 +107,7 @@ func TestLostLogIsToldToTheController(t *testing.T) {
 	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Fatalf("produced with code %d", got.ErrorCode)
 	}
-	if asked := b.Events().Take(); !slices.Contains(asked, membership.LogFailureEvent) {
-		t.Fatalf("looks at %v", asked)
-	}
+	kafkatest.WaitFor(t, func() bool { return slices.Contains(b.Events().Take(), membership.LogFailureEvent) })
 	if err := b.HandleEvent(membership.LogFailureEvent); err != nil {
 		t.Fatal(err)
 	}
