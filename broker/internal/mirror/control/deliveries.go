@@ -101,6 +101,21 @@ func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery
 	return err
 }
 
+// deliveryWarnings names what checkDeliveriesRest cannot see: a record that reaches the source after the check.
+func deliveryWarnings(topics []topic) []string {
+	var targets []string
+	for _, t := range topics {
+		if t.local != nil && t.local.Config().Delivery.To != "" {
+			targets = append(targets, t.local.Config().Delivery.To)
+		}
+	}
+	if len(targets) == 0 {
+		return nil
+	}
+	return []string{"a delayed record that a producer writes to the source during the stop can be delivered twice, " +
+		"unless you have run gregor partitions close there on: " + listed(distinct(targets))}
+}
+
 func closeTarget(name string) string {
 	return "; to stop its delayed delivery, run gregor partitions close " + name + " there"
 }

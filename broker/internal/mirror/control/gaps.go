@@ -148,7 +148,7 @@ func (w *worker) stopWarnings(named []string, topics []topic) []string {
 		warnings = append(warnings, "these topics stay mirrors: "+listed(staying)+"; name them too if an application "+
 			"reads or writes them together with the named ones, or its input and its output end up on different clusters")
 	}
-	return append(warnings, w.registryWarnings(topics)...)
+	return slices.Concat(warnings, deliveryWarnings(topics), w.registryWarnings(topics))
 }
 
 // failoverWarnings returns what a failover adds to stopWarnings.
