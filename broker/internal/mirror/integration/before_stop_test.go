@@ -131,3 +131,15 @@ func TestWhatClosedTheOldPrimaryStopsTheWayBack(t *testing.T) {
 	primary.promoteUntil("")
 	(&side{Client: primary.broker.DialAs("copy")}).write("t", "d")
 }
+
+func TestAStopNamesTheTargetsToClose(t *testing.T) {
+	source, mirror := start(t), start(t)
+	source.fill("t")
+	source.fill("t-later", "gregor.deliver.to", "t", "gregor.deliver.after.ms", "3600000")
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	mirror.await(func(mirrorapi.Link) bool {
+		later := mirror.broker.Topic("t-later")
+		return later != nil && later.Config().Delivery.To != ""
+	})
+	wantText(t, mirror.beforeFailover(), `partitions close there on: \"t\"`)
+}
