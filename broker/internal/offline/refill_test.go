@@ -45,6 +45,11 @@ func TestLostFilesComeFromTheBucket(t *testing.T) {
 	}
 	for range 2 {
 		b = s.start(dir)
+		// The leader finds the remote segments again in the background. Until then clients repeat their fetches.
+		kafkatest.WaitFor(t, func() bool {
+			view, err := tieredtest.Service(b).View(b.Partition("t", 0))
+			return err == nil && view.FirstMissing(0) >= 2
+		})
 		for topic, want := range map[string]string{"first": "[a b c]", "middle": "[a b c d]", "whole": "[a b c]", "t": "[a b c]"} {
 			s.want(topic, s.values(b, topic), want)
 			s.want("losses of "+topic, b.Partition(topic, 0).Log.Losses(), "[]")
