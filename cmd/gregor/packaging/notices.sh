@@ -23,5 +23,11 @@ echo "$modules" | sort -u | while read -r module version dir; do
 	fi
 	echo "$files" | sort | while read -r file; do
 		section "$module $version, ${file#./}" "$dir/$file"
+		# Section 3.2 of that license requires a binary to say where its source is.
+		if grep -qi 'Mozilla Public License' "$dir/$file"; then
+			printf '\ngregor contains this module unchanged. Its source is at https://%s, version %s.\n' \
+				"${module%/v[0-9]}" "$version"
+			printf 'To get a copy, run: go mod download -json %s@%s\n' "$module" "$version"
+		fi
 	done
 done

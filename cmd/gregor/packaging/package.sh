@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds an archive for each of PLATFORMS, a .deb and an .rpm for those of Linux, and their checksums, all in DIST.
-# `make package` runs it from the root of the repository.
+# `make package` runs it from the root of the repository. Files that are given as arguments are added.
 set -eu
 umask 022
 : "${VERSION:?}" "${PLATFORMS:?}" "${DIST:?}" "${NFPM:?}" "${LINKFLAGS:?}"
@@ -38,6 +38,14 @@ for platform in $PLATFORMS; do
 	for format in deb rpm; do
 		ARCH=$arch go run "$NFPM" package --config "$packaging/nfpm.yaml" --packager $format --target "$work/out"
 	done
+done
+
+for file; do
+	cp "$file" "$work/out"
+done
+# The packages of a release candidate have a tilde in their names. GitHub would replace it, but not in the checksums.
+for file in "$work"/out/*~*; do
+	[ ! -e "$file" ] || mv "$file" "${file%\~*}-${file##*\~}"
 done
 
 sha256=sha256sum

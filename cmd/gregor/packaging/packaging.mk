@@ -1,5 +1,5 @@
 # Installation and packages, see docs/installation.md. The root Makefile includes this file.
-.PHONY: install uninstall package
+.PHONY: install uninstall package release vulncheck
 
 PREFIX ?= /usr/local
 # Not every shell expands the tilde in PREFIX=~/.local.
@@ -11,6 +11,8 @@ STAMP = -X main.stampedVersion=$(VERSION)
 # -s leaves out what only a debugger or perf needs. Stack traces keep their names and lines.
 LINKFLAGS = -s $(STAMP)
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.10.0
+PACKAGE_ENV = VERSION="$(VERSION)" LINKFLAGS="$(LINKFLAGS)" PLATFORMS="$(PLATFORMS)" DIST="$(DIST)" NFPM="$(NFPM)"
 
 # sudo often has no Go in its PATH. Then the binary of an earlier `make build` is installed.
 install: $(if $(shell command -v go),build) ## Install gregor in PREFIX/bin (default /usr/local/bin)
@@ -22,5 +24,10 @@ uninstall: ## Remove gregor from PREFIX/bin
 	rm -f "$(BINDIR)/gregor"
 
 package: ## Build archives, .deb and .rpm packages for PLATFORMS in dist
-	VERSION="$(VERSION)" LINKFLAGS="$(LINKFLAGS)" PLATFORMS="$(PLATFORMS)" DIST="$(DIST)" NFPM="$(NFPM)" \
-		cmd/gregor/packaging/package.sh
+	$(PACKAGE_ENV) cmd/gregor/packaging/package.sh
+
+release: ## Build the archives, packages, chart and checksums of VERSION in dist; needs Helm
+	@$(PACKAGE_ENV) IMAGE="$(IMAGE)" cmd/gregor/packaging/release.sh
+
+vulncheck: ## Look for known vulnerabilities in the code that gregor calls; needs the network
+	go run $(GOVULNCHECK) ./cmd/gregor

@@ -73,6 +73,7 @@ func packages() []dependency {
 		{name: "PostgreSQL", ensure: postgres.Ensure},
 		{name: "MIT Kerberos", ensure: kdc.Ensure},
 		{name: "Helm", ensure: deps.Helm},
+		{name: "actionlint", ensure: deps.Actionlint},
 		{name: "SeaweedFS", ensure: deps.SeaweedFS},
 	}
 	if long.Enabled() {

@@ -88,8 +88,13 @@ func TestPackages(t *testing.T) {
 	if _, err := exec.LookPath("dpkg"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("needs Linux with dpkg")
 	}
-	sh := newShell(t, "ARCH="+runtime.GOARCH)
-	sh.run(t, `make -C "$CHECKOUT" package PLATFORMS="linux/$ARCH" DIST="$PWD"`)
+	sh := newShell(t, "ARCH="+runtime.GOARCH).withHelm(t)
+	sh.run(t, `
+		make -C "$CHECKOUT" release VERSION=9.8.7-rc.1 IMAGE=example.com/gregor PLATFORMS="linux/$ARCH" DIST="$PWD/dist"
+		test "$(ls dist | grep -v '~' | grep -c '^gregor.*9\.8\.7')" = 4
+		test "$(wc -l <dist/SHA256SUMS)" = 4
+		mv dist/* .
+		KUBECONFIG=$PWD/none helm template gregor-9.8.7-rc.1.tgz | grep -F 'image: "example.com/gregor:9.8.7-rc.1"'`)
 
 	t.Run("unpacked", func(t *testing.T) {
 		sh.run(t, `
@@ -101,6 +106,8 @@ func TestPackages(t *testing.T) {
 			test -s usr/share/man/man1/gregor-produce.1.gz
 			test -s usr/share/bash-completion/completions/gregor
 			grep -q franz-go usr/share/doc/gregor/THIRD-PARTY-NOTICES
+			grep -q 'Its source is at .*/raft-boltdb, version v2' usr/share/doc/gregor/THIRD-PARTY-NOTICES
+			usr/bin/gregor --version | grep -F ' 9.8.7-rc.1 '
 
 			PATH=$PWD/usr/bin:$PATH
 			start gregor serve --config etc/gregor/server.properties --data-dir data --listen "$ADDRESS"

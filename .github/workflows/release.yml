@@ -1,0 +1,84 @@
+# A tag such as v1.2.0 publishes a release. Started by hand on a branch, the workflow only runs the checks.
+# CONTRIBUTING.md lists the variables and the secret that it needs.
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  linux:
+    if: github.event_name == 'push'
+    uses: ./.github/workflows/ci.yml
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      # Linux answers on every loopback address, and macOS only on those that it is given.
+      - run: sudo ifconfig lo0 alias 127.0.0.2
+      - run: make unit-short
+
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    outputs:
+      go-version: ${{ steps.go.outputs.go-version }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # go.mod names the oldest Go that works. A release needs the fixes in the newest patch of the standard library.
+      - uses: actions/setup-go@v5
+        id: go
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make vulncheck
+
+  publish:
+    if: github.event_name == 'push'
+    needs: [linux, macos, vulnerabilities]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write
+    env:
+      IMAGE: ${{ vars.IMAGE }}
+    steps:
+      - if: vars.IMAGE == ''
+        run: echo "::error::set the variable IMAGE, such as registry.example.com/team/gregor" && exit 1
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: ${{ needs.vulnerabilities.outputs.go-version }}
+          cache: false # a release contains nothing that another job has built
+      - uses: azure/setup-helm@v4
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
+      - run: make release VERSION="${GITHUB_REF_NAME#v}"
+      # The image comes first, because the chart refers to it.
+      - name: Publish the image
+        env:
+          REGISTRY_USER: ${{ vars.REGISTRY_USER }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+        run: |
+          printenv REGISTRY_PASSWORD | docker login "${IMAGE%%/*}" --username "$REGISTRY_USER" --password-stdin
+          docker buildx build --pull --push --platform linux/amd64,linux/arm64 --tag "$IMAGE:${GITHUB_REF_NAME#v}" .
+      - name: Publish the files
+        env:
+          GH_TOKEN: ${{ github.token }}
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}
+        run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes --prerelease="$PRERELEASE"
