@@ -52,6 +52,7 @@ type ConnInfo struct {
 	Session Session
 
 	usage *usage // nil unless a Server has made it
+	conn  *conn  // likewise
 }
 
 // Reply is what became of a request. The zero Reply is an error of the handler and closes the connection.

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -31,6 +32,8 @@ type conn struct {
 	stopping  atomic.Bool // Shutdown or Restrict ends the connection; set before it is woken
 	aborting  atomic.Bool // their time is over: it ends whatever is pending
 	resetting bool        // see setReset
+
+	disconnected atomic.Pointer[ending] // see ConnInfo.Disconnect
 
 	cohort     *cohort // nil without ServeOnly, and once the connection has priority
 	restricted bool    // only the keys of ServeOnly are served
@@ -91,7 +94,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	if l.protection != nil {
 		c.guard = &guard{Protection: l.protection}
 	}
-	c.info = ConnInfo{ID: s.nextID.Add(1), Listener: l.name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
+	c.info = ConnInfo{ID: s.nextID.Add(1), Listener: l.name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr(), conn: c}
 	c.usage.open(&c.info, c.lastActive, c.guard != nil)
 	c.setBuffers()
 	c.wakeFn = c.wake
@@ -122,7 +125,7 @@ func (c *conn) setBuffers() {
 func (c *conn) serve() (ended bool) {
 	for {
 		if e := c.runRecovering(); e != nil {
-			c.finish(e)
+			c.finish(cmp.Or(c.disconnected.Load(), e))
 			return true
 		}
 		// A panic in a commit is not recovered, since it would leave every writer of that disk waiting.
@@ -151,6 +154,9 @@ func (c *conn) runRecovering() (e *ending) {
 // commit is to be made on this goroutine.
 func (c *conn) run() *ending {
 	for {
+		if e := c.disconnected.Load(); e != nil {
+			return e
+		}
 		c.unmute()
 		if e := c.settle(); e != nil {
 			return e

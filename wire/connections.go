@@ -52,6 +52,17 @@ func (c *ConnInfo) CountConverted(records int64) {
 	}
 }
 
+// Disconnect closes the connection at once and logs the cause. Requests that are waiting get no response. It may be
+// called from any goroutine.
+func (c *ConnInfo) Disconnect(cause error) {
+	if c == nil || c.conn == nil {
+		return
+	}
+	c.conn.disconnected.Store(end(reasonNotAdmitted, cause.Error()))
+	c.conn.nc.Close() //nolint:errcheck // ends what blocks; the connection's goroutine reports the end
+	c.conn.wake()
+}
+
 const keyFetch = 1
 
 // usage is the part of a connection that other goroutines may read. What changes with each request is atomic.

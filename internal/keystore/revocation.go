@@ -9,6 +9,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -18,19 +19,24 @@ const (
 	// maxRevocationSize is enough for 250,000 certificates in PEM.
 	maxRevocationSize = 16 << 20
 
-	oidReasonCode = "2.5.29.21"
+	oidCRLNumber         = "2.5.29.20"
+	oidReasonCode        = "2.5.29.21"
+	oidDeltaIndicator    = "2.5.29.27"
+	oidDistributionPoint = "2.5.29.28"
+	oidAuthorityKeyID    = "2.5.29.35"
 	// removeFromCRL is the reason code, in DER, by which a delta list ends a hold.
 	removeFromCRL = "\x0a\x01\x08"
 )
 
 // Revocations holds the certificate revocation lists of one file. It never changes.
 //
-// A list applies to every certificate whose issuer has its name. The file is trusted like a trust store, so signatures
-// serve only to detect damage and mistakes.
+// A list applies to every certificate whose issuer has its name, whichever of the issuer's keys has signed it. The file
+// is trusted like a trust store, so signatures serve only to detect damage and mistakes.
 type Revocations struct {
 	Lists []RevocationList
 	// revoked has the Unix time of each revocation, by issuer and serial number.
-	revoked map[string]map[string]int64
+	revoked     map[string]map[string]int64
+	authorities []*x509.Certificate
 }
 
 // RevocationList describes one list.
@@ -38,8 +44,17 @@ type RevocationList struct {
 	Issuer string
 	// NextUpdate is zero if the list has none.
 	NextUpdate time.Time
-	// Verified is false if the issuer is not among the known authorities.
+	// Verified is false if the key that has signed it is not among the known authorities.
 	Verified bool
+
+	name    string            // of the issuer, in canonical form
+	keyID   []byte            // empty if the list does not name its key
+	signer  *x509.Certificate // nil unless Verified
+	scope   string            // the distribution point, by which an authority partitions its lists
+	isDelta bool
+	number  *big.Int // may be nil
+	issued  time.Time
+	serials []string
 }
 
 // ReadRevocations reads lists in PEM or DER. Unlike a store it fails if any entry is damaged, because to skip one would
@@ -60,13 +75,13 @@ func parseRevocations(data []byte, authorities []*x509.Certificate) (*Revocation
 	if err != nil {
 		return nil, err
 	}
-	r := &Revocations{revoked: map[string]map[string]int64{}}
+	r := &Revocations{revoked: map[string]map[string]int64{}, authorities: authorities}
 	for len(bytes.TrimSpace(der)) > 0 {
 		var list pkix.CertificateList
 		if der, err = asn1.Unmarshal(der, &list); err != nil {
 			return nil, fmt.Errorf("entry %d is damaged or not a revocation list; check the file with openssl crl", len(r.Lists)+1)
 		}
-		if err := r.add(&list, authorities); err != nil {
+		if err := r.add(&list); err != nil {
 			return nil, fmt.Errorf("the list of %q %w", list.TBSCertList.Issuer, err)
 		}
 	}
@@ -101,17 +116,68 @@ func revocationDER(data []byte) (der []byte, err error) {
 	return der, nil
 }
 
-func (r *Revocations) add(list *pkix.CertificateList, authorities []*x509.Certificate) error {
-	content := &list.TBSCertList
-	issuer := canonicalName(content.Issuer)
-	signers := slices.DeleteFunc(slices.Clone(authorities), func(c *x509.Certificate) bool {
-		return canonicalRawName(c.RawSubject) != issuer
-	})
-	verified := slices.ContainsFunc(signers, func(c *x509.Certificate) bool { return c.CheckCRLSignature(list) == nil })
-	if len(signers) > 0 && !verified {
-		return fmt.Errorf("is damaged, or not signed by the trusted authority of that name (%v); get a new list from it",
-			signers[0].CheckCRLSignature(list))
+// describeList returns a list without its entries and its signer.
+func describeList(content *pkix.TBSCertificateList) (RevocationList, error) {
+	l := RevocationList{
+		Issuer: content.Issuer.String(), NextUpdate: content.NextUpdate,
+		name: canonicalName(content.Issuer), issued: content.ThisUpdate,
 	}
+	for _, e := range content.Extensions {
+		var err error
+		switch e.Id.String() {
+		case oidCRLNumber:
+			_, err = asn1.Unmarshal(e.Value, &l.number)
+		case oidDeltaIndicator:
+			l.isDelta = true
+		case oidDistributionPoint:
+			l.scope = string(e.Value)
+		case oidAuthorityKeyID:
+			var key struct {
+				ID []byte `asn1:"optional,tag:0"`
+			}
+			_, err = asn1.Unmarshal(e.Value, &key)
+			l.keyID = bytes.Clone(key.ID)
+		}
+		if err != nil {
+			return l, fmt.Errorf("has the damaged extension %s; get a new list from its authority", e.Id)
+		}
+	}
+	return l, nil
+}
+
+// verify looks for the signer. A renewed authority has several keys under one name, and the stores need not have them
+// all, so a signature is wrong only if it fails with a key that the list may mean (RFC 5280, 5.2.1).
+func (l *RevocationList) verify(signed *pkix.CertificateList, authorities []*x509.Certificate) (wrong error) {
+	for _, c := range authorities {
+		if canonicalRawName(c.RawSubject) != l.name {
+			continue
+		}
+		err := c.CheckCRLSignature(signed)
+		if err == nil {
+			l.signer, l.Verified = c, true
+			return nil
+		}
+		if mayBeSameKey(l.keyID, c.SubjectKeyId) {
+			wrong = fmt.Errorf("is damaged, or not signed by the trusted authority of that name (%v); get a new list "+
+				"from it, with an authorityKeyIdentifier if it has several keys", err)
+		}
+	}
+	return wrong
+}
+
+// mayBeSameKey compares key identifiers, which are optional.
+func mayBeSameKey(a, b []byte) bool { return len(a) == 0 || len(b) == 0 || bytes.Equal(a, b) }
+
+func (r *Revocations) add(signed *pkix.CertificateList) error {
+	content := &signed.TBSCertList
+	list, err := describeList(content)
+	if err != nil {
+		return err
+	}
+	if err := list.verify(signed, r.authorities); err != nil {
+		return err
+	}
+	issuer := list.name
 	if r.revoked[issuer] == nil {
 		r.revoked[issuer] = make(map[string]int64, len(content.RevokedCertificates))
 	}
@@ -126,10 +192,12 @@ func (r *Revocations) add(list *pkix.CertificateList, authorities []*x509.Certif
 			}
 		}
 		if !released {
-			r.revoked[issuer][entry.SerialNumber.Text(16)] = entry.RevocationTime.Unix()
+			serial := entry.SerialNumber.Text(16)
+			r.revoked[issuer][serial] = entry.RevocationTime.Unix()
+			list.serials = append(list.serials, serial)
 		}
 	}
-	r.Lists = append(r.Lists, RevocationList{content.Issuer.String(), content.NextUpdate, verified})
+	r.Lists = append(r.Lists, list)
 	return nil
 }
 

@@ -118,6 +118,7 @@ func listen(c Config, site site) (*Server, error) {
 		Handler:           s.unlessRevoked(func(w http.ResponseWriter, r *http.Request) { lazy().ServeHTTP(w, r) }),
 		Protocols:         new(http.Protocols),
 		BaseContext:       func(net.Listener) context.Context { return running },
+		ConnContext:       connectionContext,
 		ConnState:         s.connections.track,
 		MaxHeaderBytes:    maxHeader,
 		ReadHeaderTimeout: headerTimeout,
@@ -131,17 +132,26 @@ func listen(c Config, site site) (*Server, error) {
 	return s, nil
 }
 
-// unlessRevoked ends a connection whose certificate has been revoked since its handshake.
+type connectionKey struct{}
+
+func connectionContext(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, connectionKey{}, conn)
+}
+
+// unlessRevoked ends a connection whose certificate has been revoked since its handshake, even during a request.
 func (s *Server) unlessRevoked(next http.HandlerFunc) http.HandlerFunc {
 	if s.certificate == nil {
 		return next
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		if check := s.certificate.RevocationCheck(*r.TLS); check != nil && check() != nil {
+		socket := r.Context().Value(connectionKey{}).(*tls.Conn).NetConn() // closing TLS could wait for the client
+		stop, err := s.certificate.WatchRevocation(*r.TLS, func(error) { _ = socket.Close() })
+		if err != nil {
 			w.Header().Set("Connection", "close")
 			http.Error(w, "The client certificate has been revoked.", http.StatusForbidden)
 			return
 		}
+		defer stop()
 		next(w, r)
 	}
 }

@@ -17,8 +17,8 @@ type Certificates interface {
 	ServerConfig() *tls.Config
 	// Principal returns the user that a client's certificate stands for.
 	Principal(tls.ConnectionState) (name string, err error)
-	// RevocationCheck returns nil, or a function that fails once the client's certificate is revoked.
-	RevocationCheck(tls.ConnectionState) func() error
+	// WatchRevocation calls end if the client's certificate is revoked before stop is called.
+	WatchRevocation(conn tls.ConnectionState, end func(cause error)) (stop func(), err error)
 }
 
 // Mechanisms is the SASL of a listener. It is asked anew for each login.
@@ -84,7 +84,12 @@ func (l *Listener) handshakeFailed(conn *wire.ConnInfo, err error) {
 func (l *Listener) newSession(conn *wire.ConnInfo, handshake *tls.ConnectionState) (wire.Session, error) {
 	s := &session{listener: l, client: audit.Client{Listener: l.Name, Address: conn.Remote}, principal: api.Anonymous()}
 	if handshake != nil {
-		s.checkRevocation = l.Certificates.RevocationCheck(*handshake)
+		stop, err := l.Certificates.WatchRevocation(*handshake, conn.Disconnect)
+		if err != nil {
+			l.handshakeFailed(conn, err)
+			return nil, err
+		}
+		s.stopWatching = stop
 	}
 	if l.Mechanisms != nil { // a certificate, if there is one, does not name the user
 		s.maxFrame = int32(l.Settings().Lookup(l.Name, "", "sasl.server.max.receive.size").Int())
@@ -93,6 +98,7 @@ func (l *Listener) newSession(conn *wire.ConnInfo, handshake *tls.ConnectionStat
 	if len(handshake.VerifiedChains) > 0 {
 		name, err := l.Certificates.Principal(*handshake)
 		if err != nil {
+			s.Close()
 			l.handshakeFailed(conn, err)
 			return nil, err
 		}

@@ -34,7 +34,7 @@ type session struct {
 	client   audit.Client
 	maxFrame int32
 
-	checkRevocation func() error // nil without a certificate or a revocation list
+	stopWatching func() // for a revocation; nil without TLS
 
 	state     state
 	mechanism string
@@ -67,11 +67,6 @@ func (s *session) Phase() wire.Phase {
 }
 
 func (s *session) Admit(key int16) error {
-	if s.checkRevocation != nil {
-		if err := s.checkRevocation(); err != nil {
-			return err
-		}
-	}
 	switch key := kmsg.Key(key); s.state {
 	case loggedIn:
 		if s.expires.IsZero() || key == kmsg.SASLHandshake || s.listener.Now().Before(s.expires) {
@@ -110,6 +105,9 @@ func (s *session) Token(token []byte) []byte {
 
 // Close records the failure of a client that has left without waiting for it, as those of OAUTHBEARER do.
 func (s *session) Close() {
+	if s.stopWatching != nil {
+		s.stopWatching()
+	}
 	if s.exchange == nil {
 		return
 	}

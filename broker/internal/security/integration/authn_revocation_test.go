@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,16 +18,22 @@ import (
 func TestRevocationEndsOpenConnections(t *testing.T) {
 	t.Parallel()
 	ca := certtest.NewAuthority(t, "ca")
-	lost, path := ca.Issue(t, "lost"), certtest.File(t, ca.Revoke(t))
+	older := ca.Revoke(t)
+	lost, path := ca.Issue(t, "lost"), certtest.File(t, older)
 	settings := append(stores(t, ca), "broker.id", "0", "listeners", "SSL://127.0.0.1:0", "ssl.client.auth", "required",
 		"gregor.http.listener", "https://127.0.0.1:0", "listener.name.http.ssl.client.auth", "required",
 		"gregor.ssl.crl.location", path)
 	b := brokertest.Start(t, t.TempDir(), settings...)
 	revoked, other := b.Dial().WithTLS(ca.Client(lost)), b.Dial().WithTLS(ca.Client(ca.Issue(t, "other")))
 	principalOf(revoked)
-	principalOf(other)
+	other.CreateTopic("quiet", 1)
+	fetch := kafkatest.FetchRequest("quiet", 0, 0, time.Hour)
+	fetch.Version = 11
+	revoked.Send(fetch)
 	browser := webtest.NewClient(t, "https://"+b.HTTPAddr())
 	browser.HTTP.Transport.(*http.Transport).TLSClientConfig = ca.Client(lost)
+	webtest.SetPassword(b, other, "ann", brokertest.Password("ann"))
+	tail := browser.As("ann").Events("/api/v1/topics/quiet/tail")
 	browser.Get("/login").Want(200)
 
 	brokertest.Must(t, os.WriteFile(path, nil, 0o600))
@@ -35,9 +42,14 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 	}
 	brokertest.Must(t, os.WriteFile(path, []byte(ca.Revoke(t, lost)), 0o600))
 	b.MustReload(settings...)
-	revoked.Send(kmsg.NewPtrMetadataRequest())
 	wantClosed(revoked)
+	tail.Rest()
 	browser.Get("/login").Want(403, "revoked")
+
+	brokertest.Must(t, os.WriteFile(path, []byte(older), 0o600))
+	if _, err := b.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "older than") {
+		t.Errorf("a reload with the earlier list gives %v", err)
+	}
 
 	// The lists cannot be taken away at run time.
 	for _, key := range []string{"gregor.ssl.crl.location", "listener.name.ssl.gregor.ssl.crl.location"} {

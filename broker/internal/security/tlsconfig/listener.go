@@ -15,6 +15,8 @@ const anonymous = "ANONYMOUS"
 
 // Listener is the TLS of one listener. It stays the same while its settings and files change.
 type Listener struct {
+	connections connections
+
 	current  atomic.Pointer[state]
 	server   *tls.Config
 	reloads  atomic.Int64

@@ -112,7 +112,7 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 		err = checkReplacement(old, next)
 	}
 	if err != nil && old.revoked.Load() != nil {
-		l.setListError(old.readRevocations()) // a bad store must not delay a revocation
+		l.setListError(l.reloadRevocations(logger)) // a bad store must not delay a revocation
 	}
 	l.rejection = err
 	switch {
@@ -136,6 +136,7 @@ func (l *Listener) replace(next *state, logger *slog.Logger) {
 	if lists := l.Revocations(); lists != nil {
 		logger.Info("revocation lists loaded", "listener", next.listener, "certificates", lists.Count())
 	}
+	l.revocationsChanged(old.revoked.Load(), logger)
 	if change := nameChange(old, next); change != "" {
 		logger.Warn("the new TLS certificate has other names", "listener", next.listener, "what", change)
 	}
@@ -193,6 +194,9 @@ func checkReplacement(old, next *state) error {
 	}
 	if revoked := next.ownRevocation(); revoked != nil && !leaf.Equal(old.chain[0]) {
 		return source.Errorf("%s", revoked[0])
+	}
+	if err := old.checkNextRevocations(next.revoked.Load()); err != nil {
+		return err
 	}
 	if !next.interBroker || old.verifyAsPeer() != nil {
 		return nil

@@ -3,9 +3,9 @@ package tlsconfig
 import (
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
-	"weak"
 
 	"gregor/internal/keystore"
 	"gregor/internal/tlssettings"
@@ -27,12 +27,14 @@ func (st *state) configureRevocation() error {
 	if st.authorities = st.chain[1:]; store != nil {
 		st.authorities = slices.Concat(store.Certificates(), st.authorities)
 	}
-	if err := st.readRevocations(); err != nil {
-		return err
+	lists, err := keystore.ReadRevocations(path.Value, st.authorities)
+	if err != nil {
+		return tlssettings.FileError(path, err)
 	}
-	for _, list := range st.revoked.Load().Lists {
+	st.revoked.Store(lists)
+	for _, list := range lists.Lists {
 		if !list.Verified {
-			st.warn("the revocation list of %q applies, but is not verified, because no store has that authority; check "+
+			st.warn("the revocation list of %q applies, but is not verified, because no store has its signer; check "+
 				"that %s is the right file, and add the authority to the trust store", list.Issuer, path.Value)
 		}
 	}
@@ -47,15 +49,45 @@ func (st *state) configureRevocation() error {
 	return nil
 }
 
-// readRevocations keeps the lists in effect if it fails.
-func (st *state) readRevocations() error {
+// reloadRevocations reads only the lists again. It keeps those in effect if it fails.
+func (l *Listener) reloadRevocations(logger *slog.Logger) error {
+	st := l.current.Load()
 	path := st.get(revocationLists + ".location")
 	lists, err := keystore.ReadRevocations(path.Value, st.authorities)
 	if err != nil {
 		return tlssettings.FileError(path, err)
 	}
-	st.revoked.Store(lists)
+	if err := st.checkNextRevocations(lists); err != nil {
+		return err
+	}
+	previous := st.revoked.Swap(lists)
+	l.revocationsChanged(previous, logger)
 	return nil
+}
+
+// checkNextRevocations refuses lists that are older than those of st.
+func (st *state) checkNextRevocations(next *keystore.Revocations) error {
+	current := st.revoked.Load()
+	if current == nil || next == nil {
+		return nil
+	}
+	if err := next.CheckReplaces(current); err != nil {
+		return tlssettings.FileError(st.get(revocationLists+".location"), err)
+	}
+	return nil
+}
+
+// revocationsChanged applies new lists to the open connections.
+func (l *Listener) revocationsChanged(previous *keystore.Revocations, logger *slog.Logger) {
+	lists := l.Revocations()
+	if lists == nil || previous == nil {
+		return
+	}
+	l.connections.endRevoked(lists)
+	for _, issuer := range lists.Dropped(previous) {
+		logger.Warn("a revocation list has been removed; put it back unless its authority is retired",
+			"listener", l.current.Load().listener, "issuer", issuer)
+	}
 }
 
 func (st *state) refuseRevoked(c *tls.Config) {
@@ -100,27 +132,6 @@ func (s *Set) RevocationError() error {
 		}
 	}
 	return nil
-}
-
-// RevocationCheck returns a function that fails once the client's certificate is revoked, or nil if that cannot
-// happen. The function is cheap enough for every request, and is not safe for concurrent use.
-func (l *Listener) RevocationCheck(conn tls.ConnectionState) func() error {
-	chains := conn.VerifiedChains
-	if len(chains) == 0 || l.Revocations() == nil {
-		return nil
-	}
-	var passed weak.Pointer[keystore.Revocations] // an idle connection must not keep old lists in memory
-	return func() error {
-		lists := l.Revocations()
-		if lists == nil || lists == passed.Value() {
-			return nil
-		}
-		err := lists.Check(chains...)
-		if err == nil {
-			passed = weak.Make(lists)
-		}
-		return err
-	}
 }
 
 // ownRevocation describes it if the listener's own certificate is revoked.

@@ -21,13 +21,15 @@ func (f *fixture) wantHandshake(id *certtest.Identity, want string) {
 func TestRevocationsAreReloadedAndKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		first, second, path := f.ca.Issue(t, "a"), f.ca.Issue(t, "b"), certtest.File(t, f.ca.Revoke(t))
+		initial := f.ca.Revoke(t)
+		first, second, path := f.ca.Issue(t, "a"), f.ca.Issue(t, "b"), certtest.File(t, initial)
 		f.start(values{clientAuthKey: "required", listsKey: path})
 		f.wantHandshake(first, "")
 		for _, change := range []func(){
 			func() { f.write(path, f.ca.Revoke(t, first)) },
 			func() { <-time.After(day) },
 			func() { f.write(path, "") },
+			func() { f.write(path, initial) },
 			func() { f.write(path, certtest.NewAuthority(t, "ca").Revoke(t)) },
 			func() { os.Remove(path) },
 		} {
@@ -36,7 +38,7 @@ func TestRevocationsAreReloadedAndKept(t *testing.T) {
 			f.wantHandshake(first, "revoked")
 			f.wantHandshake(second, "")
 		}
-		if late, failed := f.logged("due for an update"), f.logged("cannot be used"); late != 1 || failed != 3 {
+		if late, failed := f.logged("due for an update"), f.logged("cannot be used"); late != 1 || failed != 4 {
 			t.Errorf("got %d warnings and %d errors", late, failed)
 		}
 		f.write(f.keyStore, "half written")
