@@ -31,6 +31,12 @@ var (
 // storedKey decrypts on demand, since a key store can serve as a trust store without the key's password.
 type storedKey func(password string, w *work) (any, error)
 
+// keyEntry is a private key with the certificates that are stored as its own. PEM does not say which those are.
+type keyEntry struct {
+	open  storedKey
+	chain []*x509.Certificate
+}
+
 // Identity returns the store's private key with its certificate chain. The warning is empty, or says what is not used.
 func (s *Store) Identity(keyPassword string) (identity tls.Certificate, warning string, err error) {
 	switch {
@@ -74,7 +80,7 @@ func ParsePrivateKey(text []byte, password string) (crypto.PrivateKey, error) {
 	if len(s.keys) != 1 {
 		return nil, fmt.Errorf("found %d private keys; give PEM with one", len(s.keys))
 	}
-	return s.keys[0](password, new(work))
+	return s.keys[0].open(password, new(work))
 }
 
 // choose picks one of several keys, where Java takes any. It passes over what stores collect over the years: expired
@@ -97,8 +103,8 @@ func choose(ids []tls.Certificate, now time.Time) (tls.Certificate, error) {
 	return best, nil
 }
 
-func (s *Store) identityOf(stored storedKey, password string, w *work) (tls.Certificate, error) {
-	key, err := stored(password, w)
+func (s *Store) identityOf(entry keyEntry, password string, w *work) (tls.Certificate, error) {
+	key, err := entry.open(password, w)
 	switch {
 	case err != nil && strings.Contains(err.Error(), oidDSA):
 		return tls.Certificate{}, errDSA
@@ -110,29 +116,16 @@ func (s *Store) identityOf(stored storedKey, password string, w *work) (tls.Cert
 	if key, ok := key.(*rsa.PrivateKey); ok && key.N.BitLen() < minRSABits {
 		return tls.Certificate{}, fmt.Errorf("the RSA key has only %d bits; generate one with 2048 or more", key.N.BitLen())
 	}
-	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
+	candidates := s.candidatesFor(entry)
+	leaf := slices.IndexFunc(candidates, func(c *x509.Certificate) bool { return certifies(c, key) })
 	if leaf < 0 {
 		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one issued for it")
 	}
-	identity := tls.Certificate{PrivateKey: key, Leaf: s.certificates[leaf]}
-	for _, c := range s.chainFrom(identity.Leaf) {
+	identity := tls.Certificate{PrivateKey: key, Leaf: candidates[leaf]}
+	for _, c := range chainFrom(identity.Leaf, candidates) {
 		identity.Certificate = append(identity.Certificate, c.Raw)
 	}
 	return identity, nil
-}
-
-// chainFrom returns a certificate and then its issuers. Java rejects a chain that is out of order or has unrelated
-// certificates, and stores often contain some.
-func (s *Store) chainFrom(leaf *x509.Certificate) (chain []*x509.Certificate) {
-	issuers := map[string]*x509.Certificate{}
-	for _, c := range slices.Backward(s.certificates) {
-		issuers[string(c.RawSubject)] = c
-	}
-	for c := leaf; c != nil; c = issuers[string(c.RawIssuer)] {
-		chain = append(chain, c)
-		delete(issuers, string(c.RawSubject))
-	}
-	return chain
 }
 
 func certifies(certificate *x509.Certificate, key any) bool {

@@ -37,24 +37,28 @@ func parseJKS(data []byte, password string) (*Store, error) {
 
 func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
 	var chain []jks.Certificate
+	var key keyEntry
 	trusted, err := entries.GetTrustedCertificateEntry(alias)
 	isKey := err != nil
 	if !isKey {
 		chain = append(chain, trusted.Certificate)
 	} else {
-		s.keys = append(s.keys, func(password string, _ *work) (any, error) {
+		key.open = func(password string, _ *work) (any, error) {
 			entry, err := entries.GetPrivateKeyEntry(alias, jksPassword(password))
 			if err != nil {
 				return nil, ErrKeyPassword
 			}
 			return x509.ParsePKCS8PrivateKey(entry.PrivateKey)
-		})
+		}
 		if chain, err = entries.GetPrivateKeyEntryCertificateChain(alias); err != nil {
 			return err
 		}
 	}
 	for i, certificate := range chain {
 		c := s.addCertificate(certificate.Content, fmt.Sprintf("entry %.100q", alias))
+		if c != nil {
+			key.chain = append(key.chain, c)
+		}
 		// Java looks an alias up in lower case, so it never finds one that another tool has stored with capitals.
 		if i == 0 && c != nil && alias == strings.ToLower(alias) {
 			s.trusted = append(s.trusted, c)
@@ -62,6 +66,9 @@ func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
 				s.keyCertificates = append(s.keyCertificates, c)
 			}
 		}
+	}
+	if isKey {
+		s.keys = append(s.keys, key)
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ type Store struct {
 	trusted, keyCertificates []*x509.Certificate
 	// rejected are the exceptions that a PEM store makes to trusted.
 	rejected map[rejection]bool
-	keys     []storedKey
+	keys     []keyEntry
 	isPEM    bool
 	// skipped describes the entries that cannot be used.
 	skipped []string

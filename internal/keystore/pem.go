@@ -55,7 +55,7 @@ func parsePEM(data []byte) (*Store, error) {
 		case !b.complete && i == len(blocks)-1: // the file may be half written, and a renewal must wait for the rest
 			return nil, b.damage
 		case strings.HasSuffix(b.label, "PRIVATE KEY"):
-			store.keys = append(store.keys, pemKey(b.label, b.body, b.der, b.damage))
+			store.keys = append(store.keys, keyEntry{open: pemKey(b.label, b.body, b.der, b.damage)})
 		case b.label == "X509 CRL":
 			store.skipped = append(store.skipped, "the revocation list in "+b.where+" (lists belong in gregor.ssl.crl.location)")
 		case !strings.HasSuffix(b.label, "CERTIFICATE"):

@@ -64,14 +64,15 @@ func parsePKCS12(data []byte, password string) (*Store, error) {
 			"with %s", err, convertPKCS12)
 	}
 	store := &Store{}
+	var keys []storedKey
 	for i, b := range bags {
 		switch b.kind {
 		case oidCertBag:
 			bags[i].certificate = store.addCertificate(certBagContent(b.value), fmt.Sprintf("item %d", i+1))
 		case oidKeyBag:
-			store.keys = append(store.keys, func(string, *work) (any, error) { return x509.ParsePKCS8PrivateKey(b.value) })
+			keys = append(keys, func(string, *work) (any, error) { return x509.ParsePKCS8PrivateKey(b.value) })
 		case oidShroudedKeyBag:
-			store.keys = append(store.keys, func(keyPassword string, w *work) (any, error) {
+			keys = append(keys, func(keyPassword string, w *work) (any, error) {
 				key, err := decryptKey(b.value, keyPassword, w, convertPKCS12)
 				if errors.Is(err, ErrKeyPassword) && keyPassword != password {
 					return decryptKey(b.value, password, w, convertPKCS12) // keytool ignores -keypass for this format
@@ -81,6 +82,15 @@ func parsePKCS12(data []byte, password string) (*Store, error) {
 		}
 	}
 	store.trusted, store.keyCertificates = javaTrust(bags)
+	var chains []*x509.Certificate // of all keys; a certificate that is marked as trusted is an entry of its own
+	for _, b := range bags {
+		if b.certificate != nil && !b.trusted {
+			chains = append(chains, b.certificate)
+		}
+	}
+	for _, key := range keys {
+		store.keys = append(store.keys, keyEntry{key, chains})
+	}
 	return store, nil
 }
 

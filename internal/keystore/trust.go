@@ -84,7 +84,7 @@ func (s *Store) unmarked() []*x509.Certificate {
 		return isTrusted[string(c.Raw)]
 	})
 	for _, own := range s.keyCertificates {
-		for _, issuer := range s.chainFrom(own)[1:] {
+		for _, issuer := range chainFrom(own, s.certificates)[1:] {
 			if i := slices.IndexFunc(ignored, issuer.Equal); i >= 0 {
 				ignored = slices.Delete(ignored, i, i+1) // only one copy: a second was added on purpose
 			}
