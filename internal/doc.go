@@ -50,5 +50,6 @@
 //
 //	apptest      one application that uses every feature, with its invariants
 //	certtest     makes certificates
+//	pagetest     checks and writes the generated pages of the manual
 //	seedtest     gives out random seeds
 package internal

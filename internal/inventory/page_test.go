@@ -3,34 +3,18 @@ package inventory
 import (
 	"flag"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/internal/pagetest"
 )
 
 var update = flag.Bool("update", false, "write the table in the manual")
 
-const (
-	pageFile   = "../../docs/operations/moves.md"
-	pageMarker = "<!-- The rest is written by go generate ./internal/inventory. -->\n"
-)
-
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile(pageFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	introduction, _, _ := strings.Cut(string(page), pageMarker)
-	switch want := introduction + pageMarker + table(); {
-	case *update:
-		if err := os.WriteFile(pageFile, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case string(page) != want:
-		t.Errorf("%s is out of date; run go generate ./internal/inventory", pageFile)
-	}
+	pagetest.Page{File: "../../docs/operations/moves.md", Package: "./internal/inventory"}.Check(t, table(), *update)
 }
 
 func table() string {

@@ -1,4 +1,6 @@
 package problem
 
-// CPUOverloaded is a broker that slows its clients down to keep its place in the cluster.
-var CPUOverloaded = Kind{Name: "cpu_overloaded", Impact: AtRisk, Page: "operations/clusters.md"}
+// CPUOverloaded means that the broker lacks CPU, and slows producers and consumers down.
+// Symptom: writes.
+// Fix: add CPU or brokers, or use larger batches or quotas.
+var CPUOverloaded = Kind{Name: "cpu_overloaded", Impact: AtRisk, Page: "operations/clusters.md#overload"}

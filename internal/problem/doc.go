@@ -2,5 +2,8 @@
 // console and the metrics all print lists of [Problem], and judge nothing themselves.
 //
 // A new check is one [Kind], declared as a variable in the file of its subject, and one function that returns problems.
-// A test requires an entry for each kind in docs/operations/troubleshooting.md.
+// The comment of the variable becomes its entry in docs/operations/troubleshooting.md, so it has a fixed form: the
+// meaning, the symptom under which a user looks for it, and the fix.
 package problem
+
+//go:generate go test -vet=off -run ^TestPage$ -update .

@@ -2,8 +2,23 @@ package problem
 
 // Groups and queues.
 var (
-	UnreadDeleted  = Kind{Name: "unread_deleted", Impact: AtRisk, Page: "guides/groups.md", DataMissing: true}
+	// UnreadDeleted means that retention has deleted records that a group had not read.
+	// Symptom: records.
+	// Fix: produce them again if they are needed, and run `gregor group accept-loss GROUP`.
+	UnreadDeleted = Kind{Name: "unread_deleted", Impact: AtRisk, Page: "guides/groups.md", DataMissing: true}
+
+	// UnreadExpiring means that retention will soon delete records that a group has not read.
+	// Symptom: reads.
+	// Fix: let the group catch up, name it in the topic's `gregor.retention.groups`, or delete the group.
 	UnreadExpiring = Kind{Name: "unread_expiring", Impact: AtRisk, Page: "guides/groups.md"}
-	QueueNoWorker  = Kind{Name: "queue_no_worker", Impact: WorkStalled, Page: "guides/job-queue.md"}
-	QueueFailed    = Kind{Name: "queue_failed_jobs", Impact: WorkStalled, Page: "guides/job-queue.md"}
+
+	// QueueNoWorker means that jobs wait in a queue without workers.
+	// Symptom: reads.
+	// Fix: start a worker.
+	QueueNoWorker = Kind{Name: "queue_no_worker", Impact: WorkStalled, Page: "guides/job-queue.md"}
+
+	// QueueFailed means that a queue has dead letters.
+	// Symptom: reads.
+	// Fix: correct the cause and run `gregor queue replay`. With `--from end`, that discards them instead.
+	QueueFailed = Kind{Name: "queue_failed_jobs", Impact: WorkStalled, Page: "guides/job-queue.md"}
 )

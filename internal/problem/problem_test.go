@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -14,36 +12,15 @@ import (
 	"gregor/internal/problem/problemtest"
 )
 
-func readPage(t *testing.T, name string) string {
-	t.Helper()
-	text, err := os.ReadFile("../../docs/" + name)
+func TestEachKindHasAnAlert(t *testing.T) {
+	alerts, err := os.ReadFile("../../docs/operations/monitoring/alerts.yml")
 	if err != nil {
-		t.Error(err)
+		t.Fatal(err)
 	}
-	return string(text)
-}
-
-func TestEachKindHasAnEntryAndAnAlert(t *testing.T) {
-	row := regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]\\(([^#)]+).*?\\) \\| `(\\w+)` \\|")
-	entries := map[string]string{}
-	for _, m := range row.FindAllStringSubmatch(readPage(t, "operations/troubleshooting.md"), -1) {
-		entries[m[1]] += path.Join("operations", m[2]) + " " + m[3]
-	}
-	alerts := readPage(t, "operations/monitoring/alerts.yml")
-	for _, p := range problemtest.OneOfEach(t) {
-		k := p.Kind
-		page, _, _ := strings.Cut(k.Page, "#")
-		readPage(t, page)
-		if want := page + " " + string(k.Impact); entries[k.Name] != want {
-			t.Errorf("troubleshooting.md has %q for %s, want %q", entries[k.Name], k.Name, want)
-		}
-		delete(entries, k.Name)
-		if n := strings.Count(alerts, fmt.Sprintf("gregor_problem{impact=%q}", k.Impact)); n != 1 {
+	for _, k := range problemtest.Declarations(t) {
+		if n := strings.Count(string(alerts), fmt.Sprintf("gregor_problem{impact=%q}", k.Impact)); n != 1 {
 			t.Errorf("%s has %d alerts", k.Name, n)
 		}
-	}
-	if len(entries) > 0 {
-		t.Errorf("troubleshooting.md has unknown kinds: %v", entries)
 	}
 }
 

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"gregor/compat/harness"
 )
 
 func TestTranscripts(t *testing.T) {
@@ -71,24 +69,6 @@ func TestMakeTargets(t *testing.T) {
 			if !strings.Contains("\n"+squeeze(string(help)), "\n"+m[1]+" ") {
 				t.Errorf("%s shows %q, which make help does not list", name, m[0])
 			}
-		}
-	}
-}
-
-func TestTableOfCommands(t *testing.T) {
-	source, err := os.ReadFile(filepath.Join(root, "docs/reference/commands.md"))
-	check(t, err)
-	table, _, _ := strings.Cut(string(source), "\n## ")
-	help, err := exec.CommandContext(t.Context(), harness.Binary(t), "--help").Output()
-	check(t, err)
-	// The help lists each command with a summary that begins with a capital letter.
-	commands := regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z]`).FindAllStringSubmatch(string(help), -1)
-	if len(commands) == 0 {
-		t.Fatal("found no commands in gregor --help")
-	}
-	for _, m := range commands {
-		if !strings.Contains(table, "`"+m[1]+"`") {
-			t.Errorf("the table in commands.md lacks the command %s", m[1])
 		}
 	}
 }

@@ -153,7 +153,8 @@ func (l layers) checkImports(f *source) []violation {
 // testMayImport lifts the rules for the tests of the broker and the commands. Those of wire and log stay independent
 // of the broker, and those in compat see it only from outside.
 func testMayImport(dir, pkg string) bool {
-	return pkg == "internal/seedtest" || withinAny(dir, "broker", "cmd") && !within(pkg, "compat")
+	return withinAny(pkg, "internal/pagetest", "internal/seedtest") ||
+		withinAny(dir, "broker", "cmd") && !within(pkg, "compat")
 }
 
 // objection returns why the package in dir must not import pkg of this module, or "" if it may.

@@ -2,6 +2,7 @@
 package problemtest
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -21,18 +22,41 @@ var impacts = map[string]problem.Impact{
 // OneOfEach returns a problem of each kind. No cause or fix is part of another text.
 func OneOfEach(t testing.TB) (all []problem.Problem) {
 	t.Helper()
+	for _, d := range Declarations(t) {
+		all = append(all, problem.Problem{Kind: d.Kind, Cause: "(cause of " + d.Name + ")", Fix: "(fix of " + d.Name + ")"})
+	}
+	return all
+}
+
+// Declaration is a kind with the comment of its variable.
+type Declaration struct {
+	problem.Kind
+	Comment string
+}
+
+// Declarations returns all kinds, in the order of the source.
+func Declarations(t testing.TB) (all []Declaration) {
+	t.Helper()
 	for _, path := range sources(t) {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
+		var outer, inner *ast.CommentGroup // above the word var, and above a variable in its parentheses
 		ast.Inspect(file, func(n ast.Node) bool {
-			if literal, ok := n.(*ast.CompositeLit); ok && types.ExprString(literal.Type) == "Kind" {
-				k := kindOf(literal)
-				all = append(all, problem.Problem{Kind: k, Cause: "(cause of " + k.Name + ")", Fix: "(fix of " + k.Name + ")"})
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				return false
+			case *ast.GenDecl:
+				outer = n.Doc
+			case *ast.ValueSpec:
+				inner = n.Doc
+			case *ast.CompositeLit:
+				if types.ExprString(n.Type) == "Kind" {
+					all = append(all, Declaration{kindOf(n), cmp.Or(inner, outer).Text()})
+				}
 			}
-			_, isFunc := n.(*ast.FuncDecl)
-			return !isFunc
+			return true
 		})
 	}
 	if len(all) == 0 {

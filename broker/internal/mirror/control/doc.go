@@ -1,5 +1,5 @@
 // Package control manages mirror links on the active controller, and answers the questions of package mirrorapi on
-// every broker. See docs/design/mirror-control.md.
+// every broker. See docs/design/mirror.md.
 //
 // A worker for each link follows the source's topics, settings, group offsets and ACLs, and stores what the leaders
 // report. It writes with the controller's epoch, and each step can be repeated, so the next controller finishes what

@@ -216,11 +216,26 @@ func TestDocsMatchMetrics(t *testing.T) {
 			}
 		}
 	}
-	page := read("monitoring.md")
-	for _, m := range regexp.MustCompile(`# TYPE gregor_(\w+)`).FindAllStringSubmatch(text, -1) {
-		prefix, _, _ := strings.Cut(m[1], "_")
-		if !strings.Contains(page, m[1]+"`") && !strings.Contains(page, "`"+prefix+"_*`") {
-			t.Errorf("monitoring.md does not describe gregor_%s", m[1])
+	checkReference(t, read("../reference/metrics.md"), text)
+}
+
+// checkReference requires a row with the right labels for each series of a scrape.
+func checkReference(t *testing.T, page, scraped string) {
+	rows := map[string]string{}
+	row := regexp.MustCompile(`(?m)^\| (gregor_\w+) \| (\w+) \| (.*?) \|`)
+	for _, m := range row.FindAllStringSubmatch(strings.ReplaceAll(page, "`", ""), -1) {
+		name, kind, labels := m[1], m[2], m[3]
+		rows[name] = labels
+		if kind == "histogram" {
+			rows[name+"_sum"], rows[name+"_count"] = labels, labels
+			rows[name+"_bucket"] = strings.TrimPrefix(labels+", le", ", ")
+		}
+	}
+	value := regexp.MustCompile(`="[^"]*"`)
+	for _, m := range regexp.MustCompile(`(?m)^(gregor_\w+)(?:\{(.*)\})? `).FindAllStringSubmatch(scraped, -1) {
+		want := strings.ReplaceAll(value.ReplaceAllString(m[2], ""), ",", ", ")
+		if got, listed := rows[m[1]]; !listed || got != want {
+			t.Fatalf("metrics.md lacks %s with the labels %q; see reference_test.go in package monitoring", m[1], want)
 		}
 	}
 }

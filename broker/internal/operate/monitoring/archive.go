@@ -4,7 +4,7 @@ import "gregor/broker/internal/storage/archive/archiver"
 
 func writeArchive(p *page, s archiver.Stats) {
 	p.counter("gregor_archive_segments_total", "Segments written to the archive.").set(s.Segments)
-	p.counter("gregor_archive_bytes_total", "Bytes of those segments, after compression.").set(s.Bytes)
+	p.counter("gregor_archive_bytes_total", "Bytes written to the archive, after compression.").set(s.Bytes)
 	p.counter("gregor_archive_failures_total", "Failed attempts to archive or to expire segments.").set(s.Failures)
 	p.counter("gregor_archive_expired_segments_total", "Archived segments deleted for their age.").set(s.Expired)
 	p.gauge("gregor_archive_pending_bytes", "Bytes that have expired and wait to be archived.").set(s.PendingBytes)

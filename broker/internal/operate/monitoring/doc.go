@@ -12,3 +12,5 @@
 //
 // Goroutines: those of one http.Server, ended by [Server.Close].
 package monitoring
+
+//go:generate go test -vet=off -run ^TestReference$ -update .
