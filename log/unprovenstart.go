@@ -68,7 +68,8 @@ func (r *recovery) keepBelowStart() error {
 	below := r.list[:r.list.find(r.StartOffset())]
 	if len(below) == 0 {
 		r.logger.Warn("a log start that has no checksum hides records; unless they were trimmed, see "+
-			"docs/operations/missing-offsets.md", "dir", r.Dir(), "first", r.list[0].base, "start", r.StartOffset())
+			"docs/reference/damage.md#what-a-start-cannot-notice",
+			"dir", r.Dir(), "first", r.list[0].base, "start", r.StartOffset())
 		return nil
 	}
 	if err := r.Flush(); err != nil {
@@ -76,7 +77,8 @@ func (r *recovery) keepBelowStart() error {
 	}
 	suffix := fmt.Sprintf(".%d.cut", r.now().UnixMilli())
 	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
-		"or see docs/operations/missing-offsets.md", "dir", r.Dir(), "start", r.StartOffset(), "suffix", suffix)
+		"or see docs/reference/damage.md#what-a-start-cannot-notice",
+		"dir", r.Dir(), "start", r.StartOffset(), "suffix", suffix)
 	for _, s := range below {
 		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+suffix); err != nil {
 			return err
@@ -153,6 +155,7 @@ func (l *Log) SettleStart() {
 		l.start.Store(u.lowest)
 	}
 	l.logger.Warn("no other replica has records to confirm the log start; if it is wrong, see "+
-		"docs/operations/missing-offsets.md", "dir", l.Dir(), "checkpoint", u.offset, "start", l.StartOffset())
+		"docs/reference/damage.md#what-a-start-cannot-notice",
+		"dir", l.Dir(), "checkpoint", u.offset, "start", l.StartOffset())
 	l.unproven.Store(nil)
 }

@@ -14,7 +14,7 @@ import (
 var update = flag.Bool("update", false, "write the table in the manual")
 
 func TestPage(t *testing.T) {
-	pagetest.Page{File: "../../docs/operations/moves.md", Package: "./internal/inventory"}.Check(t, table(), *update)
+	pagetest.Page{File: "../../docs/reference/moves.md", Package: "./internal/inventory"}.Check(t, table(), *update)
 }
 
 func table() string {

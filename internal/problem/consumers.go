@@ -5,45 +5,56 @@ var (
 	// GroupStuck means that a consumer has stopped making progress.
 	// Symptom: reads.
 	// Fix: run `gregor explain group GROUP`, and look for a record that the consumer cannot process.
-	GroupStuck = Kind{Name: "group_stuck", Impact: WorkStalled, Page: "guides/explain.md"}
+	GroupStuck = Kind{Name: "group_stuck", Impact: WorkStalled, Page: "guides/groups.md#what-is-this-group-doing"}
 
 	// GroupGone means that a consumer is gone, and records wait for it.
 	// Symptom: reads.
 	// Fix: start it, or delete the group.
-	GroupGone = Kind{Name: "group_gone", Impact: AtRisk, Page: "guides/explain.md"}
+	GroupGone = Kind{Name: "group_gone", Impact: AtRisk, Page: "guides/groups.md#what-is-this-group-doing"}
 
 	// GroupSlow means that a consumer is far behind.
 	// Symptom: reads.
 	// Fix: make it faster, or add consumers.
-	GroupSlow = Kind{Name: "group_slow", Impact: AtRisk, Page: "guides/explain.md"}
+	GroupSlow = Kind{Name: "group_slow", Impact: AtRisk, Page: "guides/groups.md#what-is-this-group-doing"}
 
 	// GroupRebalancing means that a group rebalances for long or often.
 	// Symptom: reads.
 	// Fix: check the members that `gregor explain group` names.
-	GroupRebalancing = Kind{Name: "group_rebalancing", Impact: WorkStalled, Page: "guides/explain.md"}
+	GroupRebalancing = Kind{
+		Name: "group_rebalancing", Impact: WorkStalled, Page: "guides/groups.md#what-is-this-group-doing",
+	}
 
 	// GroupNotReady means that a Kafka Streams application gets no tasks.
 	// Symptom: reads.
 	// Fix: correct its topics.
-	GroupNotReady = Kind{Name: "group_not_ready", Impact: WorkStalled, Page: "guides/streams-groups.md"}
+	GroupNotReady = Kind{
+		Name: "group_not_ready", Impact: WorkStalled, Page: "reference/groups.md#when-the-application-does-not-run",
+	}
 
 	// MoreGroups means that more groups need attention than are listed.
 	// Symptom: reads.
 	// Fix: see the console's list of groups.
-	MoreGroups = Kind{Name: "more_groups", Impact: AtRisk, Page: "guides/explain.md"}
+	MoreGroups = Kind{Name: "more_groups", Impact: AtRisk, Page: "guides/groups.md#what-is-this-group-doing"}
 
 	// OldTransaction means that an open transaction holds back `read_committed` consumers.
 	// Symptom: reads.
 	// Fix: have its producer end it.
-	OldTransaction = Kind{Name: "old_transaction", Impact: WorkStalled, Page: "guides/explain.md"}
+	OldTransaction = Kind{
+		Name: "old_transaction", Impact: WorkStalled, Page: "guides/groups.md#which-transaction-holds-consumers-back",
+	}
 
 	// HangingTransaction means that no coordinator will end an open transaction.
 	// Symptom: reads.
 	// Fix: abort it with the command that `gregor explain txn` prints.
-	HangingTransaction = Kind{Name: "hanging_transaction", Impact: ClientsFail, Page: "guides/explain.md"}
+	HangingTransaction = Kind{
+		Name: "hanging_transaction", Impact: ClientsFail,
+		Page: "guides/groups.md#which-transaction-holds-consumers-back",
+	}
 
 	// MoreTransactions means that more transactions need attention than are listed.
 	// Symptom: reads.
 	// Fix: see `gregor explain txn`.
-	MoreTransactions = Kind{Name: "more_transactions", Impact: AtRisk, Page: "guides/explain.md"}
+	MoreTransactions = Kind{
+		Name: "more_transactions", Impact: AtRisk, Page: "guides/groups.md#which-transaction-holds-consumers-back",
+	}
 )

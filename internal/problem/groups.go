@@ -5,20 +5,25 @@ var (
 	// UnreadDeleted means that retention has deleted records that a group had not read.
 	// Symptom: records.
 	// Fix: produce them again if they are needed, and run `gregor group accept-loss GROUP`.
-	UnreadDeleted = Kind{Name: "unread_deleted", Impact: AtRisk, Page: "guides/groups.md", DataMissing: true}
+	UnreadDeleted = Kind{
+		Name: "unread_deleted", Impact: AtRisk, DataMissing: true,
+		Page: "guides/groups.md#unread-records-and-retention",
+	}
 
 	// UnreadExpiring means that retention will soon delete records that a group has not read.
 	// Symptom: reads.
 	// Fix: let the group catch up, name it in the topic's `gregor.retention.groups`, or delete the group.
-	UnreadExpiring = Kind{Name: "unread_expiring", Impact: AtRisk, Page: "guides/groups.md"}
+	UnreadExpiring = Kind{
+		Name: "unread_expiring", Impact: AtRisk, Page: "guides/groups.md#unread-records-and-retention",
+	}
 
 	// QueueNoWorker means that jobs wait in a queue without workers.
 	// Symptom: reads.
 	// Fix: start a worker.
-	QueueNoWorker = Kind{Name: "queue_no_worker", Impact: WorkStalled, Page: "guides/job-queue.md"}
+	QueueNoWorker = Kind{Name: "queue_no_worker", Impact: WorkStalled, Page: "guides/job-queue.md#write-a-worker"}
 
 	// QueueFailed means that a queue has dead letters.
 	// Symptom: reads.
 	// Fix: correct the cause and run `gregor queue replay`. With `--from end`, that discards them instead.
-	QueueFailed = Kind{Name: "queue_failed_jobs", Impact: WorkStalled, Page: "guides/job-queue.md"}
+	QueueFailed = Kind{Name: "queue_failed_jobs", Impact: WorkStalled, Page: "guides/job-queue.md#replay-dead-letters"}
 )

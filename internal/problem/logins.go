@@ -5,7 +5,9 @@ var (
 	// CertificateExpiring means that a certificate or an authority that the broker uses expires soon.
 	// Symptom: logins.
 	// Fix: renew it.
-	CertificateExpiring = Kind{Name: "certificate_expiring", Impact: AtRisk, Page: "operations/security.md#certificates"}
+	CertificateExpiring = Kind{
+		Name: "certificate_expiring", Impact: AtRisk, Page: "operations/security.md#certificates",
+	}
 
 	// CertificateExpired means that a certificate has expired or is not valid yet, so new connections fail.
 	// Symptom: logins.
@@ -17,14 +19,19 @@ var (
 	// RenewalRejected means that a changed key store or trust store cannot be used, so the broker keeps the old one.
 	// Symptom: logins.
 	// Fix: correct the file before a restart.
-	RenewalRejected = Kind{Name: "renewal_rejected", Impact: AtRisk, Page: "operations/security.md#certificates", Strict: true}
+	RenewalRejected = Kind{
+		Name: "renewal_rejected", Impact: AtRisk, Page: "operations/security.md#certificates", Strict: true,
+	}
 
 	// StaleLogin means that the login or a certificate is refused on new connections to other brokers. Open ones still
 	// work.
 	// Symptom: logins.
 	// Fix: correct it and run `gregor reload`. Without a reload, a Kerberos ticket is asked for again after ten
 	// minutes.
-	StaleLogin = Kind{Name: "stale_login", Impact: AtRisk, Page: "operations/security.md#changing-the-nodes-scram-password", Strict: true}
+	StaleLogin = Kind{
+		Name: "stale_login", Impact: AtRisk, Strict: true,
+		Page: "operations/security.md#changing-the-nodes-scram-password",
+	}
 
 	// StaleOAuthKeys means that the identity provider's keys cannot be fetched, so tokens with a new key are refused.
 	// Symptom: logins.
@@ -36,6 +43,6 @@ var (
 	// Symptom: nodes.
 	// Fix: bring a majority of ZooKeeper back, and keep the brokers running.
 	ZooKeeperUnreachable = Kind{
-		Name: "zookeeper_unreachable", Impact: ClientsFail, Page: "operations/clusters.md#on-zookeeper", Strict: true,
+		Name: "zookeeper_unreachable", Impact: ClientsFail, Page: "operations/zookeeper.md", Strict: true,
 	}
 )

@@ -4,4 +4,6 @@ package problem
 // Symptom: reads.
 // Fix: move the maps below the nested messages, build the producers from that file, register it, and delete the
 // old version without `--permanent`.
-var AmbiguousSchema = Kind{Name: "ambiguous_schema", Impact: AtRisk, Page: "reference/schema-formats.md#message-indexes"}
+var AmbiguousSchema = Kind{
+	Name: "ambiguous_schema", Impact: AtRisk, Page: "reference/schema-formats.md#message-indexes",
+}

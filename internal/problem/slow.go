@@ -5,10 +5,12 @@ var (
 	// DiskSlow means that a disk is far slower than those of the other brokers.
 	// Symptom: writes.
 	// Fix: check the disk, its I/O limits and what else uses it.
-	DiskSlow = Kind{Name: "disk_slow", Impact: AtRisk, Page: "operations/disk-faults.md#one-slow-disk"}
+	DiskSlow = Kind{Name: "disk_slow", Impact: AtRisk, Page: "reference/failures.md#one-slow-disk"}
 
 	// BrokerPausing means that a broker's process stands still again and again.
 	// Symptom: writes.
 	// Fix: check its machine for swapping, CPU limits and snapshots.
-	BrokerPausing = Kind{Name: "broker_pausing", Impact: AtRisk, Page: "operations/disk-faults.md#a-broker-that-keeps-pausing"}
+	BrokerPausing = Kind{
+		Name: "broker_pausing", Impact: AtRisk, Page: "reference/failures.md#a-broker-that-keeps-pausing",
+	}
 )

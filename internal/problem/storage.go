@@ -6,75 +6,91 @@ var (
 	// `disk_full`.
 	// Symptom: writes.
 	// Fix: lower retention, delete a topic or enlarge the disk.
-	WritesStopped = Kind{Name: "writes_stopped", Impact: ClientsFail, Page: "operations/disk-space.md", Strict: true}
+	WritesStopped = Kind{
+		Name: "writes_stopped", Impact: ClientsFail, Strict: true,
+		Page: "operations/data-directories.md#when-a-disk-fills-up",
+	}
 
 	// DiskSpace means that a disk is 90% full or, on a broker with a console, will be full within a day.
 	// Symptom: disks.
 	// Fix: lower retention, delete a topic or enlarge the disk.
-	DiskSpace = Kind{Name: "disk_space", Impact: AtRisk, Page: "operations/disk-space.md"}
+	DiskSpace = Kind{Name: "disk_space", Impact: AtRisk, Page: "operations/data-directories.md#when-a-disk-fills-up"}
 
 	// OfflineLogDir means that a log directory cannot be used.
 	// Symptom: disks.
 	// Fix: repair the disk and restart the broker.
-	OfflineLogDir = Kind{Name: "offline_log_dir", Impact: ClientsFail, Page: "operations/data-directories.md"}
+	OfflineLogDir = Kind{Name: "offline_log_dir", Impact: ClientsFail, Page: "reference/storage.md#storage-failures"}
 
 	// FailedReplicas means that logs have gone offline after a storage failure.
 	// Symptom: disks.
 	// Fix: fix the cause in the broker's log.
-	FailedReplicas = Kind{Name: "failed_replicas", Impact: ClientsFail, Page: "operations/data-directories.md"}
+	FailedReplicas = Kind{Name: "failed_replicas", Impact: ClientsFail, Page: "reference/storage.md#storage-failures"}
 
 	// DiskFull means that a disk is too full for producers.
 	// Symptom: writes.
 	// Fix: lower retention, delete a topic or enlarge the disk.
-	DiskFull = Kind{Name: "disk_full", Impact: ClientsFail, Page: "operations/disk-space.md", Strict: true}
+	DiskFull = Kind{
+		Name: "disk_full", Impact: ClientsFail, Strict: true,
+		Page: "operations/data-directories.md#when-a-disk-fills-up",
+	}
 
 	// DiskStalled means that a disk does not respond.
 	// Symptom: disks.
 	// Fix: check the disk and the kernel's log.
-	DiskStalled = Kind{Name: "disk_stalled", Impact: ClientsFail, Page: "operations/disk-faults.md", Strict: true}
+	DiskStalled = Kind{
+		Name: "disk_stalled", Impact: ClientsFail, Page: "reference/failures.md#disks-that-hang-or-fail", Strict: true,
+	}
 
 	// DiskFailing means that writes to a disk fail.
 	// Symptom: disks.
 	// Fix: check the disk, its mount options and the kernel's log.
-	DiskFailing = Kind{Name: "disk_failing", Impact: ClientsFail, Page: "operations/disk-faults.md", Strict: true}
+	DiskFailing = Kind{
+		Name: "disk_failing", Impact: ClientsFail, Page: "reference/failures.md#disks-that-hang-or-fail", Strict: true,
+	}
 
 	// FilesVanished means that files were removed under a running broker.
 	// Symptom: records.
 	// Fix: stop the broker and put them back.
 	FilesVanished = Kind{
-		Name: "files_vanished", Impact: ClientsFail, Page: "operations/data-directories.md", Strict: true, DataMissing: true,
+		Name: "files_vanished", Impact: ClientsFail, Strict: true, DataMissing: true,
+		Page: "reference/failures.md#files-that-vanish",
 	}
 
 	// MissingOffsets means that a log lacks records that it once had.
 	// Symptom: records.
 	// Fix: put the files back, or accept the loss.
 	MissingOffsets = Kind{
-		Name: "missing_offsets", Impact: ClientsFail, Page: "operations/missing-offsets.md", Strict: true, DataMissing: true,
+		Name: "missing_offsets", Impact: ClientsFail, Strict: true, DataMissing: true,
+		Page: "operations/recovery.md#missing-offsets",
 	}
 
 	// DamagedSegment means that a segment has damage that no replica could repair.
 	// Symptom: records.
 	// Fix: follow the advice for that file.
 	DamagedSegment = Kind{
-		Name: "damaged_segment", Impact: ClientsFail, Page: "operations/scrubbing.md", Strict: true, DataMissing: true,
+		Name: "damaged_segment", Impact: ClientsFail, Strict: true, DataMissing: true,
+		Page: "operations/recovery.md#damaged-records",
 	}
 
 	// RepairedSegment means that damage was repaired from another replica.
 	// Symptom: disks.
 	// Fix: check the disk.
-	RepairedSegment = Kind{Name: "repaired_segment", Impact: AtRisk, Page: "operations/scrubbing.md", Strict: true}
+	RepairedSegment = Kind{
+		Name: "repaired_segment", Impact: AtRisk, Page: "reference/damage.md#what-happens-to-damage", Strict: true,
+	}
 
 	// DisputedRecords means that a replica has committed records that its leader lacks.
 	// Symptom: records.
 	// Fix: choose one of the two histories.
 	DisputedRecords = Kind{
-		Name: "disputed_records", Impact: ClientsFail, Page: "operations/data-directories.md", Strict: true,
+		Name: "disputed_records", Impact: ClientsFail, Page: "reference/damage.md#two-histories", Strict: true,
 	}
 
 	// UnprovenLogStart means that nothing proves that older records were deleted on purpose, so new replicas wait.
 	// Symptom: records.
 	// Fix: start the named brokers.
 	UnprovenLogStart = Kind{
-		Name: "unproven_log_start", Impact: AtRisk, Page: "operations/missing-offsets.md", Strict: true,
+		Name: "unproven_log_start", Impact: AtRisk, Strict: true,
+		Page: "reference/damage.md#what-a-start-cannot-notice",
 	}
 )

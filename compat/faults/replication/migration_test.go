@@ -39,7 +39,7 @@ func migrate(t *testing.T, version string) {
 			c.note("  all partitions reassigned and their preferred leaders elected in %v", time.Since(began).Round(time.Millisecond))
 			l.awaitRecovery()
 			// Under Kafka 2.8 the broker sometimes gets no leaders back;
-			// see "Beside Apache Kafka" in docs/operations/clusters.md.
+			// see "Beside Apache Kafka" in docs/reference/zookeeper.md.
 			if software == gregor && version != "2.8.2" && n == c.others(controller)[0] {
 				l.replaceDisk(n)
 			}

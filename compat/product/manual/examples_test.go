@@ -10,13 +10,21 @@ import (
 	"testing"
 )
 
-func TestTranscripts(t *testing.T) {
-	for _, name := range []string{"README.md", "docs/getting-started.md"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			replay(t, name, newShell(t).runAsShown)
-		})
-	}
+// TestQuickStart starts the broker with the command that make run would use.
+func TestQuickStart(t *testing.T) {
+	t.Parallel()
+	recipe, err := exec.CommandContext(t.Context(), "make", "-C", root, "--no-print-directory", "-n", "-o", "build", "run").Output()
+	check(t, err)
+	sh := newShell(t)
+	sh.serve(regexp.MustCompile(`:\d+`).ReplaceAllString(strings.TrimPrefix(string(recipe), "./bin/"), ":0"))
+	replay(t, "README.md", func(command string) (string, bool) {
+		return sh.runAsShown(strings.ReplaceAll(command, "bin/gregor", "gregor"))
+	})
+}
+
+func TestGettingStarted(t *testing.T) {
+	t.Parallel()
+	replay(t, "docs/getting-started.md", newShell(t).runAsShown)
 }
 
 func TestSecurityTranscript(t *testing.T) {

@@ -13,7 +13,7 @@ const curlPrelude = "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
 
 func TestHTTPTranscript(t *testing.T) { replayHTTP(t, "docs/reference/http-api.md") }
 
-func TestAccessTranscript(t *testing.T) { replayHTTP(t, "docs/guides/console-access.md") }
+func TestAccessTranscript(t *testing.T) { replayHTTP(t, "docs/reference/console.md") }
 
 func replayHTTP(t *testing.T, page string) {
 	if _, err := exec.LookPath("curl"); err != nil {

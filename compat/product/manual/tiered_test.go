@@ -4,5 +4,5 @@ import "testing"
 
 func TestTieredStorageTranscript(t *testing.T) {
 	t.Parallel()
-	replay(t, "docs/operations/tiered-storage.md", newShell(t).runAsShown)
+	replay(t, "docs/operations/data-directories.md", newShell(t).runAsShown)
 }

@@ -21,7 +21,8 @@ import (
 const NoteFile = "gregor-set-aside.txt"
 
 // Advice says how to get the records of a directory back.
-const Advice = "read it with gregor log dump --records, or serve it again as docs/operations/old-metadata.md describes"
+const Advice = "read it with gregor log dump --records, or serve it again as " +
+	"docs/reference/damage.md#getting-the-records-back describes"
 
 // Moved is the reason for a log that is probably not needed. It is not reported as missing data.
 const Moved = "its replica was moved to another broker"

@@ -70,7 +70,7 @@ func strayOf(t *testing.T, logDir, partition string) string {
 	return dirs[0]
 }
 
-// moveIn follows docs/operations/old-metadata.md to make a directory the log of the topic "recovered".
+// moveIn follows docs/reference/damage.md to make a directory the log of the topic "recovered".
 func moveIn(t *testing.T, dir string) {
 	target := filepath.Join(filepath.Dir(dir), "recovered-0")
 	brokertest.Must(t, os.Rename(filepath.Join(target, "partition.metadata"), filepath.Join(dir, "partition.metadata")))

@@ -120,7 +120,7 @@ func TestRestoredDirectoryLeadsAgain(t *testing.T) {
 	c.wantRepaired("first", "second", "third")
 }
 
-// These are the steps of docs/operations/data-directories.md.
+// These are the steps of docs/reference/damage.md.
 func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 	for _, name := range []string{"short", "damaged"} {
 		t.Run(name, func(t *testing.T) {

@@ -110,7 +110,7 @@ func (r *Repairer) settle(one local) bool {
 		r.reserveLostEnd(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"unless another replica turns out to have them all, "+
-			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
+			"restore its directory and restart, keep what it has as docs/reference/damage.md describes, "+
 			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
 			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))
 		return false

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/operate/inspect/txnview"
 )
 
-// The thresholds of the verdicts. docs/guides/explain.md states them.
+// The thresholds of the verdicts. docs/reference/groups.md states them.
 const (
 	// stuckAfter is how long an offset may stand still while a record waits. It allows for applications that commit
 	// only once a minute, as Kafka Connect does.
