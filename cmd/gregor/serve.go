@@ -115,6 +115,9 @@ func serve(o *options, s streams) error {
 	close(reloads.started)
 	status.clear()
 	announceReady(b, layers, o.addressFile, s.out, logger)
+	if o.kafkaEnv {
+		fmt.Fprintln(s.out, kafkaenv.ReadyLine(config.Merge(layers...)))
+	}
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)
 }
 

@@ -5,6 +5,7 @@ var BrokerKeys = [...]Declaration{
 	&Profiling,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,
+	&AdvertiseLocalhost,
 	&BackupScope, &BackupRetention, &RestoreIfEmpty,
 	&RemoteURL, &RemoteSystemEnable, &RemoteBackup, &RemoteBackupInterval, &RemoteMetadataPartitions,
 	&RemoteCacheBytes, &RemotePluginPrefix, &RemoteTaskInterval, &RemoteRetryBackoff, &RemoteRetryBackoffMax,

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/setting"
 	"gregor/wire"
 )
 
@@ -69,6 +70,9 @@ func (s *Set) advertised(conn *wire.ConnInfo) (host string, port int32) {
 	l, _ := named(*s.bound.Load(), conn.Listener)
 	if host, port = splitAddr(conn.Local); l.ipv6 != nil {
 		host, port = splitAddr(l.addr)
+	}
+	if setting.AdvertiseLocalhost.Of(s.initial) && viaPublishedPort(ipOf(conn.Local), ipOf(conn.Remote), s.gateways()) {
+		host = "localhost"
 	}
 	name := s.kerberosHost(l)
 	if secure := s.tls.Listener(conn.Listener); secure != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -53,6 +54,7 @@ type Set struct {
 	tls          *tlsconfig.Set
 	sasl         *sasl.Set
 	hosts        *network.Hosts
+	gateways     func() []netip.Addr
 	peerSecurity *peers.Security // nil for PLAINTEXT
 
 	jobs       *jobs.Supervisor
@@ -88,6 +90,7 @@ func New(c Config) *Set {
 		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
 		tls: tlsconfig.NewSet(c.Logger, c.Jobs), sasl: sasl.NewSet(c.Logger, c.Now),
 		hosts: network.NewHosts(network.System{}, c.Logger), jobs: c.Jobs, changed: make(chan struct{}, 1),
+		gateways: sync.OnceValue(readGateways),
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.sasl.KeepReplaysIn(c.FS, c.Initial.LogDirs)

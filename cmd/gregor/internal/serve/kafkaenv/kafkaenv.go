@@ -64,12 +64,31 @@ func Defaults(environ []string, settings map[string]string) (config.Layer, error
 		values["listeners"] = host.ReplaceAllString(advertised, "://"+settings["host.name"]+":")
 	default:
 		values["host.name"] = "0.0.0.0"
+		if mayPublishPort(environ, settings) {
+			values["gregor.advertise.localhost"] = "true"
+		}
 	}
 	// Some images name the controller's listener in their own server.properties.
 	if regexp.MustCompile(`\bCONTROLLER://`).MatchString(cmp.Or(listeners, advertised)) && !usesZooKeeper(settings) {
 		values["controller.listener.names"] = "CONTROLLER"
 	}
 	return config.Layer{Origin: "--kafka-env", Values: values}, checkZooKeeperSecurity(environ, settings)
+}
+
+// mayPublishPort reports whether the broker could have been started by a plain "docker run -p 9092:9092". In Kubernetes,
+// a client at the gateway's address is a process on the node, which can reach the pod.
+func mayPublishPort(environ []string, settings map[string]string) bool {
+	single := settings["gregor.cluster"] == "" && !usesZooKeeper(settings)
+	return single && settings["host.name"] == "" && lookup(environ, "KUBERNETES_SERVICE_HOST") == ""
+}
+
+// ReadyLine has the phrases of Kafka's log that Testcontainers and start scripts wait for.
+func ReadyLine(settings map[string]string) string {
+	line := "for tools that wait for Kafka's log: Transitioning from RECOVERY to RUNNING; Kafka Server started"
+	if id := cmp.Or(settings["broker.id"], settings["node.id"]); id != "" {
+		line += "; [KafkaServer id=" + id + "] started"
+	}
+	return line
 }
 
 func usesZooKeeper(settings map[string]string) bool { return settings["zookeeper.connect"] != "" }
