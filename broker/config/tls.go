@@ -24,7 +24,8 @@ func tlsKeys() []key {
 		{name: "ssl.keystore.certificate.chain", typ: Password, null: true, dynamic: true,
 			doc: "The certificates of ssl.keystore.key as PEM text."},
 		{name: "ssl.truststore.location", typ: String, null: true, dynamic: true,
-			doc: "PEM, PKCS12 or JKS file with the authorities that sign the certificates of clients and other brokers."},
+			doc: "PEM, PKCS12 or JKS file with the authorities that sign the certificates of clients and other brokers. " +
+				"In a directory it is ca.crt, or else tls.crt, which verifies only brokers."},
 		{name: "ssl.truststore.password", typ: Password, null: true, dynamic: true,
 			doc: "Password of a PKCS12 or JKS trust store."},
 		{name: "ssl.truststore.type", typ: String, def: "JKS", dynamic: true,

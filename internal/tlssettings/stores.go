@@ -37,8 +37,11 @@ type Trust struct {
 
 // Trust reads the trust store. The warning names the certificates that it ignores.
 func (get Lookup) Trust(peer keystore.Peer) (trust Trust, warning string, err error) {
-	store, err := get.Store(TrustStore, TrustStore+".certificates")
 	source := get(TrustStore + ".location")
+	if peer == keystore.Clients && lacksAuthority(source.Value) {
+		return Trust{}, "", nil // nobody has said that all the certificates of the broker's issuer may log in
+	}
+	store, err := get.Store(TrustStore, TrustStore+".certificates")
 	if source.Value == "" {
 		source = get(TrustStore + ".certificates")
 	}
@@ -128,13 +131,35 @@ func (get Lookup) Store(prefix string, inlineKeys ...string) (*keystore.Store, e
 	return readStore(prefix, path, password)
 }
 
-// StoreFiles returns the files of the store at path. A key store may be a directory with the two files of a Kubernetes
-// TLS Secret, which has none with both the key and the certificates.
+// StoreFiles returns the files of the store at path, which may be a directory with a Kubernetes TLS Secret. That has no
+// file with both the key and the certificates, and need not have the authority.
 func StoreFiles(prefix, path string) []string {
-	if info, err := os.Stat(path); prefix == KeyStore && err == nil && info.IsDir() {
+	switch {
+	case prefix == KeyStore && isDir(path):
 		return []string{filepath.Join(path, "tls.key"), filepath.Join(path, "tls.crt")}
+	case prefix == TrustStore && lacksAuthority(path):
+		return []string{filepath.Join(path, "tls.crt")}
+	case prefix == TrustStore && isDir(path):
+		return []string{filepath.Join(path, "ca.crt")}
 	}
 	return []string{path}
+}
+
+// lacksAuthority reports whether path is a TLS Secret whose ca.crt is missing or empty.
+func lacksAuthority(path string) bool {
+	if !isDir(path) {
+		return false
+	}
+	if _, err := os.Stat(filepath.Join(path, "tls.crt")); err != nil {
+		return false
+	}
+	info, err := os.Stat(filepath.Join(path, "ca.crt"))
+	return errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }
 
 func readStore(prefix string, path, password config.Setting) (*keystore.Store, error) {

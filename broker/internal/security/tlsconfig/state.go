@@ -146,8 +146,8 @@ func (st *state) clientAuth(hasTrustStore bool) (tls.ClientAuthType, error) {
 			s.Key, s.Value, st.prefixed(clientAuthKey))
 		return tls.NoClientCert, nil
 	case !hasTrustStore:
-		return 0, s.Errorf("needs a trust store, or any certificate of a public authority would be let in; set %s",
-			trustStore+".location")
+		return 0, s.Errorf("needs a trust store, or any certificate of a public authority would be let in; set %s "+
+			"to a file with the clients' authority", trustStore+".location")
 	}
 	return mode, nil
 }
