@@ -1,9 +1,11 @@
 #!/bin/sh
-# The entry point of the container image. Flags go to `gregor serve`; any other command of gregor runs as it is.
+# The entry point of the container image. Flags go to `gregor serve`; any other command of gregor runs as it is, and
+# so do shells and the scripts that stand in for Kafka's.
 set -eu
 
 case ${1-} in
 serve) shift ;;
+sh | bash | gregor | kafka-* | /*) exec "$@" ;;
 --version | [!-]*) exec gregor "$@" ;;
 esac
 

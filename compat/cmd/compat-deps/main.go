@@ -72,6 +72,7 @@ func packages() []dependency {
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
 		{name: "MIT Kerberos", ensure: kdc.Ensure},
+		{name: "buildah", ensure: deps.Buildah, optional: true},
 		{name: "Helm", ensure: deps.Helm},
 		{name: "actionlint", ensure: deps.Actionlint},
 		{name: "SeaweedFS", ensure: deps.SeaweedFS},
