@@ -36,7 +36,7 @@
 //
 // Look here before you write a helper:
 //
-//	atomicfile   replaces a file
+//	atomicfile   replaces a file, or renames a directory
 //	openfile     whether an open file is still the one at its path
 //	filelimit    the limit of open files
 //	textfile     reads text in the encodings that editors save

@@ -3,6 +3,7 @@ package log
 import (
 	"fmt"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -82,7 +83,7 @@ func (l *Log) Rename(newDir string) error {
 	defer l.ready()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.fs.Rename(l.Dir(), newDir); err != nil {
+	if err := atomicfile.RenameDir(l.fs, l.Dir(), newDir); err != nil {
 		return fmt.Errorf("renaming log %s: %w", l.Dir(), err)
 	}
 	l.dir.Store(&newDir)

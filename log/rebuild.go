@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+
+	"gregor/internal/atomicfile"
 )
 
 // A rebuild is written to a subdirectory of the log, whose name tells Open how far it got. Apache Kafka ignores
@@ -144,6 +146,15 @@ func (l *Log) adopt(from *Log) error {
 
 // endRebuild removes or installs the copy that an earlier process left, and reports whether files have changed.
 func (l *Log) endRebuild(entries []fs.DirEntry) (changed bool, err error) {
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == atomicfile.StagingDir }) {
+		if err := atomicfile.UndoRenames(l.fs, l.Dir()); err != nil {
+			return false, err
+		}
+		if entries, err = l.fs.List(l.Dir()); err != nil {
+			return false, err
+		}
+		changed = true
+	}
 	for _, e := range entries {
 		switch e.Name() {
 		case rebuildMark:
@@ -173,7 +184,7 @@ func (l *Log) replaceFiles(stage string) error {
 		if err := l.removeLogFiles(); err != nil {
 			return err
 		}
-		if err := l.fs.Rename(filepath.Join(dir, rebuiltDir), from); err != nil {
+		if err := atomicfile.RenameDir(l.fs, filepath.Join(dir, rebuiltDir), from); err != nil {
 			return err
 		}
 		if err := l.fs.SyncDir(dir); err != nil {

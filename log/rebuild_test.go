@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,8 +15,17 @@ import (
 )
 
 func TestAPowerCutDuringARebuildLeavesOneWholeLog(t *testing.T) {
+	t.Run("disk", func(t *testing.T) { cutPowerDuringRebuild(t, nil) })
+	t.Run("overlayfs", func(t *testing.T) { cutPowerDuringRebuild(t, syscall.EXDEV) })
+}
+
+// cutPowerDuringRebuild answers the rename of the complete copy with renameErr.
+func cutPowerDuringRebuild(t *testing.T, renameErr error) {
 	mem := newFS(t)
 	seam := faultfs.New(mem)
+	seam.Add(faultfs.Rule{Kind: faultfs.Rename, Err: renameErr, Match: func(op faultfs.Op) bool {
+		return op.Name == testDir+"/"+rebuiltDir
+	}})
 	o := options(seam)
 	o.Replicated, o.Config = true, Config{SegmentBytes: 600, Compacted: true}
 	l := mustOpen(t, o)

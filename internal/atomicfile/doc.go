@@ -1,2 +1,2 @@
-// Package atomicfile replaces files so that a crash leaves the old or the new content.
+// Package atomicfile replaces files and renames directories so that a crash leaves the old or the new state.
 package atomicfile

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"
@@ -258,7 +259,7 @@ func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 	if p.store != nil {
 		err = p.store.Rename(path)
 	} else {
-		err = d.opts.FS.Rename(p.dir, path)
+		err = atomicfile.RenameDir(d.opts.FS, p.dir, path)
 	}
 	if errors.Is(err, fs.ErrNotExist) && d.checkFiles() == nil { // another program has removed the partition's directory
 		err = nil

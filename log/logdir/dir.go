@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/atomicfile"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
@@ -96,7 +97,8 @@ type futureDir struct {
 	dir string
 }
 
-// claim takes the directory and reads whose it is and how it was left. It changes nothing in one that is there but the lock.
+// claim takes the directory and reads whose it is and how it was left. Besides the lock, it only undoes
+// interrupted renames.
 func claim(opts Options) (*Dir, error) {
 	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
 	for _, t := range []*trigger{&d.moved, &d.highMoved} {
@@ -166,6 +168,9 @@ func makeDurable(fsys vfs.FS, dir string) error {
 // look reads what is in the directory besides logs.
 func (d *Dir) look() (err error) {
 	fsys, dir := d.opts.FS, d.opts.Dir
+	if err := atomicfile.UndoRenames(fsys, dir); err != nil {
+		return err
+	}
 	d.id, d.unnamed, err = identify(fsys, dir, identity{BrokerID: d.opts.BrokerID, ClusterID: d.opts.ClusterID})
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/atomicfile"
 	"gregor/log"
 	"gregor/log/vfs"
 )
@@ -90,5 +91,5 @@ func (s *Set) Strays() (paths []string) {
 // SetAside is like [Set.SetAside] for a log directory that is locked and not open. The caller syncs that directory.
 func (f Found) SetAside(fsys vfs.FS) (path string, err error) {
 	path = filepath.Join(filepath.Dir(f.Path), retiredName(f.TopicPartition, straySuffix))
-	return path, fsys.Rename(f.Path, path)
+	return path, atomicfile.RenameDir(fsys, f.Path, path)
 }

@@ -201,7 +201,7 @@ func (s *Set) promote(m *move) (dir string, err error) {
 		err = m.to.checkpoint() // the log start and the recovery point go with it
 	}
 	if err == nil {
-		err = fsys.Rename(p.dir, old)
+		err = atomicfile.RenameDir(fsys, p.dir, old)
 	}
 	if err != nil {
 		m.to.unlist(p)

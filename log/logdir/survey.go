@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -151,7 +152,7 @@ type noLock struct{}
 
 func (noLock) Close() error { return nil }
 
-// Lock takes the lock of a directory as Open does. ErrInUse when a broker has it.
+// Lock takes the lock of a directory and undoes interrupted renames, as Open does. ErrInUse when a broker has it.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(dir, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {
@@ -159,6 +160,9 @@ func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	}
 	if err != nil {
 		return nil, advise(fmt.Errorf("locking the log directory: %w", err))
+	}
+	if err := atomicfile.UndoRenames(fsys, dir); err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
 	return lock, nil
 }

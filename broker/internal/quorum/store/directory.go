@@ -10,6 +10,7 @@ import (
 
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"gregor/internal/atomicfile"
 	"gregor/log/vfs"
 )
 
@@ -61,6 +62,9 @@ func locate(dir string) (string, error) {
 			return path, nil
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return "", fmt.Errorf("look for the quorum directory: %w", err)
+		}
+		if _, err := os.Lstat(filepath.Join(dir, atomicfile.StagingDir, name)); err == nil {
+			return path, nil // locking the log directory undoes the interrupted rename
 		}
 	}
 	return "", fmt.Errorf("%s has %w %s", dir, ErrNotFound, DirName)
@@ -174,11 +178,16 @@ func checkNotFrozen(path string) error {
 
 // rename moves a file or directory within its directory, durably.
 func rename(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
+	if err := atomicfile.RenameDir(privateFS{vfs.OS()}, from, to); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(to))
 }
+
+// privateFS makes directories that only their owner may enter, because the metadata has SCRAM keys.
+type privateFS struct{ vfs.FS }
+
+func (privateFS) MkdirAll(name string) error { return os.MkdirAll(name, 0o700) }
 
 func syncDir(dir string) error { return vfs.OS().SyncDir(dir) }
 
