@@ -128,6 +128,8 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.unreplicatedInternalTopics()
 	b.authorization()
 	b.http()
+	b.consoleBasePath()
+	b.devMode()
 	b.listenerSecurity()
 	b.unusedTLS()
 	b.replication()

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/broker/internal/core/setting"
 )
 
 const (
@@ -101,6 +104,14 @@ func (b *builder) http() {
 	s.Registry = b.httpListener(registryListener, registryName, hosts)
 	if reason := cmp.Or(s.HTTP.LoginReason, s.Registry.LoginReason); reason != "" && s.boolean(httpAnonymous) {
 		b.note(httpAnonymous, "has no effect: users must log in because "+reason, false)
+	}
+}
+
+// consoleBasePath allows only what needs no escaping in a URL, in HTML and in the name of a cookie.
+func (b *builder) consoleBasePath() {
+	name := setting.ConsoleBasePath.Name
+	if path := b.server.text(name); path != "" && !regexp.MustCompile(`^(/[\w-][\w.-]*)*/?$`).MatchString(path) {
+		b.fail(name, "is not a path such as /kafka; begin with a slash, and use only letters, digits, '.', '-' and '_'")
 	}
 }
 

@@ -2,7 +2,7 @@ package setting
 
 // BrokerKeys lists every Broker.
 var BrokerKeys = [...]Declaration{
-	&Profiling,
+	&Profiling, &ConsoleBasePath, &DevMode,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,
 	&AdvertiseLocalhost,
