@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/operate/console/login"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
@@ -31,14 +32,16 @@ type handler struct {
 	origins  *http.CrossOriginProtection
 	logins   *login.Manager
 	shell    *ui.Shell // likewise
+	basePath string    // of the console, without a slash at its end
 	failures loglimit.Limiter
 }
 
 func newHandler(s *Server) *handler {
 	h := &handler{Server: s, origins: http.NewCrossOriginProtection()}
+	h.basePath = strings.TrimSuffix(setting.ConsoleBasePath.Of(s.config.Settings()), "/")
 	h.logins = login.New(login.Config{
 		Users: s.config.Users, Audit: s.config.Audit, Now: s.config.Now,
-		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(),
+		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(), BasePath: h.basePath,
 		Offered: func() bool { return s.encrypted() && s.loginRequired() },
 	})
 	h.routes = s.site.route(h)
@@ -51,7 +54,7 @@ func (h *handler) routeConsole() http.Handler {
 	for _, route := range slices.Concat(h.config.Routes(), h.shell.Routes(), h.logins.Routes(), []web.Route{unrouted}) {
 		h.mux.Handle(route.Method+" "+route.Path, h.handlerOf(route))
 	}
-	return h.mux
+	return underBasePath(h.basePath, h.mux)
 }
 
 func (h *handler) handlerOf(route web.Route) http.HandlerFunc {
@@ -167,5 +170,6 @@ func (h *handler) unrouted(_ http.ResponseWriter, r *web.Request) error {
 	if wantsPage(r.Request) {
 		return web.Errorf(http.StatusNotFound, "There is no page at %.300s.", path)
 	}
-	return web.Errorf(http.StatusNotFound, "there is nothing at %.300s; %s/openapi.json lists the routes", path, web.API)
+	return web.Errorf(http.StatusNotFound, "there is nothing at %.300s; %s/openapi.json lists the routes",
+		path, r.BasePath+web.API)
 }

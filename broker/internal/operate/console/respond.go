@@ -35,7 +35,9 @@ func (h *handler) respond(writer http.ResponseWriter, request *http.Request, han
 	memory := web.NewMemory(&h.memory, writer)
 	defer memory.Release()
 	w := &response{ResponseWriter: writer, memory: memory}
-	r := &web.Request{Request: request, ReadOnly: h.settings.ReadOnly, Memory: memory, AuditLog: h.config.Audit}
+	r := &web.Request{
+		Request: request, BasePath: h.basePath, ReadOnly: h.settings.ReadOnly, Memory: memory, AuditLog: h.config.Audit,
+	}
 	err := h.contain(w, r, handle)
 	if err == nil {
 		return

@@ -30,6 +30,8 @@ type Config struct {
 	Now      func() time.Time
 	Listener string // for the audit log
 	Port     uint16 // of the console
+	// BasePath keeps apart the cookies of consoles that share the host of a proxy.
+	BasePath string
 	// Offered reports whether the console has a login at present.
 	Offered func() bool
 }
@@ -49,7 +51,7 @@ func New(c Config) *Manager {
 		config: c,
 		// Browsers send a cookie to every port of its host, so brokers on one machine need different names. The prefix
 		// keeps other hosts of the domain from setting it.
-		cookie:    "__Host-gregor_" + strconv.Itoa(int(c.Port)),
+		cookie:    "__Host-gregor_" + strconv.Itoa(int(c.Port)) + strings.ReplaceAll(c.BasePath, "/", "~"),
 		passwords: newPasswords(c.Users, c.Now),
 		templates: ui.NewTemplates(files, nil),
 	}

@@ -9,6 +9,7 @@ import (
 	_ "embed"
 	"io"
 	"net/http"
+	"strings"
 
 	"gregor/broker/internal/operate/console/web"
 )
@@ -24,8 +25,9 @@ func Routes() []web.Route {
 	}
 }
 
-func serve(w http.ResponseWriter, _ *web.Request) error {
+func serve(w http.ResponseWriter, r *web.Request) error {
 	w.Header().Set("Content-Type", "application/json")
-	_, err := io.WriteString(w, document)
+	const server = `"servers": [{"url": "`
+	_, err := io.WriteString(w, strings.Replace(document, server, server+r.BasePath, 1))
 	return err
 }

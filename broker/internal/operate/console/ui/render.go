@@ -49,8 +49,20 @@ func (t *Templates) Render(w http.ResponseWriter, r *web.Request, file string, p
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(cmp.Or(page.Status, http.StatusOK))
-	_, _ = w.Write(body) // a browser that has left needs no error page
+	_, _ = w.Write(withBasePath(body, r.BasePath)) // a browser that has left needs no error page
 	return nil
+}
+
+// withBasePath adds base to every URL of a page that begins at the root. It cannot change a record or a name, because
+// their quotes are escaped.
+func withBasePath(page []byte, base string) []byte {
+	if base == "" {
+		return page
+	}
+	for _, attribute := range []string{`href="`, `src="`, `action="`, `data-url="`} {
+		page = bytes.ReplaceAll(page, []byte(attribute+"/"), []byte(attribute+base+"/"))
+	}
+	return page
 }
 
 func (t *Templates) execute(file string, view View) ([]byte, error) {

@@ -54,6 +54,7 @@ type Request struct {
 	*http.Request
 	Caller   relay.Caller
 	User     string // empty if the console has no login
+	BasePath string // what precedes the console's paths behind a proxy; URL does not have it
 	ReadOnly bool
 	Memory   *Memory
 	AuditLog *audit.Log // see Audit
