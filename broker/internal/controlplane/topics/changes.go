@@ -30,6 +30,9 @@ func (a *Admin) create(
 	names := make([]string, len(topics))
 	for i := range topics {
 		names[i] = topics[i].Name
+		if setting.DevMode.Of(a.settings()) {
+			topics[i].Replication = min(topics[i].Replication, 1)
+		}
 	}
 	defer a.replicas.Locks().Lock(names...)()
 	results, err := a.control.CreateTopics(ctx, topics, validateOnly)

@@ -1,6 +1,7 @@
 package groupcoord
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -16,7 +17,7 @@ import (
 )
 
 // handleConsumerHeartbeat serves ConsumerGroupHeartbeat, the only request of a member of the consumer protocol.
-func (c *Coordinator) handleConsumerHeartbeat(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleConsumerHeartbeat(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.ConsumerGroupHeartbeatRequest)
 	if err := c.checkConsumerHeartbeat(req, r); err != nil {
 		return wire.Reply{Body: wire.Message(consumerHeartbeatError(err))}
@@ -29,6 +30,7 @@ func (c *Coordinator) handleConsumerHeartbeat(_ context.Context, req api.Request
 	if r.MemberID == "" {
 		caller.Unique = newConsumerMemberID()
 	}
+	c.leaveOnDisconnect(ctx, departure{r.Group, cmp.Or(r.MemberID, caller.Unique), r.InstanceID}, leaveConsumer)
 	a := newPendingResponse(req, p, r.Group, rejectConsumerHeartbeat)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
 		e, err := m.consumerHeartbeat(at, a, r.MemberEpoch, func(g *consumerGroup) group.Effects {

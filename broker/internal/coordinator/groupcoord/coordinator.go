@@ -11,11 +11,13 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
+	"gregor/broker/internal/coordinator/groupcoord/presence"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 )
@@ -49,7 +51,8 @@ type Coordinator struct {
 	topics *topicCache
 	resets resetFilter
 
-	resolvers chan struct{} // has an element for each running match of regular expressions
+	presence  *presence.Tracker // nil without gregor.dev.mode
+	resolvers chan struct{}     // has an element for each running match of regular expressions
 }
 
 // New returns a coordinator that is not started yet.
@@ -61,6 +64,9 @@ func New(conf Config) *Coordinator {
 		resolvers: make(chan struct{}, maxResolvers),
 	}
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Offsets, conf.Settings), c.newShard)
+	if setting.DevMode.Of(conf.Settings) {
+		c.presence = presence.NewTracker(c.After)
+	}
 	return c
 }
 

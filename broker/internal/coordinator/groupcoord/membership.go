@@ -20,7 +20,7 @@ import (
 
 // JoinGroup, SyncGroup, Heartbeat and LeaveGroup make up the classic group protocol.
 
-func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleJoinGroup(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.JoinGroupRequest)
 	find := c.findForMember
 	if r.InstanceID != nil && r.MemberID == "" { // a static member that replaces its predecessor is stored at once
@@ -43,6 +43,7 @@ func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.R
 	if err != nil {
 		return wire.Reply{Body: wire.Message(reject(err))}
 	}
+	c.leaveOnDisconnect(ctx, departure{r.Group, joiningID(caller, r), r.InstanceID}, leaveClassic)
 	a := newPendingResponse(req, p, r.Group, reject)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.join(at, a, caller, r) })
 	return api.Await(a)
@@ -62,12 +63,13 @@ func isStorable(c group.Caller, r *kmsg.JoinGroupRequest) bool {
 	return longest <= grouprecord.MaxNameLength
 }
 
-func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleSyncGroup(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.SyncGroupRequest)
 	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectSync(err))}
 	}
+	c.leaveOnDisconnect(ctx, departure{r.Group, r.MemberID, r.InstanceID}, leaveClassic)
 	a := newPendingResponse(req, p, r.Group, rejectSync)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.sync(at, a, r) })
 	return api.Await(a)
@@ -79,12 +81,13 @@ func rejectSync(err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-func (c *Coordinator) handleHeartbeat(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleHeartbeat(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.HeartbeatRequest)
 	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectHeartbeat(err))}
 	}
+	c.leaveOnDisconnect(ctx, departure{r.Group, r.MemberID, r.InstanceID}, leaveClassic)
 	a := newPendingResponse(req, p, r.Group, rejectHeartbeat)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.heartbeat(at, a, r) })
 	return api.Await(a)

@@ -13,7 +13,7 @@ import (
 	"gregor/wire"
 )
 
-func (c *Coordinator) handleShareHeartbeat(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleShareHeartbeat(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.ShareGroupHeartbeatRequest)
 	if err := c.checkShareHeartbeat(req, r); err != nil {
 		return wire.Reply{Body: wire.Message(sharegroup.Rejection(err))}
@@ -23,6 +23,7 @@ func (c *Coordinator) handleShareHeartbeat(_ context.Context, req api.Request) w
 		return wire.Reply{Body: wire.Message(rejectShareHeartbeat(err))}
 	}
 	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn)}
+	c.leaveOnDisconnect(ctx, departure{group: r.GroupID, member: r.MemberID}, leaveShare)
 	a := newPendingResponse(req, p, r.GroupID, rejectShareHeartbeat)
 	p.Event(r.GroupID, func(m *machine, at group.Instant) group.Effects {
 		e, err := m.shareEvent(r.MemberEpoch == sharegroup.JoinEpoch, func(g *shareGroup) group.Effects {

@@ -14,7 +14,7 @@ import (
 	"gregor/wire"
 )
 
-func (c *Coordinator) handleStreamsHeartbeat(_ context.Context, req api.Request) wire.Reply {
+func (c *Coordinator) handleStreamsHeartbeat(ctx context.Context, req api.Request) wire.Reply {
 	r, err := c.checkStreamsHeartbeat(req, req.Body.(*kmsg.StreamsGroupHeartbeatRequest))
 	if err != nil {
 		return wire.Reply{Body: wire.Message(streamsHeartbeatError(err))}
@@ -24,6 +24,7 @@ func (c *Coordinator) handleStreamsHeartbeat(_ context.Context, req api.Request)
 		return wire.Reply{Body: wire.Message(rejectStreamsHeartbeat(unavailable))}
 	}
 	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn)}
+	c.leaveOnDisconnect(ctx, departure{r.Group, r.MemberID, r.InstanceID}, leaveStreams)
 	a := newPendingResponse(req, p, r.Group, rejectStreamsHeartbeat)
 	var denied []string
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
