@@ -2,8 +2,11 @@ package main
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
 	"math"
+	"os"
+	"path"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -33,7 +36,28 @@ func detectMemoryLimit(environ []string, logger *slog.Logger) config.Layer {
 	if hasGoLimit(environ) {
 		goLimit = debug.SetMemoryLimit(-1) // as the runtime has parsed it
 	}
-	return memoryLayer(cgroup, goLimit)
+	return memoryLayer(lowerToMemoryHigh(os.DirFS("/"), cgroup), goLimit)
+}
+
+// lowerToMemoryHigh returns the lowest of limit and the memory.high of the process's cgroup and its parents, or 0 if
+// none is set. Above memory.high the kernel throttles a process until it hardly runs. Package memlimit ignores it.
+func lowerToMemoryHigh(root fs.FS, limit uint64) uint64 {
+	const mount = "sys/fs/cgroup"
+	cgroups, _ := fs.ReadFile(root, "proc/self/cgroup") // only Linux has it
+	for line := range strings.Lines(string(cgroups)) {
+		own, isV2 := strings.CutPrefix(strings.TrimSpace(line), "0::")
+		if !isV2 {
+			continue
+		}
+		for dir := path.Join(mount, own); strings.HasPrefix(dir, mount); dir = path.Dir(dir) {
+			text, _ := fs.ReadFile(root, dir+"/memory.high") // a missing file is no limit, and neither is "max"
+			high, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+			if err == nil && (limit == 0 || high < limit) {
+				limit = high
+			}
+		}
+	}
+	return limit
 }
 
 // memoryLayer takes the lower of the cgroup's limit, which is 0 if there is none, and the limit that GOMEMLIMIT is the
