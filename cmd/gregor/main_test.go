@@ -85,6 +85,28 @@ func TestCommands(t *testing.T) {
 	}
 }
 
+func TestHintsForKafkasHabits(t *testing.T) {
+	for _, c := range []struct{ typed, hint, corrected string }{
+		{"start --port 1", "did you mean serve?", "serve"},
+		{"serve --port 1", "use --listen PORT", "serve --listen 1"},
+		{"serve --override a=b", "use --set KEY=VALUE", "serve --set a=b"},
+		{"consume --topic t --from-beginning", "use --from start", "consume --topic t --from start"},
+		{"topic create --topic t", "as an argument: gregor topic create TOPIC", "topic create t"},
+		{"topic --create --topic=t", "it is a command, as in: gregor topic create", "topic create t"},
+		{"topic --topic t --describe", "name a command first, as in: gregor topic ", "topic describe t"},
+		{"topic list --brokers a:1", "use -b HOST:PORT", "topic list -b a:1"},
+		{"produce t --port 1", "use -b HOST:PORT", "produce t -b a:1"},
+		{"import --from-beginning", "--from-beginning (gregor import --help", "import"},
+	} {
+		if _, _, errs := call(nil, strings.Fields(c.typed)...); !strings.Contains(errs, c.hint) {
+			t.Errorf("gregor %s: want %q in %s", c.typed, c.hint, errs)
+		}
+		if code, _, errs := call(nil, strings.Fields(c.corrected+" --help")...); code != 0 {
+			t.Errorf("gregor %s: %s", c.corrected, errs)
+		}
+	}
+}
+
 func TestEveryCommandHasAnExample(t *testing.T) {
 	for commands := rootCommand(streams{}).Commands(); len(commands) > 0; commands = commands[1:] {
 		c := commands[0]

@@ -21,7 +21,7 @@ import (
 )
 
 // announceReady tells the user and the supervisor that the broker takes connections.
-func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, out io.Writer, logger *slog.Logger) {
+func announceReady(b *broker.Broker, layers []config.Layer, o *options, out io.Writer, logger *slog.Logger) {
 	addrs := b.Addrs()
 	secured, consoleTLS, registryTLS := protection(layers)
 	places := b.Metadata()
@@ -42,19 +42,49 @@ func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, 
 		logger.Info("only this machine can connect, because every listener is on loopback; to accept others, " + fix)
 	}
 	for _, dir := range b.LogDirs() {
-		if risk := durability.Risk(dir); risk != "" {
+		if risk := durability.Risk(dir); risk != "" && !o.dev {
 			logger.Warn("a power cut can lose acknowledged records in a log directory, because "+risk, "dir", dir)
 		}
 	}
-	if addressFile != "" {
-		if err := os.WriteFile(addressFile, []byte(localAddress(addrs[0])+"\n"), 0o644); err != nil {
+	if o.addressFile != "" {
+		if err := os.WriteFile(o.addressFile, []byte(localAddress(addrs[0])+"\n"), 0o644); err != nil {
 			logger.Warn("--address-file cannot be written", "error", err)
 		}
 	}
-	if _, err := fmt.Fprintln(out, line); err != nil {
+	var err error
+	if o.format == terminal.JSON {
+		err = terminal.WriteJSON(out, addressesOf(b, consoleTLS, registryTLS))
+	} else {
+		_, err = fmt.Fprintln(out, line)
+	}
+	if err != nil {
 		logger.Warn("standard output cannot be written", "error", err)
 	}
 	notifySystemd(daemon.SdNotifyReady, logger)
+}
+
+// addresses is the ready line as JSON. It says where a client on this machine finds each part that is on.
+type addresses struct {
+	BootstrapServers string   `json:"bootstrap_servers"` // the first listener
+	Listeners        []string `json:"listeners"`
+	Console          string   `json:"console,omitempty"`
+	Registry         string   `json:"registry,omitempty"`
+	Metrics          string   `json:"metrics,omitempty"`
+	DataDirs         []string `json:"data_dirs"`
+}
+
+func addressesOf(b *broker.Broker, consoleTLS, registryTLS bool) addresses {
+	at := addresses{
+		BootstrapServers: localAddress(b.Addr()),
+		Console:          consoleURL(b.HTTPAddr(), consoleTLS),
+		Registry:         consoleURL(b.RegistryAddr(), registryTLS),
+		Metrics:          consoleURL(b.MetricsAddr(), false),
+		DataDirs:         b.LogDirs(),
+	}
+	for _, addr := range b.Addrs() {
+		at.Listeners = append(at.Listeners, localAddress(addr))
+	}
+	return at
 }
 
 // systemdStatus is the line in systemctl status that says what a start waits for.

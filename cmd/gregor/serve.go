@@ -16,6 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/serve/logwriter"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -37,16 +38,18 @@ type node interface {
 func serveCommand(s streams) *cobra.Command {
 	var o options
 	c := &cobra.Command{
-		Use:   "serve",
-		Short: "Run the broker",
+		Use:        "serve",
+		Short:      "Run the broker",
+		SuggestFor: []string{"start", "run"},
 		Long: `Runs the broker until SIGTERM or Ctrl-C. A setting is taken from the first of these that has it:
 
   1. flags, then --set
   2. a GREGOR_ variable (GREGOR_LOG_RETENTION_MS for log.retention.ms)
   3. with --kafka-env, a KAFKA_CFG_ or KAFKA_ variable
   4. the file given with --config
-  5. the default`,
+  5. the default, which --dev changes for some`,
 		Example: `  gregor serve
+  gregor serve --dev
   gregor serve --http 9308
   gregor serve --listen 9093 --log-format json
   gregor serve --cluster a:9092,b:9092,c:9092
@@ -81,9 +84,10 @@ func serve(o *options, s streams) error {
 		kafkaenv.WarnUnused(s.environ, logger)
 	}
 	detected := detectMemoryLimit(s.environ, logger)
+	var dev devMode
 	read := func() ([]config.Layer, error) {
 		layers, err := o.layers(s.environ, logger)
-		return append(layers, detected), err
+		return append(layers, detected, dev.defaults), err
 	}
 	layers, err := read()
 	if err != nil {
@@ -91,6 +95,18 @@ func serve(o *options, s streams) error {
 	}
 	signals, stop := s.signals()
 	defer stop()
+	if o.exitWithParent {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		signals = withParentExit(ctx, signals)
+	}
+	if o.dev {
+		if dev, err = newDevMode(layers, o.kafkaEnv, logger); err != nil {
+			return err
+		}
+		defer dev.removeData(logger)
+		layers = append(layers, dev.defaults)
+	}
 	raiseFileLimit(logger)
 	status := &systemdStatus{logger: logger}
 	b, err := broker.New(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show})
@@ -114,8 +130,8 @@ func serve(o *options, s streams) error {
 	o.advice.aim(b.Addrs()[0], layers)
 	close(reloads.started)
 	status.clear()
-	announceReady(b, layers, o.addressFile, s.out, logger)
-	if o.kafkaEnv {
+	announceReady(b, layers, o, s.out, logger)
+	if o.kafkaEnv && o.format != terminal.JSON {
 		fmt.Fprintln(s.out, kafkaenv.ReadyLine(config.Merge(layers...)))
 	}
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/units"
 )
 
@@ -36,6 +37,9 @@ type options struct {
 	logFormat      string
 	kafkaEnv       bool
 	addressFile    string
+	dev            bool
+	exitWithParent bool
+	format         terminal.Format
 
 	fileHadSettings bool // when it was last read
 	advice          advice
@@ -63,6 +67,11 @@ func (o *options) flags(c *cobra.Command) {
 	f.BoolVar(&o.kafkaEnv, "kafka-env", false,
 		"act as Kafka's container images do: read KAFKA_* variables, and listen on every interface by default")
 	f.StringVar(&o.addressFile, "address-file", "", "file to write the broker's HOST:PORT to once it is ready")
+	f.BoolVar(&o.dev, "dev", false,
+		"for tests: temporary data, the console and the registry, any replication factor, and groups that do not wait")
+	f.BoolVar(&o.exitWithParent, "exit-with-parent", false, "stop when the process that started the broker has ended")
+	o.format.AddFlag(c)
+	c.Flag("format").Usage = "text or json, for the line with the addresses that says that the broker is ready"
 }
 
 // layers are the settings, the strongest first: flags, environment, file.
@@ -86,10 +95,10 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		}
 	}
 	if o.http != "" {
-		flags.Values["gregor.http.listener"] = o.http
+		flags.Values[consoleKey] = o.http
 	}
 	if o.registry != "" {
-		flags.Values["gregor.registry.listener"] = o.registry
+		flags.Values[registryKey] = o.registry
 	}
 	if o.backup != "" {
 		flags.Values["gregor.remote.url"] = o.backup

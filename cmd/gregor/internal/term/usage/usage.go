@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -89,7 +90,8 @@ func FlagError(c *cobra.Command, err error) error {
 	}
 	var names []string
 	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-	suggestion := Suggest("--"+unknown.GetSpecifiedName(), names)
+	typed := unknown.GetSpecifiedName()
+	suggestion := cmp.Or(habitHint(c, typed), Suggest("--"+typed, names))
 	return fmt.Errorf("%w%s (%s --help lists the flags)", err, suggestion, c.CommandPath())
 }
 

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+
+	"gregor/broker/config"
+)
+
+const (
+	consoleKey  = "gregor.http.listener"
+	registryKey = "gregor.registry.listener"
+)
+
+// devMode is what --dev adds to the user's settings. Without the flag it is the zero value.
+type devMode struct {
+	defaults  config.Layer // the weakest layer
+	temporary string       // the directory that was made for this run, if the user has named none
+}
+
+// newDevMode chooses the defaults that suit the given settings. The caller must call removeData.
+func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devMode, error) {
+	d := devMode{defaults: config.Layer{Origin: "--dev", Values: devSettings()}}
+	conf, _, err := config.NewServer(append(given, d.defaults)...)
+	if err != nil {
+		return devMode{}, err
+	}
+	d.addHTTP(conf.Listeners[0], container)
+	if conf, _, err := config.NewServer(append(given, d.defaults)...); err == nil && conf.CheckHTTP() != nil {
+		logger.Warn("--dev does not turn on the console and the schema registry", "reason", conf.CheckHTTP())
+		d.defaults.Values = devSettings()
+	}
+	if settings := config.Merge(given...); settings["log.dirs"] != "" || settings["log.dir"] != "" {
+		return d, nil
+	}
+	if d.temporary, err = os.MkdirTemp("", "gregor-dev-"); err != nil {
+		return devMode{}, fmt.Errorf("--dev cannot make a temporary directory: %w; set TMPDIR, or use --data-dir", err)
+	}
+	d.defaults.Values["log.dirs"] = d.temporary
+	return d, nil
+}
+
+// devSettings remove the waits that protect a large cluster and only slow a test down.
+func devSettings() map[string]string {
+	settings := map[string]string{
+		"gregor.dev.mode":                              "true",
+		"group.initial.rebalance.delay.ms":             "0",
+		"group.streams.initial.rebalance.delay.ms":     "0",
+		"offsets.topic.num.partitions":                 "1",
+		"transaction.state.log.num.partitions":         "1",
+		"share.coordinator.state.topic.num.partitions": "1",
+	}
+	// A member of these groups learns of new partitions only at its next heartbeat.
+	for _, prefix := range []string{"group.consumer.", "group.share.", "group.streams."} {
+		settings[prefix+"assignment.interval.ms"] = "0"
+		settings[prefix+"heartbeat.interval.ms"] = "250"
+		settings[prefix+"min.heartbeat.interval.ms"] = "250"
+	}
+	return settings
+}
+
+// addHTTP turns on the console and the schema registry. Only the broker on Kafka's usual port takes their usual ports,
+// so that several brokers can share a machine. A container has its own ports, and nobody can reach its loopback.
+func (d devMode) addHTTP(kafka config.Listener, container bool) {
+	host, console, registry := "127.0.0.1", "9308", "8081"
+	switch {
+	case container && !kafka.IsLoopback():
+		host = kafka.Host
+		d.defaults.Values["gregor.http.allow.anonymous"] = "true"
+	case kafka.Port != 9092:
+		console, registry = "0", "0"
+	}
+	d.defaults.Values[consoleKey] = net.JoinHostPort(host, console)
+	d.defaults.Values[registryKey] = net.JoinHostPort(host, registry)
+}
+
+func (d devMode) removeData(logger *slog.Logger) {
+	if d.temporary == "" {
+		return
+	}
+	if err := os.RemoveAll(d.temporary); err != nil {
+		logger.Warn("the temporary directory cannot be removed; delete it", "dir", d.temporary, "error", err)
+	}
+}
