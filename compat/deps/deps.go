@@ -57,6 +57,11 @@ func Confluent(ctx context.Context) (string, error) {
 	return venv(ctx, "confluent", []string{confluentPackage})
 }
 
+// Pytest returns the interpreter of a virtual environment that has pytest and confluent-kafka.
+func Pytest(ctx context.Context) (string, error) {
+	return venv(ctx, "pytest", []string{"pytest==8.4.2", confluentPackage})
+}
+
 // Node returns node and the folder with kafkajs for NODE_PATH.
 func Node(ctx context.Context) (node, modules string, err error) {
 	if node, err = exec.LookPath("node"); err != nil {

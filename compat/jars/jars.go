@@ -45,6 +45,12 @@ func JAXB() Set { return Set{"jaxb-api-2.3.1", []string{"javax.xml.bind:jaxb-api
 // Avro is Apache Avro's library.
 func Avro() Set { return Set{"avro-1.12.2", []string{"org.apache.avro:avro:1.12.2"}} }
 
+// JUnit is JUnit 5 with its launcher, and kafka-clients.
+func JUnit() Set {
+	const launcher = "org.junit.platform:junit-platform-console-standalone:1.13.4"
+	return Set{"junit-5.13.4", append(Clients("4.4.0").artifact, launcher)}
+}
+
 // SystemTests is what Kafka's own system tests run of one version before 2.8: VerifiableProducer and VerifiableConsumer.
 func SystemTests(version string) Set {
 	return Set{"kafka-system-tests-" + version, []string{"org.apache.kafka:kafka-tools:" + version}}
@@ -73,7 +79,7 @@ func Versions() []string {
 
 // All lists every set the tests use.
 func All() []Set {
-	sets := []Set{JAXB(), Avro()}
+	sets := []Set{JAXB(), Avro(), JUnit()}
 	for _, version := range slices.Compact(slices.Sorted(slices.Values(append(GroupVersions(), TxnVersions()...)))) {
 		sets = append(sets, Clients(version))
 	}

@@ -62,6 +62,7 @@ func packages() []dependency {
 		{name: "promtool", ensure: deps.Promtool},
 		{name: "kafka-python", ensure: deps.Python},
 		{name: "confluent-kafka", ensure: deps.Confluent},
+		{name: "pytest", ensure: deps.Pytest},
 		{name: "kafkajs", ensure: func(ctx context.Context) (string, error) {
 			_, modules, err := deps.Node(ctx)
 			return modules, err
