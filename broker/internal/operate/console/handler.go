@@ -15,7 +15,6 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/operate/console/login"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
@@ -32,13 +31,11 @@ type handler struct {
 	origins  *http.CrossOriginProtection
 	logins   *login.Manager
 	shell    *ui.Shell // likewise
-	basePath string    // of the console, without a slash at its end
 	failures loglimit.Limiter
 }
 
 func newHandler(s *Server) *handler {
 	h := &handler{Server: s, origins: http.NewCrossOriginProtection()}
-	h.basePath = strings.TrimSuffix(setting.ConsoleBasePath.Of(s.config.Settings()), "/")
 	h.logins = login.New(login.Config{
 		Users: s.config.Users, Audit: s.config.Audit, Now: s.config.Now,
 		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(), BasePath: h.basePath,

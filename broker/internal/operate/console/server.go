@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -68,6 +69,7 @@ type Server struct {
 	settings    config.HTTP         // as they were at the start
 	certificate *tlsconfig.Listener // nil without TLS
 	proxied     bool                // a proxy ends TLS
+	basePath    string              // of the console, without a slash at its end
 	listener    net.Listener
 	http        *http.Server
 	serving     sync.WaitGroup
@@ -105,6 +107,7 @@ func listen(c Config, site site) (*Server, error) {
 	}
 	s.connections.logger, s.connections.name = c.Logger, site.name
 	s.proxied = conf.Lookup("", "", "gregor.http.behind.tls.proxy").Bool()
+	s.basePath = strings.TrimSuffix(conf.Lookup("", "", "gregor.http.base.path").Value, "/")
 	s.memory.Limit, _ = strconv.ParseInt(conf.Lookup("", "", "gregor.http.memory.bytes").Value, 10, 64) // it is checked
 	if s.settings.TLS {
 		s.certificate = c.Certificates.Listener(s.settings.Listener.Name)
