@@ -66,8 +66,9 @@ func TestDev(t *testing.T) {
 			t.Errorf("%s: %s", url, resp.Status)
 		}
 	}
-	if code, _, errs := call(nil, "topic", "create", "t", "-r", "3", "-b", at.BootstrapServers); code != 0 {
-		t.Error(errs)
+	_, out, errs := call(nil, "topic", "create", "t", "-r", "3", "--format", "json", "-b", at.BootstrapServers)
+	if !strings.Contains(out, `"replication_factor":1`) {
+		t.Error("want a topic with one replica: ", out, errs)
 	}
 	for flags, want := range map[string]string{
 		"--listen " + at.BootstrapServers:  "in use",

@@ -96,9 +96,10 @@ func (o *creation) accepted(responses kadm.CreateTopicResponses, err error) ([]n
 	for _, r := range responses.Sorted() {
 		switch {
 		case r.Err == nil: // brokers before Kafka 2.4 do not return the numbers
-			topics = append(topics, newTopic{
-				r.Topic, max(r.NumPartitions, o.partitions), max(r.ReplicationFactor, o.replicas),
-			})
+			if r.ReplicationFactor <= 0 {
+				r.NumPartitions, r.ReplicationFactor = o.partitions, o.replicas
+			}
+			topics = append(topics, newTopic{r.Topic, r.NumPartitions, r.ReplicationFactor})
 		case !errors.Is(r.Err, kerr.TopicAlreadyExists):
 			errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 		case !o.ifNotExists:
