@@ -40,6 +40,18 @@ const (
 	ExactBroker
 )
 
+// To returns the receiver for the RequestWith method of a request, for a role that needs no broker or group.
+func To(c Cluster, role Role) kmsg.Requestor { return requestor{c, role} }
+
+type requestor struct {
+	cluster Cluster
+	role    Role
+}
+
+func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return r.cluster.Request(ctx, Target{Role: r.role}, req)
+}
+
 func request[R kmsg.Response](ctx context.Context, c Cluster, to Target, req kmsg.Request) (none R, err error) {
 	resp, err := c.Request(ctx, to, req)
 	if err != nil {

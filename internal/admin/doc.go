@@ -6,7 +6,7 @@
 // Kafka, and the brokers check the user's rights. Errors wrap Kafka's error code. Warnings are whole sentences.
 //
 // A change of settings, users, ACLs or quotas is a single request, which the front ends send themselves. The rules that
-// they share are in rules.go.
+// they share are in rules.go, and in the packages acls and queues.
 //
 // The package has no locks, and no goroutine outlives a call.
 package admin

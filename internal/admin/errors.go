@@ -21,8 +21,8 @@ func errorf(code *kerr.Error, format string, args ...any) error {
 	return codedError{code, fmt.Sprintf(format, args...)}
 }
 
-// responseError returns the error in a response, or nil. The broker's message is made safe for a terminal.
-func responseError(code int16, message *string) error {
+// ResponseError returns the error in a response, or nil. The broker's message is made safe for a terminal.
+func ResponseError(code int16, message *string) error {
 	if code == 0 || message == nil || *message == "" {
 		return kerr.ErrorForCode(code)
 	}

@@ -24,7 +24,7 @@ func MovesInProgress(ctx context.Context, c Cluster) ([]placement.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	return placement.InProgress(resp), responseError(resp.ErrorCode, resp.ErrorMessage)
+	return placement.InProgress(resp), ResponseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // CheckMoves refuses moves that could not finish, which takes a leader to copy from and every new replica in the ISR.
@@ -156,13 +156,13 @@ func reassign(
 		if err != nil {
 			return accepted, err
 		}
-		err = responseError(resp.ErrorCode, resp.ErrorMessage)
+		err = ResponseError(resp.ErrorCode, resp.ErrorMessage)
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode == 0 {
 					accepted++
 				} else if err == nil && p.ErrorCode != kerr.NoReassignmentInProgress.Code {
-					err = fmt.Errorf("partition %s-%d: %w", t.Topic, p.Partition, responseError(p.ErrorCode, p.ErrorMessage))
+					err = fmt.Errorf("partition %s-%d: %w", t.Topic, p.Partition, ResponseError(p.ErrorCode, p.ErrorMessage))
 				}
 			}
 		}

@@ -59,7 +59,7 @@ func Select(ctx context.Context, c Cluster, s Selection) (selected []Partition, 
 		return nil, nil // the broker would describe every topic
 	}
 	names := slices.Sorted(maps.Keys(s))
-	topics, err := describeTopics(ctx, c, names)
+	topics, err := DescribeTopics(ctx, c, Target{}, names)
 	if err != nil {
 		return nil, err
 	}
@@ -78,14 +78,14 @@ func Select(ctx context.Context, c Cluster, s Selection) (selected []Partition, 
 	return selected, nil
 }
 
-// describeTopics returns the sorted partitions of the topics that exist.
-func describeTopics(ctx context.Context, c Cluster, names []string) (map[string][]Partition, error) {
+// DescribeTopics returns the sorted partitions of the topics that exist, or of all for no names.
+func DescribeTopics(ctx context.Context, c Cluster, from Target, names []string) (map[string][]Partition, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := request[*kmsg.MetadataResponse](ctx, c, Target{}, req)
+	resp, err := request[*kmsg.MetadataResponse](ctx, c, from, req)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +110,16 @@ func describeTopics(ctx context.Context, c Cluster, names []string) (map[string]
 		slices.SortFunc(topics[name], func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
 	}
 	return topics, nil
+}
+
+// ReplicationFactor returns the fewest replicas that one of the partitions has, since a move adds some for a while.
+func ReplicationFactor(partitions []Partition) (factor int) {
+	for _, p := range partitions {
+		if factor == 0 || len(p.Replicas) < factor {
+			factor = len(p.Replicas)
+		}
+	}
+	return factor
 }
 
 // PartitionNumbers returns the numbers that the lists of a [Selection] name in a topic with count partitions, in order.

@@ -181,7 +181,7 @@ func (p *ResetPlan) Refresh(ctx context.Context, c Cluster, g Group) error {
 	if g.Type != "" && p.Share != (g.Type == shareType) {
 		return fmt.Errorf("group %.250q has become a %s group; %w", g.ID, g.Type, ErrOutdated)
 	}
-	topics, err := describeTopics(ctx, c, slices.Collect(maps.Keys(p.byTopic())))
+	topics, err := DescribeTopics(ctx, c, Target{}, slices.Collect(maps.Keys(p.byTopic())))
 	if err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func (p *ResetPlan) alterStartOffsets(ctx context.Context, c Cluster) error {
 	if err != nil {
 		return err
 	}
-	errs := []error{responseError(resp.ErrorCode, resp.ErrorMessage)}
+	errs := []error{ResponseError(resp.ErrorCode, resp.ErrorMessage)}
 	for _, t := range resp.Topics {
 		for _, result := range t.Partitions {
 			errs = append(errs, resetError(t.Topic, result.Partition, result.ErrorCode))

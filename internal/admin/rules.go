@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -51,4 +53,18 @@ func IsTopicKey(key string) bool {
 	defaults, _, err := config.NewServer()
 	set := map[string]string{key: ""} // a hidden key is described only if it is set
 	return err == nil && len(defaults.DescribeTopic(set, []string{key})) > 0
+}
+
+// ParseQuota reads the value of a quota, whose unit has been converted.
+func ParseQuota(kind quota.Kind, text string) (float64, error) {
+	value, err := strconv.ParseFloat(text, 64)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("%v=%s: must be a number, or for a byte rate a size such as 10MiB", kind, text)
+	case value <= 0:
+		return 0, fmt.Errorf("%v=%s: must be greater than 0; for no limit, use gregor quota remove", kind, text)
+	case kind.Problem(value) != "":
+		return 0, fmt.Errorf("%v=%s: %s", kind, text, kind.Problem(value))
+	}
+	return value, nil
 }

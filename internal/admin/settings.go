@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,48 +32,51 @@ type Replication struct {
 
 // ReadReplication returns the settings of the topics that still exist. With an error, it returns those that it could read.
 func ReadReplication(ctx context.Context, c Cluster, from Target, topics []string) (map[string]Replication, error) {
-	described, err := describeSettings(ctx, c, from, topics, MinISRKey, LeaderListKey, FollowerListKey)
+	described, err := DescribeSettings(ctx, c, from, kmsg.ConfigResourceTypeTopic, topics,
+		MinISRKey, LeaderListKey, FollowerListKey)
 	all := make(map[string]Replication, len(described))
 	for topic, keys := range described {
-		minISR, _ := strconv.Atoi(keys[MinISRKey].value)
-		all[topic] = Replication{minISR, keys[MinISRKey].own, map[string]string{
-			LeaderListKey: keys[LeaderListKey].value, FollowerListKey: keys[FollowerListKey].value,
+		minISR, _ := strconv.Atoi(keys[MinISRKey].Value)
+		all[topic] = Replication{minISR, keys[MinISRKey].Own, map[string]string{
+			LeaderListKey: keys[LeaderListKey].Value, FollowerListKey: keys[FollowerListKey].Value,
 		}}
 	}
 	return all, err
 }
 
-type setting struct {
-	value string
-	own   bool // the topic does not inherit it
+// Setting is the value that a key has.
+type Setting struct {
+	Value string
+	Own   bool // the topic or group does not inherit it
 }
 
-// describeSettings returns settings by topic and key.
-func describeSettings(
-	ctx context.Context, c Cluster, from Target, topics []string, keys ...string,
-) (map[string]map[string]setting, error) {
-	if len(topics) == 0 {
+// DescribeSettings returns settings by resource and key. It omits the topics that do not exist.
+func DescribeSettings(
+	ctx context.Context, c Cluster, from Target, kind kmsg.ConfigResourceType, names []string, keys ...string,
+) (map[string]map[string]Setting, error) {
+	if len(names) == 0 {
 		return nil, nil
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, topic := range topics {
+	for _, name := range names {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: keys,
+			ResourceType: kind, ResourceName: name, ConfigNames: keys,
 		})
 	}
 	resp, err := request[*kmsg.DescribeConfigsResponse](ctx, c, from, req)
 	if err != nil {
 		return nil, err
 	}
-	all := make(map[string]map[string]setting, len(topics))
+	all := make(map[string]map[string]Setting, len(names))
 	for _, r := range resp.Resources {
 		if r.ErrorCode != 0 {
 			err = cmp.Or(err, resourceError(r.ResourceType, r.ResourceName, r.ErrorCode, r.ErrorMessage))
 			continue
 		}
-		all[r.ResourceName] = make(map[string]setting, len(keys))
+		all[r.ResourceName] = make(map[string]Setting, len(keys))
 		for _, e := range r.Configs {
-			all[r.ResourceName][e.Name] = setting{*cmp.Or(e.Value, new("")), e.Source == kmsg.ConfigSourceDynamicTopicConfig}
+			own := e.Source == kmsg.ConfigSourceDynamicTopicConfig || e.Source == kmsg.ConfigSourceGroupConfig
+			all[r.ResourceName][e.Name] = Setting{*cmp.Or(e.Value, new("")), own}
 		}
 	}
 	return all, err
@@ -95,26 +99,56 @@ func NewSettingsChange(kind kmsg.ConfigResourceType, name string, values map[str
 	return change
 }
 
+// ChangeSettings changes topics or groups, or only validates the changes. Those without keys are not sent.
+func ChangeSettings(ctx context.Context, c Cluster, validateOnly bool, changes ...SettingsChange) error {
+	changes = slices.DeleteFunc(slices.Clone(changes), func(c SettingsChange) bool { return len(c.Configs) == 0 })
+	var to Target
+	if len(changes) > 0 && changes[0].ResourceType == kmsg.ConfigResourceTypeTopic {
+		to.Role = Controller // the others may not know a new topic yet
+	}
+	return sendSettings(ctx, c, to, validateOnly, nil, changes)
+}
+
+// alterSettings ignores a topic that has just been deleted.
 func alterSettings(ctx context.Context, c Cluster, to Target, changes ...SettingsChange) error {
+	return sendSettings(ctx, c, to, false, kerr.UnknownTopicOrPartition, changes)
+}
+
+func sendSettings(
+	ctx context.Context, c Cluster, to Target, validateOnly bool, ignored error, changes []SettingsChange,
+) error {
 	for chunk := range slices.Chunk(changes, ChangesPerRequest) {
-		req := &kmsg.IncrementalAlterConfigsRequest{Resources: chunk}
+		req := &kmsg.IncrementalAlterConfigsRequest{Resources: chunk, ValidateOnly: validateOnly}
 		resp, err := request[*kmsg.IncrementalAlterConfigsResponse](ctx, c, to, req)
 		if err != nil {
 			return err
 		}
 		for _, r := range resp.Resources {
-			if err := resourceError(r.ResourceType, r.ResourceName, r.ErrorCode, r.ErrorMessage); err != nil {
-				return err
+			if err := ResponseError(r.ErrorCode, r.ErrorMessage); err != nil && !errors.Is(err, ignored) {
+				return ResourceError{r.ResourceType, r.ResourceName, err}
 			}
 		}
 	}
 	return nil
 }
 
+// ResourceError is a broker's error for one topic, group or broker of a request.
+type ResourceError struct {
+	Kind kmsg.ConfigResourceType
+	Name string
+	Err  error
+}
+
+func (e ResourceError) Error() string {
+	return fmt.Sprintf("%s %q: %v", strings.TrimSuffix(strings.ToLower(e.Kind.String()), "_config"), e.Name, e.Err)
+}
+
+func (e ResourceError) Unwrap() error { return e.Err }
+
 // resourceError ignores a topic that has just been deleted.
 func resourceError(kind kmsg.ConfigResourceType, name string, code int16, message *string) error {
 	if code == 0 || code == kerr.UnknownTopicOrPartition.Code {
 		return nil
 	}
-	return fmt.Errorf("%s %q: %w", strings.ToLower(kind.String()), name, responseError(code, message))
+	return ResourceError{kind, name, ResponseError(code, message)}
 }

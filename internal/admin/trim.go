@@ -100,16 +100,16 @@ func (t Trim) check(ctx context.Context, c Cluster) (warnings []string, err erro
 			"topic %q is internal; the brokers delete its records when they are obsolete", topic)
 	}
 	// Trimming needs no right to read the settings.
-	settings, _ := describeSettings(ctx, c, Target{}, []string{topic}, policyKey, deliverKey, groupsKey)
-	if policy, ok := settings[topic][policyKey]; ok && !strings.Contains(policy.value, "delete") {
+	settings, _ := DescribeSettings(ctx, c, Target{}, kmsg.ConfigResourceTypeTopic, []string{topic}, policyKey, deliverKey, groupsKey)
+	if policy, ok := settings[topic][policyKey]; ok && !strings.Contains(policy.Value, "delete") {
 		return nil, errorf(kerr.PolicyViolation,
-			"topic %q has %s=%s; only a topic whose policy includes delete can be trimmed", topic, policyKey, policy.value)
+			"topic %q has %s=%s; only a topic whose policy includes delete can be trimmed", topic, policyKey, policy.Value)
 	}
 	warnings = []string{}
-	if target := settings[topic][deliverKey].value; target != "" {
+	if target := settings[topic][deliverKey].Value; target != "" {
 		warnings = append(warnings, "Records that still wait for delivery to "+target+" are deleted too.")
 	}
-	if groups := settings[topic][groupsKey].value; groups != "" {
+	if groups := settings[topic][groupsKey].Value; groups != "" {
 		warnings = append(warnings, "Records that these groups have not finished are deleted too: "+groups+".")
 	}
 	return warnings, nil

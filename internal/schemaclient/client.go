@@ -13,6 +13,9 @@ import (
 	"gregor/internal/registryapi"
 )
 
+// ErrNoRegistry is wrapped by a transport to a cluster that cannot have one.
+var ErrNoRegistry = errors.New("no schema registry")
+
 // Over returns a client of the registry that a transport reaches without a URL.
 func Over(transport registryapi.Transport) Client {
 	// These options cannot be refused.

@@ -2,12 +2,38 @@ package schemaclient
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/internal/schema"
 )
+
+// ParseReference reads NAME=SUBJECT[:VERSION].
+func ParseReference(text string) (r sr.SchemaReference, err error) {
+	name, target, ok := strings.Cut(text, "=")
+	if !ok || name == "" {
+		return r, errors.New("must have the form NAME=SUBJECT[:VERSION], such as shop.Money=money:1")
+	}
+	v, err := ParseVersion(target)
+	return sr.SchemaReference{Name: name, Subject: v.Subject, Version: v.Version}, err
+}
+
+// Source has the versions that references name. A Client is one.
+type Source interface {
+	SchemaByVersion(ctx context.Context, subject string, version int) (Schema, error)
+}
+
+// Parse parses a subject's schema with its references, and caches nothing.
+func Parse(ctx context.Context, from Source, subject string, s Schema) (*schema.Schema, error) {
+	all := references{client: from, seen: map[sr.SchemaReference]bool{}}
+	if err := all.add(ctx, subject, s.References); err != nil {
+		return nil, err
+	}
+	return schema.Parse(s.Type, s.Text, all.texts)
+}
 
 // parse fetches the references of a subject's schema, and parses it.
 func (r *Resolver) parse(ctx context.Context, subject string, text Schema) (*schema.Schema, error) {
@@ -21,7 +47,7 @@ func (r *Resolver) parse(ctx context.Context, subject string, text Schema) (*sch
 
 // references collects the schemas that one depends on. Another registry may hold any graph, so it has its own limits.
 type references struct {
-	client Client
+	client Source
 	seen   map[sr.SchemaReference]bool
 	texts  []schema.Reference // dependencies first
 	bytes  int

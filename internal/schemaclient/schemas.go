@@ -100,11 +100,22 @@ func (c Client) Register(ctx context.Context, subject string, s Schema) (id, ver
 		return added.ID, added.Version, err
 	}
 	// Older registries respond with the id alone.
-	found, err := call[Schema](ctx, c, http.MethodPost, "/subjects/"+segment(subject), s.content())
+	found, err := c.Find(ctx, subject, s)
 	if err != nil {
 		err = fmt.Errorf("the schema is registered with id %d, but its version is unknown: %w", added.ID, Plain(err))
 	}
 	return added.ID, found.Version, err
+}
+
+// Find returns the version of a subject that has a schema.
+func (c Client) Find(ctx context.Context, subject string, s Schema) (Schema, error) {
+	return call[Schema](ctx, c, http.MethodPost, "/subjects/"+segment(subject), s.content())
+}
+
+// SetLevel sets the compatibility level of a subject.
+func (c Client) SetLevel(ctx context.Context, subject, level string) error {
+	_, err := call[struct{}](ctx, c, http.MethodPut, "/config/"+segment(subject), map[string]string{"compatibility": level})
+	return err
 }
 
 // Check compares a schema with one version or, for the version 0, with those that the subject's level names.

@@ -16,12 +16,14 @@ func mayImport() map[string][]string {
 			"internal/atomicfile", "internal/pacing", "internal/tierlog"},
 
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
-			"internal/txnabort"},
+			"internal/txnabort", "internal/admin", "internal/protocol"},
+		"internal/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/backoff", "internal/protocol",
+			"internal/registryapi", "internal/schema", "internal/schemaclient", "internal/textfile", "internal/units"},
 
 		"internal/apptest":                  {"broker/peers", "internal/inventory", "internal/problem", "internal/protocol", "internal/registryapi"},
 		brokerAreas + "/testkit/simulation": {"broker", "log", "internal"},
 
-		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
+		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru", "internal/textfile"},
 
 		"internal/clientauth":  {"internal/oauthclient"},
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
@@ -37,7 +39,7 @@ func mayImport() map[string][]string {
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
 		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/textfile"},
 
-		"broker":                 {"broker", "wire", "log", "internal/problem", "internal/jaas", "internal/tlssettings"},
+		"broker":                 {"broker", "wire", "log", "internal/declared", "internal/problem", "internal/jaas", "internal/tlssettings"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.

@@ -78,8 +78,8 @@ func (o *Options) Connect(ctx context.Context, cluster *connect.Options) (*Conne
 	ask := func(ctx context.Context, in registryapi.Request) (out registryapi.Response, err error) {
 		_, err = question.Ask(ctx, session, registryapi.Question, in, &out)
 		if question.IsUnknown(err) {
-			return out, fmt.Errorf("%s runs Apache Kafka or an older gregor, which has no schema registry; "+
-				"name one with --registry URL", target)
+			return out, fmt.Errorf("%s runs Apache Kafka or an older gregor, which has %w; "+
+				"name one with --registry URL", target, schemaclient.ErrNoRegistry)
 		}
 		return out, cluster.Explain(err)
 	}

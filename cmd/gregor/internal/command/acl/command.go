@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/acls"
 	"gregor/internal/protocol"
 )
 
@@ -24,9 +23,6 @@ func Command(streams terminal.Streams) *cobra.Command {
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, addCommand(s), listCommand(s), deleteCommand(s), explainCommand(s), deniedCommand(s))
 }
-
-// perRequest keeps a request below the 10,000 changes that Kafka accepts in one.
-const perRequest = 5000
 
 func addCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
@@ -43,28 +39,28 @@ denies overrides every ACL that allows.`,
 	var sel selection
 	sel.addFlags(c, "deny the operations instead of allowing them")
 	s.AddDryRunFlag(c)
-	var rules []rule
+	var rules []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
-		rules, err = sel.rules()
+		rules, err = sel.Rules()
 		return err
 	}
 	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		warnOfHostNames(s, rules)
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
-			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{AddACLs: named(rules)}),
-			Apply:    func(ctx context.Context) error { return create(ctx, s, rules) },
+			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{AddACLs: acls.Named(rules)}),
+			Apply:    func(ctx context.Context) error { return acls.Create(ctx, s.Client, rules) },
 		})
 	})
 	return c
 }
 
 // warnOfHostNames warns once for each host name and permission.
-func warnOfHostNames(s *admin.Session, rules []rule) {
-	warned := map[rule]bool{}
+func warnOfHostNames(s *admin.Session, rules []acls.Rule) {
+	warned := map[acls.Rule]bool{}
 	for _, r := range rules {
-		kind := rule{Host: r.Host, Permission: r.Permission}
-		if r.hostCanMatch() || warned[kind] {
+		kind := acls.Rule{Host: r.Host, Permission: r.Permission}
+		if r.HostCanMatch() || warned[kind] {
 			continue
 		}
 		warned[kind] = true
@@ -90,13 +86,13 @@ func listCommand(s *admin.Session) *cobra.Command {
 	}
 	var sel selection
 	sel.addFilterFlags(c)
-	var filters []rule
+	var filters []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
-		filters, err = sel.filters(kmsg.ACLResourcePatternTypeMatch)
+		filters, err = sel.Filters(kmsg.ACLResourcePatternTypeMatch)
 		return err
 	}
 	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
-		rules, err := describe(ctx, s, filters)
+		rules, err := acls.Describe(ctx, s.Client, filters)
 		if err != nil {
 			return err
 		}
@@ -119,16 +115,16 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 	})
 	var sel selection
 	sel.addFilterFlags(c)
-	var filters []rule
+	var filters []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
-		if len(sel.users) == 0 && len(sel.resources()) == 0 {
+		if len(sel.Users) == 0 && len(sel.Resources()) == 0 {
 			return errors.New("name the ACLs to delete with --user, or with a resource such as --topic")
 		}
-		filters, err = sel.filters(kmsg.ACLResourcePatternTypeLiteral)
+		filters, err = sel.Filters(kmsg.ACLResourcePatternTypeLiteral)
 		return err
 	}
 	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
-		rules, err := describe(ctx, s, filters)
+		rules, err := acls.Describe(ctx, s.Client, filters)
 		if err != nil {
 			return err
 		}
@@ -138,68 +134,16 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 		count := terminal.Count(len(rules), "ACL")
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{RemoveACLs: named(rules)}),
+			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{RemoveACLs: acls.Named(rules)}),
 			Apply:    func(ctx context.Context) error { return remove(ctx, s, rules) },
 		})
 	})
 	return c
 }
 
-func create(ctx context.Context, s *admin.Session, rules []rule) error {
-	for chunk := range slices.Chunk(rules, perRequest) {
-		req := kmsg.NewPtrCreateACLsRequest()
-		for _, r := range chunk {
-			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-				ResourceType: r.Type, ResourceName: r.Name, ResourcePatternType: r.Pattern,
-				Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: r.Permission,
-			})
-		}
-		resp, err := req.RequestWith(ctx, s.Client)
-		if err != nil {
-			return err
-		}
-		var first error
-		failed := 0
-		for _, result := range resp.Results {
-			if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
-				first, failed = cmp.Or(first, err), failed+1
-			}
-		}
-		if failed > 0 && failed < len(rules) {
-			return fmt.Errorf("not all of the ACLs were added (see gregor acl list): %w", first)
-		} else if failed > 0 {
-			return first
-		}
-	}
-	return nil
-}
-
-// describe returns the rules that match any of the filters, sorted.
-func describe(ctx context.Context, s *admin.Session, filters []rule) ([]rule, error) {
-	rules := []rule{}
-	for _, f := range filters {
-		resp, err := f.describeRequest().RequestWith(ctx, s.Client)
-		if err == nil {
-			err = responseError(resp.ErrorCode, resp.ErrorMessage)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range resp.Resources {
-			for _, e := range r.ACLs {
-				rules = append(rules, rule{
-					resource{r.ResourceType, r.ResourcePatternType, r.ResourceName},
-					e.Principal, e.Host, operation(e.Operation), e.PermissionType,
-				})
-			}
-		}
-	}
-	return sorted(rules), nil
-}
-
 // remove deletes exactly the rules that the user has seen, and none that were added meanwhile.
-func remove(ctx context.Context, s *admin.Session, rules []rule) error {
-	for chunk := range slices.Chunk(rules, perRequest) {
+func remove(ctx context.Context, s *admin.Session, rules []acls.Rule) error {
+	for chunk := range slices.Chunk(rules, acls.PerRequest) {
 		req := kmsg.NewPtrDeleteACLsRequest()
 		for _, r := range chunk {
 			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
@@ -212,9 +156,9 @@ func remove(ctx context.Context, s *admin.Session, rules []rule) error {
 			return err
 		}
 		for _, result := range resp.Results {
-			err = cmp.Or(err, responseError(result.ErrorCode, result.ErrorMessage))
+			err = cmp.Or(err, acls.ResponseError(result.ErrorCode, result.ErrorMessage))
 			for _, match := range result.MatchingACLs {
-				err = cmp.Or(err, responseError(match.ErrorCode, match.ErrorMessage))
+				err = cmp.Or(err, acls.ResponseError(match.ErrorCode, match.ErrorMessage))
 			}
 		}
 		if err != nil {
@@ -224,11 +168,11 @@ func remove(ctx context.Context, s *admin.Session, rules []rule) error {
 	return nil
 }
 
-func responseError(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if errors.Is(err, kerr.SecurityDisabled) {
-		return errors.New("the broker has no authorizer, so it allows every request; " +
-			"set authorizer.class.name and super.users in its server.properties")
+func table(rules []acls.Rule) func(*terminal.Page) {
+	return func(p *terminal.Page) {
+		p.Row("PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME", "HOST")
+		for _, r := range rules {
+			p.Row(r.Principal, r.Permission, r.Operation, r.Type, r.Pattern, r.Name, r.Host)
+		}
 	}
-	return admin.BrokerError(err, *cmp.Or(message, new(string)))
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/acls"
 	"gregor/internal/protocol"
 )
 
@@ -23,12 +24,12 @@ var errNotGregor = errors.New("only a gregor broker can answer this; with Apache
 	"and the broker's kafka-authorizer.log")
 
 // inquire asks one broker, and decodes its answer.
-func inquire(ctx context.Context, s *admin.Session, broker int32, tag uint32, about rule, answer any) error {
-	req := about.describeRequest()
+func inquire(ctx context.Context, s *admin.Session, broker int32, tag uint32, about acls.Rule, answer any) error {
+	req := about.DescribeRequest()
 	req.UnknownTags.Set(tag, []byte{0})
 	resp, err := req.RequestWith(ctx, s.Client.Broker(int(broker)))
 	if err == nil {
-		err = responseError(resp.ErrorCode, resp.ErrorMessage)
+		err = acls.ResponseError(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func brokerIDs(ctx context.Context, s *admin.Session) ([]int32, error) {
 
 type explanation struct {
 	Principal    string               `json:"principal"`
-	Operation    operation            `json:"operation"`
+	Operation    acls.Operation       `json:"operation"`
 	ResourceType kmsg.ACLResourceType `json:"resource_type"`
 	ResourceName string               `json:"resource_name"`
 	Host         string               `json:"host,omitempty"`
@@ -69,10 +70,10 @@ fit, and the command that would allow it. Without --host, only the ACLs for all 
 	}
 	var sel selection
 	sel.addQuestionFlags(c)
-	var questions []rule
+	var questions []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
-		questions, err = sel.rules()
-		if i := slices.IndexFunc(questions, func(q rule) bool { return !q.hostCanMatch() }); i >= 0 {
+		questions, err = sel.Rules()
+		if i := slices.IndexFunc(questions, func(q acls.Rule) bool { return !q.HostCanMatch() }); i >= 0 {
 			return fmt.Errorf("--host %q would never match; give the IP address that the user connects from", questions[i].Host)
 		}
 		return err
@@ -92,7 +93,7 @@ fit, and the command that would allow it. Without --host, only the ACLs for all 
 }
 
 // explain asks the first broker that can answer.
-func explain(ctx context.Context, s *admin.Session, questions []rule) (all []explanation, err error) {
+func explain(ctx context.Context, s *admin.Session, questions []acls.Rule) (all []explanation, err error) {
 	brokers, err := brokerIDs(ctx, s)
 	if err != nil {
 		return nil, err
@@ -137,9 +138,9 @@ func (e *explanation) show(p *terminal.Page) {
 	}
 }
 
-func addCommandLine(q rule) string {
+func addCommandLine(q acls.Rule) string {
 	line := fmt.Sprintf("gregor acl add --user %s --operation %s --%s",
-		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.word(), flagOf(q.Type).name)
+		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.Word(), acls.FlagOf(q.Type).Name)
 	if q.Type != kmsg.ACLResourceTypeCluster {
 		line += " " + terminal.ShellWord(q.Name)
 	}
@@ -167,7 +168,7 @@ up to 1,000 different ones until it stops.`,
 		if err != nil {
 			return err
 		}
-		denials = slices.DeleteFunc(denials, func(d denial) bool { return *user != "" && d.Principal != principalOf(*user) })
+		denials = slices.DeleteFunc(denials, func(d denial) bool { return *user != "" && d.Principal != acls.PrincipalOf(*user) })
 		return s.Print(denials, func(p *terminal.Page) {
 			p.Row("AGE", "COUNT", "PRINCIPAL", "HOST", "CLIENT", "OPERATION", "RESOURCE", "NAME", "REASON")
 			for _, d := range denials {
@@ -186,9 +187,11 @@ func recentDenials(ctx context.Context, s *admin.Session) ([]denial, error) {
 		return nil, err
 	}
 	// Apache Kafka ignores the tag and applies this filter, which selects nothing.
-	nothing := rule{
-		resource:  resource{kmsg.ACLResourceTypeCluster, kmsg.ACLResourcePatternTypeLiteral, "none"},
-		Operation: anyOperation, Permission: kmsg.ACLPermissionTypeAny,
+	nothing := acls.Rule{
+		Resource: acls.Resource{
+			Type: kmsg.ACLResourceTypeCluster, Pattern: kmsg.ACLResourcePatternTypeLiteral, Name: "none",
+		},
+		Operation: acls.AnyOperation, Permission: kmsg.ACLPermissionTypeAny,
 	}
 	answers, errs := make([][]denial, len(brokers)), make([]error, len(brokers))
 	var asking sync.WaitGroup

@@ -4,24 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
+	"gregor/internal/admin/queues"
 )
 
-const (
-	deadLetterTopicKey = "errors.deadletterqueue.topic.name"
-	isolationKey       = "share.isolation.level"
-
-	retryInterval = 100 * time.Millisecond
-)
+const retryInterval = 100 * time.Millisecond
 
 // Command returns "gregor queue".
 func Command(streams terminal.Streams) *cobra.Command {
@@ -35,7 +30,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 type queue struct {
 	*admin.Session
 	topic, group string
-	settings     map[string]configs.Setting // of the group
+	settings     map[string]changes.Setting // of the group
 }
 
 func (q *queue) addFlags(c *cobra.Command) {
@@ -51,22 +46,10 @@ func (q *queue) addFlags(c *cobra.Command) {
 // open reads the settings of the group, which need not exist.
 func (q *queue) open(ctx context.Context, topic string) (err error) {
 	q.topic, q.group = topic, cmp.Or(q.group, topic)
-	if q.settings, err = q.describe(ctx, configs.Group(q.group)); err != nil {
-		return fmt.Errorf("reading the settings of the share group: %w", err)
-	}
-	if _, ok := q.settings[deadLetterTopicKey]; !ok {
-		return errors.New("the broker has no dead-letter topics for share groups; use gregor or Kafka 4.4")
-	}
-	return nil
+	q.settings, err = queues.ReadGroup(ctx, q.Transport(), q.group)
+	return err
 }
 
-func (q *queue) describe(ctx context.Context, resource configs.Resource) (map[string]configs.Setting, error) {
-	settings, err := resource.Describe(ctx, q.Session)
-	byKey := map[string]configs.Setting{}
-	for _, s := range settings {
-		byKey[s.Key] = s
-	}
-	return byKey, err
+func (q *queue) describe(ctx context.Context, topic string) (map[string]changes.Setting, error) {
+	return queues.ReadTopic(ctx, q.Transport(), topic)
 }
-
-func valueOf(s configs.Setting) string { return *cmp.Or(s.Value, new("")) }

@@ -17,19 +17,13 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/consume"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/queues"
 	"gregor/internal/placement"
 	"gregor/internal/protocol"
 )
 
 func progressTopic(deadLetterTopic string) string {
 	return deadLetterTopic + protocol.ReplayTopicSuffix
-}
-
-func newProgressTopic(deadLetterTopic string, replicas int16) newTopic {
-	return newTopic{progressTopic(deadLetterTopic), "progress of replays", 1, replicas, map[string]*string{
-		"cleanup.policy": new("compact"),
-		"segment.bytes":  new("1048576"), // every replay reads the whole topic
-	}, ""}
 }
 
 // progress is how far the replays of a queue have come in one partition of the dead-letter topic. It is stored as JSON.
@@ -52,15 +46,15 @@ func (r *replay) progressRecord(partition int32, p progress) *kgo.Record {
 
 // ensureProgressTopic serves queues that were not set up by gregor queue create.
 func (r *replay) ensureProgressTopic(ctx context.Context) error {
-	t := newProgressTopic(r.letters.Topic, int16(r.letters.Partitions.NumReplicas()))
-	_, err := connect.Topic(ctx, r.Admin, t.Topic)
+	t := queues.ProgressTopic(r.letters.Topic, int16(r.letters.Partitions.NumReplicas()))
+	_, err := connect.Topic(ctx, r.Admin, t.Name)
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		if err == nil {
-			err = r.checkProgressTopic(ctx, t.Topic)
+			err = r.checkProgressTopic(ctx, t.Name)
 		}
 		return err
 	}
-	_, err = t.create(ctx, r.Admin.CreateTopics)
+	_, err = t.Create(ctx, r.Transport(), false)
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/queues"
 	"gregor/internal/protocol"
 )
 
@@ -117,13 +118,14 @@ func (r *replay) findTopics(ctx context.Context, topic string) (err error) {
 	if err := r.open(ctx, topic); err != nil {
 		return err
 	}
-	name := valueOf(r.settings[deadLetterTopicKey])
+	name := r.settings[queues.DeadLetterTopicKey].Value
 	if name == "" {
 		return fmt.Errorf("group %q has no dead-letter topic; name the share group of the workers with --group", r.group)
 	}
-	if valueOf(r.settings[isolationKey]) != "read_committed" && !r.allowDuplicates && !r.dryRun {
+	if r.settings[queues.IsolationKey].Value != "read_committed" && !r.allowDuplicates && !r.dryRun {
 		return fmt.Errorf("group %q reads uncommitted jobs, so it would get some twice if the replay is interrupted; "+
-			"set %s=read_committed with gregor config set --group, or add --allow-duplicates", r.group, isolationKey)
+			"set %s=read_committed with gregor config set --group, or add --allow-duplicates",
+			r.group, queues.IsolationKey)
 	}
 	if r.letters, err = connect.Topic(ctx, r.Admin, name); err != nil {
 		return err

@@ -12,7 +12,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/rejection"
-	"gregor/cmd/gregor/internal/command/configs"
 )
 
 // A transaction that a killed replay leaves open holds the workers up until it times out.
@@ -29,8 +28,8 @@ type writer struct {
 // The progress that is read afterwards is therefore final.
 func (r *replay) newWriter(ctx context.Context) (*writer, error) {
 	batchBytes := 1000012 // the smallest default of max.message.bytes, for a user who may not read the setting
-	settings, _ := r.describe(ctx, configs.Topic(r.topic))
-	if n, err := strconv.Atoi(valueOf(settings["max.message.bytes"])); err == nil {
+	settings, _ := r.describe(ctx, r.topic)
+	if n, err := strconv.Atoi(settings["max.message.bytes"].Value); err == nil {
 		batchBytes = min(max(n, 512), 64<<20)
 	}
 	w, id := new(writer), "gregor-replay-"+r.letters.Topic

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/protocol"
 )
 
@@ -89,14 +89,9 @@ func parseValues(args []string) (map[string]*float64, error) {
 		if err != nil {
 			return nil, err
 		}
-		value, err := strconv.ParseFloat(*texts[key], 64)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("%s=%s: must be a number, or for a byte rate a size such as 10MiB", key, *texts[key])
-		case value <= 0:
-			return nil, fmt.Errorf("%s=%s: must be greater than 0; for no limit, use gregor quota remove", key, *texts[key])
-		case kind.Problem(value) != "":
-			return nil, fmt.Errorf("%s=%s: %s", key, *texts[key], kind.Problem(value))
+		value, err := changes.ParseQuota(kind, *texts[key])
+		if err != nil {
+			return nil, err
 		}
 		values[key] = &value
 	}

@@ -2,10 +2,8 @@ package schemas
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -48,7 +46,7 @@ func (s *session) withSchema(c *cobra.Command, run func(context.Context, string,
 	normalize := f.Bool("normalize", false, "ignore differences in order when looking for an equal schema")
 	c.Args, c.ValidArgsFunction = usage.Args, connect.FirstArg(s.completeSubjects, cobra.ShellCompDirectiveDefault)
 	c.RunE = s.connected(func(ctx context.Context, args []string) error {
-		schema, err := readSchema(args[1], *kind, s.In)
+		schema, err := schemaclient.ReadFile(args[1], *kind, s.In)
 		if err != nil {
 			return err
 		}
@@ -70,12 +68,7 @@ func (s *session) withSchema(c *cobra.Command, run func(context.Context, string,
 
 // reference reads NAME=SUBJECT[:VERSION], and replaces the latest version with its number.
 func (s *session) reference(ctx context.Context, from, text string) (r sr.SchemaReference, err error) {
-	name, target, ok := strings.Cut(text, "=")
-	if !ok || name == "" {
-		return r, errors.New("must have the form NAME=SUBJECT[:VERSION], such as shop.Money=money:1")
-	}
-	v, err := schemaclient.ParseVersion(target)
-	r = sr.SchemaReference{Name: name, Subject: v.Subject, Version: v.Version}
+	r, err = schemaclient.ParseReference(text)
 	if err != nil || r.Version > 0 {
 		return r, err
 	}

@@ -1,4 +1,4 @@
-package schemas
+package schemaclient
 
 import (
 	"cmp"
@@ -13,15 +13,14 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/schema"
-	"gregor/internal/schemaclient"
 	"gregor/internal/textfile"
 )
 
 // maxFileBytes leaves room for the largest schema in UTF-16, or escaped in JSON.
 const maxFileBytes = 8 << 20
 
-// readSchema reads a schema, or a registry's JSON around one. Kind is the value of --type.
-func readSchema(name, kind string, stdin io.Reader) (s schemaclient.Schema, err error) {
+// ReadFile reads a schema, or a registry's JSON around one. Kind is the value of --type.
+func ReadFile(name, kind string, stdin io.Reader) (s Schema, err error) {
 	var text string
 	if name == "-" {
 		name = "standard input"
@@ -32,13 +31,15 @@ func readSchema(name, kind string, stdin io.Reader) (s schemaclient.Schema, err 
 	if err != nil {
 		return s, err
 	}
-	if s, err = parseFile(strings.TrimRight(text, " \t\n"), cmp.Or(kind, typeOfExtension(name))); err != nil {
+	if s, err = FromText(text, cmp.Or(kind, typeOfExtension(name))); err != nil {
 		return s, fmt.Errorf("%s: %w", name, err)
 	}
 	return s, nil
 }
 
-func parseFile(text, kind string) (s schemaclient.Schema, err error) {
+// FromText is ReadFile for the content of a file.
+func FromText(text, kind string) (s Schema, err error) {
+	text = strings.TrimRight(text, " \t\n")
 	if text == "" {
 		return s, errors.New("it is empty")
 	}

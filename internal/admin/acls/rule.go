@@ -1,4 +1,4 @@
-package acl
+package acls
 
 import (
 	"cmp"
@@ -8,20 +8,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
 )
 
-// operation is a kmsg.ACLOperation that also knows the name of twoPhaseCommit.
-type operation kmsg.ACLOperation
+// Operation is a kmsg.ACLOperation that also knows the name of twoPhaseCommit.
+type Operation kmsg.ACLOperation
 
 const (
-	anyOperation   = operation(kmsg.ACLOperationAny)
-	allOperations  = operation(kmsg.ACLOperationAll)
-	twoPhaseCommit = operation(15)
+	// AnyOperation matches every operation in a filter.
+	AnyOperation   = Operation(kmsg.ACLOperationAny)
+	allOperations  = Operation(kmsg.ACLOperationAll)
+	twoPhaseCommit = Operation(15)
 )
 
-func (o operation) String() string {
+func (o Operation) String() string {
 	if o == twoPhaseCommit {
 		return "TWO_PHASE_COMMIT"
 	}
@@ -29,40 +29,42 @@ func (o operation) String() string {
 }
 
 // MarshalText implements encoding.TextMarshaler.
-func (o operation) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
+func (o Operation) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
-// word returns the operation as --operation takes it.
-func (o operation) word() string { return strings.ReplaceAll(strings.ToLower(o.String()), "_", "-") }
+// Word returns the operation as --operation takes it.
+func (o Operation) Word() string { return strings.ReplaceAll(strings.ToLower(o.String()), "_", "-") }
 
 // parseOperation accepts describe-configs, DESCRIBE_CONFIGS and Kafka's DescribeConfigs.
-func parseOperation(text string) (operation, error) {
+func parseOperation(text string) (Operation, error) {
 	bare := strings.NewReplacer("-", "", "_", "")
 	var words []string
 	for o := allOperations; o <= twoPhaseCommit; o++ {
-		if strings.EqualFold(bare.Replace(strings.TrimSpace(text)), bare.Replace(o.word())) {
+		if strings.EqualFold(bare.Replace(strings.TrimSpace(text)), bare.Replace(o.Word())) {
 			return o, nil
 		}
-		words = append(words, o.word())
+		words = append(words, o.Word())
 	}
 	return 0, fmt.Errorf("--operation %q is not known; use one of %s", text, strings.Join(words, ", "))
 }
 
-type resource struct {
+// Resource is what a rule applies to.
+type Resource struct {
 	Type    kmsg.ACLResourceType        `json:"resource_type"`
 	Pattern kmsg.ACLResourcePatternType `json:"pattern_type"`
 	Name    string                      `json:"resource_name"`
 }
 
-// rule is an ACL. As a filter, its empty texts and the codes ANY match everything.
-type rule struct {
-	resource
+// Rule is an ACL. As a filter, its empty texts and the codes ANY match everything.
+type Rule struct {
+	Resource
 	Principal  string                 `json:"principal"`
 	Host       string                 `json:"host"`
-	Operation  operation              `json:"operation"`
+	Operation  Operation              `json:"operation"`
 	Permission kmsg.ACLPermissionType `json:"permission"`
 }
 
-func (r rule) describeRequest() *kmsg.DescribeACLsRequest {
+// DescribeRequest asks for the ACLs that match r as a filter.
+func (r Rule) DescribeRequest() *kmsg.DescribeACLsRequest {
 	orNull := func(text string) *string {
 		if text == "" {
 			return nil
@@ -77,8 +79,8 @@ func (r rule) describeRequest() *kmsg.DescribeACLsRequest {
 }
 
 // sorted sorts rules by principal and then by resource, and drops repetitions.
-func sorted(rules []rule) []rule {
-	slices.SortFunc(rules, func(a, b rule) int {
+func sorted(rules []Rule) []Rule {
+	slices.SortFunc(rules, func(a, b Rule) int {
 		return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name),
 			cmp.Compare(a.Pattern, b.Pattern), cmp.Compare(a.Permission, b.Permission),
 			cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Host, b.Host))
@@ -86,17 +88,8 @@ func sorted(rules []rule) []rule {
 	return slices.Compact(rules)
 }
 
-func table(rules []rule) func(*terminal.Page) {
-	return func(p *terminal.Page) {
-		p.Row("PRINCIPAL", "PERMISSION", "OPERATION", "RESOURCE", "PATTERN", "NAME", "HOST")
-		for _, r := range rules {
-			p.Row(r.Principal, r.Permission, r.Operation, r.Type, r.Pattern, r.Name, r.Host)
-		}
-	}
-}
-
-// named returns the rules with Kafka's names in place of its codes.
-func named(rules []rule) (acls []protocol.ACL) {
+// Named returns the rules with Kafka's names in place of its codes.
+func Named(rules []Rule) (acls []protocol.ACL) {
 	for _, r := range rules {
 		acls = append(acls, protocol.ACL{
 			Permission: r.Permission.String(), Principal: r.Principal, Operation: r.Operation.String(), Host: r.Host,

@@ -1,4 +1,4 @@
-package password
+package admin
 
 import (
 	"strings"
@@ -7,7 +7,7 @@ import (
 
 func TestFilesAsUsersSaveThem(t *testing.T) {
 	for _, text := range []string{"a ü", "a ü\n", "a ü\r\n\r\n", "\ufeffa ü\r\n", "\xff\xfea\x00 \x00\xfc\x00\r\x00\n\x00"} {
-		if got, err := parse(strings.NewReader(text), "file"); got != "a ü" || err != nil {
+		if got, err := ReadPassword(strings.NewReader(text), "file"); got != "a ü" || err != nil {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
@@ -20,7 +20,7 @@ func TestRejects(t *testing.T) {
 		"hunter2\xfc":                   "not UTF-8",
 		strings.Repeat("hunter2", 1000): "more than 1024 bytes",
 	} {
-		_, err := parse(strings.NewReader(text), "file")
+		_, err := ReadPassword(strings.NewReader(text), "file")
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter") {
 			t.Errorf("%.20q: got %v, want %q", text, err, want)
 		}
