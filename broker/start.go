@@ -45,6 +45,8 @@ type step func(context.Context, *services) error
 // startSteps returns the steps of the start in their order.
 func (b *Broker) startSteps() []step {
 	return []step{
+		b.readDeclared,
+
 		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
 		b.openMonitor,
 		b.createServer,
@@ -76,7 +78,9 @@ func (b *Broker) startSteps() []step {
 		b.startMirrorControl,
 		b.startBackup,
 		b.answerBackupQuestions,
+		b.applyDeclared,
 		b.serve,
+		b.awaitDeclared,
 	}
 }
 
@@ -93,6 +97,7 @@ type services struct {
 	replication  replicationParts
 	mirror       *fetcher.Manager
 	inspection   inspectionParts
+	declared     declaredParts
 }
 
 // listen binds the listeners. Clients can connect from here on, but their requests wait for serve.
@@ -100,7 +105,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 	if err := b.listeners.Open(ctx, b.server, b.store.Controller, b.conf.InCluster()); err != nil {
 		return err
 	}
-	if err := s.acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
+	if err := s.acls.CheckSuperUsers(b.mayLogIn(s)); err != nil {
 		return err
 	}
 	return b.openHTTP(s)

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/internal/operate/monitoring"
+	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/tiered/status"
 )
 
@@ -100,6 +101,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	}
 	s.controlPlane.moves.Register(questions)
 	s.registry.Register(questions)
+	credentialapi.AnswerComparisons(questions, b.listeners.SASL().Users())
 	debugview.Register(questions, debugview.Config{Settings: b.settings.Current, Warnings: &b.loggers.warnings,
 		Metrics: func(ctx context.Context) string { return b.metricsText(ctx, s) }})
 	s.records.unfinished.Register(questions)

@@ -6,6 +6,7 @@
 //	inventory    the kinds of state that an application has, and what each way of moving it carries
 //	protocol     the private requests and tagged fields; mirrorapi, registryapi and txnabort have further ones
 //	admin        plans and applies administrative changes, for the commands and the console
+//	declared     brings a cluster to the state in a YAML file
 //	placement    plans which brokers hold each partition
 //	emptyfetch   what a Fetch response without records means
 //

@@ -16,6 +16,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/acl"
+	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/archives"
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/command/cluster"
@@ -107,7 +108,7 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),
-		quota.Command(t), profile.Command(t), debug.Command(t, versionLine))
+		quota.Command(t), apply.Command(t), profile.Command(t), debug.Command(t, versionLine))
 	addGroup(root, "Work with data directories:",
 		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
 		metaCommand(s), restoreCommand(s), recallCommand(s))

@@ -32,6 +32,7 @@ type options struct {
 	registry       string
 	restoreIfEmpty string
 	backup         string
+	apply          string
 	set            []string
 	logLevel       string
 	logFormat      string
@@ -61,6 +62,7 @@ func (o *options) flags(c *cobra.Command) {
 	f.StringVar(&o.restoreIfEmpty, "restore-if-empty", "",
 		"restore the backup if the data directory is empty; =force does not wait for a former broker that crashed")
 	f.Lookup("restore-if-empty").NoOptDefVal = "true"
+	f.StringVar(&o.apply, "apply", "", "YAML `FILE` to apply before health passes, as gregor.apply.file; see gregor apply")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
@@ -104,6 +106,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["gregor.remote.url"] = o.backup
 		flags.Values["gregor.remote.backup"] = cmp.Or(set.Values["gregor.remote.backup"], "true")
 		flags.Values["gregor.backup.scope"] = "all"
+	}
+	if o.apply != "" {
+		flags.Values["gregor.apply.file"] = o.apply
 	}
 	if o.restoreIfEmpty != "" {
 		flags.Values["gregor.backup.restore.if.empty"] = o.restoreIfEmpty

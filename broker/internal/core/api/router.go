@@ -102,6 +102,15 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 	return r.throttle(req, route.Handle(ctx, req), began)
 }
 
+// HandleOwn handles a request of this broker itself, to which neither ACLs nor the request quota apply.
+func (r *Router) HandleOwn(ctx context.Context, parsed *wire.Request) wire.Reply {
+	route := r.route(parsed.Key)
+	if route.Handle == nil {
+		return wire.Reply{Close: "no handler for this key"}
+	}
+	return route.Handle(ctx, Request{Request: parsed, Principal: Principal{Type: "Broker", Name: "self"}})
+}
+
 // Identify returns the request as a handler gets it, with its sender and the authorizer.
 func (r *Router) Identify(parsed *wire.Request) Request {
 	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}

@@ -130,7 +130,11 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 // run passes a request of the given size through the router, and returns the encoded response.
 func (c Caller) run(ctx context.Context, body kmsg.Request, size int) ([]byte, error) {
 	r, woken := c.registry, make(chan struct{}, 1)
-	reply := r.config.Router.Handle(ctx, c.wireRequest(body, size, func() {
+	handle := r.config.Router.Handle
+	if c.unrestricted {
+		handle = r.config.Router.HandleOwn
+	}
+	reply := handle(ctx, c.wireRequest(body, size, func() {
 		select {
 		case woken <- struct{}{}:
 		default:

@@ -3,6 +3,7 @@ package setting
 // BrokerKeys lists every Broker.
 var BrokerKeys = [...]Declaration{
 	&Profiling, &ConsoleBasePath, &DevMode,
+	&ApplyFile, &ApplyTopics,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,
 	&AdvertiseLocalhost,

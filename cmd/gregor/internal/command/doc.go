@@ -4,6 +4,7 @@
 // quota, partitions, health and stats. The others are:
 //
 //	cluster   gregor cluster and gregor replicas
+//	apply     applies and prints declared state
 //	produce   writes records
 //	consume   reads records
 //	perf      measures both

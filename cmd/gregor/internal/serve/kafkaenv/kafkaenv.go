@@ -35,6 +35,7 @@ func settingsBelow(root string, environ []string, logger *slog.Logger) (config.L
 	if err := cmp.Or(i.secretsFolder(), i.bitnamiTLS(), i.bitnamiUsers()); err != nil {
 		return layer, err
 	}
+	i.createTopics()
 	if options := lookup(environ, "KAFKA_OPTS"); javaopts.JAASFile(options) != "" ||
 		strings.Contains(options, "-Djavax.net.ssl.trustStore=") {
 		i.take("KAFKA_OPTS")

@@ -1,0 +1,150 @@
+package integration_test
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"gregor/broker"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/startstate"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
+	"gregor/internal/problem"
+	"gregor/internal/protocol"
+)
+
+// declare replaces the file of declared state in a folder at once, and returns its path.
+func declare(t *testing.T, dir, text string) string {
+	draft, path := filepath.Join(dir, "draft"), filepath.Join(dir, "state.yaml")
+	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("secret"), 0o600),
+		os.WriteFile(draft, []byte(text), 0o600), os.Rename(draft, path))
+	return path
+}
+
+func unapplied(b *brokertest.Broker) []problem.Problem {
+	return brokertest.Part[*startstate.Applier](b).Problems()
+}
+
+func awaitApplied(t *testing.T, b *brokertest.Broker) {
+	t.Helper()
+	kafkatest.WaitFor(t, func() bool { return len(unapplied(b)) == 0 })
+}
+
+func wantUnapplied(t *testing.T, b *brokertest.Broker, fails bool, text string) {
+	t.Helper()
+	got := unapplied(b)
+	if len(got) != 1 || got[0].Kind != problem.StateNotApplied || got[0].Fails != fails || !strings.Contains(got[0].Detail, text) {
+		t.Fatalf("got %#v, want %q with Fails=%v", got, text, fails)
+	}
+}
+
+const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+func TestDeclaredStateCreatesFirstSuperUser(t *testing.T) {
+	t.Parallel()
+	file := declare(t, t.TempDir(), "users: [{name: admin, password-file: secret}]")
+	b := brokertest.Start(t, t.TempDir(), "gregor.apply.file", file, "gregor.apply.topics", "orders:3:1",
+		"listeners", "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms", "SCRAM-SHA-512",
+		"authorizer.class.name", standardAuthorizer, "super.users", "User:admin")
+	if got := unapplied(b); len(got) > 0 || len(b.Topic("orders").Partitions()) != 3 {
+		t.Fatalf("the start has returned with %v", got)
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.SASL(scram.Auth{User: "admin", Pass: "secret"}.AsSha512Mechanism()))
+	brokertest.Must(t, err)
+	defer client.Close()
+	brokertest.Must(t, client.Ping(t.Context()))
+}
+
+func TestRefusedStateStopsOnlyNewBroker(t *testing.T) {
+	t.Parallel()
+	data, dir := t.TempDir(), t.TempDir()
+	file := declare(t, dir, "topics:\n- name: a\n- {name: b, replication-factor: 2}")
+	err := brokertest.New(t, broker.Config{}, data, "gregor.apply.file", file).Start(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "state.yaml:3: ") {
+		t.Fatalf("got %v", err)
+	}
+	brokertest.Start(t, data, "gregor.apply.topics", "old:1:1").Stop()
+
+	b := brokertest.Start(t, data, "gregor.apply.file", file, "gregor.apply.topics", "old:2:1:compact")
+	wantUnapplied(t, b, true, "state.yaml:3: ")
+	if b.Topic("a") != nil {
+		t.Error("a part of the file was applied")
+	}
+	declare(t, dir, "topics: [{name: b}]")
+	awaitApplied(t, b)
+	if b.Topic("b") == nil || len(b.Topic("old").Partitions()) != 1 {
+		t.Error("want topic b created, and the listed topic left alone")
+	}
+}
+
+func TestStartWithholdsChangeThatDeletesRecords(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	brokertest.Start(t, data, "gregor.apply.topics", "old:1:1").Stop()
+	file := declare(t, t.TempDir(), "topics: [{name: old, config: {retention.ms: 1h}}, {name: new}]")
+	b := brokertest.Start(t, data, "gregor.apply.file", file)
+	wantUnapplied(t, b, false, "retention.ms: 604800000 -> 3600000 can delete records")
+	if keys := b.StoredConfig(meta.TopicConfigPath("old")); len(keys) > 0 || b.Topic("new") == nil {
+		t.Fatalf("the old topic has %v, or the new one is missing", keys)
+	}
+	b.SetTopicConfig("old", "retention.ms", "3600000")
+	awaitApplied(t, b)
+}
+
+func TestSecuredNodesApplyTheSameState(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const state = `
+queues: [{name: mail}]
+schemas: [{subject: s, schema: '"int"'}, {subject: s, schema: '"long"'}]
+users: [{name: alice, password-file: secret}]
+acls: [{user: alice, producer: true, topic: mail}]
+quotas: [{user: alice, config: {producer_byte_rate: 1MiB}}]
+topics: [{name: orders, replication-factor: 3, partitions: %d, config: {cleanup.policy: compact}}]`
+	q := brokertest.StartQuorum(t, 3, append(brokertest.WithUsers("node"), "gregor.registry.listener", "127.0.0.1:0",
+		"authorizer.class.name", standardAuthorizer, "super.users", "User:node", "gregor.http.behind.tls.proxy", "true",
+		"gregor.apply.file", declare(t, dir, fmt.Sprintf(state, 1)))...)
+	for _, b := range q.Brokers {
+		awaitApplied(t, b)
+	}
+
+	stranger := brokertest.Part[*relay.Registry](q.Brokers[0]).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+	if _, err := relay.Ask(t.Context(), stranger, 0, protocol.CompareCredentials, nil); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		t.Errorf("a user without rights compares passwords: %v", err)
+	}
+
+	// The first node of a rolling restart applies a new file, although the controller was started with the old one.
+	declare(t, dir, fmt.Sprintf(state, 2))
+	first := (q.Controller().NodeID() + 1) % 3
+	q.Brokers[first].Stop()
+	q.Start(first)
+	awaitApplied(t, q.Brokers[first])
+	kafkatest.WaitFor(t, func() bool { return len(q.Controller().Topic("orders").Partitions()) == 2 })
+}
+
+func TestStateThatNeedsMoreBrokersLetsTheFirstBecomeReady(t *testing.T) {
+	t.Parallel()
+	zooKeeper := brokertest.NewZooKeeper(t)
+	first := brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, t.TempDir(),
+		"broker.id", "0", "gregor.apply.topics", "orders:1:2")
+	brokertest.Replace(first, func(c startstate.Config) startstate.Config {
+		c.Wait = 0
+		return c
+	})
+	first.MustStart()
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(unapplied(first)[0].Detail, "INVALID_REPLICATION_FACTOR") })
+	wantUnapplied(t, first, false, "")
+	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, t.TempDir(), "broker.id", "1").MustStart()
+	awaitApplied(t, first)
+}

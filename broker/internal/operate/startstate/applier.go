@@ -1,0 +1,209 @@
+package startstate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/setting"
+	"gregor/internal/admin"
+	"gregor/internal/declared"
+	"gregor/internal/problem"
+)
+
+// Read returns the state that the settings declare, or nil if they declare none.
+func Read(settings *config.Server) (state *declared.State, err error) {
+	file, topics := setting.ApplyFile.Of(settings), setting.ApplyTopics.Of(settings)
+	if file == "" && topics == "" {
+		return nil, nil
+	}
+	state = new(declared.State)
+	if file != "" {
+		if state, err = declared.ReadFile(file, os.Getenv); err != nil {
+			return nil, err
+		}
+	}
+	return state, state.AddTopics(setting.ApplyTopics.Name+" (KAFKA_CREATE_TOPICS)", topics)
+}
+
+// DefaultWait is the usual Config.Wait.
+const DefaultWait = 30 * time.Second
+
+// Config is what an Applier uses.
+type Config struct {
+	NodeID   int32
+	Settings *config.Server
+	State    *declared.State // from Read
+	Relay    *relay.Registry
+	Peers    cluster.Client
+	Jobs     *jobs.Supervisor
+	Logger   *slog.Logger
+	// Wait is how long health fails for a cause that may pass. The state may need brokers that are started only when
+	// this one is ready.
+	Wait time.Duration
+}
+
+// Applier applies a state once, with as many attempts as that takes.
+type Applier struct {
+	config  Config
+	target  declared.Target
+	latest  atomic.Pointer[outcome]
+	waited  atomic.Bool
+	settled chan struct{}
+	settle  func()
+}
+
+// outcome is the result of an attempt.
+type outcome struct {
+	err error
+	// refused means that err will not pass by itself, and applied that at most changes which delete records are left.
+	refused, applied bool
+}
+
+var errPending = errors.New("it is being applied")
+
+// New returns an Applier that has made no attempt.
+func New(c Config) *Applier {
+	a := &Applier{config: c, target: newTarget(c.Relay.Unrestricted(), c.Peers), settled: make(chan struct{})}
+	a.settle = sync.OnceFunc(func() {
+		for _, p := range a.Problems() {
+			c.Logger.Warn("the declared state is not applied", "cause", p.Detail, "fix", p.Fix)
+		}
+		close(a.settled)
+	})
+	a.latest.Store(&outcome{err: errPending})
+	return a
+}
+
+// Try makes one attempt before Start. It returns the error if the broker refuses the state.
+func (a *Applier) Try(ctx context.Context) error {
+	if err := a.attempt(ctx); a.latest.Load().refused {
+		return err
+	}
+	return nil
+}
+
+// Start makes attempts in the background until nothing is left.
+func (a *Applier) Start() (stop func()) {
+	a.settleIfDecided()
+	if a.latest.Load().err == nil {
+		return func() {}
+	}
+	timer := time.AfterFunc(a.config.Wait, func() {
+		a.waited.Store(true)
+		a.settle()
+	})
+	job := a.config.Jobs.Job(jobs.Spec{
+		Kind: problem.StateNotApplied, Symptom: "the declared state is not applied", Fix: "see gregor health",
+		Quiet: jobs.LocalGrace,
+		Grace: math.MaxInt64, // Problems reports the failures
+	})
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		job.Retry(ctx, func(ctx context.Context) error {
+			defer a.settleIfDecided()
+			return a.attempt(ctx)
+		})
+	})
+	return func() {
+		timer.Stop()
+		cancel()
+		running.Wait()
+	}
+}
+
+func (a *Applier) settleIfDecided() {
+	if o := a.latest.Load(); o.applied || o.refused {
+		a.settle()
+	}
+}
+
+// Settled is closed when the state is applied or refused, or Config.Wait has passed.
+func (a *Applier) Settled() <-chan struct{} { return a.settled }
+
+func (a *Applier) attempt(ctx context.Context) error {
+	last := a.latest.Load()
+	plan, err := a.prepare(ctx, last)
+	next := &outcome{err: err, applied: last.applied}
+	if !last.applied { // afterwards the cluster is only watched, so that no later change by an operator is undone
+		if err == nil {
+			next.err = a.apply(ctx, plan)
+		}
+		next.applied = next.err == nil
+		next.refused = !next.applied && ctx.Err() == nil && !mayPass(next.err, a.config.Settings.InCluster())
+	}
+	if next.err == nil && len(plan.Withheld) > 0 {
+		next.err = fmt.Errorf("%v can delete records", plan.Withheld[0])
+	}
+	a.latest.Store(next)
+	return next.err
+}
+
+// prepare reads the file again for each further attempt, so that a correction needs no restart.
+func (a *Applier) prepare(ctx context.Context, last *outcome) (_ *declared.Plan, err error) {
+	state := a.config.State
+	if last.err != errPending {
+		if state, err = Read(a.config.Settings); err != nil {
+			return nil, err
+		}
+	}
+	if last.applied {
+		state = state.OnlyTopics()
+	}
+	return declared.Prepare(ctx, a.target, state, func(declared.Change) bool { return false })
+}
+
+func (a *Applier) apply(ctx context.Context, plan *declared.Plan) error {
+	if err := plan.Apply(ctx); err != nil {
+		return err
+	}
+	if len(plan.Topics) > 0 { // the controller has them, but clients will ask this broker
+		relay.Settle(ctx, func(ctx context.Context) bool {
+			known, _ := admin.DescribeTopics(ctx, a.target.Cluster, admin.Target{}, plan.Topics)
+			return len(known) == len(plan.Topics)
+		})
+	}
+	for _, warning := range plan.Warnings {
+		a.config.Logger.Warn("declared state", "warning", warning)
+	}
+	a.config.Logger.Info("applied the declared state", "changes", len(plan.Changes), "withheld", len(plan.Withheld))
+	return nil
+}
+
+// Problems is the health check.
+func (a *Applier) Problems() []problem.Problem {
+	o := a.latest.Load()
+	if o.err == nil {
+		return nil
+	}
+	p := problem.Problem{
+		Kind: problem.StateNotApplied, Subject: problem.Broker(a.config.NodeID),
+		Cause:  fmt.Sprintf("broker %d has not applied all of its declared state", a.config.NodeID),
+		Detail: o.err.Error(),
+		Fails:  o.refused || !o.applied && !a.waited.Load(),
+	}
+	switch {
+	case o.applied:
+		p.Fix = "change the file, or confirm the change with gregor apply -f FILE"
+	case errors.Is(o.err, kerr.TopicAuthorizationFailed):
+		p.Fix = "add the user that the brokers log in as to super.users"
+	case o.refused:
+		p.Fix = "correct that, and the broker tries again"
+	default:
+		p.Fix = "start any broker that is missing, and wait"
+	}
+	return []problem.Problem{p}
+}

@@ -1,0 +1,9 @@
+// Package startstate applies the declared state of gregor.apply.file and gregor.apply.topics when a broker starts, and
+// fails its health checks until then.
+//
+// Every node applies its own file, so the first node of a rolling restart puts a new one into force. Requests to this
+// broker are not subject to ACLs, because whoever writes its settings can already name the super users. Those to the
+// controller and to the registry's leader are sent as the user that the broker logs in as.
+//
+// The package has no locks. One goroutine runs until everything is applied.
+package startstate

@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/operate/startstate"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/declared"
+)
+
+// declaredParts is empty unless the settings declare a state.
+type declaredParts struct {
+	state   *declared.State
+	applier *startstate.Applier
+}
+
+// readDeclared ends the start for a bad file before anything is opened.
+func (b *Broker) readDeclared(_ context.Context, s *services) (err error) {
+	s.declared.state, err = startstate.Read(b.conf)
+	return err
+}
+
+// mayLogIn counts the users that are about to be created, so that a file can declare the first super user.
+func (b *Broker) mayLogIn(s *services) func(user string) bool {
+	state := s.declared.state
+	return func(user string) bool {
+		return b.listeners.SASL().MayLogIn(user) || state != nil && state.SetsPassword(user)
+	}
+}
+
+// applyDeclared lets a single broker apply its state before any client can create a topic with the defaults. If the state
+// is refused, a new broker does not start. One that has topics serves them, and fails its health checks.
+func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
+	state := s.declared.state
+	if state == nil {
+		return nil
+	}
+	config := startstate.Config{
+		NodeID: b.store.NodeID, Settings: b.conf, State: state, Relay: s.inspection.questions, Peers: b.newPeerPool(),
+		Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
+	}
+	testhook.Visit(ctx, &config)
+	s.declared.applier = startstate.New(config)
+	testhook.Visit(ctx, &s.declared.applier)
+	b.checks.Add(s.declared.applier.Problems)
+	if !b.conf.InCluster() {
+		hasTopics := slices.ContainsFunc(b.replicas.Catalog().Unsorted(), func(t *replica.Topic) bool {
+			return systemtopic.Named(t.Name) == nil
+		})
+		if err := s.declared.applier.Try(ctx); err != nil && !hasTopics {
+			return err
+		}
+	}
+	b.onStop(s.declared.applier.Start())
+	return nil
+}
+
+// awaitDeclared delays the end of the start, but not serve: the nodes of a cluster need each other to apply their state.
+func (b *Broker) awaitDeclared(ctx context.Context, s *services) error {
+	if s.declared.applier == nil {
+		return nil
+	}
+	select {
+	case <-s.declared.applier.Settled():
+	case <-ctx.Done(): // the broker has started, so Shutdown ends it
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/registry"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/acls"
+	"gregor/internal/declared"
+	"gregor/internal/protocol"
+	"gregor/internal/schemaclient"
+)
+
+type session struct {
+	*admin.Session
+	registry   registry.Options
+	connection *registry.Connection // nil until it is needed
+}
+
+// Command returns "gregor apply".
+func Command(streams terminal.Streams) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "apply",
+		Short: "Create and change what a YAML file declares",
+		Long: `Brings topics, queues, schemas, users, ACLs and quotas to the state in a file. It
+deletes none of them, and is safe to run again. A change that deletes records,
+such as a shorter retention, needs a confirmation or --yes.
+
+The keys of an entry are the flags of the command for the same thing:
+
+  topics:
+    - {name: orders, partitions: 3, config: {retention.ms: 7d}}
+  queues:
+    - {name: mail, group: senders, deliveries: 8}
+  schemas:
+    - {subject: orders-value, file: order.avsc}
+  users:
+    - {name: alice, password-env: ALICE_PASSWORD}
+  acls:
+    - {user: alice, producer: true, topic: orders}
+  quotas:
+    - {user: alice, config: {producer_byte_rate: 10MiB}}`,
+		Example: `  gregor apply -f state.yaml --dry-run
+  gregor apply -f state.yaml
+  gregor apply --export > state.yaml`,
+		Args: usage.Args,
+	}
+	s := &session{Session: admin.NewSession(c, streams)}
+	s.registry.AddFlag(c)
+	files := c.Flags().StringArrayP("file", "f", nil, "the YAML `FILE`, or - for standard input")
+	export := c.Flags().Bool("export", false, "print the cluster's state as such a file")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		defer s.closeRegistry()
+		if *export && len(*files) == 0 {
+			return question.Run(s.Session, s.export)(c, args)
+		}
+		if *export || len(*files) != 1 {
+			return errors.New("give either one file with -f FILE, or --export")
+		}
+		state, err := s.read((*files)[0])
+		if err != nil {
+			return err
+		}
+		yes, _ := c.Flags().GetBool("yes")
+		return question.Run(s.Session, func(ctx context.Context, _ []string) error {
+			return s.apply(context.WithoutCancel(ctx), state, yes || s.Previews()) // --timeout is for each request
+		})(c, args)
+	}
+	return s.Destructive(c)
+}
+
+func (s *session) read(path string) (*declared.State, error) {
+	if path == "-" {
+		return declared.Read(s.In, "stdin", s.Connection.Getenv)
+	}
+	return declared.ReadFile(path, s.Connection.Getenv)
+}
+
+func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bool) error {
+	plan, err := declared.Prepare(ctx, s.target(), state, func(declared.Change) bool { return mayDelete })
+	if err != nil {
+		return err
+	}
+	if len(plan.Withheld) > 0 {
+		return fmt.Errorf("%v can delete records, so nothing was changed; see the plan with --dry-run, and add --yes",
+			plan.Withheld[0])
+	}
+	for _, warning := range plan.Warnings {
+		s.Warnf("%s", warning)
+	}
+	if len(plan.Changes) == 0 {
+		return s.Execute(ctx, admin.NothingToChange())
+	}
+	change := admin.Change{
+		Plan:  plan.Changes,
+		Show:  func(p *terminal.Page) { show(p, plan.Changes) },
+		Apply: func(ctx context.Context) error { return s.carryOut(ctx, plan) },
+		Long:  true,
+		Done:  "Made " + terminal.Count(len(plan.Changes), "change") + ".",
+	}
+	if len(plan.NewACLs) > 0 {
+		change.Warnings = question.AccessWarnings(ctx, s.Session, protocol.AccessChange{AddACLs: acls.Named(plan.NewACLs)})
+	}
+	if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.DeletesRecords }) {
+		change.Question = "This can delete records at once. Apply it?"
+	}
+	return s.Execute(ctx, change)
+}
+
+func (s *session) carryOut(ctx context.Context, plan *declared.Plan) error {
+	if err := plan.Apply(ctx); err != nil {
+		return fmt.Errorf("%w\nsome changes may have been made; run the command again for the rest", s.Connection.Explain(err))
+	}
+	if len(plan.Withheld) > 0 {
+		return fmt.Errorf("%v was not in the plan and can delete records; run the command again", plan.Withheld[0])
+	}
+	if len(plan.Topics) > 0 {
+		s.AwaitTopics(ctx, 1, plan.Topics...)
+	}
+	return nil
+}
+
+func show(p *terminal.Page, changes []declared.Change) {
+	p.Row("ACTION", "KIND", "NAME", "DETAILS")
+	for _, c := range changes {
+		action, details := "change", c.Details()
+		if c.Key == "" {
+			action = "create"
+		}
+		if c.DeletesRecords {
+			details += " (can delete records)"
+		}
+		p.Row(action, c.Kind, c.Name, details)
+	}
+}
+
+func (s *session) export(ctx context.Context, _ []string) error {
+	file, warnings, err := declared.Export(context.WithoutCancel(ctx), s.target())
+	if err != nil {
+		return err
+	}
+	for _, warning := range warnings {
+		s.Warnf("%s", warning)
+	}
+	if s.Format != terminal.JSON {
+		_, err = s.Out.Write(file)
+		return err
+	}
+	var state any
+	if err := yaml.Unmarshal(file, &state); err != nil {
+		return err
+	}
+	return s.Print(state, nil)
+}
+
+func (s *session) target() declared.Target {
+	return declared.Target{Cluster: s.Transport(), Registry: s.openRegistry, Compare: s.compare}
+}
+
+func (s *session) openRegistry(ctx context.Context) (client schemaclient.Client, err error) {
+	if s.connection == nil {
+		if s.connection, err = s.registry.Connect(ctx, &s.Connection); err != nil {
+			return client, err
+		}
+	}
+	return s.connection.Client, nil
+}
+
+func (s *session) closeRegistry() {
+	if s.connection != nil {
+		s.connection.Close()
+	}
+}
+
+func (s *session) compare(ctx context.Context, asked []protocol.Credential) (stored []protocol.CredentialMatch, err error) {
+	ctx, cancel := s.RenewTimeout(ctx)
+	defer cancel()
+	_, err = question.Ask(ctx, s.Session, protocol.CompareCredentials, asked, &stored)
+	if question.IsUnknown(err) {
+		return nil, nil
+	}
+	return stored, err
+}

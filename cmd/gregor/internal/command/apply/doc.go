@@ -1,0 +1,2 @@
+// Package apply is gregor apply, the command for gregor/internal/declared.
+package apply

@@ -1,0 +1,137 @@
+package command_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/apply"
+	"gregor/cmd/gregor/internal/command/mirror"
+)
+
+const wholeState = `
+topics:
+  - {name: orders, partitions: 2, config: {retention.ms: 7d, min.cleanable.dirty.ratio: 0.50, cleanup.policy: [compact, delete]}}
+  - {name: a-later, config: {gregor.deliver.to: b-later, gregor.deliver.after.ms: 1s}}
+  - {name: b-later, config: {gregor.deliver.to: mail, gregor.deliver.after.ms: 1s}}
+queues:
+  - {name: mail, group: senders, partitions: 2, deliveries: 8, backoff: 5s, config: {gregor.retention.groups: billing}}
+  - {name: mail, group: auditors}
+  - {name: sms, group: senders}
+schemas:
+  - {subject: unit, schema: '{"type":"enum","name":"Unit","symbols":["A"]}'}
+  - {subject: unit, schema: '{"type":"enum","name":"Unit","symbols":["B"]}', compatibility: none}
+  - subject: orders-value
+    reference: Unit=unit
+    schema: |
+      {"type":"record","name":"Order",
+       "fields":[{"name":"unit","type":"Unit"}]}
+acls:
+  - {user: [alice, "*"], consumer: true, topic: ord, group: billing, prefix: true}
+  - {user: bob, operation: alter, cluster: true, deny: true, host: 10.0.0.1}
+quotas:
+  - {user: alice, client-id: <default>, config: {producer_byte_rate: 1MiB}}
+  - {ip: "2001:db8::1", config: {connection_creation_rate: 20}}
+`
+
+func startForApply(t *testing.T, state string) clitest.Command {
+	b := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS",
+		"gregor.registry.listener=127.0.0.1:0", "gregor.http.behind.tls.proxy=true")
+	c := b.Command(apply.Command)
+	c.Flags, c.Stdin = append(c.Flags, "--timeout", "2m"), state
+	return c
+}
+
+func TestApplyRepeatsAndExports(t *testing.T) {
+	t.Parallel()
+	c := startForApply(t, wholeState)
+	c.Prints("create topic dlq.mail partitions=1", "-f", "-", "--dry-run")
+	if got := c.Output("--export"); got != "topics: []\n" {
+		t.Fatalf("a dry run has left\n%s", got)
+	}
+	c.Prints("create schema unit version 2", "-f", "-")
+	c.Prints("Nothing to change.", "-f", "-")
+	exported := c.Output("--export")
+	for _, want := range []string{"billing,senders,auditors", "backoff: 5s", "Unit=unit:2", "deny: true", "1048576"} {
+		if !strings.Contains(exported, want) {
+			t.Errorf("%q is not in\n%s", want, exported)
+		}
+	}
+	for _, c.Stdin = range []string{exported, c.Output("--export", "--format", "json"), "topics: [{name: orders}]"} {
+		c.Prints("Nothing to change.", "-f", "-")
+	}
+	other := startForApply(t, exported)
+	other.Output("-f", "-")
+	if got := other.Output("--export"); got != exported {
+		t.Errorf("the copy has\n%s\nand the original\n%s", got, exported)
+	}
+}
+
+func TestApplyOfRefusedFileChangesNothing(t *testing.T) {
+	t.Parallel()
+	c := startForApply(t, `{topics: [{name: old}], schemas: [{subject: s, schema: '"int"'}]}`)
+	c.Output("-f", "-")
+	before := c.Output("--export")
+	for text, want := range map[string]string{
+		"topics:\n- name: a\n  config:\n    retension.ms: 1":    "stdin:6: ",
+		"topics:\n- name: old\n  config:\n    segment.ms: soon": "stdin:6: ",
+		"topics: [{name: a, replication-factor: 3}]":            `stdin:3: topic "a"`,
+		"queues: [{name: q, max-backoff: 1s}]":                  "stdin:3: max-backoff 1s needs a backoff",
+		"users: [{name: alice}]":                                `stdin:3: user "alice" does not exist`,
+		`schemas: [{subject: s, schema: '"string"'}]`:           `stdin:3: subject "s": the schema is not BACKWARD`,
+		`schemas: [{subject: good, schema: '"string"'}]`:        `stdin:3: subject "good": the schema is not BACKWARD`,
+		`schemas: [{subject: n, schema: '"Unknown"'}]`:          `stdin:3: subject "n"`,
+	} {
+		c.Stdin = `{topics: [{name: good}], schemas: [{subject: good, schema: '"int"'}]}` + "\n---\n" + text
+		c.Fails(want, "-f", "-")
+	}
+	if after := c.Output("--export"); after != before {
+		t.Errorf("the state has become\n%s", after)
+	}
+}
+
+func TestApplyAsksBeforeDeletingRecords(t *testing.T) {
+	t.Parallel()
+	c := startForApply(t, "topics: [{name: a, config: {retention.ms: 1s}}]")
+	c.Output("-f", "-")
+	c.Stdin = "topics: [{name: a, partitions: 2, config: {retention.ms: 2s, gregor.deliver.to: b}}, {name: b}]"
+	c.Prints("Made 4 changes.", "-f", "-")
+
+	file := filepath.Join(t.TempDir(), "state.yaml")
+	clitest.Check(t, os.WriteFile(file, []byte("topics: [{name: a, partitions: 1, config: {retention.ms: 1s}}]"), 0o600))
+	c.Fails("add --yes", "-f", file)
+	c.Previews("-f", file)
+	c.Prints("retention.ms: 2000 -> 1000 (can delete records)", "-f", file, "--yes")
+	c.Prints("Nothing to change.", "-f", file)
+}
+
+func TestApplyChangesOnlyPasswordsThatDiffer(t *testing.T) {
+	t.Parallel()
+	c, dir := startForApply(t, ""), t.TempDir()
+	file := filepath.Join(dir, "state.yaml")
+	clitest.Check(t, os.WriteFile(file, []byte("users: [{name: alice, password-file: secret}]"), 0o600))
+	for _, step := range [][2]string{
+		{"one", "create user alice"}, {"one\r\n", "Nothing to change."}, {"two", "password: (hidden)"},
+	} {
+		clitest.Check(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(step[0]), 0o600))
+		c.Prints(step[1], "-f", file)
+	}
+	c.Stdin = c.Output("--export")
+	c.Prints("Nothing to change.", "-f", "-")
+}
+
+func TestApplyLeavesMirrorsAlone(t *testing.T) {
+	t.Parallel()
+	source, local := startWithOrders(t, "a"), clitest.StartBroker(t)
+	link := local.Command(mirror.Command)
+	link.Output("create", "old", sourceFlag(t, "bootstrap.servers="+source.Addr()), "--topics", "orders", "--timeout=1m")
+	link.Output("status", "--wait", "1m")
+	c := local.Command(apply.Command)
+	c.Stdin = "queues: [{name: orders, partitions: 9, config: {retention.ms: 1}}]"
+	c.Prints("Nothing to change.", "-f", "-")
+	if exported := c.Output("--export"); strings.Contains(exported, "gregor.mirror") {
+		t.Errorf("the state of the link is in\n%s", exported)
+	}
+}

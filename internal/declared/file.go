@@ -1,0 +1,227 @@
+package declared
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.yaml.in/yaml/v3"
+
+	"gregor/broker/controller"
+	"gregor/broker/quota"
+	"gregor/internal/admin"
+	"gregor/internal/admin/acls"
+	"gregor/internal/admin/queues"
+	"gregor/internal/schemaclient"
+	"gregor/internal/textfile"
+)
+
+// ReadFile reads a file, and the passwords and schemas that it names.
+func ReadFile(path string, getenv func(string) string) (*State, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the declared state: %w", err)
+	}
+	defer f.Close()
+	return Read(f, path, getenv)
+}
+
+// Read is ReadFile for a stream with that name.
+func Read(in io.Reader, name string, getenv func(string) string) (*State, error) {
+	text, err := textfile.Read(in, maxFileBytes)
+	if err != nil {
+		return nil, place(name).wrap(err)
+	}
+	r := &reader{name: name, getenv: getenv, seen: map[string]int{}}
+	roots, err := documents(text)
+	if err != nil { // YAML allows tabs in lines that have no more than a comment, but the library does not
+		text = regexp.MustCompile(`(?m)^ *\t[ \t]*(#.*)?$`).ReplaceAllString(text, "")
+		roots, err = documents(text)
+	}
+	if err != nil {
+		return nil, r.syntaxError(text, err)
+	}
+	if len(roots) == 0 {
+		return nil, r.at(1).errorf("the file is empty; to declare nothing, write topics: []")
+	}
+	for _, root := range roots {
+		file := r.entry(root, "the file", "topics", "queues", "schemas", "users", "acls", "quotas")
+		file.each("topics", r.readTopic)
+		file.each("queues", r.readQueue)
+		file.each("schemas", r.readSchema)
+		file.each("users", r.readUser)
+		file.each("acls", r.readACL)
+		file.each("quotas", r.readQuota)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	return &r.state, nil
+}
+
+func (r *reader) readTopic(n *yaml.Node) {
+	r.addTopic(r.entry(n, "a topic", "name", "partitions", "replication-factor", "config"))
+}
+
+func (r *reader) addTopic(e entry) {
+	t := topic{place: e.place(), keys: map[string]place{}, NewTopic: admin.NewTopic{
+		Name:       e.required("name"),
+		Partitions: int32(e.count("partitions", math.MaxInt32)),
+		Replicas:   int16(e.count("replication-factor", math.MaxInt16)),
+		Settings:   map[string]*string{},
+	}}
+	r.check(e.values["name"], controller.CheckName(t.Name))
+	e.once("topic %q", t.Name)
+	for _, p := range r.pairs(e.values["config"], "config", 0) {
+		t.Settings[p.key.Value] = new(r.setting(p))
+		t.keys[p.key.Value] = r.at(p.key.Line)
+	}
+	r.state.topics = append(r.state.topics, t)
+}
+
+func (r *reader) readQueue(n *yaml.Node) {
+	e := r.entry(n, "a queue", "name", "group", "partitions", "replication-factor", "config",
+		"dead-letter-topic", "deliveries", "lock", "backoff", "max-backoff")
+	name := e.required("name")
+	q := queues.Queue{
+		Jobs:            admin.NewTopic{Name: name, Partitions: -1, Replicas: -1},
+		Group:           cmp.Or(e.text("group"), name),
+		DeadLetterTopic: e.text("dead-letter-topic"),
+		Lock:            e.duration("lock"),
+		Backoff:         e.duration("backoff"),
+		MaxBackoff:      e.duration("max-backoff"),
+	}
+	if e.has("deliveries") {
+		q.Deliveries = new(e.count("deliveries", math.MaxInt16))
+	}
+	r.check(e.values["name"], controller.CheckName(name))
+	e.once("queue %q of group %q", name, q.Group)
+	if len(q.GroupSettings()) > 0 {
+		e.once("how group %q treats its jobs", q.Group)
+	}
+	if e.has("partitions") || e.has("replication-factor") || e.has("config") {
+		r.addTopic(e)
+	}
+	r.state.queues = append(r.state.queues, queue{e.place(), q})
+}
+
+var levels = []string{"NONE", "BACKWARD", "FORWARD", "FULL", "BACKWARD_TRANSITIVE", "FORWARD_TRANSITIVE", "FULL_TRANSITIVE"}
+
+func (r *reader) readSchema(n *yaml.Node) {
+	e := r.entry(n, "a schema", "subject", "file", "schema", "type", "reference", "compatibility")
+	v := version{place: e.place(), level: strings.ToUpper(e.text("compatibility"))}
+	var err error
+	switch {
+	case e.has("file") == e.has("schema"):
+		err = errors.New("give either file with its path, or schema with its text")
+	case e.has("file"):
+		v.Schema, err = schemaclient.ReadFile(e.path("file"), e.text("type"), nil)
+		r.charge(n, len(v.Text))
+	default:
+		v.Schema, err = schemaclient.FromText(e.text("schema"), e.text("type"))
+	}
+	v.Subject = e.required("subject")
+	if err != nil {
+		r.failf(cmp.Or(e.values["file"], e.values["schema"], n), "the schema of %.200q: %w", v.Subject, inKeys{err})
+	}
+	for _, text := range e.texts("reference") {
+		reference, err := schemaclient.ParseReference(text)
+		if err != nil {
+			r.failf(e.values["reference"], "reference %.200q: %w", text, err)
+		}
+		v.References = append(v.References, reference)
+	}
+	if v.level != "" {
+		e.once("the compatibility of %q", v.Subject)
+		if !slices.Contains(levels, v.level) {
+			r.failf(e.values["compatibility"], "compatibility is %.40q; use %s", v.level, strings.Join(levels, ", "))
+		}
+	}
+	r.state.schemas = append(r.state.schemas, v)
+}
+
+func (r *reader) readUser(n *yaml.Node) {
+	e := r.entry(n, "a user", "name", "password-env", "password-file")
+	u := user{place: e.place(), name: e.required("name")}
+	e.once("user %q", u.name)
+	var err error
+	switch {
+	case e.has("password-env") && e.has("password-file"):
+		err = errors.New("password-env and password-file exclude each other; give one")
+	case e.has("password-file"):
+		u.password, err = admin.ReadPasswordFile(e.path("password-file"))
+	case e.has("password-env"):
+		// The error does not repeat the name, which may be the password by mistake.
+		value := r.getenv(e.text("password-env"))
+		u.password, err = admin.ReadPassword(strings.NewReader(value), "the variable that password-env names")
+	}
+	r.check(cmp.Or(e.values["password-env"], e.values["password-file"]), err)
+	if u.password != "" {
+		r.check(e.values["name"], admin.CheckUserName(u.name))
+	}
+	r.state.users = append(r.state.users, u)
+}
+
+func (r *reader) readACL(n *yaml.Node) {
+	e := r.entry(n, "an ACL", "user", "operation", "producer", "consumer", "topic", "group", "cluster",
+		"transactional-id", "delegation-token", "token-owner", "prefix", "host", "deny")
+	s := acls.Selection{
+		Users: e.texts("user"), Hosts: e.texts("host"), Operations: e.texts("operation"),
+		Producer: e.flag("producer"), Consumer: e.flag("consumer"),
+		Cluster: e.flag("cluster"), Prefix: e.flag("prefix"), Deny: e.flag("deny"),
+	}
+	for t := kmsg.ACLResourceTypeTopic; t <= kmsg.ACLResourceTypeUser; t++ {
+		if t != kmsg.ACLResourceTypeCluster {
+			s.Names[t] = e.texts(acls.FlagOf(t).Name)
+		}
+	}
+	size := 4 * nodeBytes
+	for _, factor := range []int{
+		len(s.Users), len(s.Hosts), len(s.Resources()), len(admin.ListItems(strings.Join(s.Operations, ","))),
+	} {
+		size = int(min(int64(size)*int64(max(factor, 1)), maxExpandedBytes))
+	}
+	r.charge(n, size)
+	if r.err != nil {
+		return
+	}
+	rules, err := s.Rules()
+	if err != nil {
+		r.check(n, inKeys{err})
+	}
+	at := e.place()
+	for _, rule := range rules {
+		if !rule.HostCanMatch() {
+			r.failf(e.values["host"], "host %.100q never matches, because names are not resolved; use an IP address or a range",
+				rule.Host)
+		}
+		r.state.acls = append(r.state.acls, acl{at, rule})
+	}
+}
+
+func (r *reader) readQuota(n *yaml.Node) {
+	e := r.entry(n, "a quota", "user", "client-id", "ip", "config")
+	entity := quota.Entity{User: e.text("user"), Client: e.text("client-id"), IP: canonicalIP(e.text("ip"))}
+	if (entity.IP == "") == (entity.User == "" && entity.Client == "") || !e.has("config") {
+		r.failf(n, "a quota needs config, and either ip, or one or both of user and client-id")
+	}
+	r.check(e.values["user"], admin.CheckNotPrincipal(entity.User))
+	for _, p := range r.pairs(e.values["config"], "config", 0) {
+		kind, known := quota.KindOf(p.key.Value)
+		if !known {
+			r.failf(p.key, "there is no quota %.100q; gregor quota --help lists them", p.key.Value)
+			return
+		}
+		value, err := admin.ParseQuota(kind, r.setting(p))
+		r.check(p.key, cmp.Or(entity.CheckKind(kind), err))
+		e.once("%v of %v", kind, entity)
+		r.state.quotas = append(r.state.quotas, limit{r.at(p.key.Line), entity, p.key.Value, value})
+	}
+}

@@ -1,0 +1,232 @@
+package declared
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"gregor/internal/admin"
+	"gregor/internal/schema"
+	"gregor/internal/schemaclient"
+)
+
+const schemasTopic = "_schemas"
+
+// schemaPlanner is the registry as it will be when the versions that have been planned so far are in it.
+type schemaPlanner struct {
+	*Plan
+	registry schemaclient.Client
+	subjects map[string]*subject
+	mirrored bool
+}
+
+type subject struct {
+	level    string
+	newLevel bool
+	writable bool
+	versions []int                       // stored and planned
+	highest  int                         // of all versions, also deleted ones
+	planned  map[int]schemaclient.Schema // by the numbers that they are expected to get
+	assigned map[int]int                 // the numbers that they have got instead
+	declared int                         // the version of the latest entry in the file so far
+}
+
+func (p *Plan) planSchemas(ctx context.Context) error {
+	if len(p.state.schemas) == 0 {
+		return nil
+	}
+	registry, err := p.target.Registry(ctx)
+	if err != nil {
+		return p.state.schemas[0].wrap(err)
+	}
+	// The mode does not show a mirror. If the topic cannot be read, the registry refuses the first change.
+	stored, _ := admin.DescribeSettings(ctx, p.target.Cluster, admin.Target{Role: admin.Controller},
+		kmsg.ConfigResourceTypeTopic, []string{schemasTopic}, mirrorKey)
+	planner := &schemaPlanner{p, registry, map[string]*subject{}, stored[schemasTopic][mirrorKey].Value != ""}
+	for _, plan := range []func(context.Context, version) error{planner.planSubject, planner.planVersion} {
+		for _, v := range p.state.schemas {
+			if err := plan(ctx, v); err != nil {
+				return v.failure(err)
+			}
+		}
+	}
+	return nil
+}
+
+// failure returns nil for nil.
+func (v version) failure(err error) error {
+	if err == nil {
+		return nil
+	}
+	return v.errorf("subject %.200q: %w", v.Subject, schemaclient.Plain(err))
+}
+
+func (p *schemaPlanner) readSubject(ctx context.Context, name string) (*subject, error) {
+	level, mode, err := p.registry.Settings(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	s := &subject{
+		level: level, writable: mode == "READWRITE", planned: map[int]schemaclient.Schema{}, assigned: map[int]int{},
+	}
+	if s.versions, err = p.registry.SubjectVersions(ctx, name); err != nil && !schemaclient.Missing(err) {
+		return nil, err
+	}
+	all, err := p.registry.SubjectVersions(sr.WithParams(ctx, sr.ShowDeleted), name)
+	if err != nil && !schemaclient.Missing(err) {
+		return nil, err
+	}
+	s.highest = slices.Max(append(all, 0))
+	return s, nil
+}
+
+func (p *schemaPlanner) planSubject(ctx context.Context, v version) (err error) {
+	if p.subjects[v.Subject] == nil {
+		if p.subjects[v.Subject], err = p.readSubject(ctx, v.Subject); err != nil {
+			return err
+		}
+	}
+	s := p.subjects[v.Subject]
+	if v.level == "" || v.level == s.level || p.skipsReadOnly(v) {
+		return nil
+	}
+	p.add(v.place, Change{Kind: "schema", Name: v.Subject, Key: "compatibility", Old: s.level, New: v.level})
+	p.steps = append(p.steps, func(ctx context.Context) error {
+		return v.failure(p.registry.SetLevel(ctx, v.Subject, v.level))
+	})
+	s.level, s.newLevel = v.level, true
+	return nil
+}
+
+// skipsReadOnly warns of a subject that cannot change, as in the registry of a mirror.
+func (p *schemaPlanner) skipsReadOnly(v version) bool {
+	if p.subjects[v.Subject].writable && !p.mirrored {
+		return false
+	}
+	p.warnf(v.place, "subject %q differs, but is left alone; it is a mirror, or its mode is not READWRITE", v.Subject)
+	return true
+}
+
+func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
+	s := p.subjects[v.Subject]
+	v.References = slices.Clone(v.References)
+	needsPlanned, err := p.pinReferences(ctx, v)
+	if err == nil && !needsPlanned {
+		if found, err := p.registry.Find(ctx, v.Subject, v.Schema); !schemaclient.Missing(err) {
+			s.declared = found.Version
+			return err
+		}
+	}
+	if p.skipsReadOnly(v) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.check(ctx, v, needsPlanned || s.newLevel || len(s.planned) > 0); err != nil {
+		if _, missing := p.registry.Find(ctx, v.Subject, v.Schema); missing == nil {
+			return errOvertaken
+		}
+		return err
+	}
+	s.highest++
+	number := s.highest
+	s.versions, s.planned[number], s.declared = append(s.versions, number), v.Schema, number
+	p.add(v.place, Change{Kind: "schema", Name: v.Subject, New: fmt.Sprintf("version %d (%s)", number, v.Type)})
+	p.steps = append(p.steps, func(ctx context.Context) error { return v.failure(p.register(ctx, v, number)) })
+	return nil
+}
+
+// register corrects the references to planned versions that have got other numbers.
+func (p *schemaPlanner) register(ctx context.Context, v version, expected int) (err error) {
+	for i, r := range v.References {
+		if s := p.subjects[schemaclient.ReferencedSubject(v.Subject, r)]; s != nil {
+			v.References[i].Version = cmp.Or(s.assigned[r.Version], r.Version)
+		}
+	}
+	_, p.subjects[v.Subject].assigned[expected], err = p.registry.Register(ctx, v.Subject, v.Schema)
+	return err
+}
+
+// pinReferences gives a reference without a version that of the subject's previous entry, or else its latest.
+func (p *schemaPlanner) pinReferences(ctx context.Context, v version) (needsPlanned bool, err error) {
+	for i := range v.References {
+		r := &v.References[i]
+		name := schemaclient.ReferencedSubject(v.Subject, *r)
+		if s := p.subjects[name]; s != nil {
+			if r.Version <= 0 && s.declared == 0 {
+				return false, fmt.Errorf("it refers to %q, which is declared after it; move that entry up", name)
+			}
+			r.Version = cmp.Or(max(r.Version, 0), s.declared)
+			_, planned := s.planned[r.Version]
+			needsPlanned = needsPlanned || planned
+		} else if r.Version <= 0 {
+			latest, err := p.registry.SchemaByVersion(ctx, name, schemaclient.Latest)
+			if err != nil {
+				return false, fmt.Errorf("its reference %q: %w", r.Name, schemaclient.Plain(err))
+			}
+			r.Version = latest.Version
+		}
+	}
+	return needsPlanned, nil
+}
+
+// SchemaByVersion implements schemaclient.Source.
+func (p *schemaPlanner) SchemaByVersion(ctx context.Context, name string, number int) (schemaclient.Schema, error) {
+	if s := p.subjects[name]; s != nil {
+		if planned, ok := s.planned[number]; ok {
+			return planned, nil
+		}
+	}
+	return p.registry.SchemaByVersion(ctx, name, number)
+}
+
+// check leaves the verdict to the registry, unless that would need the changes that are planned before v.
+func (p *schemaPlanner) check(ctx context.Context, v version, followsChanges bool) (err error) {
+	var reasons []string
+	s := p.subjects[v.Subject]
+	if followsChanges || len(s.versions) == 0 {
+		if reasons, err = p.compare(ctx, v, s); err != nil || len(reasons) == 0 {
+			return err
+		}
+	} else {
+		verdict, err := p.registry.Check(ctx, sr.SubjectVersion{Subject: v.Subject}, v.Schema)
+		if err != nil || verdict.Is {
+			return err
+		}
+		reasons = verdict.Messages
+	}
+	return fmt.Errorf("the schema is not %s compatible (%.500s); change it, or its compatibility",
+		s.level, strings.Join(reasons, "; "))
+}
+
+// compare is lenient where registries differ, since they have the last word.
+func (p *schemaPlanner) compare(ctx context.Context, v version, s *subject) (reasons []string, err error) {
+	next, err := schemaclient.Parse(ctx, p, v.Subject, v.Schema)
+	if err != nil || s.level == "NONE" {
+		return nil, err
+	}
+	direction, transitive := strings.CutSuffix(s.level, "_TRANSITIVE")
+	for _, number := range slices.Backward(s.versions) {
+		text, err := p.SchemaByVersion(ctx, v.Subject, number)
+		if err != nil {
+			return nil, err
+		}
+		old, err := schemaclient.Parse(ctx, p, v.Subject, text)
+		if err == nil && direction != "FORWARD" {
+			reasons, err = next.CanRead(old, schema.Options{Lenient: true})
+		}
+		if err == nil && len(reasons) == 0 && direction != "BACKWARD" {
+			reasons, err = old.CanRead(next, schema.Options{Lenient: true})
+		}
+		if err != nil || len(reasons) > 0 || !transitive {
+			return reasons, err
+		}
+	}
+	return nil, nil
+}

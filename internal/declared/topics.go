@@ -1,0 +1,276 @@
+package declared
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin"
+)
+
+const (
+	policyKey    = "cleanup.policy"
+	deliverKey   = "gregor.deliver.to"
+	mirrorKey    = "gregor.mirror"
+	restoringKey = "gregor.restoring"
+)
+
+// topicPlanner plans topics and queues together, because a queue may consist of declared topics.
+type topicPlanner struct {
+	*Plan
+	declared   map[string]topic
+	partitions map[string][]admin.Partition        // of the topics that exist
+	settings   map[string]map[string]admin.Setting // likewise
+	missing    map[string]topic
+
+	// The changes of settings: as they are made, and as far as they can be validated before that.
+	updates, trials []admin.SettingsChange
+}
+
+func (p *Plan) planTopics(ctx context.Context) error {
+	if len(p.state.topics) == 0 && len(p.state.queues) == 0 {
+		return nil
+	}
+	planner := &topicPlanner{Plan: p, declared: map[string]topic{}, missing: map[string]topic{}}
+	return planner.plan(ctx)
+}
+
+func (p *topicPlanner) plan(ctx context.Context) error {
+	if err := p.read(ctx); err != nil {
+		return err
+	}
+	for _, t := range p.state.topics {
+		p.declared[t.Name] = t
+		if p.partitions[t.Name] == nil {
+			t.Settings = maps.Clone(t.Settings) // a queue adds to them
+			p.missing[t.Name] = t
+		}
+	}
+	prepared, err := p.prepareQueues(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.planCreations(ctx); err != nil {
+		return err
+	}
+	for _, t := range p.state.topics {
+		if p.partitions[t.Name] == nil || t.onlyCreate || p.skipsCopy(t.place, t.Name) {
+			continue
+		}
+		p.planSettings(t)
+		if err := p.planPartitions(ctx, t); err != nil {
+			return err
+		}
+	}
+	if err := p.validateAndAdd(ctx, p.changeSettings); err != nil {
+		return err
+	}
+	p.addQueues(prepared)
+	p.Topics = slices.AppendSeq(slices.Collect(maps.Keys(p.partitions)), maps.Keys(p.missing))
+	return nil
+}
+
+// read takes two requests for any number of topics.
+func (p *topicPlanner) read(ctx context.Context) (err error) {
+	names, keys := map[string]bool{}, map[string]bool{mirrorKey: true, restoringKey: true}
+	for _, t := range p.state.topics {
+		names[t.Name] = true
+		for key := range t.Settings {
+			keys[key] = true
+		}
+	}
+	for _, q := range p.state.queues {
+		names[q.Jobs.Name] = true
+	}
+	from := admin.Target{Role: admin.Controller}
+	p.partitions, err = admin.DescribeTopics(ctx, p.target.Cluster, from, slices.Collect(maps.Keys(names)))
+	if err != nil {
+		return err
+	}
+	p.settings, err = admin.DescribeSettings(ctx, p.target.Cluster, from, kmsg.ConfigResourceTypeTopic,
+		slices.Collect(maps.Keys(p.partitions)), slices.Collect(maps.Keys(keys))...)
+	if err == nil && len(p.settings) < len(p.partitions) {
+		return errOvertaken
+	}
+	return err
+}
+
+// skipsCopy warns of a topic whose shape a mirror link or a restore decides.
+func (p *topicPlanner) skipsCopy(at place, name string) bool {
+	switch settings := p.settings[name]; {
+	case settings[mirrorKey].Value != "":
+		p.warnf(at, "topic %q is left alone, because it is a mirror; change it at the source", name)
+	case settings[restoringKey].Value == "true":
+		p.warnf(at, "topic %q is left alone, because it is being restored; apply the file again afterwards", name)
+	default:
+		return false
+	}
+	return true
+}
+
+func (p *topicPlanner) planCreations(ctx context.Context) error {
+	if len(p.missing) == 0 {
+		return nil
+	}
+	var ordered []admin.NewTopic
+	placed := map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(p.missing)) {
+		var chain []admin.NewTopic // a topic must follow the one that it delivers to
+		for t := p.missing[name]; t.Name != "" && !placed[t.Name]; t = p.missing[t.setting(deliverKey)] {
+			placed[t.Name] = true
+			chain = append(chain, t.NewTopic)
+		}
+		slices.Reverse(chain)
+		ordered = append(ordered, chain...)
+	}
+	return p.validateAndAdd(ctx, func(ctx context.Context, validateOnly bool) error {
+		results, err := admin.CreateTopics(ctx, p.target.Cluster, validateOnly, ordered...)
+		if err != nil {
+			return fmt.Errorf("creating topics: %w", err)
+		}
+		for _, sent := range ordered {
+			t, result := p.missing[sent.Name], results[sent.Name]
+			if result.Err != nil {
+				return t.placeOf(result.Err).errorf("topic %q: %w", t.Name, result.Err)
+			}
+			if validateOnly {
+				p.add(t.place, Change{Kind: "topic", Name: t.Name, New: describeTopic(t.As(result))})
+			}
+		}
+		return nil
+	})
+}
+
+func (p *topicPlanner) planSettings(t topic) {
+	var changes, withheld []Change
+	values := map[string]*string{}
+	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+		old, value := p.settings[t.Name][key], t.setting(key)
+		if key == admin.RetentionGroupsKey && value != "" { // queues add their groups to the list
+			value = joinLists(old.Value, value)
+		}
+		if old.Own && sameValue(key, old.Value, value) {
+			continue
+		}
+		c := Change{"topic", t.Name, key, old.Value, value, admin.DeletesRecords(key, old.Value, value), string(t.keys[key])}
+		if c.DeletesRecords && !p.allow(c) {
+			withheld = append(withheld, c)
+		}
+		changes = append(changes, c)
+		values[key] = &value
+	}
+	change := admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, t.Name, values)
+	if _, later := p.missing[t.setting(deliverKey)]; later { // the broker would not find the target yet
+		maps.DeleteFunc(values, func(key string, _ *string) bool { return strings.HasPrefix(key, "gregor.deliver.") })
+	}
+	p.trials = append(p.trials, admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, t.Name, values))
+	p.Withheld = append(p.Withheld, withheld...)
+	if len(withheld) == 0 {
+		p.Changes = append(p.Changes, changes...)
+		p.updates = append(p.updates, change)
+	}
+}
+
+func (p *topicPlanner) changeSettings(ctx context.Context, validateOnly bool) error {
+	changes := p.updates
+	if validateOnly {
+		changes = p.trials
+	}
+	err := admin.ChangeSettings(ctx, p.target.Cluster, validateOnly, changes...)
+	if refused, ok := errors.AsType[admin.ResourceError](err); ok {
+		return p.declared[refused.Name].placeOf(refused.Err).wrap(err)
+	}
+	return err
+}
+
+// planPartitions only warns of what it cannot change, so that a topic which was changed by hand holds up no start.
+func (p *topicPlanner) planPartitions(ctx context.Context, t topic) error {
+	count, replicas := len(p.partitions[t.Name]), admin.ReplicationFactor(p.partitions[t.Name])
+	if t.Replicas > 0 && int(t.Replicas) != replicas {
+		p.warnf(t.place, "topic %q keeps its replication factor of %d, not %d; change that with gregor replicas",
+			t.Name, replicas, t.Replicas)
+	}
+	if t.Partitions > 0 && int(t.Partitions) < count {
+		p.warnf(t.place, "topic %q cannot shrink to %d partitions; write partitions: %d", t.Name, t.Partitions, count)
+	}
+	if int(t.Partitions) <= count {
+		return nil
+	}
+	p.add(t.place, Change{Kind: "topic", Name: t.Name, Key: "partitions", Old: fmt.Sprint(count), New: fmt.Sprint(t.Partitions)})
+	p.warnf(t.place, "with more partitions, the keys of topic %q map to other ones", t.Name)
+	return p.validateAndAdd(ctx, func(ctx context.Context, validateOnly bool) error {
+		return t.wrap(p.grow(ctx, t, validateOnly))
+	})
+}
+
+func (p *topicPlanner) grow(ctx context.Context, t topic, validateOnly bool) error {
+	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.ValidateOnly = validateOnly
+	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: t.Name, Count: t.Partitions}}
+	resp, err := req.RequestWith(ctx, admin.To(p.target.Cluster, admin.Controller))
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Topics {
+		err = admin.ResponseError(r.ErrorCode, r.ErrorMessage)
+	}
+	if errors.Is(err, kerr.InvalidPartitions) {
+		now, _ := admin.DescribeTopics(ctx, p.target.Cluster, admin.Target{Role: admin.Controller}, []string{t.Name})
+		if len(now[t.Name]) >= int(t.Partitions) {
+			return errOvertaken
+		}
+	}
+	return err
+}
+
+func (t topic) setting(key string) string { return *cmp.Or(t.Settings[key], new("")) }
+
+// placeOf returns the line of the setting that a broker's error names, or else that of the topic.
+func (t topic) placeOf(err error) place {
+	named := ""
+	for _, key := range slices.Sorted(maps.Keys(t.keys)) {
+		if len(key) > len(named) && strings.Contains(err.Error(), key) {
+			named = key
+		}
+	}
+	return cmp.Or(t.keys[named], t.place)
+}
+
+func describeTopic(t admin.NewTopic) string {
+	text := fmt.Sprintf("partitions=%d replicas=%d", t.Partitions, t.Replicas)
+	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+		text += " " + key + "=" + *t.Settings[key]
+	}
+	return text
+}
+
+// sameValue allows for the spellings that brokers normalize.
+func sameValue(key, a, b string) bool {
+	if slices.Equal(admin.ListItems(a), admin.ListItems(b)) {
+		return true
+	}
+	if key == deliverKey || key == admin.RetentionGroupsKey { // these hold names
+		return false
+	}
+	x, errA := strconv.ParseFloat(a, 64)
+	y, errB := strconv.ParseFloat(b, 64)
+	return errA == nil && errB == nil && x == y || strings.EqualFold(a, b)
+}
+
+func joinLists(a, b string) string {
+	items := admin.ListItems(a)
+	for _, item := range admin.ListItems(b) {
+		if !slices.Contains(items, item) {
+			items = append(items, item)
+		}
+	}
+	return strings.Join(items, ",")
+}
