@@ -2,10 +2,15 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"gregor/broker/config"
 )
+
+// ErrSecretRejected means that Reload has applied the settings, but cannot use a file such as a key store.
+var ErrSecretRejected = errors.New("a changed file cannot be used, so its previous content stays in effect")
 
 // Reloaded lists the keys whose values Reload found changed.
 type Reloaded struct {
@@ -26,19 +31,25 @@ type Override struct {
 
 // Reload replaces the static settings of a running broker with layers, the strongest first as in Config.Layers, and
 // applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
-// them. An invalid value is an error, and then nothing changes.
+// them. An invalid value is an error, and then no setting changes.
+//
+// Reload also takes changed files with secrets at once, which otherwise takes about two seconds.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
-	if err := b.listeners.TLS().ReloadRevocations(); err != nil {
-		return Reloaded{}, err
-	}
 	layers = append(slices.Clip(layers), listenerLayer(b.listener))
 	if b.quorum != nil {
 		layers = slices.Insert(layers, 0, b.quorum.Settings())
 	}
 	r, err := b.settings.Reload(ctx, layers...)
+	rejected := b.secrets.Reload() // an invalid setting must not delay a revocation
+	if err != nil {
+		return Reloaded{}, err
+	}
 	reloaded := Reloaded{Applied: r.Applied, Restart: r.Restart, Unknown: r.Unknown}
 	for _, o := range r.Overridden {
 		reloaded.Overridden = append(reloaded.Overridden, Override(o))
 	}
-	return reloaded, err
+	if rejected != nil {
+		return reloaded, fmt.Errorf("%w: %w", ErrSecretRejected, rejected)
+	}
+	return reloaded, nil
 }

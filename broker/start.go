@@ -50,6 +50,7 @@ func (b *Broker) startSteps() []step {
 		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
 		b.openMonitor,
 		b.createServer,
+		b.watchSecrets,
 		b.openBucket,
 		b.prepareRefill,
 		b.openStore,

@@ -34,6 +34,9 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 	if session := b.store.ZooKeeper; session != nil {
 		b.onStop(zookeeper.Supervise(b.jobs, session.Ping))
 		b.checks.Add(func() []problem.Problem { return session.CertificateProblems(b.store.NodeID) })
+		if b.conf.ZooKeeper.TLS != nil {
+			b.secrets.Add(session.Source(b.conf, b.logger))
+		}
 	}
 	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
 	testhook.Visit(ctx, &b.loggers.Levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,

@@ -13,6 +13,15 @@ import (
 	"gregor/broker/meta"
 )
 
+// watchSecrets comes early in the start, because a node may wait for its cluster until it gets a new secret.
+func (b *Broker) watchSecrets(context.Context, *services) error {
+	b.secrets.Add(b.settings.Passwords()) // first, because the other files may need them
+	b.secrets.Add(b.listeners.TLS().Source())
+	b.secrets.Add(b.settings.Logins())
+	b.onStop(b.secrets.Start())
+	return nil
+}
+
 // startSecurity serves logins, and puts the stored users, tokens and ACLs into force.
 func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
 	b.router.Add(authn.Routes()...)

@@ -87,6 +87,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 		resolved: map[string]bool{},
 	}
 	b.server.static = Layer{Origin: "settings", Values: maps.Clone(b.static.Values), resolved: true, origins: b.origin}
+	b.server.static.references = map[string]string{}
 	var dynamic []Layer
 	for i := len(layers) - 1; i >= 0; i-- {
 		l := layers[i]
@@ -96,6 +97,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 		}
 		for name := range l.Values {
 			b.origin[name], b.resolved[name] = l.where(name), l.resolved
+			b.keepReference(l, name)
 		}
 		for _, name := range l.Repeated {
 			b.note(name, "is given more than once; the last value counts", false)

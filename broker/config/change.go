@@ -21,7 +21,7 @@ func IsFixed(name string) bool {
 // put the default retention into force.
 func NeedsRestart(name string, changed []string) bool {
 	if isPluginKey(name) {
-		return true
+		return !isPluginSecret(name)
 	}
 	if !IsFixed(name) || name == allowUnsupported { // it arrives together with the keys that it allows
 		return false

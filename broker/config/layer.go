@@ -21,6 +21,8 @@ type Layer struct {
 
 	// resolved says that references to config providers were replaced, so what looks like one now is text.
 	resolved bool
+	// references has the text before that, for the secrets that follow their files.
+	references map[string]string
 	// origins has the place of each key in a layer that was merged from several.
 	origins map[string]string
 }

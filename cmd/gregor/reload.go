@@ -30,7 +30,8 @@ func reloadCommand(s streams) *cobra.Command {
 		Use:   "reload",
 		Short: "Have a running broker read its settings again",
 		Long: `Asks a broker on this machine to read its configuration file again, as SIGHUP does, and prints what changed.
-If the file has an error, nothing changes and the exit code is 1. Run it as the broker's user or as root.
+If the file has an error, no setting changes and the exit code is 1. It is also 1 if a changed key store or
+other secret cannot be used. Run it as the broker's user or as root.
 
 Flags, environment variables and dynamic settings still override the file.`,
 		Example: "  gregor reload --data-dir /var/lib/gregor",
@@ -56,8 +57,8 @@ func (o *reloadOptions) reload(s streams) error {
 	}
 	result, err := reloadsocket.Reload(pid, o.timeout)
 	switch {
-	case err == nil:
-		return o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) })
+	case err == nil || hasChanges(result):
+		return errors.Join(err, o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) }))
 	case !errors.Is(err, reloadsocket.ErrNoSocket):
 		return err
 	case o.pid != 0:
@@ -84,8 +85,12 @@ func (o *reloadOptions) process() (int, error) {
 	return pid, err
 }
 
+func hasChanges(r reloadsocket.Result) bool {
+	return len(r.Applied)+len(r.NeedRestart)+len(r.Overridden) > 0
+}
+
 func printReload(p *terminal.Page, r reloadsocket.Result) {
-	if len(r.Applied)+len(r.NeedRestart)+len(r.Overridden) > 0 {
+	if hasChanges(r) {
 		p.Row("SETTING", "OLD", "NEW", "RESULT")
 	} else {
 		p.Linef("no settings changed")

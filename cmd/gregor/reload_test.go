@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gregor/internal/certtest"
 )
 
 // syncBuffer is written to by one goroutine and read by another.
@@ -75,4 +77,33 @@ func TestReload(t *testing.T) {
 	if code, _, text := call(nil, "reload", "-d", dir); code != 1 || !strings.Contains(text, "is not the data directory of a broker") {
 		t.Errorf("reload elsewhere: code %d, %s", code, text)
 	}
+}
+
+func TestReloadFailsIfAFileIsRejected(t *testing.T) {
+	sh, ca := newShell(t), certtest.NewAuthority(t, "ca")
+	const settings = "listeners=SSL://127.0.0.1:0\nssl.keystore.location=broker.pem\n"
+	sh.write("server.properties", settings)
+	sh.write("broker.pem", ca.Issue(t, "broker").KeyStore())
+	signals, ended := make(chan os.Signal), make(chan int)
+	var out syncBuffer
+	go func() {
+		ended <- run([]string{"serve", "-c", "server.properties"}, streams{out: &out, err: &out, signals: sent(signals)})
+	}()
+	for !strings.Contains(out.String(), "listening on") {
+		select {
+		case <-ended:
+			t.Fatal(out.String())
+		case <-time.After(time.Millisecond):
+		}
+	}
+	defer func() {
+		signals <- syscall.SIGTERM
+		<-ended
+	}()
+	sh.write("broker.pem", "half a store")
+	sh.write("server.properties", settings+"log.segment.bytes=3000000")
+	sh.expect(1, "reload --timeout 2m", "3000000 applied", "previous content stays in effect", "broker.pem")
+	sh.expect(1, "reload --timeout 2m", "broker.pem")
+	sh.write("broker.pem", ca.Issue(t, "broker").KeyStore())
+	sh.expect(0, "reload --timeout 2m", "no settings changed")
 }

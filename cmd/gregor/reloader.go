@@ -56,7 +56,9 @@ func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Res
 	if err == nil {
 		keys, err = r.broker.Reload(ctx, layers...)
 	}
-	if err != nil {
+	if errors.Is(err, broker.ErrSecretRejected) {
+		r.logger.Error(trigger+": a file was rejected", "error", err)
+	} else if err != nil {
 		r.logger.Error(trigger+": the settings cannot be used, nothing changes", "error", err)
 		return reloadsocket.Result{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
 	}
@@ -85,7 +87,7 @@ func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Res
 			r.current[key] = value
 		}
 	}
-	return result, nil
+	return result, err
 }
 
 // unsetCommands returns, for each overridden key, the commands that remove the dynamic settings in its way.

@@ -162,6 +162,16 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
+// Files returns the paths of the key store, the trust stores, and the further stores with these prefixes.
+func (get Lookup) Files(more ...string) (paths []string) {
+	for _, prefix := range append([]string{KeyStore, TrustStore, DefaultTrustStore}, more...) {
+		if path := get(prefix + ".location").Value; path != "" {
+			paths = append(paths, StoreFiles(prefix, path)...)
+		}
+	}
+	return paths
+}
+
 func readStore(prefix string, path, password config.Setting) (*keystore.Store, error) {
 	files := StoreFiles(prefix, path.Value)
 	store, err := keystore.ReadFiles(files, password.Value)

@@ -23,6 +23,7 @@
 //
 //	health    the problems that only a broker itself can see
 //	jobs      the supervisor of background work
+//	filewatch reloads secrets when their files change
 //	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
 //	setaside  reports logs that were set aside and may be the only copy

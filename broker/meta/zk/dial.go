@@ -28,7 +28,6 @@ const firstGreeting = time.Second
 // be closed meanwhile.
 type dialer struct {
 	maxGreeting time.Duration // what greeting grows to
-	tls         *tls.Config   // nil: without
 	hosts       *network.Hosts
 	ctx         context.Context // ended by close
 	cancel      context.CancelFunc
@@ -39,6 +38,7 @@ type dialer struct {
 	loginLog    loglimit.Limiter
 
 	mu             sync.Mutex    // a leaf
+	tls            *tls.Config   // nil: without
 	greeting       time.Duration // limit of the next wait for a TLS handshake or a first response
 	sessionTimeout time.Duration // what a server granted last
 	now            net.Conn      // the last one
@@ -67,7 +67,7 @@ func newDialer(sessionTimeout time.Duration, servers int, conf *tls.Config, host
 
 func (d *dialer) dial(network, address string, timeout time.Duration) (net.Conn, error) {
 	c, err := d.connectAny(network, address, timeout)
-	if err == nil && d.tls != nil {
+	if err == nil && d.currentTLS() != nil {
 		c, err = d.handshake(c, address)
 	}
 	d.mu.Lock()
@@ -160,9 +160,22 @@ func (d *dialer) greeted(sessionTimeout time.Duration) {
 	}
 }
 
+// SetTLS replaces Options.TLS for new connections. The session and its open connection stay. conf must not be nil.
+func (t *Tree) SetTLS(conf *tls.Config) {
+	t.dialer.mu.Lock()
+	defer t.dialer.mu.Unlock()
+	t.dialer.tls = conf
+}
+
+func (d *dialer) currentTLS() *tls.Config {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.tls
+}
+
 // handshake makes a connection one with TLS.
 func (d *dialer) handshake(plain net.Conn, address string) (net.Conn, error) {
-	conf := d.tls.Clone()
+	conf := d.currentTLS().Clone()
 	if host, _, err := net.SplitHostPort(address); err == nil && conf.ServerName == "" {
 		conf.ServerName = host
 	}

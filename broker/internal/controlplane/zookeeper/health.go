@@ -42,5 +42,8 @@ func Supervise(supervisor *jobs.Supervisor, ping func(context.Context) error) (s
 
 // CertificateProblems reports the certificates of the session that have expired or soon will.
 func (s *Session) CertificateProblems(self int32) []problem.Problem {
-	return certexpiry.Problems(problem.Broker(self), time.Now(), s.stores)
+	if stores := s.stores.Load(); stores != nil {
+		return certexpiry.Problems(problem.Broker(self), time.Now(), stores.expiry)
+	}
+	return nil
 }

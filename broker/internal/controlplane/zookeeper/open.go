@@ -3,16 +3,16 @@ package zookeeper
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta/zk"
 )
 
 // Session is a session with ZooKeeper.
 type Session struct {
 	*zk.Tree
-	stores certexpiry.Stores // zero without TLS
+	stores atomic.Pointer[loadedStores] // nil without TLS
 }
 
 // Open starts a session. With createChroot, it creates the path at the end of zookeeper.connect if that is missing.
@@ -37,15 +37,9 @@ func CheckSettings(conf *config.Server, logger *slog.Logger) error {
 
 func (s *Session) configure(conf *config.Server, logger *slog.Logger) (zk.Options, error) {
 	z := &conf.ZooKeeper
-	secure, err := loadTLS(conf)
+	secure, err := s.loadStores(conf, logger)
 	if err != nil {
 		return zk.Options{}, err
-	}
-	if secure.Warning != "" {
-		logger.Warn(secure.Warning, "for", "ZooKeeper")
-	}
-	if secure.Config != nil {
-		s.stores = certexpiry.WatchClient(secure, "the connection to ZooKeeper", "zookeeper.", "restart the broker")
 	}
 	login, err := loadLogin(conf)
 	if err != nil {
@@ -53,6 +47,6 @@ func (s *Session) configure(conf *config.Server, logger *slog.Logger) (zk.Option
 	}
 	return zk.Options{
 		Connect: z.Connect, SessionTimeout: z.SessionTimeout, ConnectTimeout: z.ConnectionTimeout,
-		SetACL: z.SetACL, Digest: z.Digest, SASL: login, TLS: secure.Config, Logger: logger,
+		SetACL: z.SetACL, Digest: z.Digest, SASL: login, TLS: secure, Logger: logger,
 	}, nil
 }

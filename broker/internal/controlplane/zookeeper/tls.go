@@ -1,9 +1,13 @@
 package zookeeper
 
 import (
+	"crypto/tls"
+	"log/slog"
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
+	"gregor/broker/internal/security/certexpiry"
 	"gregor/internal/tlssettings"
 )
 
@@ -12,7 +16,11 @@ func loadTLS(conf *config.Server) (tlssettings.Client, error) {
 	if conf.ZooKeeper.TLS == nil {
 		return tlssettings.Client{}, nil
 	}
-	return tlssettings.Lookup(func(key string) config.Setting {
+	return tlsSettings(conf).Client()
+}
+
+func tlsSettings(conf *config.Server) tlssettings.Lookup {
+	return func(key string) config.Setting {
 		if strings.HasPrefix(key, tlssettings.DefaultTrustStore) {
 			return conf.Lookup("", "", key)
 		}
@@ -24,5 +32,44 @@ func loadTLS(conf *config.Server) (tlssettings.Client, error) {
 			s.Value = strings.Join(conf.ZooKeeper.TLS.Protocols, ",")
 		}
 		return s
-	}).Client()
+	}
+}
+
+// loadedStores is one version of the stores of zookeeper.ssl.*.
+type loadedStores struct {
+	files  filewatch.Versions
+	expiry certexpiry.Stores
+}
+
+// loadStores returns nil for a connection without TLS.
+func (s *Session) loadStores(conf *config.Server, logger *slog.Logger) (*tls.Config, error) {
+	files := filewatch.Stat(tlsSettings(conf).Files()...)
+	secure, err := loadTLS(conf)
+	if err != nil || secure.Config == nil {
+		return nil, err
+	}
+	if secure.Warning != "" {
+		logger.Warn(secure.Warning, "for", "ZooKeeper")
+	}
+	s.stores.Store(&loadedStores{files, certexpiry.WatchClient(secure, "the connection to ZooKeeper", "zookeeper.", "")})
+	return secure.Config, nil
+}
+
+// Source returns the stores of a session with TLS, for the watcher.
+func (s *Session) Source(conf *config.Server, logger *slog.Logger) filewatch.Source {
+	return filewatch.Source{
+		Files: func() []string { return s.stores.Load().files.Paths() },
+		Reload: func() error {
+			if !s.stores.Load().files.Changed() {
+				return nil
+			}
+			secure, err := s.loadStores(conf, logger)
+			if err != nil {
+				return err
+			}
+			s.SetTLS(secure)
+			logger.Info("secrets reloaded", "files", s.stores.Load().files.Paths())
+			return nil
+		},
+	}
 }

@@ -48,6 +48,7 @@ func Run(ctx context.Context, o Options, conf *config.Server, tree meta.Tree, ou
 		return err
 	}
 	defer store.Close()
+	defer store.WatchKeys(conf)()
 	if o.Waiting == nil {
 		o.Waiting = func(error) {}
 	}

@@ -84,6 +84,7 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	defer store.Close()
+	defer store.WatchKeys(c.Settings)()
 	if c.Waiting == nil {
 		c.Waiting = func(error) {}
 	}

@@ -89,8 +89,8 @@ func (c *checker) loadListeners() {
 		commit()
 		c.loginsBuilt = true
 	}
-	certificates := tlsconfig.NewSet(c.logger, jobs.NewSupervisor(c.logger))
-	c.stores, err = certificates.Prepare(c.conf) // without Commit, nothing watches the files
+	certificates := tlsconfig.NewSet(c.logger)
+	c.stores, err = certificates.Prepare(c.conf)
 	c.fail(err)
 	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
 		_, err := l.Client(c.peerMechanism())

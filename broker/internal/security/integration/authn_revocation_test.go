@@ -37,7 +37,7 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 	browser.Get("/login").Want(200)
 
 	brokertest.Must(t, os.WriteFile(path, nil, 0o600))
-	if _, err := b.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "no revocation list") {
+	if _, err := b.TryReload(settings...); err == nil || !strings.Contains(err.Error(), "no revocation list") {
 		t.Errorf("a reload with an empty file gives %v", err)
 	}
 	brokertest.Must(t, os.WriteFile(path, []byte(ca.Revoke(t, lost)), 0o600))
@@ -47,7 +47,7 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 	browser.Get("/login").Want(403, "revoked")
 
 	brokertest.Must(t, os.WriteFile(path, []byte(older), 0o600))
-	if _, err := b.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "older than") {
+	if _, err := b.TryReload(settings...); err == nil || !strings.Contains(err.Error(), "older than") {
 		t.Errorf("a reload with the earlier list gives %v", err)
 	}
 

@@ -45,7 +45,11 @@ func (s *site) setting(key string) config.Setting {
 
 // joinsQuorum reports whether the nodes of a quorum log in at each other with this listener and mechanism.
 func (s *site) joinsQuorum() bool {
-	return s.conf.InQuorum() && s.address.Name == s.conf.InterBrokerListener &&
+	return s.conf.InQuorum() && s.isInterBroker()
+}
+
+func (s *site) isInterBroker() bool {
+	return s.conf.InCluster() && s.address.Name == s.conf.InterBrokerListener &&
 		strings.EqualFold(s.conf.Lookup(s.address.Name, "", "sasl.mechanism.inter.broker.protocol").Value, s.mechanism)
 }
 
@@ -88,6 +92,9 @@ func (b *builder) listener(address config.Listener) (*Listener, error) {
 		}
 		if err == nil {
 			l.mechanisms[name], err = build(s)
+		}
+		if err == nil {
+			l.mechanisms[name], err = b.keepLogin(s, l.mechanisms[name])
 		}
 		if err != nil {
 			return nil, err

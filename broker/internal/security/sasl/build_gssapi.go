@@ -50,7 +50,8 @@ func (b *builder) gssapi(s *site) (mechanism, error) {
 	if err != nil {
 		return mechanism{}, s.source.Errorf("%v", err)
 	}
-	keys, err := gssapi.OpenKeys(login.Keytab, service, b.set.logger)
+	b.next.files.Add(login.Keytab)
+	keys, err := gssapi.OpenKeys(login.Keytab, service)
 	if err != nil {
 		return mechanism{}, s.source.Errorf("%v", err)
 	}

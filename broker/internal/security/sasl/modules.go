@@ -32,6 +32,7 @@ func (b *builder) findModules(s *site) error {
 		s.modules, s.source = []jaas.Module{module}, line
 	case path.Value != "":
 		if b.file == nil {
+			b.next.files.Add(path.Value)
 			var err error
 			if b.file, err = jaas.ReadFile(path.Value); err != nil {
 				return path.Errorf("%v", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/sasl/oauth"
 	"gregor/broker/internal/security/sasl/replay"
 	"gregor/broker/internal/security/sasl/scram"
@@ -42,6 +43,7 @@ type generation struct {
 	listeners map[string]*Listener
 	keys      map[keySource]*oauth.Keys // passed on, so that a change of other settings does not need the provider
 	warnings  []warning
+	files     filewatch.Versions // the JAAS file and the keytabs
 }
 
 type warning struct{ key, text string }
@@ -83,7 +85,7 @@ func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
 // until commit is called. The error joins a *config.ValueError for each listener that cannot be built.
 func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 	b := &builder{set: s, conf: conf}
-	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}}
+	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}, files: filewatch.Versions{}}
 	_, err = InitialUsers(conf)
 	for _, address := range conf.Listeners {
 		if !conf.Protocol(address.Name).SASL() {
@@ -170,6 +172,7 @@ type mechanism struct {
 	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
 	noClient error
 	kerberos *Kerberos
+	change   *passwordChange // nil unless login has changed since the start
 }
 
 // Mechanisms returns the names of the enabled mechanisms, which must not be modified.
@@ -197,6 +200,9 @@ func (l *Listener) Client(mechanism string) (sasl.Mechanism, error) {
 	if !ok {
 		return nil, l.enabled.Errorf("does not have %s, with which brokers are to log in at each other; "+
 			"set sasl.mechanism.inter.broker.protocol to one of these mechanisms", mechanism)
+	}
+	if m.change.pending() {
+		return m.change.previousClient, nil
 	}
 	return m.client, m.noClient
 }

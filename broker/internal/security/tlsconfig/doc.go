@@ -2,7 +2,7 @@
 //
 // A Set has a Listener for each listener with TLS, including that of the console. Set.Prepare reads the stores that a
 // configuration names and changes nothing, so it also serves as a check; Update.Commit puts the result into effect.
-// From then on the Set watches the files, and new connections get renewed stores once they are complete. Open
+// With Set.Source in a watcher, new connections get renewed stores once they are complete. Open
 // connections are affected only by a revocation, through Listener.WatchRevocation.
 //
 // A setting is either applied or refused with a *config.ValueError. Errors and log lines never contain a secret.
@@ -11,5 +11,5 @@
 //
 //   - Set.mu, held while stores are reloaded or replaced. Handshakes and Set.Stats never take it.
 //
-// A Set starts one goroutine when it gets its first Listener, and Set.Close ends it.
+// The package starts no goroutines.
 package tlsconfig

@@ -10,8 +10,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/internal/certtest"
 )
@@ -23,6 +25,8 @@ type fixture struct {
 	keyStore, trustStore string
 	set                  *Set
 	jobs                 *jobs.Supervisor
+	watcher              *filewatch.Watcher
+	stopWatcher          func()
 	log                  strings.Builder
 }
 
@@ -31,9 +35,20 @@ func newFixture(t *testing.T) *fixture {
 	f.keyStore, f.trustStore = certtest.File(t, f.ca.Issue(t, "broker").KeyStore()), certtest.File(t, f.ca.CertificatePEM)
 	f.jobs = jobs.NewSupervisor(slog.New(slog.DiscardHandler))
 	t.Cleanup(f.jobs.Stop)
-	f.set = NewSet(slog.New(slog.NewTextHandler(&f.log, nil)), f.jobs)
-	t.Cleanup(f.set.Close)
+	f.set = NewSet(slog.New(slog.NewTextHandler(&f.log, nil)))
+	f.watcher = filewatch.New(f.jobs)
+	f.watcher.Add(f.set.Source())
+	f.stopWatcher = f.watcher.Start()
+	t.Cleanup(func() { f.stopWatcher() })
 	return f
+}
+
+// skip lets a long time pass without the cost of its polls.
+func (f *fixture) skip(d time.Duration) {
+	f.stopWatcher()
+	<-time.After(d)
+	f.stopWatcher = f.watcher.Start()
+	settle()
 }
 
 type values = map[string]string

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/tlsverify"
 )
@@ -25,10 +26,8 @@ type Listener struct {
 	listError atomic.Pointer[error]
 
 	// Guarded by Set.mu.
-	seen      stamps // the files at the last look
-	rejected  stamps // the files whose failure was reported last
-	rejection error  // why the present files are not in effect, or nil
-	warned    time.Time
+	rejected filewatch.Versions // the files whose failure was logged last
+	warned   time.Time
 }
 
 func newListener(st *state) *Listener {

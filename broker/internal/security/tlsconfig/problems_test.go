@@ -62,7 +62,7 @@ func TestARejectedRenewalIsAProblem(t *testing.T) {
 		settle()
 		f.wantProblems(problem.RenewalRejected)
 		wantError(t, os.Rename(f.keyStore+".old", f.keyStore), "")
-		f.start(static)
+		settle()
 		f.wantProblems()
 
 		f.write(lists, "half a list") // which has a kind of its own

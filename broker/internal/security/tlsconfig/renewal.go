@@ -2,85 +2,54 @@ package tlsconfig
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/internal/tlssettings"
 )
 
 const (
-	// watchInterval is the time between looks at the files. Polling works where file events do not: Kubernetes swaps
-	// a link to the directory, and bind mounts report nothing.
-	watchInterval = 10 * time.Second
-
 	day           = 24 * time.Hour
 	expiryWarning = certexpiry.MaxNotice
 )
 
-// stamps identifies the versions of a listener's files. The entry of a file that is missing is nil.
-type stamps []os.FileInfo
+func (s settings) paths() []string { return tlssettings.Lookup(s.get).Files(revocationLists) }
 
-func stampFiles(s settings) (all stamps) {
-	for _, store := range []string{keyStore, trustStore, tlssettings.DefaultTrustStore, revocationLists} {
-		if path := s.get(store + ".location").Value; path != "" {
-			for _, file := range tlssettings.StoreFiles(store, path) {
-				info, _ := os.Stat(file) // reading the file reports the error
-				all = append(all, info)
-			}
-		}
+// Source returns the stores and revocation lists of all listeners, for the watcher.
+func (s *Set) Source() filewatch.Source { return filewatch.Source{Files: s.files, Reload: s.Reload} }
+
+func (s *Set) files() (paths []string) {
+	for _, l := range *s.listeners.Load() {
+		paths = append(paths, l.current.Load().paths()...)
 	}
-	return all
+	return paths
 }
 
-func (s stamps) equal(other stamps) bool {
-	return slices.EqualFunc(s, other, func(a, b os.FileInfo) bool {
-		if a == nil || b == nil {
-			return a == b
-		}
-		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
-	})
-}
-
-func (s *Set) watch(ctx context.Context) {
-	ticker := time.NewTicker(watchInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		end := s.renewal.Begin() // not Job.Run, whose quick retries would not give a writer time to finish
-		s.mu.Lock()
-		for _, l := range *s.listeners.Load() {
-			l.look(s.logger)
-		}
-		s.reportRejections()
-		s.mu.Unlock()
-		end()
-	}
-}
-
-// reportRejections tells the supervisor of files that cannot be used. The caller holds s.mu.
-func (s *Set) reportRejections() {
+// Reload takes changed files, and returns why any listener keeps its previous ones.
+func (s *Set) Reload() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	listeners := *s.listeners.Load()
+	var rejected error
 	for _, name := range slices.Sorted(maps.Keys(listeners)) {
-		if err := listeners[name].rejection; err != nil && !isOfRevocationLists(err) {
-			s.renewal.Report(jobs.Lasting(fmt.Errorf("listener %s: %w", name, err)))
-			return
+		if err := listeners[name].reload(s.logger); err != nil && !isOfRevocationLists(err) {
+			rejected = errors.Join(rejected, fmt.Errorf("listener %s: %w", name, err))
 		}
+		listeners[name].warnOfExpiry(s.logger)
 	}
-	s.renewal.Report(nil)
+	ofLists := s.RevocationError()
+	if rejected == nil && ofLists != nil {
+		return filewatch.Reported(ofLists)
+	}
+	return errors.Join(rejected, ofLists)
 }
 
 // isOfRevocationLists reports whether RevocationError has the error, so that it is a problem already.
@@ -89,23 +58,12 @@ func isOfRevocationLists(err error) bool {
 	return ok && strings.HasSuffix(wrong.Key, revocationLists+".location")
 }
 
-// look reloads files that have been the same for two looks, so that whoever writes them has time to finish.
-func (l *Listener) look(logger *slog.Logger) {
-	files := stampFiles(l.current.Load().settings)
-	if files.equal(l.seen) {
-		l.reload(files, logger)
-	}
-	l.seen = files
-	l.warnOfExpiry(logger)
-}
-
-// reload takes files that differ from those in effect. Files that fail are tried again at each look, because their
-// permissions or the time may change, but they are reported only once.
-func (l *Listener) reload(files stamps, logger *slog.Logger) {
+// reload takes files that differ from those in effect. Each version that fails is logged and counted once.
+func (l *Listener) reload(logger *slog.Logger) error {
 	old := l.current.Load()
-	if files.equal(old.files) && l.listError.Load() == nil {
-		l.rejection = nil
-		return
+	files := filewatch.Stat(old.paths()...)
+	if files.Equal(old.files) && l.listError.Load() == nil {
+		return nil
 	}
 	next, err := load(old.settings, old.peers)
 	if err == nil {
@@ -114,22 +72,22 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 	if err != nil && old.revoked.Load() != nil {
 		l.setListError(l.reloadRevocations(logger)) // a bad store must not delay a revocation
 	}
-	l.rejection = err
 	switch {
 	case err == nil:
 		l.replace(next, logger)
 		l.reloads.Add(1)
-	case !files.equal(l.rejected):
+	case !files.Equal(l.rejected):
 		l.rejected = files
 		l.failures.Add(1)
 		logger.Error("changed TLS files cannot be used; keeping the previous certificates",
 			"listener", old.listener, "error", err)
 	}
+	return err
 }
 
 func (l *Listener) replace(next *state, logger *slog.Logger) {
 	old, leaf := l.current.Swap(next), next.chain[0]
-	l.rejected, l.rejection = nil, nil
+	l.rejected = nil
 	l.setListError(nil)
 	logger.Info("TLS certificate loaded", "listener", next.listener, "subject", leaf.Subject.String(),
 		"hosts", hostNames(leaf), "expires", leaf.NotAfter)

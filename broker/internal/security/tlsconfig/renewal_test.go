@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/internal/certtest"
 )
 
 // settle lets the Set look at its files until it has acted on them.
 func settle() {
-	<-time.After(3 * watchInterval)
+	<-time.After(3 * filewatch.RetryInterval)
 	synctest.Wait()
 }
 
@@ -99,7 +100,7 @@ func TestCertificateIsTakenOnceItIsValid(t *testing.T) {
 		f := newFixture(t)
 		f.start(nil)
 		f.write(f.keyStore, f.ca.Issue(t, "early", func(c *x509.Certificate) {
-			c.NotBefore = time.Now().Add(4 * watchInterval)
+			c.NotBefore = time.Now().Add(4 * filewatch.RetryInterval)
 		}).KeyStore())
 		for _, want := range []string{"broker", "early"} {
 			if settle(); f.served() != want {
@@ -149,7 +150,7 @@ func TestExpiryIsWarnedOfDaily(t *testing.T) {
 			if got := f.logged("expires at"); got != want || !f.set.Stats()[0].Expires.Equal(end) {
 				t.Errorf("after %d days: %d warnings, %+v", want, got, f.set.Stats())
 			}
-			<-time.After(day)
+			f.skip(day)
 		}
 	})
 }

@@ -111,19 +111,6 @@ func (l *Listener) setListError(err error) {
 	}
 }
 
-// ReloadRevocations takes changed lists at once. It fails if a file is unusable, so that nobody takes a revocation for
-// done when it is not.
-func (s *Set) ReloadRevocations() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, l := range *s.listeners.Load() {
-		if l.Revocations() != nil {
-			l.reload(stampFiles(l.current.Load().settings), s.logger)
-		}
-	}
-	return s.RevocationError()
-}
-
 // RevocationError returns why a listener keeps older lists than its file has, or nil. It does not wait.
 func (s *Set) RevocationError() error {
 	for _, l := range *s.listeners.Load() {

@@ -5,7 +5,6 @@ import (
 	"os"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"gregor/internal/certtest"
 )
@@ -27,7 +26,7 @@ func TestRevocationsAreReloadedAndKept(t *testing.T) {
 		f.wantHandshake(first, "")
 		for _, change := range []func(){
 			func() { f.write(path, f.ca.Revoke(t, first)) },
-			func() { <-time.After(day) },
+			func() { f.skip(day) },
 			func() { f.write(path, "") },
 			func() { f.write(path, initial) },
 			func() { f.write(path, certtest.NewAuthority(t, "ca").Revoke(t)) },

@@ -1,7 +1,6 @@
 package tlsconfig
 
 import (
-	"context"
 	"log/slog"
 	"maps"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/internal/problem"
 )
@@ -18,20 +16,13 @@ import (
 // Set holds the listeners of a broker that use TLS.
 type Set struct {
 	logger    *slog.Logger
-	renewal   *jobs.Job
+	mu        sync.Mutex
 	listeners atomic.Pointer[map[string]*Listener] // replaced as a whole, under mu
-	watching  sync.WaitGroup
-
-	mu   sync.Mutex
-	stop func() // nil until the files are being watched, or the Set is closed
 }
 
 // NewSet returns an empty Set.
-func NewSet(logger *slog.Logger, supervisor *jobs.Supervisor) *Set {
-	s := &Set{logger: logger, renewal: supervisor.Job(jobs.Spec{
-		Kind: problem.RenewalRejected, Symptom: "renewed certificates cannot be loaded",
-		Fix: "correct the files or put the old ones back before you restart the broker",
-	})}
+func NewSet(logger *slog.Logger) *Set {
+	s := &Set{logger: logger}
 	s.listeners.Store(new(map[string]*Listener))
 	return s
 }
@@ -94,27 +85,10 @@ func (u *Update) Commit() {
 		if next := u.changed[l]; next != nil {
 			l.replace(next, s.logger)
 		} else {
-			l.reload(stampFiles(l.current.Load().settings), s.logger)
+			_ = l.reload(s.logger) // Reload reports files that cannot be used
 		}
 	}
 	s.listeners.Store(&u.listeners)
-	s.reportRejections()
-	if len(u.listeners) > 0 && s.stop == nil {
-		ctx, cancel := context.WithCancel(context.Background())
-		s.stop = cancel
-		s.watching.Go(func() { s.watch(ctx) })
-	}
-}
-
-// Close stops watching the files. The listeners keep working.
-func (s *Set) Close() {
-	s.mu.Lock()
-	if s.stop == nil {
-		s.stop = func() {}
-	}
-	s.stop()
-	s.mu.Unlock()
-	s.watching.Wait()
 }
 
 // Problems reports the certificates of the listeners that have expired or soon will.

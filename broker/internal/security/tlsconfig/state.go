@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/keystore"
@@ -26,7 +27,7 @@ const (
 // state is what a listener's settings and files gave at one time. Only its revocation lists can change.
 type state struct {
 	settings
-	files     stamps              // from before the files were read
+	files     filewatch.Versions  // from before the files were read
 	chain     []*x509.Certificate // the broker's own certificate comes first
 	server    *tls.Config
 	client    *tls.Config // without ServerName and verification
@@ -43,7 +44,7 @@ type state struct {
 }
 
 func load(s settings, peers *certexpiry.Peers) (*state, error) {
-	st := &state{settings: s, files: stampFiles(s), peers: peers}
+	st := &state{settings: s, files: filewatch.Stat(s.paths()...), peers: peers}
 	if err := s.checkProviders(); err != nil {
 		return nil, err
 	}

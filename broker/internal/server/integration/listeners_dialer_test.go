@@ -170,7 +170,7 @@ func TestNothingIsSentToARevokedBroker(t *testing.T) {
 	defer conn.Close()
 
 	brokertest.Must(t, os.WriteFile(lists, []byte(c.ca.Revoke(t, stolen)), 0o600))
-	brokertest.Must(t, listenersOf(c.Brokers[0]).TLS().ReloadRevocations())
+	brokertest.Must(t, listenersOf(c.Brokers[0]).TLS().Reload())
 	if _, err := conn.Request(t.Context(), kmsg.NewPtrMetadataRequest()); !strings.Contains(fmt.Sprint(err), "revoked") {
 		t.Errorf("a request on the open connection gives %v", err)
 	}

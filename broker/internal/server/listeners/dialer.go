@@ -44,6 +44,7 @@ func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context
 	ctx = s.hosts.Attach(ctx)
 	checks.Add(s.certificateProblems)
 	checks.Add(s.revocationProblems)
+	checks.Add(s.passwordProblems)
 	if s.initial.InCluster() {
 		s.hosts.Follow(s.peerHosts)
 		checks.Add(func() []problem.Problem {

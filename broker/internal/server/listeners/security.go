@@ -44,7 +44,6 @@ func (s *Set) SASL() *sasl.Set { return s.sasl }
 // Close stops the background jobs, and ends logins that wait for an identity provider.
 func (s *Set) Close() {
 	s.stop()
-	s.tls.Close()
 	s.sasl.Close()
 	s.running.Wait()
 }
@@ -68,6 +67,7 @@ func (s *Set) prepare(conf *config.Server) (p plan, err error) {
 func (s *Set) commit(p plan) {
 	p.tls.Commit()
 	p.commitSASL()
+	s.secured.Store(true)
 	if s.sasl.HasKeys() {
 		s.refreshing.Do(func() { s.running.Go(s.refreshKeys) })
 	}

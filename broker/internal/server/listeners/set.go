@@ -64,6 +64,9 @@ type Set struct {
 	refreshing sync.Once     // starts refreshKeys
 	changed    chan struct{} // wakes the check of the login after new settings
 
+	secured atomic.Bool // set once the stores and logins have been loaded
+	opening sync.Mutex  // keeps ChangeSecrets and Open apart
+
 	// Set by Open.
 	server    *wire.Server
 	control   *controller.Controller
@@ -88,7 +91,7 @@ type listener struct {
 func New(c Config) *Set {
 	s := &Set{
 		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
-		tls: tlsconfig.NewSet(c.Logger, c.Jobs), sasl: sasl.NewSet(c.Logger, c.Now),
+		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
 		hosts: network.NewHosts(network.System{}, c.Logger), jobs: c.Jobs, changed: make(chan struct{}, 1),
 		gateways: sync.OnceValue(readGateways),
 	}
@@ -103,6 +106,8 @@ func New(c Config) *Set {
 // could connect to correct them otherwise. It does not do so if that could drop any protection. A clustered broker is
 // one that shares its metadata with others.
 func (s *Set) Open(ctx context.Context, server *wire.Server, control *controller.Controller, clustered bool) error {
+	s.opening.Lock()
+	defer s.opening.Unlock()
 	s.server, s.control, s.clustered = server, control, clustered
 	if s.early != nil {
 		return s.openRest()

@@ -15,15 +15,18 @@ func (b *Broker) Settings() *config.Server { return Part[*dynconfig.Manager](b).
 // MustReload reloads the settings that Start gives every broker, with further alternating keys and values.
 func (b *Broker) MustReload(keysAndValues ...string) broker.Reloaded {
 	b.T.Helper()
+	r, err := b.TryReload(keysAndValues...)
+	Must(b.T, err)
+	return r
+}
+
+// TryReload is MustReload for a reload that may fail.
+func (b *Broker) TryReload(keysAndValues ...string) (broker.Reloaded, error) {
 	values := map[string]string{"log.dirs": b.DataDir(), "listeners": "PLAINTEXT://127.0.0.1:0"}
 	for pair := range slices.Chunk(keysAndValues, 2) {
 		values[pair[0]] = pair[1]
 	}
-	r, err := b.Reload(b.T.Context(), config.Layer{Values: values})
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	return r
+	return b.Reload(b.T.Context(), config.Layer{Values: values})
 }
 
 // StoreConfig writes a configuration node as another broker would, but without a notification.

@@ -17,43 +17,24 @@ import (
 	"gregor/internal/textfile"
 )
 
-// rereadTime is how long the content of a credentials file is used.
-const rereadTime = time.Second
-
 // credentialsOf uses exactly one source. A chain would hide a mistake by falling back to the machine's role.
-func credentialsOf(c setting.Store) (*credentials.Credentials, error) {
-	switch {
-	case c.AccessKeyID != "":
-		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken), nil
-	case c.Credentials == "instance":
+func credentialsOf(c setting.Store, keys *accessKeys) (*credentials.Credentials, error) {
+	if c.Credentials == "instance" {
 		return credentials.New(checkedRole{instanceRole(c.Region)}), nil
 	}
-	keys := &accessKeys{load: keysFromEnvironment}
-	if c.CredentialsFile != "" {
-		keys.load = func() (credentials.Value, error) { return keysFromFile(c.CredentialsFile) }
+	keys.value, keys.err = readKeys(c)
+	return credentials.New(keys), keys.err
+}
+
+func readKeys(c setting.Store) (credentials.Value, error) {
+	switch {
+	case c.AccessKeyID != "":
+		return credentials.Value{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey,
+			SessionToken: c.SessionToken, SignerType: credentials.SignatureV4}, nil
+	case c.CredentialsFile != "":
+		return keysFromFile(c.CredentialsFile)
 	}
-	_, err := keys.load()
-	return credentials.New(keys), err
-}
-
-// accessKeys loads keys again and again, so that they can be rotated. credentials.Credentials serialises the calls.
-type accessKeys struct {
-	load   func() (credentials.Value, error)
-	loaded time.Time
-}
-
-func (k *accessKeys) IsExpired() bool { return time.Since(k.loaded) > rereadTime }
-
-func (k *accessKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return k.Retrieve()
-}
-
-func (k *accessKeys) Retrieve() (credentials.Value, error) {
-	v, err := k.load()
-	if err == nil {
-		k.loaded = time.Now()
-	}
-	return v, err
+	return keysFromEnvironment()
 }
 
 func keysFromEnvironment() (credentials.Value, error) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -36,11 +35,11 @@ func wantCredentials(t *testing.T, source *credentials.Credentials, id any) {
 
 func TestCredentialsFromEnvironment(t *testing.T) {
 	clearEnvironment(t)
-	_, err := credentialsOf(setting.Store{})
+	_, err := credentialsOf(setting.Store{}, new(accessKeys))
 	wantError(t, err, objectstore.ErrRejected)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s/e+c=\n")
-	source, err := credentialsOf(setting.Store{})
+	source, err := credentialsOf(setting.Store{}, new(accessKeys))
 	must(t, err)
 	wantCredentials(t, source, "id")
 }
@@ -48,20 +47,22 @@ func TestCredentialsFromEnvironment(t *testing.T) {
 func TestCredentialsFileRotates(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "credentials")
-	synctest.Test(t, func(t *testing.T) {
-		source, err := credentialsOf(setting.Store{CredentialsFile: path})
-		wantError(t, err, objectstore.ErrRejected)
-		for id, text := range []string{
-			"[default]\naws_access_key_id = 0\naws_secret_access_key = s/e+c=\n[other]\naws_access_key_id = wrong\n",
-			"\ufeff[default] # note\r\naws_access_key_id=1\r\n#aws_access_key_id=old\r\naws_secret_access_key=s/e+c=",
-			"export AWS_ACCESS_KEY_ID=2\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
-			"rsm.config.storage.aws.access.key.id=3\naws.secret.access.key=s/e+c=\n",
-		} {
-			must(t, os.WriteFile(path, []byte(text), 0o600))
-			time.Sleep(2 * rereadTime)
-			wantCredentials(t, source, id)
-		}
-	})
+	store, keys := setting.Store{CredentialsFile: path}, new(accessKeys)
+	source, err := credentialsOf(store, keys)
+	wantError(t, err, objectstore.ErrRejected)
+	for id, text := range []string{
+		"[default]\naws_access_key_id = 0\naws_secret_access_key = s/e+c=\n[other]\naws_access_key_id = wrong\n",
+		"\ufeff[default] # note\r\naws_access_key_id=1\r\n#aws_access_key_id=old\r\naws_secret_access_key=s/e+c=",
+		"export AWS_ACCESS_KEY_ID=2\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
+		"rsm.config.storage.aws.access.key.id=3\naws.secret.access.key=s/e+c=\n",
+	} {
+		must(t, os.WriteFile(path, []byte(text), 0o600))
+		must(t, keys.reload(store))
+		wantCredentials(t, source, id)
+	}
+	must(t, os.Truncate(path, 0))
+	wantError(t, keys.reload(store), objectstore.ErrRejected)
+	wantCredentials(t, source, 3)
 }
 
 func TestInstanceCredentialsAreRenewed(t *testing.T) {

@@ -8,20 +8,19 @@ import (
 	"gregor/internal/clientauth"
 )
 
-// Keys returns the AWS keys of "instance" or of a file, renewed as those of a store are, for a login at another service.
-// Nothing is read until they are needed. Without a source, it returns nil.
+// Keys returns the AWS keys of "instance" or of a file, for a login at another service. Nothing is read until they are
+// needed, and each login reads the file. Without a source, it returns nil.
 func Keys(source string) clientauth.AWSKeys {
-	var current *credentials.Credentials
-	switch source {
-	case "":
+	if source == "" {
 		return nil
-	case "instance":
-		current = credentials.New(instanceRole(os.Getenv("AWS_REGION")))
-	default:
-		current = credentials.New(&accessKeys{load: func() (credentials.Value, error) { return parseKeysFile(source) }})
+	}
+	read := func() (credentials.Value, error) { return parseKeysFile(source) }
+	if source == "instance" {
+		role := credentials.New(instanceRole(os.Getenv("AWS_REGION")))
+		read = func() (credentials.Value, error) { return role.GetWithContext(nil) }
 	}
 	return func() (clientauth.AWS, error) {
-		v, err := current.GetWithContext(nil)
+		v, err := read()
 		return clientauth.AWS{AccessKey: v.AccessKeyID, SecretKey: v.SecretAccessKey, SessionToken: v.SessionToken}, err
 	}
 }

@@ -28,6 +28,7 @@ import (
 type s3 struct {
 	client         *minio.Core
 	transport      *http.Transport
+	keys           *accessKeys
 	bucket, prefix string
 	options        minio.PutObjectOptions
 	encryption     string
@@ -39,7 +40,7 @@ func openS3(c setting.Store) (*s3, error) {
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil && !c.FromPlugin {
 		return nil, rejected("%w", err)
 	}
-	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption,
+	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption, keys: new(accessKeys),
 		parts: &sync.Pool{New: func() any { return new([partBytes]byte) }},
 		// The signature covers Content-MD5, so a second hash of the body would add little.
 		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
@@ -55,7 +56,7 @@ func openS3(c setting.Store) (*s3, error) {
 	if s.transport, err = newTransport(c.CAFile); err != nil {
 		return nil, rejected("ca.file: %w", err)
 	}
-	credentials, err := credentialsOf(c)
+	credentials, err := credentialsOf(c, s.keys)
 	if err != nil && !c.FromPlugin {
 		return nil, err
 	}

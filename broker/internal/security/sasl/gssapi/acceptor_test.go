@@ -48,7 +48,7 @@ func want(t testing.TB, got any, text string) {
 func newAcceptor(t testing.TB, services ...tickettest.Service) *Acceptor {
 	logger := slog.New(slog.DiscardHandler)
 	own, _ := kerberos.ParsePrincipal(tickettest.Broker, "")
-	keys, err := OpenKeys(tickettest.Keytab(t, services...), Service{Principal: &own}, logger)
+	keys, err := OpenKeys(tickettest.Keytab(t, services...), Service{Principal: &own})
 	must(t, err)
 	rules, err := ParseRules([]string{"DEFAULT"}, tickettest.Realm)
 	must(t, err)
@@ -151,7 +151,7 @@ func TestMutualAuthenticationAndNegotiation(t *testing.T) {
 	}
 }
 
-func TestRotation(t *testing.T) {
+func TestANewKeyWorksBeforeTheKeytabIsReloaded(t *testing.T) {
 	old, next := tickettest.NewService(tickettest.Broker, 1), tickettest.NewService(tickettest.Broker, 2)
 	a := newAcceptor(t, old)
 	expect := func(withOld, withNext string) {
@@ -163,11 +163,7 @@ func TestRotation(t *testing.T) {
 	must(t, os.Rename(tickettest.Keytab(t, old, next), a.Keys.Path()))
 	expect(accepted, accepted)
 	must(t, os.Truncate(a.Keys.Path(), 20))
-	expect(accepted, accepted)
-	must(t, os.Remove(a.Keys.Path()))
-	expect(accepted, accepted)
-	must(t, os.Rename(tickettest.Keytab(t, next), a.Keys.Path()))
-	expect("needs kvno 1", accepted)
+	expect(accepted, "needs kvno 2")
 }
 
 func TestOtherPrincipalsOfTheKeytab(t *testing.T) {

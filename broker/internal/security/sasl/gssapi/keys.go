@@ -2,26 +2,24 @@ package gssapi
 
 import (
 	"fmt"
-	"log/slog"
-	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/jcmturner/gokrb5/v8/messages"
 
+	"gregor/broker/internal/core/filewatch"
 	"gregor/internal/kerberos"
 )
 
 // maxTriedKeys limits the work that a client can cause without a valid ticket.
 const maxTriedKeys = 8
 
-// Keys are the keys of a service in a keytab, which is read again when it has changed.
+// Keys are the keys of a service in one version of a keytab.
 type Keys struct {
 	path    string
 	service Service
-	logger  *slog.Logger
-	current atomic.Pointer[keytabState]
+	keytab  *kerberos.Keytab
+	version filewatch.Versions
 }
 
 // Service says for which principals of a keytab tickets are accepted.
@@ -32,15 +30,9 @@ type Service struct {
 	Name string
 }
 
-type keytabState struct {
-	*kerberos.Keytab
-	file    os.FileInfo // from before it was read
-	problem string      // why the last attempt to read it again has failed
-}
-
 // OpenKeys reads a keytab, which must have a key of the service.
-func OpenKeys(path string, service Service, logger *slog.Logger) (*Keys, error) {
-	file, _ := os.Stat(path) // ReadKeytab reports the error
+func OpenKeys(path string, service Service) (*Keys, error) {
+	version := filewatch.Stat(path)
 	keytab, err := kerberos.ReadKeytab(path)
 	if err != nil {
 		return nil, err
@@ -48,9 +40,7 @@ func OpenKeys(path string, service Service, logger *slog.Logger) (*Keys, error) 
 	if err := service.check(keytab); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	k := &Keys{path: path, service: service, logger: logger}
-	k.current.Store(&keytabState{Keytab: keytab, file: file})
-	return k, nil
+	return &Keys{path: path, service: service, keytab: keytab, version: version}, nil
 }
 
 func (s Service) principals(keytab *kerberos.Keytab) []kerberos.Principal {
@@ -78,11 +68,11 @@ func (k *Keys) Path() string { return k.path }
 
 // Principals returns the principals for which tickets are accepted.
 func (k *Keys) Principals() []kerberos.Principal {
-	return k.service.principals(k.current.Load().Keytab)
+	return k.service.principals(k.keytab)
 }
 
 // Versions returns the key versions of a principal, the highest first.
-func (k *Keys) Versions(p kerberos.Principal) []uint32 { return versions(k.current.Load().Keys(p)) }
+func (k *Keys) Versions(p kerberos.Principal) []uint32 { return versions(k.keytab.Keys(p)) }
 
 func versions(keys []kerberos.Key) (all []uint32) {
 	for _, key := range keys {
@@ -91,31 +81,21 @@ func versions(keys []kerberos.Key) (all []uint32) {
 	return slices.Compact(all)
 }
 
-// refresh returns the present keytab, or the last good one while the file cannot be read.
-func (k *Keys) refresh() *kerberos.Keytab {
-	old := k.current.Load()
-	file, _ := os.Stat(k.path)
-	if os.SameFile(file, old.file) && file.Size() == old.file.Size() && file.ModTime().Equal(old.file.ModTime()) {
-		return old.Keytab
-	}
-	keytab, err := kerberos.ReadKeytab(k.path)
-	if err != nil {
-		if err.Error() != old.problem && k.current.CompareAndSwap(old, &keytabState{old.Keytab, old.file, err.Error()}) {
-			k.logger.Warn("the keytab has changed and cannot be used; its earlier keys stay in force", "error", err)
+// decrypt returns the part of a ticket that the KDC has encrypted. The KDC uses a new key at once, and Java clients
+// give up after one refusal, so a keytab that the watcher has not loaded yet is tried too.
+func (k *Keys) decrypt(ticket messages.Ticket) (*messages.EncTicketPart, error) {
+	part, err := k.decryptWith(k.keytab, ticket)
+	if err != nil && k.version.Changed() {
+		if newer, err := kerberos.ReadKeytab(k.path); err == nil {
+			return k.decryptWith(newer, ticket)
 		}
-		return old.Keytab
 	}
-	if k.current.CompareAndSwap(old, &keytabState{Keytab: keytab, file: file}) {
-		k.logger.Info("keytab reloaded", "path", k.path)
-	}
-	return keytab
+	return part, err
 }
 
-// decrypt returns the part of a ticket that the KDC has encrypted. The name and the key version beside it are not
-// protected, and only help to find the key: Active Directory gives the aliases of an account the same key, and its
-// keytabs often have other versions than its tickets.
-func (k *Keys) decrypt(ticket messages.Ticket) (*messages.EncTicketPart, error) {
-	keytab := k.refresh()
+// decryptWith uses the ticket's name and key version, which are not protected, only to find the key: Active Directory
+// gives the aliases of an account the same key, and its keytabs often have other versions than its tickets.
+func (k *Keys) decryptWith(keytab *kerberos.Keytab, ticket messages.Ticket) (*messages.EncTicketPart, error) {
 	target := kerberos.Principal{Components: ticket.SName.NameString, Realm: ticket.Realm}
 	own := k.service.principals(keytab)
 	var sameVersion, others []kerberos.Key

@@ -119,7 +119,8 @@ func awaitRequest(conn net.Conn) bool {
 	return err == nil && request[0] == reloadRequest
 }
 
-// Reload asks the broker in a process to reload its settings and waits for the result.
+// Reload asks the broker in a process to reload its settings and waits for the result. If the broker has rejected only
+// a file with a secret, there is both a result and an error.
 func Reload(pid int, timeout time.Duration) (Result, error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: address(pid)})
 	if err != nil {
@@ -144,7 +145,7 @@ func Reload(pid int, timeout time.Duration) (Result, error) {
 	case err != nil:
 		return Result{}, fmt.Errorf("process %d did not answer, so see its log for the result: %w", pid, err)
 	case r.Error != "":
-		return Result{}, errors.New(r.Error)
+		return r.Result, errors.New(r.Error)
 	}
 	return r.Result, nil
 }

@@ -1,0 +1,47 @@
+package dynconfig
+
+import (
+	"errors"
+	"strings"
+
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/filewatch"
+)
+
+// Passwords returns the files from which config providers read secrets, for the watcher. Subscribers are not told of
+// such a change, because none of them keeps a secret.
+func (m *Manager) Passwords() filewatch.Source {
+	return filewatch.Source{Files: func() []string { return m.Current().SecretFiles() }, Reload: m.reloadPasswords}
+}
+
+func (m *Manager) reloadPasswords() error {
+	current := m.Current()
+	if next, err := current.RereadSecrets(); next == current {
+		return err // without the lock, whose holder may be waiting for the metadata
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	current = m.Current()
+	next, unreadable := current.RereadSecrets()
+	rejected := m.listeners.ChangeSecrets(next, func() {
+		m.current.Store(next)
+		changed := configsync.ChangedKeys(current.Static().Values, next.Static().Values)
+		m.logger.Info("secrets reloaded", "keys", strings.Join(changed, " "))
+	})
+	return errors.Join(unreadable, rejected)
+}
+
+// Logins returns the JAAS file and the keytabs, for the watcher.
+func (m *Manager) Logins() filewatch.Source {
+	return filewatch.Source{Files: func() []string { return m.listeners.SASL().Files().Paths() }, Reload: m.reloadLogins}
+}
+
+func (m *Manager) reloadLogins() error {
+	files := m.listeners.SASL().Files()
+	if !files.Changed() {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.listeners.ChangeSecrets(m.Current(), func() { m.logger.Info("secrets reloaded", "files", files.Paths()) })
+}

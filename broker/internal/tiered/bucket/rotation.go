@@ -1,0 +1,74 @@
+package bucket
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/filewatch"
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/setting"
+)
+
+// Source returns the bucket's keys, for the watcher. They are in a credentials file or in the current settings.
+func (b *Bucket) Source(settings func() *config.Server) filewatch.Source {
+	return filewatch.Source{
+		Files: func() []string {
+			if path := setting.RemoteStore.Of(settings()).CredentialsFile; path != "" {
+				return []string{path}
+			}
+			return settings().SecretFiles()
+		},
+		Reload: func() error {
+			if c := setting.RemoteStore.Of(settings()); b.keys != nil && c.Credentials != "instance" {
+				return b.keys.reload(c)
+			}
+			return nil
+		},
+	}
+}
+
+// WatchKeys follows the credentials file for a command that runs without a broker, and may outlast temporary keys.
+func (b *Bucket) WatchKeys(conf *config.Server) (stop func()) {
+	supervisor := jobs.NewSupervisor(slog.New(slog.DiscardHandler))
+	watcher := filewatch.New(supervisor)
+	watcher.Add(b.Source(func() *config.Server { return conf }))
+	stopWatcher := watcher.Start()
+	return func() {
+		stopWatcher()
+		supervisor.Stop()
+	}
+}
+
+// accessKeys is a credentials.Provider whose keys can be replaced.
+type accessKeys struct {
+	mu    sync.Mutex
+	value credentials.Value
+	err   error // why there have never been any keys, which each request reports
+}
+
+func (k *accessKeys) reload(c setting.Store) error {
+	value, err := readKeys(c)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err != nil && k.err == nil {
+		return err
+	}
+	k.value, k.err = value, err
+	return nil
+}
+
+// IsExpired keeps minio-go from using a copy.
+func (k *accessKeys) IsExpired() bool { return true }
+
+func (k *accessKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return k.Retrieve()
+}
+
+func (k *accessKeys) Retrieve() (credentials.Value, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.value, k.err
+}
