@@ -8,12 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/command/security/pki"
-	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/cmd/gregor/internal/term/usage"
 )
 
 // readIdentity reads a key store with the broker's code, so that both take the same files.
@@ -119,63 +115,4 @@ func (s *setup) certify(n node, authority pki.Identity) error {
 
 func describe(id pki.Identity) string {
 	return fmt.Sprintf("for %s until %s", strings.Join(id.Hosts(), ", "), id.Certificate.NotAfter.Format(time.DateOnly))
-}
-
-func renewCommand(streams terminal.Streams) *cobra.Command {
-	return &cobra.Command{
-		Use:   "renew DIR",
-		Short: "Renew the certificates that init has made",
-		Long: `Replaces each broker's key and certificate in DIR with new ones for the same names,
-valid for a year. Clients need no change. A running broker takes its new file within
-20 seconds; copy it there if the broker is on another machine.`,
-		Example: "  gregor security renew secure",
-		Args:    usage.Args,
-		RunE:    func(_ *cobra.Command, args []string) error { return renew(args[0], streams) },
-	}
-}
-
-func renew(dir string, streams terminal.Streams) error {
-	authority, err := readIdentity(filepath.Join(dir, authorityKeyFile))
-	if err != nil {
-		return fmt.Errorf("cannot read the authority of gregor security init: %w", err)
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	paths := []string{filepath.Join(dir, keyStoreFile)}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), brokerDirPrefix) {
-			paths = append(paths, filepath.Join(dir, e.Name(), keyStoreFile))
-		}
-	}
-	if paths = slices.DeleteFunc(paths, func(path string) bool { return !exists(path) }); len(paths) == 0 {
-		return fmt.Errorf("%s has no %s; make one with gregor security init", dir, keyStoreFile)
-	}
-	for _, path := range paths {
-		id, err := reissue(path, authority)
-		if err != nil {
-			return err
-		}
-		if err := terminal.WritePage(streams.Out, func(p *terminal.Page) { p.Row("renewed", path, describe(id)) }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func reissue(path string, authority pki.Identity) (pki.Identity, error) {
-	old, err := readIssued(path, authority)
-	if err != nil {
-		return old, err
-	}
-	id, err := authority.Issue(old.Certificate.Subject.CommonName, old.Hosts(), time.Now())
-	if err != nil {
-		return id, fmt.Errorf("cannot renew %s: %w", path, err)
-	}
-	text, err := id.PEM()
-	if err != nil {
-		return id, err
-	}
-	return id, replace(path, text)
 }

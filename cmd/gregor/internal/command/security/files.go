@@ -16,6 +16,8 @@ const (
 	keyStoreFile     = "broker.pem"
 	serverFile       = "server.properties"
 	brokerDirPrefix  = "broker-"
+	// nextSuffix marks a secret that renew has made, until it replaces the old one.
+	nextSuffix = ".next"
 )
 
 const (

@@ -19,13 +19,16 @@ func (l login) jaas(initial ...login) string {
 	line := fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username=%s password=%s`,
 		clientconfig.QuoteJAAS(l.user), clientconfig.QuoteJAAS(l.password))
 	for _, other := range initial {
-		option := "user_" + other.user
-		if strings.Contains(option, "@") {
-			option = `"` + option + `"`
-		}
-		line += fmt.Sprintf(` %s=%s`, option, clientconfig.QuoteJAAS(other.password))
+		line += fmt.Sprintf(` %s=%s`, initialUserOption(other.user), clientconfig.QuoteJAAS(other.password))
 	}
 	return line + ";"
+}
+
+func initialUserOption(user string) string {
+	if strings.Contains(user, "@") {
+		return `"user_` + user + `"`
+	}
+	return "user_" + user
 }
 
 func (s *setup) dataDirs(n node) []string {

@@ -49,7 +49,8 @@ func (authority Identity) Issue(name string, hosts []string, now time.Time) (Ide
 		return Identity{}, errors.New("the certificate is not that of an authority")
 	}
 	if now.After(end) {
-		return Identity{}, fmt.Errorf("the authority expired on %s; make a new one in another directory", end.Format(time.DateOnly))
+		return Identity{}, fmt.Errorf("the authority expired on %s; replace it with gregor security renew DIR --authority",
+			end.Format(time.DateOnly))
 	}
 	if wanted := now.AddDate(brokerYears, 0, 0); wanted.Before(end) {
 		end = wanted

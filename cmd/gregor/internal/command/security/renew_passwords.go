@@ -1,0 +1,159 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/connect/clientconfig"
+	"gregor/cmd/gregor/internal/term/password"
+)
+
+const requestTimeout = 30 * time.Second
+
+// passwordChange is the old and the new password of a user.
+type passwordChange struct{ user, old, next string }
+
+// jaasOption returns an option of a JAAS line as it stands in a properties file.
+func jaasOption(name, value string) string {
+	return clientconfig.Escape(name + "=" + clientconfig.QuoteJAAS(value))
+}
+
+// in returns a function that changes the password in one option of a JAAS line.
+func (c passwordChange) in(option string) func(string) string {
+	return strings.NewReplacer(jaasOption(option, c.old), jaasOption(option, c.next)).Replace
+}
+
+// passwords changes the nodes' files before the metadata, because a node that has both passwords uses the right one.
+func (r *renewal) passwords(ctx context.Context) error {
+	var admins []passwordChange
+	for _, e := range r.entries {
+		if user, ok := strings.CutSuffix(e.Name(), ".password"); ok && user != brokerUser {
+			c, err := r.beginChange(user, r.path(user+".properties"))
+			if err != nil {
+				return err
+			}
+			admins = append(admins, c)
+		}
+	}
+	if len(admins) == 0 {
+		return fmt.Errorf("%s has no super user's files, such as admin.password; put those of gregor security init back", r.dir)
+	}
+	all := admins
+	if exists(r.path(brokerUser + ".password")) {
+		peer, err := r.beginChange(brokerUser, r.copies(serverFile)...)
+		if err != nil {
+			return err
+		}
+		r.advice = "Step 1 of 2 is done; a broker that restarts waits for step 2. Copy each server.properties to its " +
+			"machine, " + copyAndRepeat
+		if err := r.editServers(peer, admins); err != nil || len(r.changed) > 0 {
+			return err
+		}
+		all = append([]passwordChange{peer}, admins...)
+	}
+	r.advice = "The new passwords are in effect, and the old ones are refused."
+	if err := r.storePasswords(ctx, all); err != nil {
+		return err
+	}
+	for _, c := range all {
+		if err := r.finishChange(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beginChange chooses a user's next password, or returns that of an earlier run. The files must log in with either.
+func (r *renewal) beginChange(user string, files ...string) (c passwordChange, err error) {
+	c.user = user
+	path := r.path(user + ".password")
+	if c.old, err = password.ReadFile(path); err != nil {
+		return c, err
+	}
+	if _, err := create(path+nextSuffix, []byte(password.Generate()+"\n"), secretMode); err != nil {
+		return c, err
+	}
+	if c.next, err = password.ReadFile(path + nextSuffix); err != nil {
+		return c, err
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return c, err
+		}
+		if !strings.Contains(c.in("password")(string(text)), jaasOption("password", c.next)) {
+			return c, fmt.Errorf("%s does not have the password in %s; write the current password into both", file, path)
+		}
+	}
+	return c, nil
+}
+
+// editServers also changes the initial users, so that a new cluster from these files matches the client files.
+func (r *renewal) editServers(peer passwordChange, admins []passwordChange) error {
+	return r.edit(r.copies(serverFile), "with the new password", func(text string) string {
+		for _, c := range admins {
+			text = c.in(initialUserOption(c.user))(text)
+		}
+		return peer.in("password")(text)
+	})
+}
+
+// storePasswords logs in as the last user, whose own credential therefore changes last.
+func (r *renewal) storePasswords(ctx context.Context, all []passwordChange) error {
+	own := all[len(all)-1]
+	path := r.path(own.user + ".properties")
+	err := storeWith(ctx, path, all)
+	if err == nil {
+		return nil
+	}
+	// An earlier attempt may have changed the password without getting the response.
+	if text, readErr := os.ReadFile(path); readErr == nil {
+		defer os.Remove(path + nextSuffix)
+		writeErr := os.WriteFile(path+nextSuffix, []byte(own.in("password")(string(text))), secretMode)
+		if writeErr == nil && storeWith(ctx, path+nextSuffix, all) == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("cannot set the passwords with %s: %w\nwhen that is corrected, repeat the command", path, err)
+}
+
+func storeWith(ctx context.Context, clientFile string, all []passwordChange) error {
+	options := &connect.Options{ConfigFile: clientFile, Timeout: requestTimeout}
+	client, err := options.Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for _, c := range all {
+		for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
+			upsert := kadm.UpsertSCRAM{User: c.user, Mechanism: m, Password: c.next}
+			results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
+			if err != nil {
+				return options.Explain(err)
+			}
+			if result := results[c.user]; result.Err != nil {
+				return fmt.Errorf("user %s: %w", c.user, admin.BrokerError(result.Err, result.ErrMessage))
+			}
+		}
+	}
+	return nil
+}
+
+func (r *renewal) finishChange(c passwordChange) error {
+	clientFiles := slices.Concat(r.copies(c.user+".properties"), r.copies(c.user+".kcat.conf"))
+	err := r.edit(clientFiles, "with the new password", func(text string) string {
+		return strings.ReplaceAll(c.in("password")(text), "sasl.password="+c.old+"\n", "sasl.password="+c.next+"\n")
+	})
+	if err != nil {
+		return err
+	}
+	return r.finish(r.path(c.user+".password"), "the password of the super user "+c.user)
+}
