@@ -24,6 +24,8 @@ const startTimeout = 2 * time.Minute
 type Server struct {
 	Addr                 string // host:port of S3, without TLS
 	AccessKey, SecretKey string
+	// A second pair with the same rights.
+	NextAccessKey, NextSecretKey string
 
 	cmd     *exec.Cmd
 	exited  chan struct{}
@@ -37,8 +39,10 @@ func Start(ctx context.Context, weed, dir string) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{Addr: "127.0.0.1:" + ports[0], AccessKey: rand.Text(), SecretKey: rand.Text(), exited: make(chan struct{})}
-	users := fmt.Sprintf(`{"identities": [{"name": "gregor", "credentials": [{"accessKey": %q, "secretKey": %q}],
-		"actions": ["Admin", "Read", "List", "Write"]}]}`, s.AccessKey, s.SecretKey)
+	s.NextAccessKey, s.NextSecretKey = rand.Text(), rand.Text()
+	users := fmt.Sprintf(`{"identities": [{"name": "gregor", "credentials": [{"accessKey": %q, "secretKey": %q},
+		{"accessKey": %q, "secretKey": %q}],
+		"actions": ["Admin", "Read", "List", "Write"]}]}`, s.AccessKey, s.SecretKey, s.NextAccessKey, s.NextSecretKey)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(users), 0o600); err != nil {
 		return nil, err
 	}
