@@ -105,6 +105,22 @@ func TestDevKeepsANamedDirectory(t *testing.T) {
 	}
 }
 
+func TestDevAppliesAFileWrittenForACluster(t *testing.T) {
+	const state = `
+topics: [{name: orders, replication-factor: 3, config: {min.insync.replicas: 2}}]
+queues: [{name: jobs, group: workers, replication-factor: 3}]
+schemas: [{subject: orders-value, schema: '"string"'}]
+`
+	file := filepath.Join(t.TempDir(), "state.yaml")
+	noError(t, os.WriteFile(file, []byte(state), 0o600))
+	s, at := startDev(t, nil, "--apply", file)
+	defer s.end(t, 0)
+	if code, out, errs := call(nil, "apply", "-f", file, "-b", at.BootstrapServers); code != 0 ||
+		!strings.Contains(out+errs, "Nothing to change") {
+		t.Errorf("a second apply has ended with %d:\n%s%s", code, out, errs)
+	}
+}
+
 func TestDevAddresses(t *testing.T) {
 	logger := slog.New(slog.DiscardHandler)
 	for want, o := range map[string]*options{
