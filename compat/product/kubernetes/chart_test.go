@@ -85,6 +85,7 @@ func TestWrongValuesNameTheFix(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
 		"replicas: 2":                              "use 1, or 3 or more",
+		"extraVolumes: [{name: tls}]":              "choose another",
 		"replica: 3":                               "replica",
 		"storage: {size: 10GB}":                    "size",
 		"auth: {secretName: a}":                    "set tls.secretName",
@@ -178,6 +179,9 @@ func TestSettingsRestartThePodsAndScalingDoesNot(t *testing.T) {
 	three := podTemplate("replicas: 3")
 	if podTemplate("replicas: 5") != three {
 		t.Error("scaling changes the pods")
+	}
+	if podTemplate("state: {topics: [{name: a}]}") == podTemplate("state: {topics: [{name: b}]}") {
+		t.Error("a new topic does not change the pods")
 	}
 	if podTemplate("config: {num.partitions: 2}") == three {
 		t.Error("a new setting does not change the pods")

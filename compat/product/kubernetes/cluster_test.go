@@ -67,7 +67,7 @@ func (c *cluster) gregor(command string) {
 	if _, err := os.Stat(filepath.Join(p.dir, "volumes", "auth")); err == nil {
 		args = append(args, "-F", "/dev/stdin")
 		client = `security.protocol=SASL_SSL
-ssl.truststore.location=/etc/gregor/tls/ca.crt
+ssl.truststore.location=/etc/gregor/tls
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="` + adminPassword + `";`
 	}

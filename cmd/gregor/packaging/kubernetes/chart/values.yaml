@@ -13,6 +13,9 @@ image:
 # Further keys of server.properties, such as num.partitions: 6. A change restarts the pods one by one.
 config: {}
 
+# Topics, queues, schemas, users, ACLs and quotas, as in a file for gregor apply. A change restarts the pods one by one.
+state: {}
+
 # Kubernetes does not let these change after the installation.
 storage:
   size: 10Gi
@@ -29,11 +32,15 @@ resources:
     memory: 1Gi
 
 tls:
-  # A Secret with tls.crt, tls.key and ca.crt. Turns on TLS for clients and between the nodes.
+  # A Secret with tls.crt, tls.key and, if you have it, ca.crt. Turns on TLS for clients and between the nodes.
   secretName: ""
 
 auth:
   # A Secret with admin-password and broker-password. Turns on SCRAM logins and ACLs. Needs tls.
+  secretName: ""
+
+passwordEncoder:
+  # A Secret with encoder-secret, which encrypts the passwords that the cluster stores, such as the login of a mirror.
   secretName: ""
 
 # For tiered storage, which gregor.remote.url in config turns on.
@@ -72,6 +79,11 @@ priorityClassName: ""
 serviceAccountName: "" # an existing one, such as that with the role for a bucket
 podAnnotations: {}
 podLabels: {}
+
+# Added to env, volumes and volumeMounts of each pod, in Kubernetes' own form.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Set the three ids to null where the platform assigns them.
 podSecurityContext:

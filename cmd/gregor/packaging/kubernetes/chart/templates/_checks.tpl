@@ -43,6 +43,12 @@
   {{- end }}
 {{- end }}
 
+{{- range .Values.extraVolumes }}
+  {{- if has .name (list "data" "config" "tls" "auth" "remote" "encoder") }}
+    {{- fail (printf "extraVolumes has %s, which is the name of one of the chart's volumes: choose another" .name) }}
+  {{- end }}
+{{- end }}
+
 {{- /* lookup finds nothing in helm template. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
   {{- $running := int .spec.replicas }}

@@ -9,6 +9,9 @@ env:
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: POD_NAMESPACE
     valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+  {{- with .Values.extraEnv }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 {{- with .Values.resources }}
 resources:
   {{- toYaml . | nindent 2 }}
@@ -29,5 +32,11 @@ volumeMounts:
   {{- end }}
   {{- if .Values.auth.secretName }}
   - {name: auth, mountPath: /etc/gregor/auth, readOnly: true}
+  {{- end }}
+  {{- if (.Values.passwordEncoder).secretName }}
+  - {name: encoder, mountPath: /etc/gregor/encoder, readOnly: true}
+  {{- end }}
+  {{- with .Values.extraVolumeMounts }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end }}

@@ -14,6 +14,12 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ include "gregor.name" . }}.${env:POD_NAMESPACE}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* Every name that DNS resolves to the Service .service, with commas. */}}
+{{- define "gregor.serviceNames" -}}
+{{- $qualified := print .service ".${env:POD_NAMESPACE}" -}}
+{{ .service }},{{ $qualified }},{{ $qualified }}.svc,{{ $qualified }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
 {{/* The port of pod .n for clients outside. */}}
 {{- define "gregor.externalPort" -}}
 {{ add .Values.external.port (ternary .n 0 (eq .Values.external.type "NodePort")) }}

@@ -33,7 +33,12 @@ gregor.cluster={{ range $i := until .size }}{{ if $i }},{{ end }}\
 ssl.keystore.type=PEM
 ssl.keystore.location=/etc/gregor/tls
 ssl.truststore.type=PEM
-ssl.truststore.location=/etc/gregor/tls/ca.crt
+{{- if not (get .Values.config "ssl.truststore.location") }}
+ssl.truststore.location=/etc/gregor/tls
+{{- end }}
+{{- end }}
+{{- if (.Values.passwordEncoder).secretName }}
+password.encoder.secret=${dir:/etc/gregor/encoder:encoder-secret}
 {{- end }}
 {{- if .Values.auth.secretName }}
 gregor.require.authentication=true
@@ -45,14 +50,14 @@ listener.name.internal.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.se
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
 {{- end }}
-{{- $hosts := .Values.console.allowedHosts }}
-{{- $suffix := print "${env:POD_NAMESPACE}.svc." .Values.clusterDomain }}
+{{- /* The headless Service leads to every port of a pod, and gives each pod a name. */}}
+{{- $services := list $name (printf "%s-%d.%s" $name .n $name) }}
 {{- if include "gregor.hasRegistry" . }}
-  {{- $hosts = concat (list (print $name "-registry") (print $name "-registry." $suffix)) $hosts }}
+  {{- $services = append $services (print $name "-registry") }}
 gregor.registry.listener={{ include "gregor.consoleScheme" . }}://:8081
 {{- end }}
 {{- if .Values.console.enabled }}
-  {{- $hosts = prepend $hosts (print $name "-console." $suffix) }}
+  {{- $services = append $services (print $name "-console") }}
 gregor.http.listener={{ include "gregor.consoleScheme" . }}://:9308
 {{- end }}
 {{- with .Values.console }}{{ if or .enabled (include "gregor.hasRegistry" $) }}
@@ -63,6 +68,10 @@ gregor.http.allow.anonymous=true
 gregor.http.behind.tls.proxy=true
 {{- end }}
 gregor.http.read.only={{ .readOnly }}
+{{- $hosts := .allowedHosts }}
+{{- range $services }}
+  {{- $hosts = append $hosts (include "gregor.serviceNames" (dict "Values" $.Values "service" .)) }}
+{{- end }}
 gregor.http.allowed.hosts={{ join "," $hosts }}
 {{- end }}{{ end }}
 {{- range $key, $value := .Values.config }}

@@ -11,3 +11,7 @@ data:
   {{ include "gregor.name" $ }}-{{ $n }}.properties: |
     {{- include "gregor.properties" (dict "Values" $.Values "Release" $.Release "n" $n "size" $size) | nindent 4 }}
   {{- end }}
+  {{- with .Values.state }}
+  state.yaml: |
+    {{- toYaml . | nindent 4 }}
+  {{- end }}

@@ -3,6 +3,7 @@
 {{- $file := "/etc/gregor/config/$(POD_NAME).properties" }}
 {{- /* Scaling must not restart the pods that stay: with two of five gone, a third would cost the majority. */}}
 {{- $settings := include "gregor.properties" (dict "Values" .Values "Release" .Release "n" 0 "size" (ternary 3 1 $clustered)) }}
+{{- with .Values.state }}{{ $settings = print $settings (toJson .) }}{{ end }}
 {{- if .Values.external.enabled }}{{ $settings = print $settings .Values.external.type .Values.external.host }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -89,7 +90,7 @@ spec:
       containers:
         - name: gregor
           {{- include "gregor.container" . | nindent 10 }}
-          args: [serve, --config, {{ quote $file }}]
+          args: [serve, --config, {{ quote $file }}{{ if .Values.state }}, --apply, /etc/gregor/config/state.yaml{{ end }}]
           ports:
             - {name: client, containerPort: 9092}
             - {name: internal, containerPort: 9093}
@@ -134,6 +135,13 @@ spec:
         {{- with (.Values.remote).secretName }}
         - name: remote
           secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440
+        {{- end }}
+        {{- with (.Values.passwordEncoder).secretName }}
+        - name: encoder
+          secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- if .Values.storage.ephemeral }}
         - name: data
