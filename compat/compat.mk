@@ -3,6 +3,7 @@
 
 # What the tests need: kcat, kafka-python, Kafka's jars, the tool that builds the packages. Does nothing when all is there.
 compat-deps: ## Install what compat needs
+	go mod download
 	cd compat && go run ./cmd/compat-deps
 	go run $(NFPM) --version >/dev/null
 
