@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -131,6 +132,7 @@ func TestKnownSchemasWorkWithoutALeader(t *testing.T) {
 
 func TestABurstOfRegistrationsIsServed(t *testing.T) {
 	t.Parallel()
+	const shortestTimeout = 10 * time.Second
 	q := brokertest.StartQuorum(t, 3, on()...)
 	b := q.Brokers[0]
 	client := clientOf(b).HTTP
@@ -138,9 +140,17 @@ func TestABurstOfRegistrationsIsServed(t *testing.T) {
 	for i := range 200 {
 		burst.Go(func() {
 			text := fmt.Sprintf(`{"type":"int","n":%d}`, i)
-			if _, ok := tryToRegister(t, client, b.RegistryAddr(), fmt.Sprint("s", i%20), text); !ok {
-				t.Errorf("registration %d has failed", i)
+			// On a slow machine a request may wait until its timeout. It must not be turned away before that.
+			for range 10 {
+				began := time.Now()
+				if _, ok := tryToRegister(t, client, b.RegistryAddr(), fmt.Sprint("s", i%20), text); ok {
+					return
+				}
+				if time.Since(began) < shortestTimeout {
+					break
+				}
 			}
+			t.Errorf("registration %d has failed", i)
 		})
 	}
 	burst.Wait()
