@@ -17,6 +17,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/console/login"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/headerlimit"
 	"gregor/broker/internal/security/audit"
@@ -121,7 +122,7 @@ func listen(c Config, site site) (*Server, error) {
 		Handler:           s.unlessRevoked(func(w http.ResponseWriter, r *http.Request) { lazy().ServeHTTP(w, r) }),
 		Protocols:         new(http.Protocols),
 		BaseContext:       func(net.Listener) context.Context { return running },
-		ConnContext:       connectionContext,
+		ConnContext:       s.connectionContext,
 		ConnState:         s.connections.track,
 		MaxHeaderBytes:    maxHeader,
 		ReadHeaderTimeout: headerTimeout,
@@ -137,7 +138,10 @@ func listen(c Config, site site) (*Server, error) {
 
 type connectionKey struct{}
 
-func connectionContext(ctx context.Context, conn net.Conn) context.Context {
+func (s *Server) connectionContext(ctx context.Context, conn net.Conn) context.Context {
+	if !s.proxied { // a proxy shares its connections among clients
+		ctx = login.WithConnection(ctx)
+	}
 	return context.WithValue(ctx, connectionKey{}, conn)
 }
 

@@ -5,6 +5,6 @@
 // by user, and take as long for an unknown user as for a known one. Sessions are in memory, so they belong to one
 // broker and end with it.
 //
-// Locks: sessions.mu and passwords.mu are leaves, and neither is held while a password is hashed. The package starts
-// no goroutines.
+// Locks: knownClient.turn comes before passwords.hashing. sessions.mu and passwords.mu are leaves, and neither is held
+// while a password is hashed. The package starts no goroutines.
 package login

@@ -1,11 +1,13 @@
 package login
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/broker/internal/operate/console/web"
@@ -16,11 +18,12 @@ import (
 type fixture struct {
 	*passwords
 	t    *testing.T
+	ctx  context.Context
 	time time.Time
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, time: time.Unix(1e9, 0)}
+	f := &fixture{t: t, ctx: t.Context(), time: time.Unix(1e9, 0)}
 	f.passwords = newPasswords(new(scram.Users), func() time.Time { return f.time })
 	for user, m := range map[string]scram.Mechanism{"alice": scram.SHA256, "bob": scram.SHA512} {
 		c, err := m.Derive("right", scram.NewSalt(), scram.MinIterations)
@@ -35,7 +38,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) status(user, password, from string) int {
-	if _, _, err := f.check(f.t.Context(), user, password, netip.MustParseAddr(from)); err != nil {
+	if _, _, err := f.check(f.ctx, user, password, netip.MustParseAddr(from)); err != nil {
 		return web.ProblemOf(err).Status
 	}
 	return 200
@@ -75,25 +78,76 @@ func TestFailuresAreLimitedByUser(t *testing.T) {
 
 func TestParallelAttemptsGetNoMoreTries(t *testing.T) {
 	for _, remembered := range []bool{false, true} {
-		f := newFixture(t)
-		if remembered {
-			f.want(200, "alice", "right", "192.0.2.1")
-		}
-		var tried atomic.Int32
-		var attempts sync.WaitGroup
-		for range 10 * maxFailures {
-			attempts.Go(func() {
-				if f.status("alice", "wrong", "192.0.2.1") == 401 {
-					tried.Add(1)
-				}
-			})
-		}
-		attempts.Wait()
-		if tried.Load() > maxFailures {
-			t.Errorf("%d passwords were tried", tried.Load())
-		}
-		f.want(429, "alice", "right", "192.0.2.1")
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t)
+			if remembered {
+				f.want(200, "alice", "right", "192.0.2.1")
+			}
+			var tried atomic.Int32
+			var attempts sync.WaitGroup
+			for i := range 10 * maxFailures {
+				attempts.Go(func() {
+					if f.status("alice", fmt.Sprint(i), "192.0.2.1") == 401 {
+						tried.Add(1)
+					}
+				})
+			}
+			attempts.Wait()
+			if tried.Load() > maxFailures {
+				t.Errorf("%d passwords were tried", tried.Load())
+			}
+			f.want(429, "alice", "right", "192.0.2.1")
+		})
 	}
+}
+
+func TestRepeatedWrongPasswordCountsOnce(t *testing.T) {
+	f := newFixture(t)
+	for range 2 { // at a new address, and then at a known one
+		for range 2 * maxFailures {
+			f.want(401, "alice", "next", "192.0.2.1")
+		}
+		f.want(200, "alice", "right", "192.0.2.1")
+	}
+	if err := f.users.SetPassword("alice", "next"); err != nil {
+		t.Fatal(err)
+	}
+	f.want(200, "alice", "next", "192.0.2.1")
+	f.want(401, "alice", "right", "192.0.2.1")
+}
+
+func TestApplicationsOutlastGuessesFromTheirAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const address = "192.0.2.1"
+		f := newFixture(t)
+		f.now = time.Now
+		connected := *f
+		connected.ctx = WithConnection(t.Context())
+		connected.want(200, "alice", "right", address)
+		start := time.Now()
+		wantIntervals := func(n time.Duration) {
+			t.Helper()
+			if got := time.Since(start); got != n*failureInterval {
+				t.Fatalf("%v have passed, want %v", got, n*failureInterval)
+			}
+		}
+		for i := range maxFailures {
+			f.want(401, "alice", fmt.Sprint(i), address)
+		}
+		connected.want(200, "alice", "right", address)
+		wantIntervals(0)
+		f.want(429, "alice", "another guess", address)
+		wantIntervals(1)
+		for range 100 {
+			f.want(200, "alice", "right", address)
+		}
+		wantIntervals(2)
+
+		f.want(401, "alice", "uses up the limit", address)
+		connected.want(429, "alice", "a guess on the connection", address)
+		connected.want(200, "alice", "right", address)
+		wantIntervals(4)
+	})
 }
 
 func TestRememberedPasswordIsNotHashed(t *testing.T) {

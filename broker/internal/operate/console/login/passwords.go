@@ -14,11 +14,11 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/internal/lru"
 )
 
 const (
-	// maxHashing is how many CPUs logins can keep busy, and hashingWait how long a login waits for its turn.
-	maxHashing  = 1
+	// hashingWait is how long a login waits for its turn. Logins can keep only one CPU busy.
 	hashingWait = 5 * time.Second
 	// maxRemembered limits the logins whose password need not be hashed again.
 	maxRemembered = 10_000
@@ -30,9 +30,19 @@ type proof struct {
 	storedKey []byte
 }
 
-// remembered is a correct password, as a keyed hash that is quick to compare.
+// digest is a keyed hash of a password, which is quick to compare.
+type digest [sha256.Size]byte
+
+// attempt is a password that a client has sent.
+type attempt struct {
+	source
+	password string
+	digest   digest
+}
+
+// remembered is a correct password.
 type remembered struct {
-	digest []byte
+	digest digest
 	proof  proof
 }
 
@@ -40,18 +50,19 @@ type remembered struct {
 type passwords struct {
 	users   *scram.Users
 	now     func() time.Time
-	key     []byte // of the digests and the decoys
-	hashing chan struct{}
+	key     []byte                       // of the digests and the decoys
+	hashing chan struct{}                // also guards wrong
+	wrong   *lru.Cache[digest, struct{}] // see guessOf
 
 	mu       sync.Mutex
 	failures failures
-	known    map[source]remembered
+	known    map[source]*knownClient
 }
 
 func newPasswords(users *scram.Users, now func() time.Time) *passwords {
 	return &passwords{
-		users: users, now: now, key: []byte(rand.Text()), hashing: make(chan struct{}, maxHashing),
-		known: make(map[source]remembered),
+		users: users, now: now, key: []byte(rand.Text()), hashing: make(chan struct{}, 1),
+		known: make(map[source]*knownClient), wrong: lru.New[digest, struct{}](maxRemembered),
 	}
 }
 
@@ -69,40 +80,57 @@ func tooManyFailures(wait time.Duration) error {
 // A user has a limit of its own at each address from which it has logged in before. So nobody can lock it out from
 // elsewhere, and a script with a wrong password does not lock out the other users behind its proxy.
 func (p *passwords) check(ctx context.Context, user, password string, from netip.Addr) (_ proof, first bool, _ error) {
-	mac := hmac.New(sha256.New, p.key)
-	mac.Write([]byte(password))
-	digest, who := mac.Sum(nil), source{user, network(from)}
-
+	a := attempt{source{user, network(from)}, password, p.digestOf([]byte(password))}
 	p.mu.Lock()
-	last, known := p.known[who]
-	limits := []source{{network: who.network}, {user: user}}
-	if known {
-		limits = []source{who}
-	}
-	wait := p.failures.wait(p.now(), limits...)
-	right := known && hmac.Equal(digest, last.digest) && p.holds(user, last.proof)
-	if wait == 0 && known && !right {
-		// The comparison has told something about the password, so the attempt counts now, before it waits its turn.
-		p.failures.add(p.now(), limits...)
-		limits = nil
-	}
+	client := p.known[a.source]
 	p.mu.Unlock()
-	switch {
-	case wait > 0:
-		return proof{}, false, tooManyFailures(wait)
-	case right:
-		return last.proof, false, nil
+	if client != nil {
+		return p.checkKnown(ctx, a, client)
 	}
-
-	matched, err := p.hashInTurn(ctx, user, password, limits)
+	limits := []source{{network: a.network}, {user: user}}
+	if wait := p.wait(limits...); wait > 0 {
+		return proof{}, false, tooManyFailures(wait)
+	}
+	matched, err := p.hashInTurn(ctx, a, limits...)
 	if err == nil {
-		p.remember(who, remembered{digest, matched})
+		right := &remembered{a.digest, matched}
+		p.remember(a.source, right)
+		connectionOf(ctx).note(user, right)
 	}
 	return matched, true, err
 }
 
+func (p *passwords) digestOf(text []byte) digest {
+	mac := hmac.New(sha256.New, p.key)
+	mac.Write(text)
+	return digest(mac.Sum(nil))
+}
+
+// guessOf identifies an attempt together with the credentials that decide it. To repeat a wrong one tells a client
+// nothing, so it counts only once: an application with an old password then uses up no limit.
+func (p *passwords) guessOf(a attempt) digest {
+	text := fmt.Append(nil, a.key(), a.digest)
+	for _, m := range scram.Mechanisms() {
+		stored, _ := p.users.Get(a.user, m)
+		text = append(text, stored.StoredKey...)
+	}
+	return p.digestOf(text)
+}
+
+func (p *passwords) wait(limits ...source) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failures.wait(p.now(), limits...)
+}
+
+func (p *passwords) countFailure(limits ...source) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failures.add(p.now(), limits...)
+}
+
 // hashInTurn looks at the limits once more, because the attempts before this one may have used them up.
-func (p *passwords) hashInTurn(ctx context.Context, user, password string, limits []source) (proof, error) {
+func (p *passwords) hashInTurn(ctx context.Context, a attempt, limits ...source) (proof, error) {
 	ctx, cancel := context.WithTimeout(ctx, hashingWait)
 	defer cancel()
 	select {
@@ -111,18 +139,18 @@ func (p *passwords) hashInTurn(ctx context.Context, user, password string, limit
 	case <-ctx.Done():
 		return proof{}, web.RetryAfter(http.StatusServiceUnavailable, time.Second, "too many logins at once; try again")
 	}
-	p.mu.Lock()
-	wait := p.failures.wait(p.now(), limits...)
-	p.mu.Unlock()
-	if wait > 0 {
+	if wait := p.wait(limits...); wait > 0 {
 		return proof{}, tooManyFailures(wait)
 	}
-	if matched, ok := p.hash(user, password); ok {
+	guess := p.guessOf(a)
+	if _, repeated := p.wrong.Get(guess); repeated {
+		return proof{}, wrongPassword()
+	}
+	if matched, ok := p.hash(a.user, a.password); ok {
 		return matched, nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.failures.add(p.now(), limits...)
+	p.wrong.Put(guess, struct{}{}, 1)
+	p.countFailure(limits...)
 	return proof{}, wrongPassword()
 }
 
@@ -147,9 +175,12 @@ func (p *passwords) holds(user string, proof proof) bool {
 	return ok && hmac.Equal(current.StoredKey, proof.storedKey)
 }
 
-func (p *passwords) remember(who source, r remembered) {
+func (p *passwords) remember(who source, r *remembered) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.known[who] != nil {
+		return
+	}
 	for other := range p.known {
 		if len(p.known) < maxRemembered {
 			break
@@ -157,5 +188,5 @@ func (p *passwords) remember(who source, r remembered) {
 		delete(p.known, other)
 	}
 	who.user = strings.Clone(who.user) // it is a part of the form, which has the password
-	p.known[who] = r
+	p.known[who] = &knownClient{turn: make(chan struct{}, 1), last: r}
 }
