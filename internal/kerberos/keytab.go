@@ -93,10 +93,23 @@ func ParseKeytab(raw []byte) (*Keytab, error) {
 func (k *Keytab) Principals() []Principal { return k.principals }
 
 // Keys returns the keys of a principal, the highest version first. The result must not be modified.
-func (k *Keytab) Keys(p Principal) []Key { return k.keys[p.String()] }
+func (k *Keytab) Keys(p Principal) []Key { return k.keys[k.spelling(p).String()] }
+
+// spelling returns a principal as the keytab writes it. Like Java it ignores case, because the tools of Active
+// Directory keep whatever was typed. An exact match comes first, since other KDCs tell such principals apart.
+func (k *Keytab) spelling(p Principal) Principal {
+	if _, exact := k.keys[p.String()]; exact {
+		return p
+	}
+	if i := slices.IndexFunc(k.principals, p.EqualFold); i >= 0 {
+		return k.principals[i]
+	}
+	return p
+}
 
 // Extract returns the content of a keytab that has only the keys of one principal.
 func (k *Keytab) Extract(p Principal) ([]byte, error) {
+	p = k.spelling(p)
 	own := keytab.New()
 	for _, entry := range k.library.Entries {
 		if p.Equal(Principal{Components: entry.Principal.Components, Realm: entry.Principal.Realm}) {
@@ -108,7 +121,7 @@ func (k *Keytab) Extract(p Principal) ([]byte, error) {
 
 // Require explains why Keys has nothing for a principal, or returns nil.
 func (k *Keytab) Require(p Principal) error {
-	switch keys, listed := k.keys[p.String()]; {
+	switch keys, listed := k.keys[k.spelling(p).String()]; {
 	case !listed:
 		return fmt.Errorf("the keytab has no key of %s, only of %s; correct the principal or the keytab", p, k)
 	case len(keys) == 0:

@@ -65,4 +65,5 @@ type KerberosConfig struct {
 	Paths            map[string][]string `json:"paths,omitempty"`
 	EncTypes         []int32             `json:"enctypes"`
 	ClockSkewSeconds int32               `json:"clock_skew_seconds"`
+	KeepHostNames    bool                `json:"keep_host_names,omitempty"`
 }

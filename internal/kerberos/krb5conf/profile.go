@@ -63,6 +63,9 @@ func (p *profile) parse(file, text string) (err error) {
 	var lastName string
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(strings.ReplaceAll(line, "\t", " "))
+		if rest, opens := strings.CutPrefix(line, "{"); opens && path != nil && len(keyOf(path)) <= maxPathBytes {
+			path, line = append(path, lastName), strings.TrimSpace(rest) // Java takes a relation after the brace
+		}
 		word, rest, _ := strings.Cut(line, " ")
 		name, value, isRelation := strings.Cut(line, "=")
 		name, value = strings.TrimRight(name, " *"), strings.TrimSpace(value)
@@ -79,8 +82,6 @@ func (p *profile) parse(file, text string) (err error) {
 			err = fmt.Errorf("%s, line %d: the groups are nested too deeply; close them with }", file, i+1)
 		case line[0] == '}' && len(path) > 1:
 			path = path[:len(path)-1]
-		case line == "{":
-			path = append(path, lastName)
 		case !isRelation:
 			err = fmt.Errorf("%s, line %d: expected [SECTION] or NAME = VALUE", file, i+1)
 		case value == "":
@@ -89,7 +90,7 @@ func (p *profile) parse(file, text string) (err error) {
 			path = append(path, name)
 		default:
 			key := keyOf(append(path, name))
-			p.values[key] = append(p.values[key], strings.Trim(value, `"`))
+			p.values[key] = append(p.values[key], strings.Trim(value, `"'`))
 		}
 		if err != nil {
 			return err

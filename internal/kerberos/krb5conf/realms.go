@@ -59,3 +59,25 @@ func (c *Config) RealmOf(host string) string {
 	}
 	return ""
 }
+
+// CompletesHostNames reports whether DNS may turn a short host name into a full one.
+func (c *Config) CompletesHostNames() bool {
+	value := strings.ToLower(c.Default("dns_canonicalize_hostname"))
+	return !slices.Contains([]string{"false", "nil", "no", "n", "off", "0"}, value)
+}
+
+// Path returns the realms that [capaths] puts between two, followed by the target. As in Java, a line may name several,
+// and the way to the first of them may have a line of its own.
+func (c *Config) Path(from, to string) []string {
+	path := []string{to}
+	for {
+		before := strings.Fields(strings.Join(c.Values("capaths", from, path[0]), " "))
+		before = slices.DeleteFunc(before, func(realm string) bool {
+			return realm == "." || realm == from || slices.Contains(path, realm)
+		})
+		if len(before) == 0 {
+			return path
+		}
+		path = append(before, path...)
+	}
+}

@@ -20,3 +20,15 @@ func TestKDCsAndRealms(t *testing.T) {
 		}
 	}
 }
+
+func TestPathsAsJavaReadsThem(t *testing.T) {
+	c := &Config{profile: profile{values: map[string][]string{}}}
+	if err := c.parse("test", "[capaths]\nA =\n{ B = .\nC = 'B'\nE = C D\nX = Y\nY = X\n}\n"); err != nil {
+		t.Fatal(err)
+	}
+	for to, want := range map[string]string{"A": "[A]", "B": "[B]", "E": "[B C D E]", "X": "[Y X]"} {
+		if got := fmt.Sprint(c.Path("A", to)); got != want {
+			t.Errorf("the path to %s is %s, want %s", to, got, want)
+		}
+	}
+}

@@ -22,6 +22,7 @@ type Summary struct {
 	Paths            map[string][]string // [capaths] from the client's realm, by the realm at the end
 	EncTypes         []int32
 	ClockSkewSeconds int32
+	KeepHostNames    bool // dns_canonicalize_hostname=false
 }
 
 // Summary returns the settings for a client of this realm.
@@ -29,7 +30,7 @@ func (c *Config) Summary(clientRealm string) Summary {
 	s := Summary{
 		DefaultRealm: c.DefaultRealm, KDCsInDNS: c.KDCsInDNS(), EncTypes: c.EncTypes, ClockSkewSeconds: int32(c.ClockSkew.Seconds()),
 		KDCs:    map[string][]string{c.DefaultRealm: c.KDCs(c.DefaultRealm)}, // KAFKA_OPTS may name them
-		Domains: map[string]string{}, Paths: map[string][]string{},
+		Domains: map[string]string{}, Paths: map[string][]string{}, KeepHostNames: !c.CompletesHostNames(),
 	}
 	for key, values := range c.values {
 		switch path := strings.Split(key, "\n"); {
@@ -56,6 +57,7 @@ func (s Summary) Config(clientRealm string) (*Config, error) {
 	}
 	set := func(values []string, path ...string) { c.values[keyOf(path)] = values }
 	set([]string{strconv.FormatBool(s.KDCsInDNS)}, "libdefaults", "dns_lookup_kdc")
+	set([]string{strconv.FormatBool(!s.KeepHostNames)}, "libdefaults", "dns_canonicalize_hostname")
 	for realm, addresses := range s.KDCs {
 		set(addresses, "realms", realm, "kdc")
 		if n := len(c.KDCs(realm)); n > maxSummaryKDCs {

@@ -1,7 +1,6 @@
 package gssapi
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -110,6 +109,8 @@ func (a *Acceptor) verify(request *messages.APReq, ticket *messages.EncTicketPar
 	return c, nil
 }
 
+// checkTicket leaves the realms that a ticket has passed through to the KDCs, as Java does. Active Directory checks them
+// but never says so in the ticket (MS-KILE 3.1.5.4). The name rules decide which realms' users get in.
 func (a *Acceptor) checkTicket(t *messages.EncTicketPart, now time.Time) error {
 	start := t.StartTime
 	if start.IsZero() {
@@ -130,8 +131,6 @@ func (a *Acceptor) checkTicket(t *messages.EncTicketPart, now time.Time) error {
 		return errors.New("the ticket is postdated and has not been validated; use kinit -v")
 	case slices.Equal(t.CName.NameString, []string{"WELLKNOWN", "ANONYMOUS"}):
 		return errors.New("the ticket is anonymous")
-	case len(bytes.Trim(t.Transited.Contents, "\x00")) > 0 && t.Flags.At(flags.TransitedPolicyChecked) == 0:
-		return errors.New("the ticket has passed through realms that the KDC has not approved; see its [capaths]")
 	case slices.ContainsFunc(t.AuthorizationData, isRestriction):
 		return errors.New("the ticket has mandatory authorization data, which the broker cannot enforce")
 	}

@@ -93,7 +93,7 @@ func TestChecks(t *testing.T) {
 		{"clock skew", func(l *login) { l.Proof.CTime = now().Add(-301 * time.Second) }},
 		{"clock skew", func(l *login) { l.Proof.CTime = now().AddDate(5000, 0, 0) }},
 		{"postdated", func(l *login) { types.SetFlag(&l.Ticket.Flags, flags.Invalid) }},
-		{"capaths", func(l *login) { l.Ticket.Transited.Contents = []byte("OTHER.TEST") }},
+		{accepted, func(l *login) { l.Ticket.Transited.Contents = []byte("OTHER.TEST") }},
 		{"not made for GSSAPI", func(l *login) { l.Proof.Cksum.Checksum = []byte{16} }},
 		{"ticket uses arcfour", func(l *login) { l.Service.Key = rc4 }},
 		{"session key uses arcfour", func(l *login) { l.Ticket.Key = rc4 }},
