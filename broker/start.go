@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/mirror/fetcher"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/log/logdir"
@@ -97,6 +98,7 @@ type services struct {
 	records      recordParts
 	replication  replicationParts
 	mirror       *fetcher.Manager
+	linkGuards   *link.Guards
 	inspection   inspectionParts
 	declared     declaredParts
 }

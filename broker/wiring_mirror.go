@@ -17,6 +17,7 @@ func (b *Broker) startMirror(ctx context.Context, s *services) error {
 	keys := bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
 	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)
+	s.linkGuards = &sources.Guards
 	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),
 		Source:     sources.Get,

@@ -32,6 +32,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		ACLs:       s.acls,
 		Entities:   s.server.entityConfigs,
 		AWSKeys:    bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf)),
+		Guards:     s.linkGuards,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/internal/core/loglimit"
+	"gregor/internal/lockout"
 )
 
 // ErrAuthentication says that a broker is running, but that the TLS handshake or the SASL login with it has failed.
@@ -187,28 +188,53 @@ func (c *Conn) login(ctx context.Context) error {
 	if err := c.chooseMechanism(ctx, mechanism.Name()); err != nil {
 		return err
 	}
+	// A pause comes after the handshake, because ErrAuthentication also says that the broker is running.
+	if guarded, ok := mechanism.(guardedMechanism); ok {
+		return guarded.Try(ctx, c.address, func() (int, error) { return c.exchangeTokens(ctx, mechanism) })
+	}
+	_, err = c.exchangeTokens(ctx, mechanism)
+	return err
+}
+
+// guardedMechanism is a mechanism that pauses after a refusal.
+type guardedMechanism interface {
+	Try(ctx context.Context, address string, exchange lockout.Attempt) error
+}
+
+func (c *Conn) exchangeTokens(ctx context.Context, mechanism sasl.Mechanism) (refusals int, err error) {
 	session, token, err := mechanism.Authenticate(ctx, c.address)
 	if err != nil && mechanism.Name() == "GSSAPI" { // its errors have their own fix, and the broker's log has nothing
-		return &AuthenticationError{Cause: errors.New(err.Error())}
+		return 0, &AuthenticationError{Cause: detached(err)}
 	}
 	for done := false; err == nil && (!done || len(token) > 0); {
 		var resp *kmsg.SASLAuthenticateResponse
 		if resp, err = c.authenticate(ctx, token); err != nil {
-			return err
+			return 0, err
 		}
 		if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
 			reason := cmp.Or(resp.ErrorMessage, &code.Message)
-			return &AuthenticationError{fmt.Errorf("the broker says %q", *reason), loginFix(mechanism.Name())}
+			return 1, &AuthenticationError{fmt.Errorf("the broker says %q", *reason), loginFix(mechanism.Name())}
 		}
 		if token = nil; !done {
 			done, token, err = session.Challenge(resp.SASLAuthBytes)
 		}
+		if err != nil { // OAUTHBEARER and SCRAM can carry a refusal in a token
+			refusals = 1
+		}
 	}
 	if err != nil {
-		// Not wrapped: a refused connection to a token server must not look like one to the broker.
-		return &AuthenticationError{errors.New(err.Error()), loginFix(mechanism.Name())}
+		return refusals, &AuthenticationError{detached(err), loginFix(mechanism.Name())}
 	}
-	return nil
+	return 0, nil
+}
+
+// detached keeps only the text of a mechanism's error, because a refused connection to a KDC or a token server must not
+// look like one to the broker. A pause is never such an error.
+func detached(err error) error {
+	if errors.Is(err, lockout.ErrPaused) {
+		return err
+	}
+	return errors.New(err.Error())
 }
 
 func (c *Conn) chooseMechanism(ctx context.Context, name string) error {

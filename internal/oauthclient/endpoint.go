@@ -79,13 +79,26 @@ func (e Endpoint) read(ctx context.Context, prepare func(*http.Request)) ([]byte
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return nil, statusError(resp.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxDocumentSize+1))
 	if len(body) > MaxDocumentSize {
 		return nil, fmt.Errorf("the response is larger than %d bytes", MaxDocumentSize)
 	}
 	return body, err
+}
+
+// statusError is an HTTP status other than 200.
+type statusError int
+
+func (s statusError) Error() string {
+	return fmt.Sprintf("the server answered %d %s", int(s), http.StatusText(int(s)))
+}
+
+// isRefusal reports whether a token endpoint has refused the client or its grant (RFC 6749, 5.2).
+func isRefusal(err error) bool {
+	status, _ := errors.AsType[statusError](err)
+	return status == http.StatusBadRequest || status == http.StatusUnauthorized || status == http.StatusForbidden
 }
 
 func checkRedirect(next *http.Request, earlier []*http.Request) error {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"gregor/internal/lockout"
 )
 
 // sourceBackoff is how long a Source repeats an error before it asks the provider again.
@@ -28,6 +30,8 @@ type Source struct {
 	// Grant, if it is set, returns the form of a request that proves the client's identity without ClientSecret.
 	Grant func() (url.Values, error)
 	Now   func() time.Time
+
+	guard lockout.Guard
 
 	mu      sync.Mutex
 	token   string
@@ -62,7 +66,14 @@ func (s *Source) request(ctx context.Context) (token string, expires time.Time, 
 			return "", expires, err
 		}
 	}
-	body, err := s.Endpoint.read(ctx, func(req *http.Request) { s.askForToken(req, form) })
+	var body []byte
+	err = s.guard.Try(ctx, lockout.Login{Policy: lockout.Remote}, func() (refusals int, err error) {
+		body, err = s.Endpoint.read(ctx, func(req *http.Request) { s.askForToken(req, form) })
+		if isRefusal(err) {
+			refusals = 1
+		}
+		return refusals, err
+	})
 	if err != nil {
 		return "", expires, err
 	}

@@ -17,6 +17,7 @@ import (
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/network"
+	"gregor/internal/lockout"
 )
 
 // firstGreeting is how long a server has for its first response. A ZooKeeper that is starting accepts connections
@@ -33,6 +34,7 @@ type dialer struct {
 	cancel      context.CancelFunc
 	tried       map[string]int // how many addresses of each server were tried; only the library's goroutine uses it
 	login       *Login
+	guard       lockout.Guard
 	refused     chan error // has room for one failed login, which ends Open
 	logger      *slog.Logger
 	loginLog    loglimit.Limiter
@@ -65,7 +67,14 @@ func newDialer(sessionTimeout time.Duration, servers int, conf *tls.Config, host
 	}
 }
 
+func loginAt(server string) lockout.Login {
+	return lockout.Login{Policy: lockout.Essential, Server: server}
+}
+
 func (d *dialer) dial(network, address string, timeout time.Duration) (net.Conn, error) {
+	if err := d.guard.Check(loginAt(address)); err != nil {
+		return nil, err
+	}
 	c, err := d.connectAny(network, address, timeout)
 	if err == nil && d.currentTLS() != nil {
 		c, err = d.handshake(c, address)
@@ -80,7 +89,7 @@ func (d *dialer) dial(network, address string, timeout time.Duration) (net.Conn,
 		return nil, errors.Join(errDialerClosed, c.Close())
 	}
 	d.now = c
-	return &conn{Conn: c, dialer: d}, nil
+	return &conn{Conn: c, dialer: d, server: address}, nil
 }
 
 // connectAny tries the addresses of a server, each for the whole timeout. It begins after the address that it tried
@@ -135,13 +144,14 @@ func (d *dialer) greetingFailed(err error) {
 }
 
 // loginFailed keeps the reason, which the library would not pass on.
-func (d *dialer) loginFailed(err error) {
+func (d *dialer) loginFailed(server string, err error) {
 	d.mu.Lock()
 	d.problem = err
 	d.mu.Unlock()
 	if !errors.Is(err, errLogin) {
 		return
 	}
+	d.guard.Refused(loginAt(server), err)
 	select {
 	case d.refused <- err:
 	default: // Open has returned, so the password has changed since
@@ -214,6 +224,7 @@ func (d *dialer) close() {
 type conn struct {
 	net.Conn
 	dialer *dialer
+	server string
 
 	// Set by the goroutine that reads.
 	waits  int
@@ -229,9 +240,10 @@ func (c *conn) read(p []byte) (int, error) {
 		if login := c.dialer.login; login != nil {
 			first, err := login.greet(c.Conn)
 			if err != nil {
-				c.dialer.loginFailed(err)
+				c.dialer.loginFailed(c.server, err)
 				return 0, err
 			}
+			c.dialer.guard.Accepted(loginAt(c.server))
 			c.source = io.MultiReader(bytes.NewReader(first), c.Conn)
 		}
 	}

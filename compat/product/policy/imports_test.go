@@ -25,7 +25,8 @@ func mayImport() map[string][]string {
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru", "internal/textfile"},
 
-		"internal/clientauth":  {"internal/oauthclient"},
+		"internal/clientauth":  {"internal/lockout", "internal/oauthclient"},
+		"internal/oauthclient": {"internal/lockout", "internal/textfile"},
 		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
 
 		"internal/atomicfile": {"log/vfs"},
@@ -37,13 +38,13 @@ func mayImport() map[string][]string {
 		"internal/schema": {"internal/schema"},
 		// KAFKA_OPTS may name the JAAS file and krb5.conf.
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
-		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/textfile"},
+		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/lockout", "internal/textfile"},
 
 		"broker":                 {"broker", "wire", "log", "internal/declared", "internal/problem", "internal/jaas", "internal/tlssettings"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
+		"broker/":      {"broker/", "internal/lockout", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "internal/atomicfile", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/inventory", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
 

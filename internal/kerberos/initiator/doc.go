@@ -7,6 +7,7 @@
 // Locks, in order:
 //
 //	slot.turn: held while the KDC is asked for one host's ticket; only logins without a valid ticket wait for it
+//	the locks of lockout.Guard: one login with the keytab runs at a time
 //	slot.mu: never held over I/O
 //
 // The goroutines that ask KDCs end before the call that has started them returns.

@@ -2,8 +2,10 @@ package initiator
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/jcmturner/gokrb5/v8/crypto"
@@ -15,6 +17,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"gregor/internal/kerberos"
+	"gregor/internal/lockout"
 )
 
 // maxKeysTried allows for a KDC that does not have the newest key yet. Each wrong key counts towards a lockout.
@@ -22,23 +25,63 @@ const maxKeysTried = 2
 
 var errWrongKey = errors.New("wrong key")
 
-// logIn gets a ticket-granting ticket with the keys of the keytab (RFC 4120, 3.1).
-func (m *Mechanism) logIn(ctx context.Context, keys []kerberos.Key) (*ticket, error) {
-	service := grantingService(m.client.Realm, m.client.Realm)
-	t, err := m.askInitial(ctx, service, keys, nil)
-	if demand := refusedWith(err, errorcode.KDC_ERR_PREAUTH_REQUIRED); demand != nil {
-		err = errWrongKey
-		for _, key := range preauthKeys(demand, keys) {
-			if t, err = m.askInitial(ctx, service, keys, &key); !errors.Is(err, errWrongKey) {
-				break
-			}
+// logIn gets a ticket-granting ticket with the keys of the keytab, unless the KDC has refused them a short time ago.
+func (m *Mechanism) logIn(ctx context.Context, keys []kerberos.Key) (t *ticket, err error) {
+	id, service := m.fingerprint(keys), grantingService(m.client.Realm, m.client.Realm)
+	// Only a wrong key counts towards a lockout. An account that is unknown or locked already is tried again sooner.
+	wrongKey := lockout.Login{Policy: lockout.Account, Credential: id}
+	other := lockout.Login{Policy: lockout.Remote, Credential: id}
+	err = m.guard.Try(ctx, wrongKey, func() (tried int, err error) {
+		if err := m.guard.Check(other); err != nil {
+			return 0, err
+		}
+		t, tried, err = m.tryKeys(ctx, service, keys)
+		switch {
+		case err == nil:
+			m.guard.Accepted(other)
+		case errors.Is(err, errWrongKey):
+			return max(tried, 1), fmt.Errorf("the KDC has another key for %s than the keytab %s, whose newest is kvno %d; "+
+				"install the current keytab, or export it again", m.client, m.login.Keytab, keys[0].Version)
+		case errors.As(err, new(*refusal)):
+			err = m.explain(err, m.client, service)
+			m.guard.Refused(other, err)
+		}
+		return 0, err
+	})
+	if err != nil && err == ctx.Err() { // another login is still waiting for the KDC
+		return nil, errNoKDCInTime
+	}
+	return t, err
+}
+
+// fingerprint changes with whatever may correct a refusal: the keys, the KDCs, or a keytab that is installed again.
+func (m *Mechanism) fingerprint(keys []kerberos.Key) string {
+	hash := sha256.New()
+	fmt.Fprint(hash, keys, m.conf.KDCs(m.client.Realm))
+	if !m.inline {
+		if file, err := os.Stat(m.login.Keytab); err == nil {
+			fmt.Fprint(hash, file.ModTime())
 		}
 	}
-	if errors.Is(err, errWrongKey) {
-		return nil, fmt.Errorf("the KDC has another key for %s than the keytab %s, whose newest is kvno %d; install the "+
-			"current keytab, or export it again", m.client, m.login.Keytab, keys[0].Version)
+	return string(hash.Sum(nil))
+}
+
+// tryKeys is the exchange of RFC 4120, 3.1. It also returns with how many keys it has tried to pre-authenticate.
+func (m *Mechanism) tryKeys(
+	ctx context.Context, service kerberos.Principal, keys []kerberos.Key,
+) (t *ticket, tried int, err error) {
+	t, err = m.askInitial(ctx, service, keys, nil)
+	demand := refusedWith(err, errorcode.KDC_ERR_PREAUTH_REQUIRED)
+	if demand == nil {
+		return t, 0, err
 	}
-	return t, m.explain(err, m.client, service)
+	for _, key := range preauthKeys(demand, keys) {
+		tried++
+		if t, err = m.askInitial(ctx, service, keys, &key); !errors.Is(err, errWrongKey) {
+			return t, tried, err
+		}
+	}
+	return nil, tried, errWrongKey
 }
 
 // preauthKeys returns the newest keys of the first type that both the KDC and the keytab have.

@@ -3,11 +3,13 @@ package initiator
 import (
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
 	"gregor/internal/kerberos"
 	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/lockout"
 )
 
 // Inline is a login that is complete in itself, so that a broker can use it for someone else.
@@ -31,7 +33,7 @@ func (m *Mechanism) Inline() (Inline, error) {
 }
 
 // NewInline returns a mechanism that reads no file and no environment variable.
-func NewInline(in Inline) (*Mechanism, error) {
+func NewInline(in Inline, guard *lockout.Guard) (*Mechanism, error) {
 	client, err := kerberos.ParsePrincipal(in.Principal, "")
 	if err != nil || client.Realm == "" || in.ServiceName == "" {
 		return nil, errors.New("GSSAPI needs a principal of the form NAME@REALM, its keytab and the brokers' service name")
@@ -50,6 +52,7 @@ func NewInline(in Inline) (*Mechanism, error) {
 	m := &Mechanism{
 		login:  kerberos.Login{Principal: in.Principal, UseKeytab: true, Keytab: "that was sent", ServiceName: in.ServiceName},
 		inline: true, client: client, conf: conf, kdcs: newKDCs(conf), now: time.Now, slots: new(sync.Map),
+		guard: guard, dns: net.DefaultResolver,
 	}
 	m.keytab.Store(keytab)
 	return m, nil

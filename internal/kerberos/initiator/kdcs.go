@@ -20,6 +20,8 @@ import (
 // ErrNoKDC says that no KDC is known or has answered, so the credentials may well be right.
 var ErrNoKDC = errors.New("no KDC has answered")
 
+var errNoKDCInTime = fmt.Errorf("%w in time; check the kdc lines of krb5.conf", ErrNoKDC)
+
 const (
 	maxReplyBytes = 1 << 20
 	nextKDCAfter  = 250 * time.Millisecond

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"gregor/internal/kerberos"
 	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/lockout"
 )
 
 // Mechanism is the client's side of GSSAPI. It is safe for concurrent use, and needs no closing.
@@ -24,6 +24,8 @@ type Mechanism struct {
 	client kerberos.Principal // empty if it is whoever owns the ticket cache
 	conf   *krb5conf.Config
 	kdcs   *kdcs
+	dns    resolver
+	guard  *lockout.Guard
 	now    func() time.Time
 
 	keytab    atomic.Pointer[kerberos.Keytab] // the last one that was usable
@@ -36,7 +38,10 @@ type Mechanism struct {
 func New(login kerberos.Login, conf *krb5conf.Config) (*Mechanism, error) {
 	login.Keytab = cmp.Or(login.Keytab, conf.DefaultKeytab)
 	login.TicketCache = cmp.Or(login.TicketCache, conf.DefaultCache)
-	m := &Mechanism{login: login, conf: conf, kdcs: newKDCs(conf), now: time.Now, slots: new(sync.Map)}
+	m := &Mechanism{
+		login: login, conf: conf, kdcs: newKDCs(conf), now: time.Now, slots: new(sync.Map),
+		guard: new(lockout.Guard), dns: net.DefaultResolver,
+	}
 	switch {
 	case login.ServiceName == "":
 		return nil, errors.New("GSSAPI needs the brokers' service name; set sasl.kerberos.service.name, usually to kafka")
@@ -63,24 +68,23 @@ func New(login kerberos.Login, conf *krb5conf.Config) (*Mechanism, error) {
 }
 
 // KeepTickets takes over the tickets of a mechanism with the same principal and service, so that new settings work
-// while the KDC is down. It must be called before m is used.
+// while the KDC is down, and do not try a refused key again. It must be called before m is used.
 func (m *Mechanism) KeepTickets(old *Mechanism) {
 	if m.login.Principal != "" && m.client.Equal(old.client) && m.login.ServiceName == old.login.ServiceName {
-		m.slots = old.slots
+		m.slots, m.guard = old.slots, old.guard
 	}
 }
 
 // Name returns GSSAPI.
 func (*Mechanism) Name() string { return "GSSAPI" }
 
-// Authenticate begins a login at HOST:PORT with a ticket for SERVICE/HOST. The host is not looked up in DNS, whose
-// answer would then decide which server is trusted.
+// Authenticate begins a login at HOST:PORT with a ticket for SERVICE/HOST.
 func (m *Mechanism) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		host = address
 	}
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	host = normalHost(host)
 	entry, _ := m.slots.LoadOrStore(host, newSlot(m.now))
 	s := entry.(*slot)
 	t, err := s.get(ctx, func(ctx context.Context, renewal bool) (*ticket, error) { return m.fetch(ctx, host, renewal) })

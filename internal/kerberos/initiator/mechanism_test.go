@@ -3,6 +3,7 @@ package initiator
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"sync"
@@ -173,4 +174,58 @@ func TestBadRepliesOfTheKDC(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOldKeyDoesNotLockTheAccount(t *testing.T) {
+	for _, versions := range []int{1, 2} {
+		inRealm(t, func(r *realm) {
+			if versions == 2 {
+				r.writeKeytab(newKey(), r.key)
+			}
+			r.key = newKey()
+			for host := range 50 {
+				_, err := r.begin(fmt.Sprint("h", host))
+				r.want(err, "another key")
+				old := r.m
+				r.want(r.configure(old.login), "")
+				r.m.KeepTickets(old)
+				time.Sleep(time.Minute)
+			}
+			if n := r.wrongKeys.Load(); n != 2 {
+				r.Errorf("with %d keys the KDC has counted %d failures", versions, n)
+			}
+			r.writeKeytab(r.key)
+			r.accepted("h0")
+		})
+	}
+}
+
+func TestPrincipalDiffersFromTheKeytabInCase(t *testing.T) {
+	inRealm(t, func(r *realm) {
+		login := r.m.login
+		login.Principal = "Alice"
+		r.want(r.configure(login), "")
+		r.accepted("h")
+		_, err := NewInline(must(r.m.Inline()), r.m.guard)
+		r.want(err, "")
+	})
+}
+
+func TestHostNameIsCompletedAsInJava(t *testing.T) {
+	inRealm(t, func(r *realm) {
+		const ip, forged, unknown = "192.0.2.1", "192.0.2.2", "does not know the principal"
+		r.onlyHost = "h.a.test"
+		r.m.dns = records{
+			"h": {ip}, "h.a": {ip}, "alias": {ip}, "h.a.test": {ip}, ip: {"H.A.test."}, forged: {"h.a.test."},
+		}
+		for host, want := range map[string]string{"H": "", ip: "", "alias": unknown, forged: unknown} {
+			_, err := r.begin(host)
+			r.want(err, want)
+		}
+		summary := r.m.conf.Summary("A")
+		summary.KeepHostNames = true
+		r.m.conf = must(summary.Config("A"))
+		_, err := r.begin("h.a")
+		r.want(err, unknown)
+	})
 }

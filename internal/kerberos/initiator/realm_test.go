@@ -54,6 +54,8 @@ type realm struct {
 	refuse          int32
 	edit            func(*messages.EncKDCRepPart)
 	dials           atomic.Int32
+	wrongKeys       atomic.Int32
+	onlyHost        string // if it is set, no other has a principal
 }
 
 func must[T any](value T, err error) T {
@@ -78,7 +80,7 @@ func (r *realm) configure(login kerberos.Login) (err error) {
 	login.ServiceName = "kafka"
 	conf := must(krb5conf.Load(r.file([]byte(testConf)), func(string) string { return "" }))
 	if r.m, err = New(login, conf); err == nil {
-		r.m.kdcs.dial = r.dial
+		r.m.kdcs.dial, r.m.dns = r.dial, records{}
 	}
 	return err
 }
@@ -151,6 +153,10 @@ func (r *realm) answer(request []byte) []byte {
 	switch {
 	case code != 0:
 	case tgs.Unmarshal(request) == nil:
+		if r.onlyHost != "" && tgs.ReqBody.SName.NameString[1] != r.onlyHost {
+			code = errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN
+			break
+		}
 		var ap messages.APReq
 		if err := errors.Join(ap.Unmarshal(tgs.PAData[0].PADataValue), ap.DecryptAuthenticator(r.sessionKey)); err != nil ||
 			ap.Authenticator.CRealm != "A" || ap.Ticket.SName.NameString[1] != tgs.ReqBody.Realm {
@@ -162,6 +168,7 @@ func (r *realm) answer(request []byte) []byte {
 		code = errorcode.KDC_ERR_PREAUTH_REQUIRED
 	case timestamp.Unmarshal(as.PAData[0].PADataValue) != nil ||
 		!decrypt(timestamp, r.key, keyusage.AS_REQ_PA_ENC_TIMESTAMP, new(types.PAEncTSEnc).Unmarshal):
+		r.wrongKeys.Add(1)
 		code = errorcode.KDC_ERR_PREAUTH_FAILED
 	default:
 		return must((&messages.ASRep{KDCRepFields: r.issue(as.KDCReqFields, r.key, keyusage.AS_REP_ENCPART)}).Marshal())
@@ -183,3 +190,9 @@ func (r *realm) issue(request messages.KDCReqFields, key types.EncryptionKey, us
 		EncPart: must(crypto.GetEncryptedData(must(part.Marshal()), key, usage, 0)),
 	}
 }
+
+// records is a DNS that maps names to addresses, and addresses to names.
+type records map[string][]string
+
+func (r records) LookupHost(_ context.Context, host string) ([]string, error) { return r[host], nil }
+func (r records) LookupAddr(_ context.Context, ip string) ([]string, error)   { return r[ip], nil }

@@ -11,6 +11,8 @@ import (
 	"gregor/internal/kerberos"
 )
 
+var errUnknownService = errors.New("the KDC does not know the principal")
+
 // refusal is a KDC's error message. It is not signed.
 type refusal messages.KRBError
 
@@ -54,8 +56,9 @@ func (m *Mechanism) explain(err error, client, service kerberos.Principal) error
 	case errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN, errorcode.KDC_ERR_WRONG_REALM:
 		return fmt.Errorf("the KDC does not know the principal %s; correct it, or create it and export its keytab", client)
 	case errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
-		return fmt.Errorf("the KDC does not know the principal %s; connect to the host name in the broker's principal, and "+
-			"check advertised.listeners, sasl.kerberos.service.name and [domain_realm] in krb5.conf", service)
+		return fmt.Errorf("%w %s; connect to the host name in the broker's principal, and "+
+			"check advertised.listeners, sasl.kerberos.service.name and [domain_realm] in krb5.conf",
+			errUnknownService, service)
 	case errorcode.KDC_ERR_CLIENT_REVOKED, errorcode.KDC_ERR_NAME_EXP:
 		fix = "unlock or enable the account at the KDC"
 	case errorcode.KDC_ERR_KEY_EXPIRED:

@@ -3,6 +3,7 @@ package initiator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,22 +20,39 @@ import (
 
 const maxRealms = 10 // on the way from the client's to the broker's
 
-// fetch gets a ticket for a broker. A host that [domain_realm] does not cover is looked for in the client's realm, as
-// MIT's Kerberos does, and then in the default realm, as Java does.
+// fetch gets a ticket for a broker. DNS is asked only if the KDC does not know the host as it is written.
 func (m *Mechanism) fetch(ctx context.Context, host string, renewal bool) (*ticket, error) {
 	c, err := m.credentials()
 	if err != nil {
 		return nil, err
 	}
-	mapped := m.conf.RealmOf(host)
-	service := kerberos.Principal{Components: []string{m.login.ServiceName, host}, Realm: cmp.Or(mapped, c.client.Realm)}
-	if t := c.find(service); t != nil && !renewal {
+	if t := c.find(m.serviceAt(host, c.client)); t != nil && !renewal {
 		return t, nil
 	}
 	granting, err := m.grantingTicket(ctx, c)
 	if err != nil {
 		return nil, err
 	}
+	t, err := m.askForHost(ctx, granting, host, c.client)
+	if errors.Is(err, errUnknownService) {
+		if full := m.fullName(ctx, host); full != host {
+			return m.askForHost(ctx, granting, full, c.client)
+		}
+	}
+	return t, err
+}
+
+func (m *Mechanism) serviceAt(host string, client kerberos.Principal) kerberos.Principal {
+	realm := cmp.Or(m.conf.RealmOf(host), client.Realm)
+	return kerberos.Principal{Components: []string{m.login.ServiceName, host}, Realm: realm}
+}
+
+// askForHost looks for a host that [domain_realm] does not cover in the client's realm, as MIT's Kerberos does, and
+// then in the default realm, as Java does.
+func (m *Mechanism) askForHost(
+	ctx context.Context, granting *ticket, host string, client kerberos.Principal,
+) (*ticket, error) {
+	mapped, service := m.conf.RealmOf(host), m.serviceAt(host, client)
 	t, err := m.followRealms(ctx, granting, service)
 	if other := cmp.Or(mapped, m.conf.DefaultRealm, service.Realm); err != nil && other != service.Realm {
 		service.Realm = other
@@ -49,8 +67,7 @@ func (m *Mechanism) fetch(ctx context.Context, host string, renewal bool) (*tick
 
 // followRealms goes from KDC to KDC until one has the service. Each may refer to another realm (RFC 6806).
 func (m *Mechanism) followRealms(ctx context.Context, t *ticket, service kerberos.Principal) (*ticket, error) {
-	path := append(slices.Clone(m.conf.Values("capaths", t.client.Realm, service.Realm)), service.Realm)
-	path = slices.DeleteFunc(path, func(realm string) bool { return realm == "." })
+	path := m.conf.Path(t.client.Realm, service.Realm)
 	for range maxRealms {
 		realm := t.service.Components[1]
 		wanted := kerberos.Principal{Components: service.Components, Realm: realm}

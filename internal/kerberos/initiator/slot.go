@@ -3,7 +3,6 @@ package initiator
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync"
 	"time"
 )
@@ -64,7 +63,7 @@ func (s *slot) get(ctx context.Context, fetch fetchFunc) (*ticket, error) {
 		if valid != nil {
 			return valid, nil
 		}
-		return nil, cmp.Or(err, fmt.Errorf("%w in time; check the kdc lines of krb5.conf", ErrNoKDC))
+		return nil, cmp.Or(err, errNoKDCInTime)
 	}
 	defer func() { <-s.turn }()
 	if valid, due, err = s.use(); !due {

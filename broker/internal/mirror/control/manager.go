@@ -50,6 +50,7 @@ type Config struct {
 	ACLs       *authorizer.Authorizer // nil without an authorizer
 	Entities   *configsync.Mirror     // the quotas and credentials
 	AWSKeys    clientauth.AWSKeys     // nil unless the operator lends some to links
+	Guards     *link.Guards
 	Questions  *relay.Registry
 	Report     link.Reporter
 	Settings   func() *config.Server

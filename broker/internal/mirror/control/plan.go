@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
+	"gregor/internal/lockout"
 	"gregor/internal/mirrorapi"
 )
 
@@ -69,7 +70,7 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 		(r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
 		return p, nil
 	}
-	if p.source, err = m.connect(p.next.Link); err != nil {
+	if p.source, err = m.connect(p.next.Link, new(lockout.Guard)); err != nil {
 		return p, refuse("%v", err)
 	}
 	defer p.source.Close()

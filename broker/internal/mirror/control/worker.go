@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/inventory"
+	"gregor/internal/lockout"
 )
 
 // worker runs one link under one controller epoch.
@@ -132,10 +133,11 @@ func (w *worker) source(ctx context.Context) (*remote.Client, error) {
 	if w.life.Err() != nil {
 		return nil, noController()
 	}
+	guard := w.Guards.Of(w.state.Link) // also ends a pause if the link has changed
 	if w.connection != nil && w.connection.Source.Serves(w.state.Link) {
 		return w.connection, nil
 	}
-	client, err := w.connect(w.state.Link)
+	client, err := w.connect(w.state.Link, guard)
 	if err != nil {
 		return nil, err
 	}
@@ -146,12 +148,12 @@ func (w *worker) source(ctx context.Context) (*remote.Client, error) {
 	return client, nil
 }
 
-func (c *Config) connect(l link.Link) (*remote.Client, error) {
+func (c *Config) connect(l link.Link, guard *lockout.Guard) (*remote.Client, error) {
 	settings, _, err := l.Unseal(c.Settings())
 	if err != nil {
 		return nil, err
 	}
-	source, err := link.NewSource(l, settings, c.AWSKeys)
+	source, err := link.NewSource(l, settings, c.AWSKeys, guard)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/testkit/tickettest"
 	"gregor/internal/kerberos"
+	"gregor/internal/lockout"
 	"gregor/internal/mirrorapi"
 )
 
@@ -38,7 +39,7 @@ func TestKerberosTakesNothingFromTheBroker(t *testing.T) {
 		m, err := newKerberos(&mirrorapi.Kerberos{
 			Principal: tc.principal, Keytab: tc.keytab, ServiceName: "kafka",
 			Config: mirrorapi.KerberosConfig{EncTypes: kerberos.StrongEncTypes(), ClockSkewSeconds: 300},
-		})
+		}, new(lockout.Guard))
 		if err == nil {
 			_, _, err = m.Authenticate(t.Context(), "localhost")
 		}

@@ -28,7 +28,7 @@ func TestASourceThatQuotesTheLoginDoesNotRevealIt(t *testing.T) {
 	const password = `hunter"2`
 	source, err := NewSource(Link{}, mirrorapi.Source{
 		Servers: []string{"localhost:1"}, Protocol: "SASL_PLAINTEXT", Mechanism: clientauth.Plain, User: "copy", Password: password,
-	}, nil)
+	}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

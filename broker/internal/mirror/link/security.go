@@ -19,6 +19,7 @@ import (
 	"gregor/internal/clientauth"
 	"gregor/internal/kerberos/initiator"
 	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/lockout"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/oauthclient"
 	"gregor/internal/tlssettings"
@@ -46,7 +47,8 @@ func (s *Source) newSecurity(settings mirrorapi.Source) (*peers.Security, error)
 		if err != nil {
 			return nil, err
 		}
-		security.SASL = func() (sasl.Mechanism, error) { return mechanism, nil }
+		guarded := clientauth.Guarded{Mechanism: mechanism, Guard: s.guard}
+		security.SASL = func() (sasl.Mechanism, error) { return guarded, nil }
 	} else if settings.Mechanism != "" || settings.Password != "" ||
 		settings.OAuth != nil || settings.AWS != nil || settings.BrokerAWS || settings.Kerberos != nil {
 		return nil, fmt.Errorf("the login has no effect with security.protocol=%s; use SASL_SSL", protocol)
@@ -78,7 +80,7 @@ func (s *Source) newMechanism(settings mirrorapi.Source) (_ sasl.Mechanism, err 
 	}
 	switch settings.Mechanism {
 	case clientauth.GSSAPI:
-		return newKerberos(cmp.Or(settings.Kerberos, new(mirrorapi.Kerberos)))
+		return newKerberos(cmp.Or(settings.Kerberos, new(mirrorapi.Kerberos)), s.guard)
 	case clientauth.MSKIAM:
 		if settings.BrokerAWS {
 			return s.newBrokerIAM()
@@ -109,10 +111,10 @@ func (s *Source) newBrokerIAM() (sasl.Mechanism, error) {
 	return login.SASL()
 }
 
-func newKerberos(k *mirrorapi.Kerberos) (sasl.Mechanism, error) {
+func newKerberos(k *mirrorapi.Kerberos, guard *lockout.Guard) (sasl.Mechanism, error) {
 	return initiator.NewInline(initiator.Inline{
 		Principal: k.Principal, Keytab: k.Keytab, ServiceName: k.ServiceName, Config: krb5conf.Summary(k.Config),
-	})
+	}, guard)
 }
 
 func (s *Source) newOAuth(o *mirrorapi.OAuth) (clientauth.OAuth, error) {

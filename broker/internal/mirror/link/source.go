@@ -16,6 +16,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/clientauth"
+	"gregor/internal/lockout"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
 )
@@ -39,12 +40,13 @@ type Source struct {
 	dialer      peers.Dialer
 	stores      []certexpiry.Stores // for the source and its identity provider
 	brokerKeys  clientauth.AWSKeys
+	guard       *lockout.Guard
 	hideSecrets atomic.Pointer[strings.Replacer]
 }
 
 // NewSource checks the settings of a source. It makes no connection, and its errors contain no secret.
 // brokerKeys is nil unless the operator lends keys to links.
-func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys) (*Source, error) {
+func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys, guard *lockout.Guard) (*Source, error) {
 	if n := len(settings.Servers); n == 0 || n > maxServers {
 		return nil, fmt.Errorf("the source has %d bootstrap.servers; give 1 to %d", n, maxServers)
 	}
@@ -58,7 +60,7 @@ func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys)
 	}
 	s := &Source{
 		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
-		brokerKeys: brokerKeys,
+		brokerKeys: brokerKeys, guard: guard,
 	}
 	s.hideSecrets.Store(secretHider(settings))
 	security, err := s.newSecurity(settings)

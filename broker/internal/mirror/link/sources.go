@@ -15,6 +15,8 @@ import (
 
 // Sources gives a broker the sources of the stored links. It reads nothing until it is asked.
 type Sources struct {
+	Guards Guards
+
 	tree     meta.Tree
 	settings func() *config.Server
 	network  network.Network
@@ -73,7 +75,7 @@ func (s *Sources) read(ctx context.Context, name string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	source, err := NewSource(l, settings, s.keys)
+	source, err := NewSource(l, settings, s.keys, s.Guards.Of(l))
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +90,7 @@ func (s *Sources) watch(source *Source, events <-chan meta.Event) {
 		if err != nil || !source.Serves(l) {
 			break
 		}
+		s.Guards.Of(l) // ends a pause if the link has changed
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

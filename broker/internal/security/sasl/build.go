@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
+	"gregor/internal/lockout"
 )
 
 const (
@@ -99,6 +100,7 @@ func (b *builder) listener(address config.Listener) (*Listener, error) {
 		if err != nil {
 			return nil, err
 		}
+		l.mechanisms[name] = l.mechanisms[name].guarded()
 		l.names = append(l.names, name)
 	}
 	return l, nil
@@ -164,4 +166,12 @@ func (b *builder) scram(s *site) (mechanism, error) {
 		}
 	}
 	return m, nil
+}
+
+// guarded makes the client pause after a refusal. New settings build a new client, which is tried at once.
+func (m mechanism) guarded() mechanism {
+	if m.client != nil {
+		m.client = clientauth.Guarded{Mechanism: m.client, Guard: new(lockout.Guard), OwnCluster: true}
+	}
+	return m
 }

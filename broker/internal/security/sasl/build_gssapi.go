@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/security/sasl/gssapi"
+	"gregor/internal/clientauth"
 	"gregor/internal/jaas"
 	"gregor/internal/kerberos"
 	"gregor/internal/kerberos/initiator"
@@ -92,8 +93,8 @@ func (b *builder) kerberosClient(s *site, login kerberos.Login, realm *krb5conf.
 	login.UseTicketCache = false // a broker always has its keytab, which does not expire
 	client, err := initiator.New(login, realm)
 	if l := b.set.Listener(s.address.Name); l != nil && err == nil {
-		if old, ok := l.mechanisms[GSSAPI].client.(*initiator.Mechanism); ok {
-			client.KeepTickets(old)
+		if old, ok := l.mechanisms[GSSAPI].client.(clientauth.Guarded); ok {
+			client.KeepTickets(old.Mechanism.(*initiator.Mechanism))
 		}
 	}
 	return client, err

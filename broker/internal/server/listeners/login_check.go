@@ -8,7 +8,6 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/security/sasl"
 	"gregor/broker/peers"
 	"gregor/internal/problem"
 )
@@ -17,8 +16,6 @@ const (
 	loginInterval = 10 * time.Second
 	// loginGrace lets a single refusal pass.
 	loginGrace = 2 * time.Second
-	// ticketPause follows a failure to get a Kerberos ticket. A KDC may lock an account that keeps trying an old key.
-	ticketPause = 10 * time.Minute
 )
 
 // CheckLogin starts to try this broker's certificate and login at the others, one at a time, until Close. Connections
@@ -45,22 +42,12 @@ type loginCheck struct {
 	set     *Set
 	turn    int   // chooses the broker, and stays with one that refuses
 	refusal error // nil if the last broker that answered has accepted
-
-	pausedUntil  time.Time
-	pausedLogins *sasl.Listener // a reload replaces it, which ends the pause
 }
 
 func (c *loginCheck) attempt(ctx context.Context) error {
-	logins := c.set.sasl.Listener(c.set.initial.InterBrokerListener)
-	if logins == c.pausedLogins && time.Now().Before(c.pausedUntil) {
-		return c.refusal
-	}
 	err := c.dial(ctx)
-	if refusal, ok := errors.AsType[*peers.AuthenticationError](err); ok {
+	if errors.Is(err, peers.ErrAuthentication) {
 		c.refusal = err
-		if refusal.Fix == "" && c.set.peerMechanism() == sasl.GSSAPI { // the KDC has failed it, not the other broker
-			c.pausedUntil, c.pausedLogins = time.Now().Add(ticketPause), logins
-		}
 		return err
 	}
 	if err == nil { // a broker that is down says nothing about the login

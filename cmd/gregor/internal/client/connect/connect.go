@@ -134,7 +134,8 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.Dialer(target.Config.DialTLS(dialTimeout)))
 	}
 	if target.Config.SASL != nil {
-		opts = append(opts, kgo.SASL(target.Config.SASL))
+		login := newGuardedLogin(target.Config.SASL)
+		opts = append(opts, kgo.SASL(login), kgo.WithHooks(login))
 	}
 	return opts, nil
 }

@@ -1,0 +1,42 @@
+package link
+
+import (
+	"crypto/sha256"
+	"sync"
+
+	"gregor/internal/lockout"
+)
+
+// Guards remembers the refused logins of a broker's links. The fetchers and the controller share it, because their
+// failures count against the same account. The zero value is ready, and safe for concurrent use.
+type Guards struct {
+	mu     sync.Mutex
+	byName map[string]*linkGuard
+}
+
+type linkGuard struct {
+	lockout.Guard
+	source  [sha256.Size]byte
+	version int32
+}
+
+// Of returns the guard of a stored link. Any change of the link ends its pauses, since the operator may have corrected
+// the account at the source and stored the same login again.
+func (g *Guards) Of(l Link) *lockout.Guard {
+	source := sha256.Sum256([]byte(l.Source))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.byName == nil {
+		g.byName = map[string]*linkGuard{}
+	}
+	guard := g.byName[l.Name]
+	if guard == nil || guard.source != source {
+		guard = &linkGuard{source: source}
+		g.byName[l.Name] = guard
+	}
+	if guard.version != l.NodeVersion {
+		guard.version = l.NodeVersion
+		guard.Reset()
+	}
+	return &guard.Guard
+}
