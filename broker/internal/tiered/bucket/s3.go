@@ -20,6 +20,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/lockout"
 	"gregor/internal/textfile"
 )
 
@@ -33,6 +34,7 @@ type s3 struct {
 	options        minio.PutObjectOptions
 	encryption     string
 	parts          *sync.Pool
+	guard          *lockout.Guard
 }
 
 // openS3 leaves mistakes in the plugin's keys to each request, because earlier releases started with those keys.
@@ -44,6 +46,7 @@ func openS3(c setting.Store) (*s3, error) {
 		parts: &sync.Pool{New: func() any { return new([partBytes]byte) }},
 		// The signature covers Content-MD5, so a second hash of the body would add little.
 		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
+	s.guard = new(lockout.Guard)
 	var err error
 	switch c.Encryption {
 	case "AES256":
@@ -92,7 +95,7 @@ func (s *s3) request(ctx context.Context, key string, send func(w *watchdog, obj
 	}
 	w := watch(ctx)
 	defer w.stop()
-	return explain(w, key, send(w, s.prefix+key))
+	return explain(w, key, s.guarded(ctx, func() error { return send(w, s.prefix+key) }))
 }
 
 func (s *s3) Get(ctx context.Context, key string, from, n int64) (io.ReadCloser, error) {
@@ -109,7 +112,13 @@ func (s *s3) Get(ctx context.Context, key string, from, n int64) (io.ReadCloser,
 		options.Set("Range", fmt.Sprintf("bytes=%d-", from))
 	}
 	w := watch(ctx)
-	body, info, header, err := s.client.GetObject(w.ctx, s.bucket, s.prefix+key, options)
+	var body io.ReadCloser
+	var info minio.ObjectInfo
+	var header http.Header
+	err := s.guarded(ctx, func() (err error) {
+		body, info, header, err = s.client.GetObject(w.ctx, s.bucket, s.prefix+key, options)
+		return err
+	})
 	if w.pause(); err != nil {
 		defer w.stop()
 		return nil, explain(w, key, err)
