@@ -22,6 +22,7 @@
 //
 //	clientauth   builds a client's SASL login
 //	tlssettings  reads the ssl.* settings
+//	lockout      pauses a credential that a server has refused
 //	jaas         Java's login configuration
 //	javaopts     the system properties in KAFKA_OPTS
 //	kerberos     principals, keytabs and tickets

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/operate/console/web"
 )
 
@@ -39,7 +38,9 @@ func (p *passwords) checkKnown(ctx context.Context, a attempt, client *knownClie
 	}
 	for wait := p.wait(a.source); wait > 0; wait = p.wait(a.source) {
 		limited = true
-		if ctxtime.Sleep(waiting, wait) != nil {
+		select {
+		case <-time.After(wait):
+		case <-waiting.Done():
 			return proof{}, false, tooManyFailures(wait)
 		}
 	}
