@@ -115,7 +115,10 @@ func (a *Applier) Start() (stop func()) {
 	running.Go(func() {
 		job.Retry(ctx, func(ctx context.Context) error {
 			defer a.settleIfDecided()
-			return a.attempt(ctx)
+			if err := a.attempt(ctx); err != nil {
+				return errors.New(err.Error()) // with its code, the job would report a refusal a second time
+			}
+			return nil
 		})
 	})
 	return func() {
