@@ -44,7 +44,7 @@
 //	retain     retention, verdict, forecast, discard
 //	tier       tier, tiermark, tierseed
 //	compact    clean*
-//	move       move, movepace
+//	move       move, movepace, rename
 //
 // # Locks
 //
@@ -59,8 +59,8 @@
 //
 // Only rare steps sync under Log.mu: truncation, the end of a move, the roll of a mirror, and that of a follower which
 // has synced nothing yet. Readers take none of these locks. They work on an immutable snapshot of the segment list and
-// on atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. segment.loadMu
-// is held over reads, and only flush and HandleCache.mu are taken under it.
+// on atomic offsets, and wait for the writer only when a read failed that a truncation or a rename may have crossed.
+// segment.loadMu is held over reads, and only flush and HandleCache.mu are taken under it.
 //
 // # Goroutines
 //

@@ -83,7 +83,8 @@ func (l *Log) Rename(newDir string) error {
 	defer l.ready()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := atomicfile.RenameDir(l.fs, l.Dir(), newDir); err != nil {
+	_, err := l.renameWith(func() (string, error) { return newDir, atomicfile.RenameDir(l.fs, l.Dir(), newDir) })
+	if err != nil {
 		return fmt.Errorf("renaming log %s: %w", l.Dir(), err)
 	}
 	l.dir.Store(&newDir)

@@ -3,7 +3,6 @@ package log
 import (
 	"log/slog"
 	"math"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,12 +30,13 @@ type Log struct {
 	// wasBehind is what machineBehind reported at the last Tick.
 	wasBehind atomic.Bool
 
-	dir       atomic.Pointer[string]
-	cfg       atomic.Pointer[Config]
-	list      atomic.Pointer[segments]
-	epochsNow atomic.Pointer[epochList]
-	failure   atomic.Pointer[offlineError] // why the log is offline
-	closed    atomic.Bool
+	dir        atomic.Pointer[string]
+	lastRename atomic.Pointer[rename]
+	cfg        atomic.Pointer[Config]
+	list       atomic.Pointer[segments]
+	epochsNow  atomic.Pointer[epochList]
+	failure    atomic.Pointer[offlineError] // why the log is offline
+	closed     atomic.Bool
 	// recovered says that Open has finished, and openedFile that keepFileLimit has something to do.
 	recovered, openedFile atomic.Bool
 	// warnedFutureTimestamp is set once a timestamp in the future has been logged.
@@ -228,18 +228,6 @@ func (l *Log) SetConfig(c Config) {
 }
 
 func (l *Log) openRead(name string) (vfs.File, error) { return l.openWith(l.fs.OpenRead, name) }
-
-// openWith opens a file in the log's directory, which may be renamed meanwhile.
-func (l *Log) openWith(open func(path string) (vfs.File, error), name string) (vfs.File, error) {
-	for {
-		dir := l.dir.Load()
-		f, err := open(filepath.Join(*dir, name))
-		// A rename in between moved the file, and only then is another try worth it.
-		if err == nil || l.dir.Load() == dir {
-			return f, err
-		}
-	}
-}
 
 var _ commit.Source = (*Log)(nil)
 

@@ -281,7 +281,7 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 	if err != nil {
 		return fmt.Errorf("copying the end of log %s to %s: %w", l.Dir(), m.dir, err)
 	}
-	dir, err := promote()
+	dir, err := l.renameWith(promote)
 	if err != nil {
 		list.active().retire()
 		return fmt.Errorf("moving log %s: %w", l.Dir(), err)
