@@ -152,7 +152,7 @@ func (s *served) end(t *testing.T, want int) {
 func TestServe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	s := startServe(t, []string{"GREGOR_NUM_PARTITIONS=2", "GREGOR_NONSENSE=1"}, "--data-dir", dir, "--listen", "127.0.0.1:0", "--set", "no.such.key=1")
-	m := regexp.MustCompile(`^gregor 0\.1\.0-dev listening on (127\.0\.0\.1:\d+), data in (.*), metadata in .*; try: echo hello \| .* -b (127\.0\.0\.1:\d+).*\n$`).FindStringSubmatch(s.line)
+	m := regexp.MustCompile(`^gregor \S+ listening on (127\.0\.0\.1:\d+), data in (.*), metadata in .*; try: echo hello \| .* -b (127\.0\.0\.1:\d+).*\n$`).FindStringSubmatch(s.line)
 	if m == nil || m[1] != m[3] || m[2] != dir {
 		t.Fatalf("ready line %q", s.line)
 	}
