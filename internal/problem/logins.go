@@ -16,7 +16,7 @@ var (
 		Name: "certificate_expired", Impact: ClientsFail, Page: "operations/security.md#certificates", Strict: true,
 	}
 
-	// RenewalRejected means that a changed key store or trust store cannot be used, so the broker keeps the old one.
+	// RenewalRejected means that a changed key store or other secret cannot be used, so the broker keeps the old one.
 	// Symptom: logins.
 	// Fix: correct the file before a restart.
 	RenewalRejected = Kind{
@@ -26,7 +26,7 @@ var (
 	// StaleLogin means that the login or a certificate is refused on new connections to other brokers. Open ones still
 	// work.
 	// Symptom: logins.
-	// Fix: correct it and run `gregor reload`. Without a reload, a Kerberos ticket is asked for again after ten
+	// Fix: finish changing it, or correct it. Without a reload, a Kerberos ticket is asked for again after ten
 	// minutes.
 	StaleLogin = Kind{
 		Name: "stale_login", Impact: AtRisk, Strict: true,

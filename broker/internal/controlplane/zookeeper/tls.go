@@ -58,18 +58,20 @@ func (s *Session) loadStores(conf *config.Server, logger *slog.Logger) (*tls.Con
 // Source returns the stores of a session with TLS, for the watcher.
 func (s *Session) Source(conf *config.Server, logger *slog.Logger) filewatch.Source {
 	return filewatch.Source{
-		Files: func() []string { return s.stores.Load().files.Paths() },
-		Reload: func() error {
-			if !s.stores.Load().files.Changed() {
-				return nil
-			}
-			secure, err := s.loadStores(conf, logger)
-			if err != nil {
-				return err
-			}
-			s.SetTLS(secure)
-			logger.Info("secrets reloaded", "files", s.stores.Load().files.Paths())
-			return nil
-		},
+		Files:  func() []string { return s.stores.Load().files.Paths() },
+		Reload: func() error { return s.reloadStores(conf, logger, s.SetTLS) },
 	}
+}
+
+func (s *Session) reloadStores(conf *config.Server, logger *slog.Logger, use func(*tls.Config)) error {
+	if !s.stores.Load().files.Changed() {
+		return nil
+	}
+	secure, err := s.loadStores(conf, logger)
+	if err != nil {
+		return err
+	}
+	use(secure)
+	logger.Info("secrets reloaded", "files", s.stores.Load().files.Paths())
+	return nil
 }

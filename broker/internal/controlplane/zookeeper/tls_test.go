@@ -3,8 +3,10 @@ package zookeeper
 import (
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,5 +65,32 @@ func TestTrustStoreIgnoresUnmarkedCertificates(t *testing.T) {
 	c, err := loadTLS(conf)
 	if err != nil || !c.Config.RootCAs.Equal(own.Client(nil).RootCAs) || !strings.Contains(c.Warning, "CN=other") {
 		t.Errorf("got %q, %v, want trust in CN=own only and a warning about CN=other", c.Warning, err)
+	}
+}
+
+func TestChangedStoresAreUsedOnceTheyAreComplete(t *testing.T) {
+	ca := certtest.NewAuthority(t, "ca")
+	path := certtest.File(t, ca.Issue(t, "first").KeyStore())
+	conf, _, err := config.NewServer(config.Layer{Values: map[string]string{
+		"zookeeper.connect": "unused.invalid:2181", "zookeeper.ssl.client.enable": "true", "zookeeper.ssl.keystore.location": path,
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, logger := new(Session), slog.New(slog.DiscardHandler)
+	used, err := s.loadStores(conf, logger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct{ store, want string }{
+		{"half a store", "first"}, {ca.Issue(t, "the renewed certificate").KeyStore(), "the renewed certificate"},
+	} {
+		if err := os.WriteFile(path, []byte(step.store), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := s.reloadStores(conf, logger, func(c *tls.Config) { used = c })
+		if got := used.Certificates[0].Leaf.Subject.CommonName; got != step.want || (err != nil) != (got == "first") {
+			t.Errorf("got %s and %v, want %s", got, err, step.want)
+		}
 	}
 }
