@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/offline/bootstrap"
@@ -75,7 +74,6 @@ type Broker struct {
 	cluster     *cluster.Cache
 	listeners   *listeners.Set
 	settings    *dynconfig.Manager
-	secrets     *filewatch.Watcher
 	quotas      *quota.Manager
 	router      *api.Router
 	replicas    *replica.Manager
@@ -128,8 +126,7 @@ func New(c Config) (*Broker, error) {
 		Now:      b.now,
 		FS:       b.fs,
 	})
-	b.settings = dynconfig.New(conf, b.listeners, b.logger)
-	b.secrets = filewatch.New(b.jobs)
+	b.settings = dynconfig.New(conf, b.listeners, b.jobs, b.logger)
 	b.quotas = quotaapi.NewManager(conf)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)

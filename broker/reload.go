@@ -40,7 +40,7 @@ func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, 
 		layers = slices.Insert(layers, 0, b.quorum.Settings())
 	}
 	r, err := b.settings.Reload(ctx, layers...)
-	rejected := b.secrets.Reload() // an invalid setting must not delay a revocation
+	rejected := b.settings.Secrets().Reload() // an invalid setting must not delay a revocation
 	if err != nil {
 		return Reloaded{}, err
 	}

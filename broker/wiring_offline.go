@@ -35,7 +35,7 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 		b.onStop(zookeeper.Supervise(b.jobs, session.Ping))
 		b.checks.Add(func() []problem.Problem { return session.CertificateProblems(b.store.NodeID) })
 		if b.conf.ZooKeeper.TLS != nil {
-			b.secrets.Add(session.Source(b.conf, b.logger))
+			b.settings.Secrets().Add(session.Source(b.conf, b.logger))
 		}
 	}
 	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))

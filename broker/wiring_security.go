@@ -15,10 +15,7 @@ import (
 
 // watchSecrets comes early in the start, because a node may wait for its cluster until it gets a new secret.
 func (b *Broker) watchSecrets(context.Context, *services) error {
-	b.secrets.Add(b.settings.Passwords()) // first, because the other files may need them
-	b.secrets.Add(b.listeners.TLS().Source())
-	b.secrets.Add(b.settings.Logins())
-	b.onStop(b.secrets.Start())
+	b.onStop(b.settings.Secrets().Start())
 	return nil
 }
 

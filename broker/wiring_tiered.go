@@ -41,7 +41,7 @@ func (b *Broker) openBucket(ctx context.Context, s *services) error {
 		return err
 	}
 	b.onStop(objects.Close)
-	b.secrets.Add(objects.Source(b.settings.Current))
+	b.settings.Secrets().Add(objects.Source(b.settings.Current))
 	s.tiered.bucket = objects
 	testhook.Visit(ctx, &s.tiered.bucket)
 	if err := b.restoreIfEmpty(ctx, s.tiered.bucket); err != nil {

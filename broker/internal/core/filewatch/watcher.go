@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/internal/problem"
 )
@@ -68,10 +67,12 @@ func (w *Watcher) Add(s Source) {
 func (w *Watcher) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
+	job := w.jobs.Job(jobs.Spec{Symptom: "files with secrets cannot be checked", Fix: "check their file system"})
 	running.Go(func() {
-		for ctxtime.Sleep(ctx, Interval) == nil {
+		job.Run(ctx, jobs.Every(Interval), func(context.Context) error {
 			w.poll()
-		}
+			return nil // each source reports its own failures
+		})
 	})
 	return func() {
 		cancel()
@@ -104,9 +105,7 @@ func (w *Watcher) Reload() error {
 }
 
 func (s *watched) reload() error {
-	end := s.job.Begin()
 	err := s.Reload()
-	end()
 	s.due = time.Now().Add(RetryInterval)
 	if _, ok := errors.AsType[reported](err); ok {
 		s.job.Forget()

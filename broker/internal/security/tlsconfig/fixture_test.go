@@ -10,7 +10,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
@@ -41,14 +40,6 @@ func newFixture(t *testing.T) *fixture {
 	f.stopWatcher = f.watcher.Start()
 	t.Cleanup(func() { f.stopWatcher() })
 	return f
-}
-
-// skip lets a long time pass without the cost of its polls.
-func (f *fixture) skip(d time.Duration) {
-	f.stopWatcher()
-	<-time.After(d)
-	f.stopWatcher = f.watcher.Start()
-	settle()
 }
 
 type values = map[string]string

@@ -20,6 +20,14 @@ func settle() {
 	synctest.Wait()
 }
 
+// skip lets a long time pass without the cost of its polls.
+func (f *fixture) skip(d time.Duration) {
+	f.stopWatcher()
+	<-time.After(d)
+	f.stopWatcher = f.watcher.Start()
+	settle()
+}
+
 func TestRenewedFilesAreTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)

@@ -9,12 +9,15 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/filewatch"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/server/listeners"
 )
 
 // Manager owns the configuration of one broker.
 type Manager struct {
 	listeners *listeners.Set
+	secrets   *filewatch.Watcher
 	logger    *slog.Logger
 	current   atomic.Pointer[config.Server]
 
@@ -26,9 +29,12 @@ type Manager struct {
 }
 
 // New returns a Manager that has only the static settings until Load.
-func New(static *config.Server, bound *listeners.Set, logger *slog.Logger) *Manager {
-	m := &Manager{listeners: bound, logger: logger}
+func New(static *config.Server, bound *listeners.Set, supervisor *jobs.Supervisor, logger *slog.Logger) *Manager {
+	m := &Manager{listeners: bound, logger: logger, secrets: filewatch.New(supervisor)}
 	m.current.Store(static)
+	m.secrets.Add(m.passwords()) // first, because the other files may need them
+	m.secrets.Add(bound.TLS().Source())
+	m.secrets.Add(m.logins())
 	return m
 }
 

@@ -8,9 +8,12 @@ import (
 	"gregor/broker/internal/core/filewatch"
 )
 
-// Passwords returns the files from which config providers read secrets, for the watcher. Subscribers are not told of
+// Secrets returns the watcher of the files that the settings name. The caller starts it.
+func (m *Manager) Secrets() *filewatch.Watcher { return m.secrets }
+
+// passwords returns the files from which config providers read secrets, for the watcher. Subscribers are not told of
 // such a change, because none of them keeps a secret.
-func (m *Manager) Passwords() filewatch.Source {
+func (m *Manager) passwords() filewatch.Source {
 	return filewatch.Source{Files: func() []string { return m.Current().SecretFiles() }, Reload: m.reloadPasswords}
 }
 
@@ -31,8 +34,8 @@ func (m *Manager) reloadPasswords() error {
 	return errors.Join(unreadable, rejected)
 }
 
-// Logins returns the JAAS file and the keytabs, for the watcher.
-func (m *Manager) Logins() filewatch.Source {
+// logins returns the JAAS file and the keytabs, for the watcher.
+func (m *Manager) logins() filewatch.Source {
 	return filewatch.Source{Files: func() []string { return m.listeners.SASL().Files().Paths() }, Reload: m.reloadLogins}
 }
 
