@@ -59,7 +59,7 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 		Initial: conf, Settings: func() *config.Server { return c.Settings.Current() }, Cluster: new(cluster.Cache),
 		Audit: c.Audit, Jobs: jobs.NewSupervisor(c.Logger), Logger: c.Logger, Now: time.Now,
 	})
-	c.Settings = dynconfig.New(conf, c.Listeners, c.Logger)
+	c.Settings = dynconfig.New(conf, c.Listeners, jobs.NewSupervisor(c.Logger), c.Logger)
 	n.Gate = NewGate(c)
 	n.server, err = wire.New(n.Wrap(wire.Config{MaxFrame: conf.SocketRequestMaxBytes, Listen: anyPort}))
 	must(t, err)
