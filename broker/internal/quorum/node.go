@@ -12,8 +12,10 @@ import (
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/link"
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
 	"gregor/wire"
 )
 
@@ -70,7 +72,9 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	}
 	defer dirs.unlock()
 	n.Dir = dirs.metadata.Dir
+	listeners := route.NewListeners(conf.InterBrokerListener, conf.Cluster.Nodes)
 	err = dirs.viewLocal(ctx, n.config.CheckSecrets, func(local meta.Tree, nodeID int32) error {
+		listeners.Load(ctx, local)
 		bound, err := n.gate.Listen(ctx, server, local, nodeID)
 		if err == nil {
 			warnOfLoopback(n.config.Logger, bound, conf.Cluster)
@@ -80,7 +84,9 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	if err != nil {
 		return err
 	}
-	n.network = link.NewNetwork(n.config.Gate.Listeners.Dialer("gregor-quorum"))
+	n.network = link.NewNetwork(func(ctx context.Context, address string) peers.Dialer {
+		return n.config.Gate.Listeners.DialerOn(listeners.At(ctx, address), "gregor-quorum")
+	})
 	n.Member, err = formation.Start(ctx, formation.Config{
 		Nodes:           conf.Cluster.Nodes,
 		Address:         conf.Cluster.Address,
@@ -91,6 +97,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 		MetadataDir:     n.Dir,
 		Network:         n.network,
 		Mux:             n.config.Gate.Mux,
+		Listeners:       listeners,
 		ElectionTimeout: conf.Cluster.ElectionTimeout,
 		SessionTimeout:  conf.Cluster.SessionTimeout,
 		Waiting:         n.config.Progress,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/quorum/quorumtest"
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -89,6 +90,7 @@ func (m *machine) use(dir string) { m.LogDirs, m.MetadataDir = []string{dir}, di
 func (m *machine) launch() *machine {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	m.Mux, m.cancel, m.started, m.reason = new(rpc.Mux), cancel, make(chan struct{}), ""
+	m.Listeners = route.NewListeners("PLAINTEXT", m.Nodes)
 	m.cluster.network.Listen(m.Address, m.Mux)
 	go func() {
 		defer close(m.started)

@@ -129,10 +129,8 @@ func (s situation) decideAsMember(members []answer) decision {
 			return refusef("%s", d.reason)
 		}
 	}
-	if self.needsApproval() && !self.Running && d.leader == (rpc.Server{}) {
-		return blockedf("%s is not the address that node %d had, and no leader answers to accept the new one: start "+
-			"a majority of the nodes at their old addresses, and change one address at a time; if that is impossible, "+
-			"run gregor cluster recover on one node", self.Address, self.Member.Node)
+	if s.needsApproval() && !self.Running && d.leader == (rpc.Server{}) {
+		return s.awaitApproval()
 	}
 	if self.Copied && !self.Running {
 		return s.decideAsCopy(d, own)

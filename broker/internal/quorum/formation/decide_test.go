@@ -150,7 +150,9 @@ func TestDecisionsOfAMember(t *testing.T) {
 		"original":             {[]trait{member, copyOfA, member}, resume, ""},
 		"stale original runs":  {[]trait{leaderOf("x", 1), with(copyOfA, func(a *answer) { a.Running, a.Servers = true, nil }), member}, resume, ""},
 		"moved with leader":    {[]trait{copyOfB, refused, leaderOf("x", 1)}, resume, ""},
-		"moved without leader": {[]trait{copyOfB, refused, member}, wait, "change one address at a time"},
+		"moved without leader": {[]trait{copyOfB, refused, member}, resume, ""},
+		"old host is silent":   {[]trait{copyOfB, down(rpc.ErrNotSent), member}, wait, "may still be running there"},
+		"copied and moved":     {[]trait{with(copyOfB, func(a *answer) { a.Copied = true }), refused, member}, wait, "is a copy"},
 		"missed the export":    {[]trait{member, imported, empty}, wait, "imported on another node"},
 	})
 	s := situationOf(member, refused, refused)

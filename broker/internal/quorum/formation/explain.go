@@ -50,6 +50,8 @@ func (s situation) whyNotReady(d decision) decision {
 	case d.leader != rpc.Server{}:
 		return waitf("the leader at %s does not reach this node at %s yet; if that lasts, check the address, the "+
 			"firewall and the leader's log", d.leader.Address, self.Address)
+	case self.moved():
+		return s.noLeaderAfterMove()
 	}
 	members := filter(s.answers, func(a answer) bool { return a.Quorum == self.Quorum && a.Process != self.Process })
 	return waitf("%s", noLeader(self.Quorum, append(members, answer{hello: self, asked: self.Address})))
@@ -68,4 +70,8 @@ func unanswered(silent []answer) decision {
 	}
 	return waitf("a new cluster needs all listed nodes, and there is no answer from %s: start them with the same "+
 		"--cluster, or correct the list (%v); %s", addresses(silent), silent[0].err, startTogether)
+}
+
+func notAccepted(leader rpc.Server, err error) decision {
+	return waitf("the leader at %s has not accepted this node yet: %v", leader.Address, err)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/broker/internal/quorum/node"
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 )
 
@@ -15,6 +16,9 @@ const maxCallers = 16
 
 // greeter answers Hello.
 type greeter struct {
+	listeners *route.Listeners
+	detours   *route.Detours
+
 	mu      sync.Mutex
 	hello   hello
 	node    *node.Node // nil unless raft is running
@@ -58,7 +62,7 @@ func (g *greeter) fellows() []string {
 	return slices.Clone(g.callers)
 }
 
-func (g *greeter) serve(_ context.Context, m rpc.Message) ([]byte, error) {
+func (g *greeter) serve(ctx context.Context, m rpc.Message) ([]byte, error) {
 	var request greeting
 	if json.Unmarshal(m.Body, &request) == nil && request.Fellow != "" {
 		g.mu.Lock()
@@ -68,6 +72,10 @@ func (g *greeter) serve(_ context.Context, m rpc.Message) ([]byte, error) {
 		g.mu.Unlock()
 	}
 	h := g.current()
+	g.locate(h, request.Sender)
+	if h.Leader != (rpc.Server{}) {
+		h.LeaderListener = g.listeners.At(ctx, h.Leader.Address)
+	}
 	if !h.leads() {
 		h.History.Leaderships = nil
 	}

@@ -25,6 +25,8 @@ type hello struct {
 	Process string // random, and new at every start
 	Address string
 	List    []string
+	// Listener is its inter-broker listener, and LeaderListener that of Leader. Both are empty from earlier releases.
+	Listener, LeaderListener string
 
 	Node       int32  // -1 if it has no id yet
 	Cluster    string // the cluster id in its directories, if any
@@ -54,17 +56,6 @@ type hello struct {
 func (h *hello) inQuorum() bool { return h.Quorum != rpc.Quorum{} }
 func (h *hello) leads() bool    { return h.inQuorum() && h.Leader.Member == h.Member }
 
-// moved reports whether its own log has another address for it.
-func (h *hello) moved() bool {
-	return slices.ContainsFunc(h.Servers, func(s rpc.Server) bool { return s.Member == h.Member && s.Address != h.Address })
-}
-
-// needsApproval reports whether it must not run before the leader has accepted its address. It may be a copy of a
-// member that still runs, and the two together would have two votes.
-func (h *hello) needsApproval() bool {
-	return h.moved() && slices.ContainsFunc(h.Servers, func(s rpc.Server) bool { return s.Voter && s.Member != h.Member })
-}
-
 // answer is the outcome of asking the node at one address. The hello is zero if there is an error.
 type answer struct {
 	hello
@@ -76,6 +67,8 @@ type answer struct {
 type greeting struct {
 	// Fellow is the sender's address, if its quorum has a member at the receiver's.
 	Fellow string
+	// Sender is zero from earlier releases.
+	Sender location `json:",omitzero"`
 }
 
 // ask sends Hello to one address.
@@ -112,7 +105,7 @@ func askAll(ctx context.Context, network rpc.Network, self hello, addresses []st
 	answers := make([]answer, len(addresses))
 	var calls sync.WaitGroup
 	for i, address := range addresses {
-		var g greeting
+		g := greeting{Sender: self.location()}
 		if slices.ContainsFunc(self.Servers, func(s rpc.Server) bool { return s.Address == address }) {
 			g.Fellow = self.Address
 		}

@@ -70,6 +70,7 @@ func (s *starter) run(ctx context.Context) (*Member, error) {
 		return nil, err
 	}
 	s.greeter.setNode(n)
+	s.Listeners.Follow(n)
 	starting, endStart := context.WithCancelCause(ctx)
 	defer endStart(nil)
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -106,6 +107,7 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	if err := m.Node.WaitReady(ctx); err != nil {
 		return err
 	}
+	s.Listeners.CaughtUp()
 	if err := store.MarkOriginal(s.MetadataDir); err != nil {
 		s.Logger.Warn("cannot mark the quorum directory as the original; a restore from a backup may go unnoticed", "error", err)
 	}
@@ -113,6 +115,7 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	self := s.greeter.current()
 	m.Roster = roster.Start(roster.Config{
 		Node: m.Node, Mux: s.Mux, Process: self.Process, Logger: s.Logger,
+		Listeners: s.Listeners, Detours: s.greeter.detours,
 		Identify: func(ctx context.Context, address string) (roster.Occupant, error) {
 			a := ask(ctx, s.Network, address, greeting{})
 			return roster.Occupant{Process: a.Process, Member: a.Member}, a.err
@@ -212,16 +215,21 @@ func (s *starter) watch(ctx, starting context.Context, m *Member) error {
 		if now.self.leads() {
 			d.leader = rpc.Server{Member: self.Member, Address: s.Address}
 		}
+		why := now.whyNotReady(d)
 		if !hasLeader || !s.confirmed {
-			if err := s.checkIn(ctx, d, now.self, requestTimeout); errors.Is(err, rpc.ErrRejected) {
+			err := s.checkIn(ctx, d, now.self, requestTimeout)
+			if errors.Is(err, rpc.ErrRejected) {
 				return err
+			}
+			if err != nil && self.moved() {
+				why = notAccepted(d.leader, err)
 			}
 		}
 		if s.discarded {
 			return fmt.Errorf("node %d has been replaced in the quorum: %w", self.Node, errMustJoin)
 		}
 		if starting.Err() == nil {
-			s.progress.report(now.whyNotReady(d))
+			s.progress.report(why)
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 
 // inspect reads what this node's directories say about it.
 func (s *starter) inspect(ctx context.Context) error {
-	h := hello{Process: newID(), Address: s.Address, List: s.Nodes}
+	h := hello{Process: newID(), Address: s.Address, List: s.Nodes, Listener: s.Listeners.Own()}
 	ids := claims{node: s.NodeID, nodeSource: "node.id"}
 	if err := s.inspectQuorum(&h, &ids); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *starter) startNode() (n *node.Node, err error) {
 		}
 	}
 	return node.Start(node.Config{
-		Store: opened, Network: s.Network, Mux: s.Mux, Address: s.Address,
+		Store: opened, Network: s.greeter.detours, Mux: s.Mux, Address: s.Address,
 		ElectionTimeout: s.ElectionTimeout, SessionTimeout: s.SessionTimeout, Logger: s.Logger,
 		VoteFloor: s.floor, Disks: s.Disks,
 	})

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/roster"
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
 	"gregor/log/vfs"
@@ -42,6 +43,8 @@ type Config struct {
 
 	Network rpc.Network
 	Mux     *rpc.Mux
+	// Listeners is told what the node learns of the others, for Network to use.
+	Listeners *route.Listeners
 
 	ElectionTimeout, SessionTimeout time.Duration
 
@@ -74,6 +77,7 @@ type starter struct {
 func Start(ctx context.Context, c Config) (*Member, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	s := &starter{Config: c, progress: newProgress(c.Logger, c.Waiting), directory: newID()}
+	s.greeter.listeners, s.greeter.detours = c.Listeners, route.NewDetours(c.Network)
 	defer s.closeStore()
 	if err := s.inspect(ctx); err != nil {
 		return nil, err
@@ -104,13 +108,16 @@ func (s *starter) form(ctx context.Context) error {
 	for {
 		helloLimit, checkInLimit := helloTimeout, requestTimeout
 		self := s.greeter.current()
-		needsAnswer := self.needsApproval() || self.Copied
-		if self.inQuorum() && !needsAnswer && !s.discarded && s.frozen == nil {
-			helloLimit, checkInLimit = resumeTimeout, resumeTimeout
+		if self.inQuorum() && !self.moved() && !self.Copied && !s.discarded && s.frozen == nil {
+			helloLimit = resumeTimeout
 		}
 		now := s.look(ctx, helloLimit)
 		if ctx.Err() != nil {
 			return s.interrupted(ctx)
+		}
+		needsAnswer := now.needsApproval() || self.Copied
+		if !needsAnswer {
+			checkInLimit = resumeTimeout
 		}
 		d := decide(now)
 		s.greeter.update(func(h *hello) { h.Founding = d.action == announce || d.action == found })
@@ -142,7 +149,7 @@ func (s *starter) form(ctx context.Context) error {
 			return err
 		}
 		if err != nil {
-			d = waitf("the leader at %s has not accepted this node yet: %v", d.leader.Address, err)
+			d = notAccepted(d.leader, err)
 		}
 		s.progress.report(d)
 		if s.progress.pause(ctx) != nil {
@@ -173,6 +180,7 @@ func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 	slices.Sort(addresses)
 	s.answers = askAll(ctx, s.Network, now.self, slices.Compact(addresses))
 	now.answers = s.answers
+	s.greeter.learnRoutes(now.self, s.answers)
 	s.diverged = cmp.Or(s.diverged, now.checkLeader())
 	if now.diverged = s.diverged; s.diverged != nil {
 		s.greeter.update(func(h *hello) { h.Diverged = s.diverged.Error() })
@@ -204,7 +212,8 @@ func (s *starter) apply(ctx context.Context, d decision, now situation) (rpc.Mem
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return s.leader(d).Apply(ctx, roster.Application{
-		Process: now.self.Process, Address: s.Address, Directory: s.directory, Node: now.self.Node,
+		Process: now.self.Process, Address: s.Address, Listener: now.self.Listener,
+		Directory: s.directory, Node: now.self.Node,
 		Position: Position(s.Nodes, s.Address), Reserved: now.reservedIDs(), Used: now.self.Cluster != "",
 	})
 }
@@ -239,7 +248,7 @@ func (s *starter) checkIn(ctx context.Context, d decision, self hello, limit tim
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request := roster.CheckIn{Process: self.Process, Address: s.Address, Member: self.Member}
+	request := roster.CheckIn{Process: self.Process, Address: s.Address, Listener: self.Listener, Member: self.Member}
 	if !self.Running && s.store != nil {
 		request.LastIndex, request.Stopped = s.store.LastIndex, true
 	}

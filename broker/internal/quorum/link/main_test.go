@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
 	"gregor/broker/quota"
 	"gregor/wire"
 )
@@ -63,7 +64,7 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 	n.Gate = NewGate(c)
 	n.server, err = wire.New(n.Wrap(wire.Config{MaxFrame: conf.SocketRequestMaxBytes, Listen: anyPort}))
 	must(t, err)
-	n.network = NewNetwork(c.Listeners.Dialer("test"))
+	n.network = NewNetwork(func(context.Context, string) peers.Dialer { return c.Listeners.Dialer("test") })
 	t.Cleanup(n.stop)
 	addr, err := n.Listen(t.Context(), n.server, local, 1)
 	must(t, err)

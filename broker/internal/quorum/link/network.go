@@ -26,7 +26,7 @@ const (
 
 // Network implements rpc.Network. A call whose context has no deadline takes at most the dialer's timeout.
 type Network struct {
-	dialer peers.Dialer
+	dialer DialerFor
 	closed context.Context
 	close  context.CancelFunc
 
@@ -47,9 +47,11 @@ type idleConn struct {
 	since time.Time
 }
 
-// NewNetwork returns a network that connects with the protocol and the credentials of a dialer.
-func NewNetwork(dialer peers.Dialer) *Network {
-	dialer.MaxAnswer = rpc.MaxBody + 2*maxErrorText
+// DialerFor returns a dialer with the protocol and the credentials for the listener at an address.
+type DialerFor func(ctx context.Context, address string) peers.Dialer
+
+// NewNetwork returns a network that asks for a dialer whenever it connects.
+func NewNetwork(dialer DialerFor) *Network {
 	n := &Network{dialer: dialer, nodes: map[string]*node{}}
 	n.closed, n.close = context.WithCancel(context.Background())
 	return n
@@ -122,7 +124,9 @@ func (n *Network) connection(ctx context.Context, to *node, address string) (con
 	if conn, err = n.take(to); conn != nil || err != nil {
 		return conn, true, err
 	}
-	conn, err = connect(ctx, n.dialer, address)
+	dialer := n.dialer(ctx, address)
+	dialer.MaxAnswer = rpc.MaxBody + 2*maxErrorText
+	conn, err = connect(ctx, dialer, address)
 	if errors.Is(err, rpc.ErrDenied) || errors.Is(err, rpc.ErrUnsupported) {
 		n.mu.Lock()
 		defer n.mu.Unlock()

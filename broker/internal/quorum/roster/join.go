@@ -24,7 +24,7 @@ func (r *Roster) serveJoin(ctx context.Context, request joinRequest) (response j
 
 // admit makes the applicant a nonvoter, in place of the member that has its node id.
 func (r *Roster) admit(ctx context.Context, a Application) (self rpc.Member, err error) {
-	if err := r.checkReachable(ctx, a.Address, a.Process); err != nil {
+	if err := r.checkReachable(ctx, a.Address, a.Listener, a.Process); err != nil {
 		return self, err
 	}
 	err = r.change(ctx, func(v view) error {
@@ -49,7 +49,8 @@ func (r *Roster) admit(ctx context.Context, a Application) (self rpc.Member, err
 				return err
 			}
 		}
-		if err := writeRecords(ctx, r.node, v.claim(self.Node, a.Address)); err != nil {
+		ops := append(v.claim(self.Node, a.Address), r.recordListeners(ctx, v, a.Address)...)
+		if err := writeRecords(ctx, r.node, ops); err != nil {
 			return err
 		}
 		if replaces {
@@ -113,6 +114,9 @@ func (r *Roster) checkIn(ctx context.Context, c CheckIn) (standing Standing, err
 		if m.Address == c.Address {
 			return nil
 		}
+		if err := writeRecords(ctx, r.node, r.recordListeners(ctx, v, c.Address)); err != nil {
+			return err
+		}
 		r.logger.Info("node has a new address", "node", m.Node, "address", c.Address, "old address", m.Address)
 		return r.node.AddNonvoter(ctx, m.Member, c.Address) // a voter keeps its vote
 	})
@@ -123,15 +127,20 @@ func (r *Roster) checkMove(ctx context.Context, v view, m member, c CheckIn) err
 	if err := checkAddressFree(v, c.Address, m.Node); err != nil {
 		return err
 	}
-	if err := r.checkReachable(ctx, c.Address, c.Process); err != nil {
+	if err := r.checkReachable(ctx, c.Address, c.Listener, c.Process); err != nil {
 		return err
 	}
 	return r.checkGone(ctx, m, c.Address, c.Process)
 }
 
 // checkReachable makes sure that the leader can replicate to a node, and that the request is not from an earlier run.
-func (r *Roster) checkReachable(ctx context.Context, address, process string) error {
+func (r *Roster) checkReachable(ctx context.Context, address, listener, process string) error {
+	r.listeners.Declare(address, listener)
 	found, err := r.identify(ctx, address)
+	if err != nil && listener != "" && listener != r.listeners.Own() {
+		return fmt.Errorf("the leader cannot reach %s; give every node the listener %s, with its trust store and the "+
+			"nodes' login, before it becomes the inter-broker listener, and check the firewall: %v", address, listener, err)
+	}
 	if err != nil {
 		return fmt.Errorf("the leader cannot reach %s; check that address and the firewall: %v", address, err)
 	}
@@ -151,6 +160,7 @@ func (r *Roster) checkGone(ctx context.Context, old member, address, process str
 	case old.leader, err == nil && found.Member == old.Member && found.Process != process:
 		return rejectf("node id %d is in use by the running node at %s: stop that node first if this one is to take "+
 			"its place; to add a node, give it an empty data directory and another node.id", old.Node, old.Address)
+	case r.detours.AddressOf(old.Server) == address: // its signs of life come from the new address
 	case err != nil && !errors.Is(err, rpc.ErrRefused) && (old.healthy || old.absence < healthLimit):
 		return fmt.Errorf("node %d at %s may still be running: %v", old.Node, old.Address, err)
 	}

@@ -14,6 +14,7 @@ import (
 type Application struct {
 	Process   string // tells this run of the node from all others
 	Address   string
+	Listener  string // at Address; empty from earlier releases
 	Directory string // of the member that it will be
 	Node      int32  // -1 if the leader is to choose
 	// Position is the id that it prefers if the leader chooses, and Reserved are those that other nodes will ask for.
@@ -25,9 +26,10 @@ type Application struct {
 
 // CheckIn is a node's question whether it still is the member that its directory says.
 type CheckIn struct {
-	Process string
-	Address string
-	Member  rpc.Member
+	Process  string
+	Address  string
+	Listener string // at Address; empty from earlier releases
+	Member   rpc.Member
 	// LastIndex is the end of its log. It is compared only if Stopped says that the log cannot grow meanwhile.
 	LastIndex uint64
 	Stopped   bool

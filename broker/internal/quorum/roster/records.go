@@ -91,7 +91,16 @@ func (r records) release(id int32) []meta.Op {
 	return ops
 }
 
-// writeRecords applies the operations of claim or release.
+// recordListeners returns the operations that record the listeners of the members, and those at further addresses. An
+// address is recorded here before it enters raft's configuration, so that every node that has it can call it.
+func (r *Roster) recordListeners(ctx context.Context, v view, addresses ...string) []meta.Op {
+	for _, m := range v.members {
+		addresses = append(addresses, m.Address)
+	}
+	return r.listeners.Record(ctx, r.node, addresses)
+}
+
+// writeRecords applies the operations of claim, release and recordListeners.
 func writeRecords(ctx context.Context, tree meta.Tree, ops []meta.Op) error {
 	if len(ops) == 0 {
 		return nil

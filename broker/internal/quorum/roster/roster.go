@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/quorum/node"
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 )
 
@@ -27,8 +28,10 @@ type Config struct {
 	// Process tells this run of the node from all others.
 	Process string
 	// Identify asks who runs at an address. It limits its own time.
-	Identify func(ctx context.Context, address string) (Occupant, error)
-	Logger   *slog.Logger
+	Identify  func(ctx context.Context, address string) (Occupant, error)
+	Listeners *route.Listeners
+	Detours   *route.Detours // the network of Node
+	Logger    *slog.Logger
 }
 
 // Occupant is the node that answers at an address.
@@ -39,13 +42,15 @@ type Occupant struct {
 
 // Roster manages the members of a quorum while its node is the leader.
 type Roster struct {
-	node     *node.Node
-	mux      *rpc.Mux
-	process  string
-	identify func(context.Context, string) (Occupant, error)
-	logger   *slog.Logger
-	stop     context.CancelFunc
-	done     chan struct{}
+	node      *node.Node
+	mux       *rpc.Mux
+	process   string
+	identify  func(context.Context, string) (Occupant, error)
+	listeners *route.Listeners
+	detours   *route.Detours
+	logger    *slog.Logger
+	stop      context.CancelFunc
+	done      chan struct{}
 
 	turn    chan struct{} // a lock that a request can stop waiting for; guards term and elected
 	term    uint64
@@ -57,6 +62,7 @@ func Start(c Config) *Roster {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Roster{
 		node: c.Node, mux: c.Mux, process: c.Process, identify: c.Identify, logger: c.Logger,
+		listeners: c.Listeners, detours: c.Detours,
 		stop: stop, done: make(chan struct{}), turn: make(chan struct{}, 1),
 	}
 	r.mux.Handle(rpc.Join, handler(r.serveJoin))
@@ -175,13 +181,13 @@ func (r *Roster) settle(ctx context.Context) error {
 	return r.withTurn(ctx, func() error {
 		for {
 			v, err := r.look(ctx)
-			if err != nil || r.nextStep(v) == nil {
+			if err != nil || r.nextStep(ctx, v) == nil {
 				return err
 			}
 			if v, err = r.lookSynced(ctx); err != nil {
 				return err
 			}
-			if step := r.nextStep(v); step != nil {
+			if step := r.nextStep(ctx, v); step != nil {
 				if err := step(ctx); err != nil {
 					return err
 				}
@@ -191,15 +197,19 @@ func (r *Roster) settle(ctx context.Context) error {
 }
 
 // nextStep returns nil if there is nothing to do.
-func (r *Roster) nextStep(v view) func(context.Context) error {
+func (r *Roster) nextStep(ctx context.Context, v view) func(context.Context) error {
 	if c := nextChange(v.members); c.action != none {
 		return func(ctx context.Context) error { return r.apply(ctx, c) }
 	}
+	ops := r.recordListeners(ctx, v)
 	// The founder and a member that has moved get their records here.
 	if m, ok := find(v.members, func(m member) bool { return !m.removed && v.addresses[m.Node] != m.Address }); ok {
-		return func(ctx context.Context) error { return writeRecords(ctx, r.node, v.claim(m.Node, m.Address)) }
+		ops = append(ops, v.claim(m.Node, m.Address)...)
 	}
-	return nil
+	if len(ops) == 0 {
+		return nil
+	}
+	return func(ctx context.Context) error { return writeRecords(ctx, r.node, ops) }
 }
 
 func (r *Roster) apply(ctx context.Context, c change) (err error) {

@@ -43,8 +43,8 @@ func newListener(st *state) *Listener {
 // ServerConfig returns a configuration that gives each handshake the stores in effect. It must not be modified.
 func (l *Listener) ServerConfig() *tls.Config { return l.server }
 
-// ClientConfig returns the configuration for one connection to another broker. It is nil unless l is the inter-broker
-// listener of a broker in a cluster.
+// ClientConfig returns the configuration for one connection to another broker. It may be nil unless l is the
+// inter-broker listener of a broker in a cluster.
 func (l *Listener) ClientConfig(host string) *tls.Config {
 	st := l.current.Load()
 	if st.client == nil {

@@ -23,6 +23,8 @@ type settings struct {
 	host string
 	// interBroker is set if this broker also uses the stores to connect to other brokers.
 	interBroker bool
+	// inQuorum is set on a node of the built-in quorum, which connects to whichever inter-broker listener another has.
+	inQuorum bool
 	// console is set for gregor.http.listener and gregor.registry.listener, which advertise no host.
 	console bool
 }
@@ -66,6 +68,7 @@ func settingsOf(conf *config.Server, l config.Listener) settings {
 		protocol:    conf.Protocol(l.Name),
 		values:      map[string]config.Setting{},
 		interBroker: conf.InCluster() && conf.InterBrokerListener == l.Name,
+		inQuorum:    conf.InQuorum(),
 	}
 	for _, key := range keys() {
 		s.values[key] = conf.Lookup(l.Name, "", key)

@@ -85,6 +85,8 @@ func load(s settings, peers *certexpiry.Peers) (*state, error) {
 			return nil, err
 		}
 		st.checkAsPeer()
+	} else if s.inQuorum && !s.console {
+		st.configureOptionalClient(identity)
 	}
 	if err := st.configureRevocation(); err != nil {
 		return nil, err
@@ -92,6 +94,15 @@ func load(s settings, peers *certexpiry.Peers) (*state, error) {
 	st.checkAdvertised()
 	st.watchExpiry(trust)
 	return st, nil
+}
+
+// configureOptionalClient leaves the client nil after an error. The listener may be only for applications, and then
+// its settings need not suit a client.
+func (st *state) configureOptionalClient(identity *tls.Certificate) {
+	get := tlssettings.Lookup(st.get)
+	if trust, _, err := get.Trust(keystore.Servers); err == nil {
+		st.client, st.checkHost, _ = get.ClientConfig(trust.Pool, identity)
+	}
 }
 
 func (st *state) watchExpiry(trust tlssettings.Trust) {

@@ -5,10 +5,12 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/peers"
@@ -20,18 +22,30 @@ const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
 // Dialer returns a dialer for the inter-broker listener of other brokers. It uses the certificate and the login that
 // this broker's own listener of that name has at the time.
 func (s *Set) Dialer(clientID string) peers.Dialer {
-	return peers.Dialer{
-		Listener: s.initial.InterBrokerListener, ClientID: clientID, Security: s.peerSecurity,
-		DialContext: s.dialPeer,
-	}
+	return s.dialer(s.initial.InterBrokerListener, clientID, s.peerSecurity)
 }
 
-func (s *Set) dialPeer(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := s.hosts.DialContext(ctx, network, address)
-	if l := s.tls.Listener(s.initial.InterBrokerListener); l != nil && err == nil {
-		conn = l.Revocable(conn)
+// DialerOn is Dialer for a node that has another inter-broker listener, as while a cluster moves to a new one. It is
+// the same as Dialer if this broker has no listener of that name.
+func (s *Set) DialerOn(name, clientID string) peers.Dialer {
+	conf := s.settings()
+	exists := slices.ContainsFunc(conf.Listeners, func(l config.Listener) bool { return l.Name == name })
+	if !exists || name == s.initial.InterBrokerListener {
+		return s.Dialer(clientID)
 	}
-	return conn, err
+	login := func() (sasl.Mechanism, error) { return s.anyLogin(name) }
+	return s.dialer(name, clientID, s.newSecurity(name, conf.Protocol(name), login))
+}
+
+func (s *Set) dialer(name, clientID string, security *peers.Security) peers.Dialer {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := s.hosts.DialContext(ctx, network, address)
+		if l := s.tls.Listener(name); l != nil && err == nil {
+			conn = l.Revocable(conn)
+		}
+		return conn, err
+	}
+	return peers.Dialer{Listener: name, ClientID: clientID, Security: security, DialContext: dial}
 }
 
 // Hosts returns the broker's network.
@@ -70,43 +84,70 @@ func (s *Set) peerHosts() (hosts []string) {
 
 // newPeerSecurity returns nil for PLAINTEXT.
 func (s *Set) newPeerSecurity() *peers.Security {
-	protocol := s.initial.Protocol(s.initial.InterBrokerListener)
-	if !protocol.TLS() && !protocol.SASL() {
-		return nil
-	}
-	security := &peers.Security{Logger: s.logger}
-	if protocol.TLS() {
-		security.TLS = s.peerTLS
-	}
-	if protocol.SASL() {
-		security.SASL = s.peerLogin
+	name := s.initial.InterBrokerListener
+	security := s.newSecurity(name, s.initial.Protocol(name), s.peerLogin)
+	if security != nil {
+		security.Logger = s.logger
 	}
 	return security
 }
 
-func (s *Set) peerTLS(host string) (*tls.Config, error) {
-	if l := s.TLS().Listener(s.initial.InterBrokerListener); l != nil {
-		if c := l.ClientConfig(host); c != nil {
-			return c, nil
+func (s *Set) newSecurity(name string, protocol config.SecurityProtocol, login func() (sasl.Mechanism, error)) *peers.Security {
+	if !protocol.TLS() && !protocol.SASL() {
+		return nil
+	}
+	security := new(peers.Security)
+	if protocol.TLS() {
+		security.TLS = func(host string) (*tls.Config, error) { return s.peerTLS(name, host) }
+	}
+	if protocol.SASL() {
+		security.SASL = login
+	}
+	return security
+}
+
+func (s *Set) peerTLS(name, host string) (*tls.Config, error) {
+	l := s.TLS().Listener(name)
+	if l == nil {
+		return nil, s.errNoListener(name)
+	}
+	if c := l.ClientConfig(host); c != nil {
+		return c, nil
+	}
+	return nil, fmt.Errorf("the TLS settings of listener %s cannot be used to connect to other brokers; gregor security "+
+		"check says why if you give it --set %s=%[1]s", name, interBrokerListenerKey)
+}
+
+// anyLogin returns a login for a listener that is not the inter-broker one. sasl.mechanism.inter.broker.protocol may
+// be meant for that one only, so another mechanism with a credential will do.
+func (s *Set) anyLogin(name string) (login sasl.Mechanism, err error) {
+	l := s.SASL().Listener(name)
+	if l == nil {
+		return nil, s.errNoListener(name)
+	}
+	for _, mechanism := range append([]string{s.mechanismOn(name)}, l.Mechanisms()...) {
+		if login, err = l.Client(mechanism); err == nil {
+			break
 		}
 	}
-	return nil, s.errNoPeerListener()
+	return login, err
 }
 
 func (s *Set) peerLogin() (sasl.Mechanism, error) {
 	l := s.SASL().Listener(s.initial.InterBrokerListener)
 	if l == nil {
-		return nil, s.errNoPeerListener()
+		return nil, s.errNoListener(s.initial.InterBrokerListener)
 	}
 	return l.Client(s.peerMechanism())
 }
 
-func (s *Set) peerMechanism() string {
-	return strings.ToUpper(s.settings().Lookup(s.initial.InterBrokerListener, "", interBrokerMechanismKey).Value)
+func (s *Set) peerMechanism() string { return s.mechanismOn(s.initial.InterBrokerListener) }
+
+func (s *Set) mechanismOn(listener string) string {
+	return strings.ToUpper(s.settings().Lookup(listener, "", interBrokerMechanismKey).Value)
 }
 
-func (s *Set) errNoPeerListener() error {
-	name := s.initial.InterBrokerListener
+func (s *Set) errNoListener(name string) error {
 	return fmt.Errorf("this broker has no listener %s with %s to take its credentials from; add it to listeners",
 		name, s.initial.Protocol(name))
 }

@@ -18,7 +18,7 @@ func (s *Set) OpenInterBroker(server *wire.Server) (net.Addr, error) {
 	conf, name := s.settings(), s.initial.InterBrokerListener
 	i := slices.IndexFunc(conf.Listeners, func(l config.Listener) bool { return l.Name == name })
 	if i < 0 {
-		return nil, s.errNoPeerListener()
+		return nil, s.errNoListener(name)
 	}
 	p, err := s.prepare(conf)
 	if err != nil {
