@@ -50,6 +50,8 @@ type checker struct {
 	loginsBuilt bool
 	// users has the mechanisms of each SCRAM user. It is nil if the metadata could not be read.
 	users map[string][]string
+	// acceptedByKDC has the listeners whose keytab has logged in.
+	acceptedByKDC []string
 }
 
 // Run checks a broker.
@@ -68,14 +70,15 @@ func Run(ctx context.Context, in Input) Report {
 		c.checkRemoteStore(ctx)
 		return c.Report
 	}
+	c.logins.KeepPasswords()
 	c.loadListeners()
 	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree) }); err != nil {
 		c.users = nil
 		c.explainUnread(err)
 		c.fail(c.checkAuthorizer(ctx, in.Empty))
 	}
-	c.checkListeners()
 	c.checkKDC(ctx)
+	c.checkListeners(ctx)
 	c.checkMetrics()
 	c.checkRemoteEndpoint()
 	c.checkSecretFiles(in.Layers)

@@ -1,6 +1,7 @@
 package securitycheck
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -9,13 +10,13 @@ import (
 )
 
 // checkConsole describes gregor.http.listener and gregor.registry.listener. stores is nil if they could not be read.
-func (c *checker) checkConsole(stores *tlsconfig.Update) {
+func (c *checker) checkConsole(ctx context.Context, stores *tlsconfig.Update) {
 	c.fail(c.conf.CheckHTTP())
-	c.checkHTTP("the console", c.conf.HTTP, stores)
-	c.checkHTTP("the schema registry", c.conf.Registry, stores)
+	c.checkHTTP(ctx, "the console", c.conf.HTTP, stores)
+	c.checkHTTP(ctx, "the schema registry", c.conf.Registry, stores)
 }
 
-func (c *checker) checkHTTP(name string, h config.HTTP, stores *tlsconfig.Update) {
+func (c *checker) checkHTTP(ctx context.Context, name string, h config.HTTP, stores *tlsconfig.Update) {
 	if h.Address == "" {
 		return
 	}
@@ -28,6 +29,7 @@ func (c *checker) checkHTTP(name string, h config.HTTP, stores *tlsconfig.Update
 	}
 	if h.TLS && stores != nil {
 		l.Certificate = c.certificate(h.Listener.Name, stores.Listener(h.Listener.Name))
+		l.Trials = c.tryListener(ctx, h.Listener)
 	}
 	if h.LoginReason == "" {
 		l.Protection += ", no authentication"

@@ -4,5 +4,6 @@
 //
 // Input.OnlyFiles limits it to the settings and their files, for gregor config check.
 //
-// It binds no port and writes no metadata. It has no locks and leaves no goroutines.
+// It tries TLS and logins on copies of the listeners, on loopback ports that the system picks. It writes nothing.
+// It has no locks and leaves no goroutines.
 package securitycheck

@@ -44,6 +44,7 @@ func (c *checker) checkKDC(ctx context.Context) {
 			needed := c.conf.InCluster() && address.Name == c.conf.InterBrokerListener && c.peerMechanism() == sasl.GSSAPI
 			switch err := k.Verify(ctx); {
 			case err == nil:
+				c.acceptedByKDC = append(c.acceptedByKDC, address.Name)
 				add(&c.Notes, "the KDC accepts the keytab "+k.Keys.Path()+", and the clocks agree")
 			case errors.Is(err, initiator.ErrNoKDC) && !needed:
 				add(&c.Warnings, fmt.Sprintf("the keytab %s and the clock were not compared with the KDC's: %v", k.Keys.Path(), err))

@@ -1,6 +1,7 @@
 package securitycheck
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -14,7 +15,7 @@ import (
 	"gregor/broker/internal/security/tlsconfig"
 )
 
-func (c *checker) checkListeners() {
+func (c *checker) checkListeners(ctx context.Context) {
 	stores := c.stores
 	for _, address := range c.conf.Listeners {
 		var secure *tlsconfig.Listener
@@ -27,6 +28,7 @@ func (c *checker) checkListeners() {
 			Protection:  c.protection(address, secure),
 			Certificate: c.certificate(address.Name, secure),
 			Mechanisms:  c.mechanisms(address.Name),
+			Trials:      c.tryListener(ctx, address),
 		})
 		switch {
 		case address.IsLoopback():
@@ -37,7 +39,7 @@ func (c *checker) checkListeners() {
 			c.warnf("listener %s sends records without encryption; use SASL_SSL", address.Name)
 		}
 	}
-	c.checkConsole(stores)
+	c.checkConsole(ctx, stores)
 	if c.conf.InQuorum() && stores != nil && c.loginsBuilt {
 		c.checkPeerPrincipal(stores.Listener(c.conf.InterBrokerListener))
 	}

@@ -14,7 +14,7 @@ type Report struct {
 	Listeners []Listener `json:"listeners"`
 	// Authorizer is nil if the settings are invalid.
 	Authorizer *Authorizer `json:"authorizer"`
-	// Errors keep the broker from starting, or clients from accepting its certificate.
+	// Errors keep the broker from starting, or clients or other brokers from connecting.
 	Errors   []string `json:"errors"`
 	Warnings []string `json:"warnings"`
 	Notes    []string `json:"notes"`
@@ -27,6 +27,29 @@ type Listener struct {
 	Protection  string       `json:"protection"`
 	Certificate *Certificate `json:"certificate,omitempty"`
 	Mechanisms  []Mechanism  `json:"mechanisms,omitempty"`
+	Trials      []Trial      `json:"trials,omitempty"`
+}
+
+// Trial is the outcome of a connection to a copy of a listener.
+type Trial struct {
+	// With is TLS or a SASL mechanism.
+	With string `json:"with"`
+	// Result is "succeeded", "failed" or "not tried".
+	Result string `json:"result"`
+	Detail string `json:"detail,omitempty"`
+}
+
+const (
+	succeeded = "succeeded"
+	failed    = "failed"
+	notTried  = "not tried"
+)
+
+func (t Trial) String() string {
+	if t.Detail == "" {
+		return t.With + " " + t.Result
+	}
+	return fmt.Sprintf("%s %s (%s)", t.With, t.Result, t.Detail)
 }
 
 // Certificate describes the certificate that a listener presents.

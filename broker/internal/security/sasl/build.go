@@ -110,10 +110,11 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	if !s.hasModule(jaas.PlainModule) {
 		return mechanism{}, s.missingModule(jaas.PlainModule + ` required user_NAME="PASSWORD";`)
 	}
-	users := plainUsers{}
+	users, passwords := plainUsers{}, map[string]string{}
 	for option, password := range s.options(jaas.PlainModule) {
 		if name, ok := strings.CutPrefix(option, jaas.UserOption); ok && password != "" {
 			users[name] = sha256.Sum256([]byte(password))
+			passwords[name] = password
 		}
 	}
 	if len(users) == 0 {
@@ -125,6 +126,9 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	m := mechanism{
 		begin: func() Exchange { return users },
 		knows: func(user string) bool { _, ok := users[user]; return ok },
+	}
+	if b.set.keepsPasswords {
+		m.passwords = passwords
 	}
 	var own map[string]string
 	if own, m.noClient = s.ownLogin(jaas.PlainModule); m.noClient == nil {

@@ -29,7 +29,9 @@ type Set struct {
 	cancel context.CancelFunc
 	// offline is set for a check, whose listeners take no logins.
 	offline bool
-	replays *replay.Cache
+	// keepsPasswords is set for a check that logs in.
+	keepsPasswords bool
+	replays        *replay.Cache
 
 	users    scram.Users
 	interim  atomic.Pointer[scram.Users] // takes the place of users unless it is nil
@@ -65,6 +67,9 @@ func (s *Set) KeepReplaysIn(fsys vfs.FS, dirs []string) {
 
 // StayOffline keeps Prepare from asking identity providers for their keys. The set then serves only as a check.
 func (s *Set) StayOffline() { s.offline = true }
+
+// KeepPasswords makes Prepare keep what PlainPasswords returns. A broker keeps only hashes.
+func (s *Set) KeepPasswords() { s.keepsPasswords = true }
 
 // Users returns the SCRAM users, which the caller keeps equal to the metadata.
 func (s *Set) Users() *scram.Users { return &s.users }
@@ -173,6 +178,8 @@ type mechanism struct {
 	noClient error
 	kerberos *Kerberos
 	change   *passwordChange // nil unless login has changed since the start
+
+	passwords map[string]string // see KeepPasswords
 }
 
 // Mechanisms returns the names of the enabled mechanisms, which must not be modified.
@@ -184,6 +191,9 @@ func (l *Listener) PlainUsers() []string {
 	users, _ := exchange.(plainUsers)
 	return slices.Sorted(maps.Keys(users))
 }
+
+// PlainPasswords returns the passwords of the users of PLAIN, or nil without Set.KeepPasswords.
+func (l *Listener) PlainPasswords() map[string]string { return l.mechanisms[plainName].passwords }
 
 // Begin starts a login. It reports false if the mechanism is not enabled.
 func (l *Listener) Begin(mechanism string) (Exchange, bool) {

@@ -22,9 +22,11 @@ func checkCommand(streams terminal.Streams, settings Settings) *cobra.Command {
 		SuggestFor: []string{"validate", "test", "status"},
 		Short:      "Show what protects a broker, without starting it",
 		Long: `Reads a broker's settings, key stores, users and ACLs as gregor serve does, and shows
-what protects each listener. It exits with 1 if the broker would refuse to start, or
-if clients would refuse its certificate. It opens no port and changes nothing, but
-connects to ZooKeeper and to an identity provider if the settings name them.`,
+what protects each listener. It tries TLS, and each mechanism for which the settings
+have a credential, on a copy of the listener on a free loopback port. It exits with 1
+if the broker would refuse to start, or if clients or other brokers could not connect.
+It changes nothing, so the broker may be running. It connects to ZooKeeper, a KDC and
+an identity provider if the settings name them.`,
 		Example: `  gregor security check server.properties
   gregor security check --kafka-env --strict --format json`,
 		Args: usage.Args,
@@ -82,6 +84,9 @@ func showReport(p *terminal.Page, r broker.SecurityReport) {
 		}
 		for _, m := range l.Mechanisms {
 			item(p, m.Name, describeUsers(m.Users, m.Note))
+		}
+		for _, trial := range l.Trials {
+			item(p, "connection", trial.String())
 		}
 		p.Linef("")
 	}
