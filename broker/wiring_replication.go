@@ -78,6 +78,8 @@ func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 		Leads:    func(id int32) bool { return liveness.LeadsWithFollowers(b.replicas.Catalog(), id) },
 		TurnAway: s.server.turnAway.Set,
 		Logger:   b.logger,
+
+		CertificateExpiry: b.listeners.CertificateExpiry,
 	})
 	b.replicas.Observe(replica.Observer{
 		TopicAdded:     func(*replica.Topic, bool) { heartbeats.Refresh() },

@@ -43,12 +43,15 @@ type Node struct {
 	network *link.Network
 	address config.Layer // what Start has found out, unless the settings say it
 	leave   sync.Once
+
+	stop    context.CancelFunc // ends resignWhileExpired
+	running sync.WaitGroup
 }
 
 // New returns a node that has not opened anything yet.
 func New(c Config) *Node {
 	c.Gate.Mux = new(rpc.Mux)
-	return &Node{config: c, gate: link.NewGate(c.Gate)}
+	return &Node{config: c, gate: link.NewGate(c.Gate), stop: func() {}}
 }
 
 // Wrap returns the configuration of a server that serves the quorum as well as the broker.
@@ -105,6 +108,11 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	})
 	if err != nil {
 		return err
+	}
+	if conf.Protocol(conf.InterBrokerListener).TLS() {
+		life, stop := context.WithCancel(context.WithoutCancel(ctx))
+		n.stop = stop
+		n.running.Go(func() { n.resignWhileExpired(life) })
 	}
 	n.config.Progress("recovering logs")
 	return n.gate.SeedLogin(ctx, n.Node)
@@ -166,6 +174,8 @@ func (n *Node) Abandon() {
 }
 
 func (n *Node) closeNetwork() {
+	n.stop()
+	n.running.Wait()
 	if n.network != nil {
 		n.network.Close()
 	}

@@ -87,7 +87,8 @@ func (n *Node) expireWhile(leadership context.Context) {
 		if ticked && n.isUnheard(servers, status) {
 			n.logger.Warn("handing over the quorum's leadership, because the other voters cannot call this node",
 				"address", n.config.Address)
-			if n.TransferLeadership(leadership) == nil {
+			anyVoter := func(rpc.Server) bool { return true }
+			if n.TransferLeadershipTo(leadership, anyVoter) == nil {
 				return
 			}
 		}

@@ -19,10 +19,22 @@ const catchUpPoll = 5 * time.Millisecond
 // It does not use raft's LeadershipTransfer. A second call of that for a peer that has stopped responding can block for
 // good, and the node then rejects all writes whenever it leads.
 func (n *Node) TransferLeadership(ctx context.Context) error {
-	return n.transferWithin(ctx, n.config.ElectionTimeout)
+	return n.TransferLeadershipTo(ctx, n.hasSession)
 }
 
-func (n *Node) transferWithin(ctx context.Context, limit time.Duration) error {
+// TransferLeadershipTo is TransferLeadership to one of the eligible voters. It needs no session, which a node cannot
+// begin while it cannot call this leader.
+func (n *Node) TransferLeadershipTo(ctx context.Context, eligible func(rpc.Server) bool) error {
+	return n.transferWithin(ctx, n.config.ElectionTimeout, eligible)
+}
+
+// hasSession is false for a node that is stopping, although that still responds.
+func (n *Node) hasSession(s rpc.Server) bool {
+	_, alive := n.machine.SessionOf(s.Node)
+	return alive
+}
+
+func (n *Node) transferWithin(ctx context.Context, limit time.Duration, eligible func(rpc.Server) bool) error {
 	leadership := n.currentLeadership()
 	if !n.IsLeader() || n.handingOver.Swap(true) {
 		return rpc.ErrNotLeader
@@ -34,7 +46,7 @@ func (n *Node) transferWithin(ctx context.Context, limit time.Duration) error {
 	if err := n.awaitFuture(ctx, func() raft.Future { return n.raft.Barrier(limit) }); err != nil {
 		return err
 	}
-	successor, err := n.awaitSuccessor(ctx)
+	successor, err := n.awaitSuccessor(ctx, eligible)
 	if err != nil {
 		return err
 	}
@@ -51,12 +63,11 @@ func (n *Node) transferWithin(ctx context.Context, limit time.Duration) error {
 }
 
 // awaitSuccessor waits until a healthy voter has the whole log.
-func (n *Node) awaitSuccessor(ctx context.Context) (rpc.Server, error) {
+func (n *Node) awaitSuccessor(ctx context.Context, eligible func(rpc.Server) bool) (rpc.Server, error) {
 	for {
 		status, candidates := n.Status(), 0
 		for _, p := range status.Servers {
-			// A node that is stopping has ended its session, but still responds.
-			if _, alive := n.machine.SessionOf(p.Node); !alive || !p.Voter || p.Member == n.Self() || p.Err != nil {
+			if !eligible(p.Server) || !p.Voter || p.Member == n.Self() || p.Err != nil {
 				continue
 			}
 			if p.Match == status.LastIndex {

@@ -33,5 +33,5 @@ func (n *Node) slowsQuorum(servers map[rpc.Member]*health, status Status) bool {
 // handOverFromSlowDisk allows for three slow writes: the one in progress, the barrier and the new term.
 func (n *Node) handOverFromSlowDisk(ctx context.Context) error {
 	n.logger.Warn("handing over the quorum's leadership, because this node has a slow disk")
-	return n.transferWithin(ctx, 3*n.log.limit)
+	return n.transferWithin(ctx, 3*n.log.limit, n.hasSession)
 }

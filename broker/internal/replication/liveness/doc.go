@@ -11,7 +11,8 @@
 // A broker that keeps pausing is remembered; see [Monitor.Pausing].
 //
 // On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is
-// not suspected: one wrong password must not move every leader.
+// not suspected: one wrong password must not move every leader. But one whose certificate has expired is Silent, if
+// most brokers have a valid one.
 //
 // Silence is counted in ticks that the monitor has seen itself, not read from a clock. A monitor whose own process was
 // paused or starved therefore does not blame the others for the time that it has missed.

@@ -44,6 +44,8 @@ type Config struct {
 	Listener string
 	// Security is that of the listener; nil is PLAINTEXT.
 	Security *peers.Security
+	// CertificateExpiry returns when this broker's certificate expires. It is needed with TLS.
+	CertificateExpiry func() time.Time
 	// Timeout is gregor.broker.heartbeat.timeout.ms.
 	Timeout time.Duration
 	// Needed reports whether any partition has several replicas. Otherwise nobody could take over from a failed broker,

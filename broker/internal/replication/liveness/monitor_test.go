@@ -126,7 +126,8 @@ func (f *fixture) serve(conn net.Conn) {
 		if binary.Read(conn, binary.BigEndian, &size) != nil {
 			return
 		}
-		io.CopyN(io.Discard, conn, int64(size))
+		request := make([]byte, size)
+		io.ReadFull(conn, request)
 		resp := kmsg.ApiVersionsResponse{Version: heartbeatVersion}
 		if reach := f.reach.Load(); reach != nil {
 			resp.UnknownTags.Set(protocol.ReachTag, *reach)
@@ -142,6 +143,7 @@ func (f *fixture) serve(conn net.Conn) {
 		}
 		frame := resp.AppendTo(make([]byte, 8))
 		binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+		copy(frame[4:], request[4:8]) // the correlation id
 		conn.Write(frame)
 		f.replies.Add(1)
 	}

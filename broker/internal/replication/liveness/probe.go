@@ -53,6 +53,7 @@ type watch struct {
 	replacedUs atomic.Bool                      // its last response said that this broker no longer leads
 	forgotten  bool                             // guarded by Monitor.mu
 	reach      atomic.Pointer[Reach]            // the steady part of its last report
+	expiry     atomic.Int64                     // of its last valid certificate, in Unix seconds
 
 	// Used only by probe.
 	responded bool
@@ -81,6 +82,9 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		switch {
 		case ctx.Err() != nil:
 			return
+		case isExpiredCertificate(err) && (w.state() == Silent || m.mostHaveCertificates()):
+			first, limit = loginBackoff, loginBackoff
+			m.suspectExpired(w)
 		case errors.Is(err, peers.ErrAuthentication): // only a running broker can refuse a login
 			first, limit = loginBackoff, loginBackoff
 			m.heardFrom(w, loginBackoff)
@@ -118,6 +122,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	expiry := w.noteCertificate(conn)
 
 	heartbeat := kmsg.NewPtrApiVersionsRequest()
 	heartbeat.Version = heartbeatVersion
@@ -139,7 +144,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
 			return responded, err
 		}
-		if !renewAt.IsZero() && time.Now().After(renewAt) {
+		if hasPassed(renewAt) || hasPassed(expiry) { // only a new handshake shows whether the certificate was renewed
 			w.allow(limit) // the time that the next login takes is not the broker's silence
 			return true, nil
 		}

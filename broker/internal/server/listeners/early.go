@@ -30,6 +30,9 @@ func (s *Set) OpenInterBroker(server *wire.Server) (net.Addr, error) {
 	}
 	s.commit(p)
 	s.early = &bound[0]
+	if err := s.checkNotExpired(); err != nil {
+		return nil, err
+	}
 	if s.early.protocol.SASL() {
 		_, err = s.peerLogin()
 	}

@@ -36,6 +36,9 @@ const redialInterval = time.Second
 // before the broker registers: Apache Kafka cannot become the controller while any registration lacks its inter-broker
 // listener. It is not repeated after a lost session, so that a misconfigured newcomer cannot keep a running broker out.
 func (s *Set) CheckPeers(ctx context.Context) error {
+	if err := s.checkNotExpired(); err != nil {
+		return err
+	}
 	if s.peerSecurity != nil && s.peerSecurity.SASL != nil {
 		if _, err := s.peerLogin(); err != nil {
 			return err
