@@ -2,6 +2,7 @@ package txncoord
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,6 +51,9 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 		return reject(kerr.InvalidRequest)
 	case r.TransactionalID == nil:
 		id, err := c.producerIDs.Next(ctx, c.config.AllocateProducerIDs)
+		if errors.Is(err, context.Canceled) { // the broker is stopping, and the client must try again
+			return reject(kerr.CoordinatorLoadInProgress)
+		}
 		if err != nil {
 			c.config.Logger.Warn("no producer id could be given", "error", err)
 			return reject(kafkaerr.Of(err))
