@@ -45,6 +45,9 @@ func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
 	if cutOff := m.unfit.cutOff.Swap(nil); cutOff != nil && *cutOff == holder {
 		return m.depose(ctx, holder, "it has no contact with brokers that this one reaches")
 	}
+	if m.shutdown.Liveness.Expired(holder) { // a broker that it cannot connect to does not learn whom to watch
+		return m.depose(ctx, holder, "its certificate has expired")
+	}
 	replaceable := m.shutdown.Liveness.Replaceable(holder)
 	m.unfit.standsIn = m.unfit.standsIn && holder == m.nodeID && replaceable
 	if !replaceable || m.unfit.standsIn {
@@ -85,8 +88,9 @@ func (m *Member) missesBrokers() bool {
 // abstains reports whether this broker leaves the election to brokers whose disks or network work. It does not wait
 // for ever, because they may be unable to reach the metadata.
 func (m *Member) abstains(holder int32) bool {
+	impaired := m.shutdown.Liveness.Replaceable(m.nodeID) || m.shutdown.Liveness.OwnCertificateExpired()
 	switch u := &m.unfit; {
-	case !m.shutdown.Liveness.Replaceable(m.nodeID) && !(u.deposed && m.missesBrokers()):
+	case !impaired && !(u.deposed && m.missesBrokers()):
 		u.vacantSince = time.Time{}
 		return false
 	case holder >= 0:

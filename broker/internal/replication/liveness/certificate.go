@@ -46,10 +46,29 @@ func (m *Monitor) mostHaveCertificates() bool {
 
 // suspectExpired makes a broker with an expired certificate Silent, until it responds on a new connection.
 func (m *Monitor) suspectExpired(w *watch) {
-	if w.state() == Healthy {
-		m.conf.Logger.Warn("the certificate of a broker has expired, so the others take over until it is renewed",
-			"broker", w.id, "address", w.address)
+	if w.expired.Swap(true) {
+		return
 	}
 	w.patience.Store(-1)
 	m.setState(w, Silent)
+	m.mu.Lock()
+	subscribers := m.subscribers
+	m.mu.Unlock()
+	notify(subscribers) // it may have been Silent before
+	m.conf.Logger.Warn("the certificate of a broker has expired, so the others take over until it is renewed",
+		"broker", w.id, "address", w.address)
+}
+
+// Expired reports whether another broker is suspected because its certificate has expired.
+func (m *Monitor) Expired(id int32) bool {
+	if m == nil {
+		return false
+	}
+	w := m.current(id)
+	return w != nil && w.expired.Load()
+}
+
+// OwnCertificateExpired reports whether the certificate of this broker's inter-broker listener has expired.
+func (m *Monitor) OwnCertificateExpired() bool {
+	return m != nil && m.conf.CertificateExpiry != nil && hasPassed(m.conf.CertificateExpiry())
 }

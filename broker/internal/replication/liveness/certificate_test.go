@@ -70,7 +70,7 @@ func TestExpiredCertificate(t *testing.T) {
 				m.Start()
 				defer m.Stop()
 				<-time.After(2 * soon)
-				if got := m.State(2); got != c.want || m.State(3) != Healthy {
+				if got := m.State(2); got != c.want || m.Expired(2) != (got == Silent) || m.State(3) != Healthy {
 					t.Errorf("the expired broker is %v and the third %v", got, m.State(3))
 				}
 				issue("b:2", later)

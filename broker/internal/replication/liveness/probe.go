@@ -54,6 +54,7 @@ type watch struct {
 	forgotten  bool                             // guarded by Monitor.mu
 	reach      atomic.Pointer[Reach]            // the steady part of its last report
 	expiry     atomic.Int64                     // of its last valid certificate, in Unix seconds
+	expired    atomic.Bool                      // it is suspected because of its certificate
 
 	// Used only by probe.
 	responded bool
@@ -82,7 +83,7 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case isExpiredCertificate(err) && (w.state() == Silent || m.mostHaveCertificates()):
+		case isExpiredCertificate(err) && (w.expired.Load() || m.mostHaveCertificates()):
 			first, limit = loginBackoff, loginBackoff
 			m.suspectExpired(w)
 		case errors.Is(err, peers.ErrAuthentication): // only a running broker can refuse a login
@@ -154,6 +155,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 // heardFrom records a sign of life, after which the next is not expected before the pause has passed.
 func (m *Monitor) heardFrom(w *watch, pause time.Duration) {
 	w.responded = true
+	w.expired.Store(false)
 	w.patience.Store(int64(m.conf.Timeout + pause))
 	m.setState(w, Healthy)
 }

@@ -99,6 +99,7 @@ func (w *watch) inheritContact(old *watch) {
 	if old.state() == Silent {
 		w.current.Store(int32(Silent))
 		w.patience.Store(-1)
+		w.expired.Store(old.expired.Load())
 	}
 	if r := old.reach.Load(); r != nil {
 		w.reach.Store(r)
