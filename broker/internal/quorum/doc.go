@@ -7,6 +7,7 @@
 //	transport  raft's transport over rpc
 //	node       raft, and the tree that the broker uses
 //	link       rpc over the inter-broker listener
+//	route      which listener and address a member has while it moves
 //	formation  whether a starting node resumes, joins, founds a cluster or refuses
 //	roster     adding, promoting, replacing and removing members
 //
@@ -17,5 +18,5 @@
 // The quorum needs the inter-broker listener, and the broker needs the quorum, so a [Node] starts before the rest of
 // the broker and stops after it. Clients are kept out in between.
 //
-// The package has no locks and no goroutines of its own.
+// The package has no locks. With TLS, one goroutine watches the expiry of the certificate until Close or Abandon.
 package quorum

@@ -84,7 +84,8 @@ func New(c Config) *Member {
 	})
 	health := c.Shutdown.Liveness
 	health.Subscribe(func() { // not for every change, because an election writes to a quorum whose disks may all hang
-		if id := c.Cluster.Snapshot().Controller; health.Replaceable(id) || id < 0 && len(health.Troubled()) > 0 {
+		id := c.Cluster.Snapshot().Controller
+		if health.Replaceable(id) || health.Expired(id) || id < 0 && len(health.Troubled()) > 0 {
 			c.Events.Notify(meta.ControllerPath)
 		}
 	})

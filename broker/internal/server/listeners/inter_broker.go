@@ -29,7 +29,10 @@ const (
 	controlPlaneListenerKey = "control.plane.listener.name"
 )
 
-const redialInterval = time.Second
+const (
+	redialInterval        = time.Second
+	staleRegistrationWait = 10 * time.Second
+)
 
 // CheckPeers reports an error unless this broker and each live broker have the listeners on which they
 // will dial each other, with the same security protocols, and this broker has a login if it needs one. It must pass
@@ -44,6 +47,18 @@ func (s *Set) CheckPeers(ctx context.Context) error {
 			return err
 		}
 	}
+	// The last node to stop has no majority to end its session. After a full stop, its registration with the former
+	// listeners therefore lasts until the new leader has ended that session.
+	deadline := time.Now().Add(staleRegistrationWait)
+	for {
+		err := s.checkRegistered(ctx)
+		if err == nil || !s.initial.InQuorum() || time.Now().After(deadline) || ctxtime.Sleep(ctx, redialInterval) != nil {
+			return err
+		}
+	}
+}
+
+func (s *Set) checkRegistered(ctx context.Context) error {
 	live, err := s.control.Brokers(ctx)
 	if err != nil {
 		return err
