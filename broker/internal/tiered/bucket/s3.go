@@ -43,7 +43,7 @@ func openS3(c setting.Store) (*s3, error) {
 		return nil, rejected("%w", err)
 	}
 	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption, keys: new(accessKeys),
-		parts: &sync.Pool{New: func() any { return new([partBytes]byte) }},
+		parts: &sync.Pool{New: func() any { return newPartBuffer() }},
 		// The signature covers Content-MD5, so a second hash of the body would add little.
 		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
 	s.guard = new(lockout.Guard)

@@ -25,6 +25,9 @@ const (
 	abortTime      = 2 * time.Second
 )
 
+// partBuffer has partBytes of data, which are valid only as long as the buffer itself is reachable.
+type partBuffer struct{ data []byte }
+
 func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if size > partBytes {
 		return s.putParts(ctx, key, body, size)
@@ -33,9 +36,9 @@ func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) er
 	if size < minPooledBytes {
 		data = make([]byte, size)
 	} else {
-		buffer := s.parts.Get().(*[partBytes]byte)
+		buffer := s.parts.Get().(*partBuffer)
 		defer s.parts.Put(buffer)
-		data = buffer[:size]
+		data = buffer.data[:size]
 	}
 	if _, err := io.ReadFull(body, data); err != nil {
 		return fmt.Errorf("reading the content of %s: %w", key, err)
@@ -93,11 +96,11 @@ func (s *s3) putParts(ctx context.Context, key string, body io.Reader, size int6
 }
 
 func (s *s3) sendParts(ctx context.Context, key, upload string, body io.Reader, size int64) error {
-	buffer := s.parts.Get().(*[partBytes]byte)
+	buffer := s.parts.Get().(*partBuffer)
 	defer s.parts.Put(buffer)
 	var parts []minio.CompletePart
 	for ; size > 0; size -= partBytes {
-		data := buffer[:min(size, partBytes)]
+		data := buffer.data[:min(size, partBytes)]
 		if _, err := io.ReadFull(body, data); err != nil {
 			return fmt.Errorf("reading the content of %s: %w", key, err)
 		}
