@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/tiered/backupapi"
 )
 
@@ -10,7 +11,7 @@ import (
 func (b *Broker) answerBackupQuestions(_ context.Context, s *services) error {
 	answers := backupapi.New(backupapi.Config{
 		Store: s.tiered.bucket, Backups: s.tiered.backups, Catalog: b.replicas.Catalog(), Settings: b.conf,
-		Questions: s.inspection.questions, Now: b.clock.Now,
+		Questions: s.inspection.questions, Cluster: adminrelay.Cluster, Now: b.clock.Now,
 	})
 	b.onStop(answers.Stop)
 	s.inspection.tiered.BackupAge = answers.Age

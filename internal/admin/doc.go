@@ -8,5 +8,7 @@
 // A change of settings, users, ACLs or quotas is a single request, which the front ends send themselves. The rules that
 // they share are in rules.go, and in the packages acls and queues.
 //
+// [Restore] fills a new topic, for a command from an archive and for a broker from the backup.
+//
 // The package has no locks, and no goroutine outlives a call.
 package admin

@@ -7,8 +7,9 @@ const (
 	DescribeBackup Question[struct{}, BackupStatus] = "backup.status"
 	// VerifyBackup has a broker look for the objects of a moment. It has one result.
 	VerifyBackup Question[BackupTask, BackupProgress] = "backup.verify"
-	// ReadBackup has a broker read one topic of a moment. The first result describes it, and the others have its batches.
-	ReadBackup Question[BackupTask, BackupProgress] = "backup.read"
+	// RestoreTopic has a broker make a new topic from one of a moment. The first result describes the old topic, and the
+	// others say how far the new one is.
+	RestoreTopic Question[BackupTask, BackupProgress] = "backup.restore"
 )
 
 // BackupStatus is the state of the backup.
@@ -32,9 +33,13 @@ type BackupStatus struct {
 
 // BackupTask names work that outlasts a request. It is sent to the same broker again and again, until that is done.
 type BackupTask struct {
-	ID    string    `json:"id"`
-	At    time.Time `json:"at,omitzero"` // zero for the newest moment
-	Topic string    `json:"topic,omitempty"`
+	ID string    `json:"id"`
+	At time.Time `json:"at,omitzero"` // zero for the newest moment
+	// These four are for RestoreTopic.
+	Topic         string `json:"topic,omitempty"`
+	As            string `json:"as,omitempty"`
+	AcceptMissing bool   `json:"accept_missing,omitempty"`
+	DryRun        bool   `json:"dry_run,omitempty"`
 	// Received counts the results so far, so that a lost answer is an error and not a gap.
 	Received int  `json:"received"`
 	Cancel   bool `json:"cancel,omitempty"`
@@ -49,13 +54,19 @@ type BackupProgress struct {
 	Result   *BackupResult `json:"result,omitempty"`
 }
 
-// BackupResult has a verdict, a topic, or batches.
+// BackupResult has one of its fields.
 type BackupResult struct {
-	Verdict *BackupVerdict `json:"verdict,omitempty"`
-	Topic   *BackupTopic   `json:"topic,omitempty"`
-	// Batches are the next of a partition, without markers and aborted batches. The partitions come in order.
-	Partition int32  `json:"partition"`
-	Batches   []byte `json:"batches,omitempty"`
+	Verdict  *BackupVerdict  `json:"verdict,omitempty"`
+	Topic    *BackupTopic    `json:"topic,omitempty"`
+	Restored *BackupRestored `json:"restored,omitempty"`
+}
+
+// BackupRestored is what a partition of the new topic has so far. The partitions come in order.
+type BackupRestored struct {
+	Partition int32 `json:"partition"`
+	From      int64 `json:"from"`
+	Next      int64 `json:"next"`
+	Records   int64 `json:"records"`
 }
 
 // BackupVerdict is the result of VerifyBackup.

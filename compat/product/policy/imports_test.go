@@ -16,7 +16,7 @@ func mayImport() map[string][]string {
 			"internal/atomicfile", "internal/pacing", "internal/tierlog"},
 
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
-			"internal/txnabort", "internal/admin", "internal/protocol"},
+			"internal/txnabort", "internal/admin", "internal/protocol", "log/batch"},
 		"internal/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/backoff", "internal/protocol",
 			"internal/registryapi", "internal/schema", "internal/schemaclient", "internal/textfile", "internal/units"},
 

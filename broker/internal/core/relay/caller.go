@@ -21,6 +21,7 @@ type Caller struct {
 	clientID     string
 	conn         *wire.ConnInfo // its Session is an identity
 	unrestricted bool
+	authorized   bool
 }
 
 // NewCaller returns the Caller for a user of the console. Without a login, the principal is api.Anonymous.
@@ -42,6 +43,13 @@ func (r *Registry) Unrestricted() Caller {
 func (r *Registry) Caller(req api.Request) Caller {
 	c := r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
 	c.unrestricted = req.Unrestricted() && req.Principal == api.Principal{}
+	return c
+}
+
+// Authorized returns a Caller whose requests through [Send] pass the ACLs of every broker. It is for the steps of an
+// operation that the user has the right to as a whole, and the user must have no say in their content.
+func (c Caller) Authorized() Caller {
+	c.authorized = true
 	return c
 }
 

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/peers"
+	"gregor/broker/quota"
 	"gregor/wire"
 )
 
@@ -18,10 +21,21 @@ import (
 type encodedRequest struct {
 	Key, Version int16
 	Body         []byte
+	Authorized   bool `json:",omitempty"` // see Caller.Authorized
 }
 
 // forwardRequest runs a Kafka request and answers with the encoded response.
 const forwardRequest = Question[encodedRequest, []byte]("kafka.request")
+
+// ForwardedKey returns the key of the Kafka request that a question carries, if it does. The body may be nil.
+func ForwardedKey(body kmsg.Request) (key int16, forwarded bool) {
+	var in struct{ Key int16 }
+	q, ok := body.(*peers.QuestionRequest)
+	if !ok || q.Name != string(forwardRequest) || json.Unmarshal(q.Body, &in) != nil {
+		return 0, false
+	}
+	return in.Key, true
+}
 
 // forwardable reports whether a request may be sent in another user's name. Logins, ACLs, credentials and the
 // requests that only brokers send may not, which limits what the right CLUSTER_ACTION can be used for.
@@ -51,7 +65,7 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 	if err != nil {
 		return resp, err
 	}
-	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded})
+	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded, c.authorized})
 	if errors.As(err, new(unsupportedError)) && c.Request().Unrestricted() {
 		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
 		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
@@ -124,7 +138,12 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 	if _, err := encode(body); err != nil {
 		return nil, err
 	}
-	return r.Caller(sender).run(ctx, body, len(in.Body))
+	c := r.Caller(sender)
+	c.unrestricted = c.unrestricted || in.Authorized
+	if in.Authorized && kmsg.Key(in.Key) == kmsg.Produce { // the router charges no unrestricted request
+		r.charge(sender, quota.Produce, float64(len(in.Body)))
+	}
+	return c.run(ctx, body, len(in.Body))
 }
 
 // run passes a request of the given size through the router, and returns the encoded response.

@@ -15,12 +15,8 @@ import (
 	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/seed"
-	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
-
-// resultBytes is the size from which a result gets no further batch.
-const resultBytes = 1 << 20
 
 // partitionReader reads the committed batches of a plan.
 type partitionReader struct {
@@ -42,24 +38,6 @@ func (p *partitionReader) findAborted(ctx context.Context) error {
 		p.aborted[first] = !slices.Contains(p.committing, producer)
 	}
 	return err
-}
-
-func (p *partitionReader) send(ctx context.Context) error {
-	result := protocol.BackupResult{Partition: p.plan.Index}
-	err := p.read(ctx, func(data []byte) error {
-		if len(result.Batches) >= resultBytes {
-			if err := p.emit(ctx, result); err != nil {
-				return err
-			}
-			result.Batches = nil
-		}
-		result.Batches = append(result.Batches, data...)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return p.emit(ctx, result)
 }
 
 // read passes each batch to visit once, unless it is a marker or known to be aborted.

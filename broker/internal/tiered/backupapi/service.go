@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/admin"
 	"gregor/internal/protocol"
 )
 
@@ -27,6 +28,7 @@ type Config struct {
 	Catalog   *replica.Catalog
 	Settings  *config.Server
 	Questions *relay.Registry
+	Cluster   func(relay.Caller) admin.Cluster
 	Now       func() time.Time
 }
 
@@ -45,7 +47,7 @@ func New(c Config) *Service {
 	s := &Service{config: c, started: c.Now(), tasks: map[taskKey]*task{}}
 	relay.Answer(c.Questions, protocol.DescribeBackup, s.describe)
 	relay.AnswerWaiting(c.Questions, protocol.VerifyBackup, s.answerVerify)
-	relay.AnswerWaiting(c.Questions, protocol.ReadBackup, s.answerRead)
+	relay.AnswerWaiting(c.Questions, protocol.RestoreTopic, s.answerRestore)
 	return s
 }
 

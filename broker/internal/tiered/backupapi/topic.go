@@ -7,14 +7,13 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/meta"
 	"gregor/internal/protocol"
 )
 
 // topicReader reads each partition of a topic twice. The first pass verifies it and finds the aborted transactions,
-// before the command creates anything.
+// before anything is created.
 type topicReader struct {
 	*task
 	asked       protocol.BackupTask
@@ -25,24 +24,7 @@ type topicReader struct {
 	partitions []*partitionReader
 }
 
-func (s *Service) answerRead(ctx context.Context, req api.Request, asked protocol.BackupTask) (protocol.BackupProgress, error) {
-	topic := api.Topic(asked.Topic)
-	if err := req.Check(api.Read, topic); err != nil {
-		return protocol.BackupProgress{}, err
-	}
-	r := &topicReader{
-		asked: asked, showsConfig: req.May(api.DescribeConfigs, topic),
-		brokers: len(s.config.Questions.Self().Cluster().Brokers),
-	}
-	progress, err := s.poll(ctx, asked, topic, r.run)
-	if progress.Result != nil {
-		s.config.Questions.ChargeFetch(req, int64(len(progress.Result.Batches)))
-	}
-	return progress, err
-}
-
-func (r *topicReader) run(ctx context.Context, t *task) error {
-	r.task = t
+func (r *topicReader) verify(ctx context.Context) error {
 	b, skipped, err := backup.LoadAt(ctx, r.store, r.asked.At)
 	if err != nil {
 		return err
@@ -61,15 +43,7 @@ func (r *topicReader) run(ctx context.Context, t *task) error {
 			return fmt.Errorf("partition %s: %w; put that object back, or try another moment", p.plan.Partition, err)
 		}
 	}
-	if err := r.emit(ctx, protocol.BackupResult{Topic: &r.topic}); err != nil {
-		return err
-	}
-	for _, p := range r.partitions {
-		if err := p.send(ctx); err != nil {
-			return fmt.Errorf("partition %s: %w", p.plan.Partition, err)
-		}
-	}
-	return nil
+	return r.emit(ctx, protocol.BackupResult{Topic: &r.topic})
 }
 
 func (r *topicReader) describe(b *backup.Backup) error {

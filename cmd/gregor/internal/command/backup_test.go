@@ -117,14 +117,12 @@ func TestRestoreOneTopicNeedsRights(t *testing.T) {
 	awaitMoment(t, b)
 	allow := func(rule string) { b.Command(acl.Command).Output(words("add --user ANONYMOUS --operation " + rule)...) }
 	allow("alter --cluster")
-	allow("describe --topic orders --topic copy")
+	allow("describe-configs --topic orders --topic copy") // any ACL ends the access for everyone
 	c, args := b.Command(restoreTopic), words("--topic orders --as copy")
-	c.Fails("creating topic", args...)
-	allow("create --topic copy")
-	c.Fails("also needs WRITE", args...)
-	allow("write,delete,alter-configs --topic copy")
 	c.Fails("READ", args...)
 	allow("read --topic orders")
+	c.Fails("creating topic", args...)
+	allow("create --topic copy")
 	c.Prints("copy 1", args...)
 	allow("alter --cluster --deny")
 	b.Command(backup.Command).Fails("ALTER", "verify")

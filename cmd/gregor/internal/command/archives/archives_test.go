@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/consume"
+	changes "gregor/internal/admin"
 )
 
 type fixture struct {
@@ -151,12 +151,10 @@ func TestFailedRestoreSaysWhatIsLeft(t *testing.T) {
 // The offsets before an archive may be many more than a batch or a segment can span.
 func TestRestoreAtHighOffset(t *testing.T) {
 	f := start(t)
-	session := &admin.Session{Client: f.Client(), Admin: f.Admin, Connection: connect.Options{Timeout: time.Minute}}
-	r := restorer{Session: session, topic: "orders", replicas: 1}
-	clitest.Check(t, r.create(t.Context(), 1, f.Admin.CreateTopics))
-	c := copier{target: target{Session: session, topic: "orders"}}
-	clitest.Check(t, c.begin(t.Context(), 5e9))
-	clitest.Check(t, r.finish(t.Context()))
+	r := changes.Restore{Cluster: admin.Transport{Client: f.Client()}, Topic: "orders", Timeout: time.Minute}
+	clitest.Check(t, r.Create(t.Context(), 1, 1))
+	clitest.Check(t, r.Copier(0).Begin(t.Context(), 5e9))
+	clitest.Check(t, r.Finish(t.Context()))
 	f.Produce(record(0, "first"))
 	if got := f.consume("orders", "0"); !strings.Contains(got, `"offset":5000000000,`) {
 		t.Errorf("the topic has %s", got)

@@ -2,145 +2,64 @@ package archives
 
 import (
 	"cmp"
-	"context"
-	"errors"
-	"fmt"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/protocol"
-	"gregor/log/batch"
 )
 
-// FromBackup is "gregor restore --topic". It makes a topic as from an archive, with batches that a broker reads from
-// the backup.
+// FromBackup is "gregor restore --topic". A broker makes the topic, as the command does from an archive.
 type FromBackup struct {
 	Topic, As             string
 	At                    time.Time
 	AcceptMissing, DryRun bool
 }
 
-var errDryRun = errors.New("dry run")
-
 type backupRestorer struct {
 	restorer
 	options FromBackup
 	old     *protocol.BackupTopic
-	created bool
-	copier  *copier // of the current partition
-	results []restored
+	results []restored // empty until the topic exists
 }
 
 // Run needs a session that can ask questions.
 func (o FromBackup) Run(s *admin.Session) error {
 	ctx, stop := s.UntilInterrupted()
 	defer stop()
-	r := &backupRestorer{restorer: restorer{Session: s, topic: cmp.Or(o.As, o.Topic), replicas: -1}, options: o}
-	if err := r.checkTarget(ctx); err != nil {
-		return err
-	}
-	task := backup.Task{Session: s, Question: protocol.ReadBackup, Label: "Restoring"}
-	task.Topic, task.At = o.Topic, o.At
-	err := task.Run(ctx, func(result *protocol.BackupResult) error {
-		if result.Topic != nil {
-			return r.begin(ctx, result.Topic)
-		}
-		return r.write(ctx, result)
-	})
-	switch {
-	case errors.Is(err, errDryRun):
-		return r.Print(r.old, r.printPlan)
-	case err != nil && r.created:
-		return r.unfinished(err, len(r.results), len(r.old.Partitions), cmp.Or(r.copier, new(copier)).result)
+	r := &backupRestorer{restorer: restorer{Session: s, topic: cmp.Or(o.As, o.Topic)}, options: o}
+	task := backup.Task{Session: s, Question: protocol.RestoreTopic, Label: "Restoring", BackupTask: protocol.BackupTask{
+		Topic: o.Topic, As: r.topic, At: o.At, AcceptMissing: o.AcceptMissing, DryRun: o.DryRun,
+	}}
+	switch err := task.Run(ctx, r.take); {
+	case err != nil && len(r.results) > 0:
+		complete := len(r.results) - 1
+		return r.unfinished(err, complete, len(r.old.Partitions), r.results[complete])
 	case err != nil:
 		return err
-	}
-	r.endPartition()
-	if err := r.finish(ctx); err != nil {
-		return r.notWritable(err)
+	case o.DryRun:
+		return r.Print(r.old, r.printPlan)
 	}
 	return r.Print(r.results, r.printResults)
 }
 
-// checkTarget finds a taken name and missing rights before the long download.
-func (r *backupRestorer) checkTarget(ctx context.Context) error {
-	if err := r.create(ctx, 1, r.Admin.ValidateCreateTopics); err != nil {
-		return err
+func (r *backupRestorer) take(result *protocol.BackupResult) error {
+	if result.Topic != nil {
+		r.old = result.Topic
+		for _, missing := range r.old.Missing {
+			r.Warnf("%s", missing)
+		}
 	}
-	responses, err := admin.Within(ctx, r.Session, func(ctx context.Context) (kadm.AlterConfigsResponses, error) {
-		return r.Admin.ValidateAlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: restoringKey}}, r.topic)
-	})
-	response, _ := responses.On(r.topic, nil) // with the right, it says that the topic is unknown
-	if errors.Is(cmp.Or(err, response.Err), kerr.TopicAuthorizationFailed) {
-		return fmt.Errorf("filling topic %q also needs WRITE, DELETE and ALTER_CONFIGS on it; add those ACLs", r.topic)
+	if p := result.Restored; p != nil {
+		if n := len(r.results); n > 0 && r.results[n-1].Partition == p.Partition {
+			r.results = r.results[:n-1]
+		}
+		r.results = append(r.results, r.describe(changes.Restored(*p)))
 	}
-	return err
-}
-
-func (r *backupRestorer) begin(ctx context.Context, old *protocol.BackupTopic) error {
-	r.old, r.replicas = old, old.Replicas
-	for _, missing := range old.Missing {
-		r.Warnf("%s", missing)
-	}
-	switch {
-	case len(old.Missing) > 0 && !r.options.AcceptMissing:
-		return errors.New("records are missing, so nothing was created; name another time with --at, or add --accept-missing")
-	case r.options.DryRun:
-		return errDryRun
-	}
-	if err := r.create(ctx, len(old.Partitions), r.Admin.CreateTopics); err != nil {
-		return err
-	}
-	r.created = true
-	r.AwaitTopics(ctx, len(old.Partitions), r.topic)
 	return nil
-}
-
-func (r *backupRestorer) write(ctx context.Context, result *protocol.BackupResult) error {
-	if n := result.Partition; r.copier == nil || r.copier.result.Partition != n {
-		r.endPartition()
-		r.copier = r.newCopier(n)
-		if err := r.copier.begin(ctx, r.old.Partitions[n].Start); err != nil {
-			return err
-		}
-	}
-	for rest := result.Batches; len(rest) > 0; {
-		e, err := batch.ReadEntry(rest)
-		if err != nil || e.Size > len(rest) {
-			return cmp.Or(err, batch.ErrCorrupt)
-		}
-		if err := r.copier.addBatch(ctx, rest[:e.Size], e.Codec); err != nil {
-			return err
-		}
-		rest = rest[e.Size:]
-	}
-	return r.copier.send(ctx)
-}
-
-// addBatch skips the records below the log start.
-func (c *copier) addBatch(ctx context.Context, data []byte, codec batch.Codec) error {
-	err := c.reader.Reset(data, 0)
-	for record := new(batch.Record); err == nil && c.reader.Next(record); {
-		if record.Offset >= c.next {
-			err = c.add(ctx, record, codec)
-		}
-	}
-	if err = cmp.Or(err, c.reader.Err()); err != nil {
-		return err
-	}
-	return c.endBatch(ctx)
-}
-
-func (r *backupRestorer) endPartition() {
-	if r.copier != nil {
-		r.results = append(r.results, r.copier.result)
-	}
 }
 
 func (r *backupRestorer) printPlan(page *terminal.Page) {

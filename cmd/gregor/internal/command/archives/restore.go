@@ -5,39 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
+	"gregor/log/batch"
 )
-
-const restoringKey = "gregor.restoring"
-
-// lastingSettings keep old records from being deleted again at once, and their timestamps from being replaced.
-func lastingSettings() map[string]string {
-	return map[string]string{
-		"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete",
-		"message.timestamp.type": "CreateTime",
-	}
-}
-
-// passingSettings admit whatever the original topic has admitted. They are removed when the restore is complete.
-func passingSettings() map[string]string {
-	unlimited := strconv.Itoa(math.MaxInt64)
-	return map[string]string{
-		restoringKey: "true", "max.message.bytes": strconv.Itoa(math.MaxInt32),
-		"message.timestamp.before.max.ms": unlimited, "message.timestamp.after.max.ms": unlimited,
-	}
-}
 
 type restorer struct {
 	*admin.Session
@@ -90,25 +69,32 @@ func (r *restorer) restore(ctx context.Context, original string, dirs []string) 
 		return err
 	}
 	warnOfDoubts(r.Streams, found)
-	if err := r.create(ctx, count, r.Admin.ValidateCreateTopics); err != nil { // before the long verification
+	target := changes.Restore{Cluster: r.Transport(), Topic: r.topic, Timeout: r.Connection.Timeout}
+	if err := target.Validate(ctx, count, r.replicas); err != nil { // before the long verification
+		if strings.Contains(err.Error(), changes.RestoringKey) {
+			return errors.New("this broker cannot restore at the original offsets; " +
+				"pipe gregor archive cat --format json into gregor produce --format json")
+		}
 		return err
 	}
 	if err := r.verify(ctx, &found); err != nil {
 		return err
 	}
-	if err := r.create(ctx, count, r.Admin.CreateTopics); err != nil {
+	if err := target.Create(ctx, count, r.replicas); err != nil {
 		return err
 	}
 	r.AwaitTopics(ctx, count, r.topic)
 	var results []restored
 	for _, p := range found.Partitions {
-		result, err := r.copyPartition(ctx, p)
+		copier := target.Copier(p.Partition)
+		err := r.copyPartition(ctx, copier, p)
+		result := r.describe(copier.Result)
 		if err != nil {
 			return r.unfinished(err, len(results), len(found.Partitions), result)
 		}
 		results = append(results, result)
 	}
-	if err := r.finish(ctx); err != nil {
+	if err := target.Finish(ctx); err != nil {
 		return r.notWritable(err)
 	}
 	return r.Print(results, func(page *terminal.Page) {
@@ -156,50 +142,41 @@ func (r *restorer) verify(ctx context.Context, found *broker.Archives) error {
 	return nil
 }
 
-type createFunc func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
-
-func (r *restorer) create(ctx context.Context, partitions int, send createFunc) error {
-	settings := map[string]*string{}
-	for _, list := range []map[string]string{lastingSettings(), passingSettings()} {
-		for key, value := range list {
-			settings[key] = &value
-		}
+func (r *restorer) copyPartition(ctx context.Context, c *changes.Copier, p *broker.ArchivePartition) error {
+	var reader batch.Reader
+	wanted := r.within(p)
+	if err := c.Begin(ctx, wanted.From); err != nil {
+		return err
 	}
-	responses, err := admin.Within(ctx, r.Session, func(ctx context.Context) (kadm.CreateTopicResponses, error) {
-		return send(ctx, int32(partitions), r.replicas, settings, r.topic)
-	})
-	response := responses[r.topic]
-	switch err = cmp.Or(err, response.Err); {
-	case errors.Is(err, kerr.TopicAlreadyExists):
-		return fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as",
-			r.topic)
-	case strings.Contains(response.ErrMessage, restoringKey):
-		return errors.New("this broker cannot restore at the original offsets; " +
-			"pipe gregor archive cat --format json into gregor produce --format json")
-	case err != nil:
-		return fmt.Errorf("creating topic %q: %w", r.topic, admin.BrokerError(err, response.ErrMessage))
-	}
-	return nil
-}
-
-func (r *restorer) finish(ctx context.Context) error {
-	var changes []kadm.AlterConfig
-	for key := range passingSettings() {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
-	}
-	responses, err := admin.Within(ctx, r.Session, func(ctx context.Context) (kadm.AlterConfigsResponses, error) {
-		return r.Admin.AlterTopicConfigs(ctx, changes, r.topic)
+	err := p.Read(ctx, wanted, broker.ArchiveVisitor{
+		Batch: func(b *broker.ArchiveBatch) error {
+			if b.Marker || b.Aborted {
+				return nil
+			}
+			err := eachRecord(&reader, b, wanted.Next, func(record *batch.Record) error {
+				return c.Add(ctx, record, b.Codec)
+			})
+			if err != nil {
+				return err
+			}
+			return c.EndBatch(ctx)
+		},
+		Problem: func(err error) error { return err },
+		Gap:     func(broker.ArchiveRange) error { return nil }, // verify has dealt with them
 	})
 	if err != nil {
 		return err
 	}
-	response, err := responses.On(r.topic, nil)
-	return admin.BrokerError(cmp.Or(err, response.Err), response.ErrMessage)
+	return c.Flush(ctx)
+}
+
+func (r *restorer) describe(p changes.Restored) restored {
+	return restored{r.topic, p.Partition, broker.ArchiveRange{From: p.From, Next: p.Next}, p.Records}
 }
 
 func (r *restorer) notWritable(err error) error {
 	return fmt.Errorf("all records are restored, but topic %q refuses other writes until its setting %s is "+
-		"removed: %w", r.topic, restoringKey, r.Connection.Explain(err))
+		"removed: %w", r.topic, changes.RestoringKey, r.Connection.Explain(err))
 }
 
 // unfinished says what a failed run has left.
@@ -208,7 +185,7 @@ func (r *restorer) unfinished(cause error, complete, all int, last restored) err
 		cause = errors.New("interrupted")
 	}
 	return fmt.Errorf("%v\ntopic %q is incomplete, and keeps %s=true: %d of %s restored, and %s of partition %d. "+
-		"Remove it with gregor topic delete %s, and restore again", r.Connection.Explain(cause), r.topic, restoringKey,
+		"Remove it with gregor topic delete %s, and restore again", r.Connection.Explain(cause), r.topic, changes.RestoringKey,
 		complete, terminal.Count(all, "partition"), terminal.Count(last.Records, "record"), last.Partition,
 		terminal.Operand(r.topic))
 }

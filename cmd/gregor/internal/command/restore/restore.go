@@ -34,8 +34,8 @@ For a cluster, run it on one node only, and start the others empty.
 The new cluster takes over the bucket, and the old one can no longer write
 there, unless you add --read-only. If the command is interrupted, run it again.
 
-With --topic, it instead asks a running cluster for one topic of its backup, and
-writes the committed records to a new topic, at their original offsets.`,
+With --topic, it instead has a running cluster read one topic of its backup, and
+write the committed records to a new topic, at their original offsets.`,
 		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
   gregor restore file:///mnt/tier --data-dir /var/lib/gregor
   gregor restore file:///mnt/tier --at '10 minutes ago'
