@@ -22,7 +22,6 @@ type lifecycle struct {
 	stops    []func()              // see onStop
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
 	backups  *backup.Service       // flushed by a clean stop; may be nil
-	turnAway func()                // keeps clients from writing during the last flush; set with backups
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
@@ -44,7 +43,8 @@ func (b *Broker) Done() <-chan struct{} { return b.life.done }
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
 // seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
 // logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
-// With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx.
+// With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx, and fails
+// if the backup lacks records that no other broker is going to store.
 // A Start that has not returned yet is cancelled first.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 
@@ -114,11 +114,10 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 		}
 		if b.life.handOver != nil {
 			// This does nothing once ctx has ended, as it has for kill.
-			checkBackup := b.life.backups.FlushAround(ctx, b.life.handOver, b.life.turnAway)
-			b.onStop(checkBackup)
+			err = b.life.backups.Leave(ctx, b.life.handOver)
 		}
 		b.maintenance.Stop()
-		err = b.closeAll(ctx, closeLogs)
+		err = errors.Join(err, b.closeAll(ctx, closeLogs))
 	})
 	return err
 }

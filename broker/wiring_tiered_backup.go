@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/restore"
-	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/refill"
@@ -20,18 +19,22 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 	if s.tiered.store == nil || s.tiered.drill {
 		return nil
 	}
-	s.tiered.backups = backup.Start(backup.Config{
+	c := backup.Config{
 		Store: s.tiered.store, Outage: s.tiered.store.Outage, Tree: b.store.Tree, Catalog: b.replicas.Catalog(),
 		Transactions: s.coordinators.txns, Settings: b.conf, Current: b.settings.Current, ClusterID: b.ClusterID(),
 		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now, Earliest: b.clock.Earliest,
-		Jobs: b.jobs, Logger: b.logger,
-	})
+		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket,
+		RefuseWrites: s.server.turnAway.RefuseWrites, CloseHTTP: b.http.Shutdown,
+	}
+	if b.quorum != nil {
+		c.Voters = b.quorum.Node.Voters
+	}
+	s.tiered.backups = backup.Start(c)
 	if s.tiered.refiller != nil {
 		s.tiered.refiller.Backups.Store(s.tiered.backups)
 	}
 	b.life.backups = s.tiered.backups
-	gate := s.server.turnAway
-	b.life.turnAway = func() { gate.Set("it completes the backup before it stops", true) }
+	b.checks.Add(s.tiered.backups.Problems)
 	b.onStop(s.tiered.backups.Stop)
 	testhook.Visit(ctx, &s.tiered.backups)
 	return nil
@@ -45,14 +48,13 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
 		refiller := &refill.Refiller{
 			Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Settings: b.settings.Current, Logger: b.logger,
+			Now: b.clock.Now,
 		}
 		s.tiered.refiller = refiller
 		if err := refiller.AtStart(ctx, logs); err != nil {
 			return err
 		}
-		// An old copy of a single broker's only directory has old metadata too, which the backup notices.
-		oneDirectory := !b.conf.InCluster() && len(metadatadir.SearchPath(b.conf)) == 1
-		if oneDirectory || setting.BackupScope.Of(b.settings.Current()) == setting.ScopeTiered {
+		if setting.BackupScope.Of(b.settings.Current()) == setting.ScopeTiered {
 			return nil
 		}
 		return refiller.CatchUpOldCopies(ctx, logs)

@@ -32,6 +32,8 @@ type Config struct {
 	Cgroup    string // directory of the cgroup that the process starts in; empty: that of the test
 	// Binary is the executable to run; empty: the one under test.
 	Binary string
+	// ExcusedStop is a text in the last line of the log with which Stop accepts the exit code 1.
+	ExcusedStop string
 }
 
 // Broker is one gregor that outlives its processes: it keeps directory, address and log over Kill and Up.
@@ -159,7 +161,7 @@ func (b *Broker) Stop(tb testing.TB) {
 	}
 	select {
 	case <-p.done:
-		if code := p.cmd.ProcessState.ExitCode(); code != 0 {
+		if code := p.cmd.ProcessState.ExitCode(); code != 0 && (code != 1 || !b.isExcused()) {
 			tb.Errorf("SIGTERM: the broker ended with %v, want exit code 0", p.cmd.ProcessState)
 		}
 	case <-time.After(stopLimit):
@@ -168,6 +170,11 @@ func (b *Broker) Stop(tb testing.TB) {
 		p.kill()
 		tb.Errorf("SIGTERM: the broker did not end within %v", stopLimit)
 	}
+}
+
+func (b *Broker) isExcused() bool {
+	log := strings.TrimSpace(b.Log())
+	return b.cfg.ExcusedStop != "" && strings.Contains(log[strings.LastIndex(log, "\n")+1:], b.cfg.ExcusedStop)
 }
 
 // Addr is the host:port where clients reach the broker.

@@ -27,21 +27,21 @@ func TestClockThatGoesBackKeepsThePast(t *testing.T) {
 	moments := []time.Time{store()}
 	behind.Store(int64(time.Hour))
 	moments = append(moments, store(), store(), store())
-	for i, at := range moments {
-		selected, _, err := backup.LoadAt(t.Context(), s.store, at)
-		s.must(err)
-		s.want("records", storedLog(selected, "t").To, i+1)
-	}
 	b.Stop()
 
 	before := s.indexes()
 	behind.Store(int64(1000 * time.Hour))
 	b = brokertest.New(t, config, dir, s.settings()...).MustStart()
 	for range 2 * len(before) { // enough for a binary search to meet one
-		store()
+		moments = append(moments, store())
 	}
 	b.Stop()
 	backups := brokertest.Part[*backup.Service](s.start(dir))
 	kafkatest.WaitFor(t, func() bool { return !backups.Status().Oldest.IsZero() })
 	s.want("oldest index after the expiry", s.indexes()[0], before[0])
+	for i, at := range moments {
+		selected, _, err := backup.LoadAt(t.Context(), s.store, at)
+		s.must(err)
+		s.want("records", storedLog(selected, "t").To, i+1)
+	}
 }

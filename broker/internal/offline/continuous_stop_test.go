@@ -1,9 +1,11 @@
 package offline_test
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"gregor/broker"
@@ -36,24 +38,22 @@ func TestNodeStoresWhatItAcknowledgesWhileItStops(t *testing.T) {
 	q.CreateTopic("moved", []int32{first, second, last})
 	b := q.WaitForISR("alone", 0, first)
 	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*backup.Service](b).Flush(t.Context()) == nil })
-	s.put(b, "alone", "a")
 
-	uploading, resume := make(chan struct{}), make(chan struct{})
-	hold := sync.OnceFunc(func() {
-		close(uploading)
-		<-resume
-	})
+	var uploading atomic.Bool
+	held, resume := context.WithCancel(t.Context())
 	store.SetFaults(func(op memstore.Op, key string) memstore.Fault {
 		if op == memstore.Put && strings.HasPrefix(key, extents.Prefix) {
-			hold()
+			uploading.Store(true)
+			<-held.Done()
 		}
 		return memstore.None
 	})
+	s.put(b, "alone", "a") // after the fault, because a round may still be due
 	running.Go(b.Stop)
-	<-uploading
+	kafkatest.WaitFor(t, uploading.Load)
 	s.put(b, "alone", "b")
 	s.put(b, "moved", "a")
-	close(resume)
+	resume()
 	running.Wait()
 	stored, _, err := backup.Load(t.Context(), store)
 	s.must(err)

@@ -44,8 +44,10 @@ func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 	for _, topic := range topics {
 		c.CreateTopic(topic, []int32{1})
 	}
-	c.CreateTopic("unsynced", []int32{1}, "flush.messages", "1000")
-	topics = append(topics, "unsynced")
+	for _, topic := range []string{"unsynced", "never-synced"} {
+		c.CreateTopic(topic, []int32{1}, "flush.messages", "1000")
+		topics = append(topics, topic)
+	}
 	s.put(c.WaitForISR("unsynced", 0, 1), "unsynced", "a")
 	start := func() {
 		b = c.Start(1, broker.Config{})
@@ -71,6 +73,7 @@ func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 	s.want("short", s.values(b, "short"), "[a b c d]")
 	s.want("unsynced", s.values(b, "unsynced"), "[a b c]")
 	s.want("losses that a power cut explains", b.Partition("unsynced", 0).Log.Losses(), "[]")
+	s.want("never synced", []any{s.values(b, "never-synced"), b.Partition("never-synced", 0).Log.Losses()}, "[[b c] []]")
 	s.want("empty", s.values(b, "empty"), "[b c]")
 	s.awaitProblem(b, "offsets from 3 on may be missing (the log was an old copy")
 	s.awaitProblem(b, "move this log's directory away")

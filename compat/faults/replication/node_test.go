@@ -136,7 +136,10 @@ func (n *node) launch(software string) {
 		n.gregor.Relaunch(n.t)
 		n.running = n.gregor
 	default:
-		n.gregor = harness.Launch(n.t, harness.Config{File: cmp.Or(n.file, n.config), Binary: n.command})
+		n.gregor = harness.Launch(n.t, harness.Config{
+			File: cmp.Or(n.file, n.config), Binary: n.command,
+			ExcusedStop: "the backup may lack the newest changes", // a fault may have taken the majority or the bucket
+		})
 		n.running = n.gregor
 	}
 	if !slices.Contains(n.all, n.running) {

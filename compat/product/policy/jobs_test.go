@@ -28,7 +28,8 @@ func unsupervised() map[string][]string {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",
 			"controlplane/activecontroller:renew",
 		},
-		"they only tend a cache or a chart": {"operate/inspect/history:run", "tiered/reader:maintain"},
+		"they end by a deadline, and cannot fail": {"tiered/backup:releaseHolds"},
+		"they only tend a cache or a chart":       {"operate/inspect/history:run", "tiered/reader:maintain"},
 	}
 }
 

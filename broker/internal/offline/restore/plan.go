@@ -35,6 +35,8 @@ type plan struct {
 	newest     backup.Summary // which is not that of backup if the past is restored
 	present    time.Time      // which then selects the newest
 
+	leftovers []backup.Leftover
+
 	// For the report.
 	notes           []string
 	groups, rewound map[string]bool

@@ -163,7 +163,7 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 	first := *p.backup
 	first.Stopped = false
 	first.ClusterID, first.AliveUntil = t.clusterID, backup.AliveUntil(time.Now(), r.Settings)
-	number, err := backup.BeginSeries(ctx, r.store, &first)
+	number, err := backup.BeginSeries(ctx, r.store, &first, p.leftovers...)
 	if err != nil {
 		return nil, err
 	}

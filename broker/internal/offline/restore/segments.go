@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/seed"
+	"gregor/broker/internal/tiered/segments"
 )
 
 // findSegments gives each partition of a tiered topic its segments, and looks for the packs of all.
@@ -144,10 +147,11 @@ func (part *partition) choose(
 
 func (p *plan) noteUnused(objects map[layout.Name]int) {
 	folders := map[string]bool{}
-	var segments []string
+	var names []string
 	for name := range objects {
+		p.leftovers = append(p.leftovers, backup.Leftover{Key: name.Log(), KeepBelow: p.endOfSecondCopy(name)})
 		if p.partitionOf(name) != nil {
-			segments = append(segments, name.String())
+			names = append(names, name.String())
 		} else {
 			folders[strings.TrimSuffix(name.PartitionPrefix(), "/")] = true
 		}
@@ -156,12 +160,28 @@ func (p *plan) noteUnused(objects map[layout.Name]int) {
 		p.notef("These folders stay in the bucket unused, because the backup has no tiered partition for them: %s.",
 			listed(slices.Sorted(maps.Keys(folders))))
 	}
-	if slices.Sort(segments); segments != nil {
-		p.notef("These segments stay in the bucket unused: %s.", listed(segments))
+	if slices.Sort(names); names != nil {
+		p.notef("These segments stay in the bucket unused: %s.", listed(names))
 	}
 	if len(objects) > 0 && p.backup.Moment != nil {
-		p.notef("Do not delete those while the old cluster runs, or while you may need another moment.")
+		p.notef("Do not delete those while the old cluster runs, or while you may need another moment. " +
+			"Setting gregor.backup.retention.ms=0 erases them.")
 	}
+}
+
+// endOfSecondCopy returns the offset after an unused segment if the restored log has the same records, or else 0.
+func (p *plan) endOfSecondCopy(name layout.Name) int64 {
+	part, m := p.partitionOf(name), p.manifests[name]
+	if part == nil || m == nil {
+		return 0
+	}
+	unused := segments.FromManifest(m)
+	i := sort.Search(len(part.Segments), func(i int) bool { return part.Segments[i].Segment.EndOffset >= unused.End })
+	if i == len(part.Segments) || unused.End < part.Start ||
+		segments.FromManifest(part.Segments[i]).EpochAt(unused.End) != unused.EpochAt(unused.End) {
+		return 0
+	}
+	return unused.End + 1
 }
 
 // noteMissing compares a partition with what the backup and the other copies show of it.

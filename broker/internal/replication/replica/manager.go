@@ -54,7 +54,7 @@ type Manager struct {
 	catchUp   func(context.Context) error                 // nil without a cluster
 	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
 
-	electedUncleanly func(*Partition, *log.Follower) // see DelayUncleanLeaders
+	electedUncleanly func(*Partition, *log.Follower, int32) // see DelayUncleanLeaders
 
 	remoteReader atomic.Pointer[RemoteReader]
 

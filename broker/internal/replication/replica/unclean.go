@@ -12,7 +12,7 @@ type delayedLead struct {
 
 // DelayUncleanLeaders makes a replica that is elected uncleanly wait for EndDelay. Until then it serves nobody, and
 // the given follower may add to its log. elected must not block. This must be called before the broker joins a cluster.
-func (m *Manager) DelayUncleanLeaders(elected func(*Partition, *log.Follower)) {
+func (m *Manager) DelayUncleanLeaders(elected func(p *Partition, f *log.Follower, epoch int32)) {
 	m.electedUncleanly = elected
 }
 
@@ -24,7 +24,7 @@ func (p *Partition) delayLead(before, l *Leadership) bool {
 		p.cancelDelay()
 	case p.delayed == nil && l.unclean && l.IsLeader && !before.IsLeader && m.electedUncleanly != nil:
 		p.delayed = &delayedLead{follower: p.Log.Follow(l.Epoch)}
-		m.electedUncleanly(p, p.delayed.follower)
+		m.electedUncleanly(p, p.delayed.follower, l.Epoch)
 	}
 	if p.delayed != nil && l.IsLeader {
 		p.delayed.leadership = *l

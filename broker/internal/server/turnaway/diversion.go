@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
@@ -86,6 +87,9 @@ func (d *Diversion) rejects(req *wire.Request) bool {
 // spares reports whether a request is served as usual. That includes what the broker needs to rejoin its cluster, and
 // what gregor's commands need to find the cause.
 func (d *Diversion) spares(req *wire.Request) bool {
+	if d.except.allButWrites {
+		return !isWrite(req)
+	}
 	switch kmsg.Key(req.Key) {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate,
 		kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMetadata:
@@ -102,6 +106,19 @@ func (d *Diversion) spares(req *wire.Request) bool {
 		return req.Key > kmsg.MaxKey // gregor's own
 	}
 	return d.keepsAll(req.Body) || d.except.Unsure && req.Body != nil && d.mayRead(clientOf(req), time.Now())
+}
+
+// isWrite reports whether a request of a client may change what a backup has.
+func isWrite(req *wire.Request) bool {
+	switch kmsg.Key(req.Key) {
+	case kmsg.Produce, kmsg.DeleteRecords, kmsg.ShareFetch, kmsg.ShareAcknowledge,
+		kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.EndTxn,
+		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
+		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterClientQuotas, kmsg.AlterUserSCRAMCredentials:
+		return true
+	}
+	key, forwarded := relay.ForwardedKey(req.Body)
+	return forwarded && isWrite(&wire.Request{Key: key})
 }
 
 // isForCoordinator reports whether the handler answers NOT_COORDINATOR, by Gate.Refuses. After a closed connection,

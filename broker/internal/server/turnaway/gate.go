@@ -15,6 +15,8 @@ type Exceptions struct {
 	Keeps func(*replica.Partition) bool
 	// Unsure says that there may be no other broker to go to. A client that comes back may then read from time to time.
 	Unsure bool
+
+	allButWrites bool
 }
 
 // Gate turns clients away while it has at least one reason to.
@@ -38,11 +40,21 @@ func (g *Gate) Set(reason string, holds bool) { g.SetExcept(reason, holds, nil, 
 
 // SetExcept is Set with the fields of Exceptions, which apply while there is no other reason.
 func (g *Gate) SetExcept(reason string, holds bool, keeps func(*replica.Partition) bool, unsure bool) {
-	switch began, ended := g.set(reason, holds, Exceptions{keeps, unsure}); {
+	switch began, ended := g.set(reason, holds, Exceptions{Keeps: keeps, Unsure: unsure}); {
 	case began:
 		g.logger.Warn("this broker closes the connections of clients, so that they use the other brokers", "reason", reason)
 	case ended:
 		g.logger.Info("this broker serves clients again")
+	}
+}
+
+// RefuseWrites is Set for the last backup before a stop. Reads and the requests between brokers are still served.
+func (g *Gate) RefuseWrites(holds bool) {
+	switch began, ended := g.set("the last backup", holds, Exceptions{allButWrites: true}); {
+	case began:
+		g.logger.Info("this broker refuses writes, so that the last backup before it or its cluster stops has them all")
+	case ended:
+		g.logger.Info("this broker takes writes again")
 	}
 }
 

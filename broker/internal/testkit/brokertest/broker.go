@@ -2,12 +2,14 @@ package brokertest
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"testing"
 
 	"gregor/broker"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -75,7 +77,8 @@ func (b *Broker) MustStart() *Broker {
 func (b *Broker) Stop() {
 	ctx, cancel := context.WithTimeout(context.Background(), kafkatest.Timeout)
 	defer cancel()
-	if err := b.Shutdown(ctx); err != nil {
+	// What a test leaves of a cluster may be unable to store a last moment.
+	if err := b.Shutdown(ctx); err != nil && !errors.Is(err, backup.ErrNodeIncomplete) {
 		b.T.Errorf("shutdown: %v", err)
 	}
 }

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -178,7 +179,8 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 
 // shutDown stops a node cleanly.
 func (r *run) shutDown(n *node) {
-	if err := n.process.broker.Shutdown(r.ctx); err != nil {
+	// Other faults can keep a node from storing a last moment, and it keeps its disk.
+	if err := n.process.broker.Shutdown(r.ctx); err != nil && !errors.Is(err, backup.ErrNodeIncomplete) {
 		r.failf("%s does not stop cleanly: %w", n.name(), err)
 	}
 	r.kill(n)

@@ -86,7 +86,7 @@ type Tiered struct {
 }
 
 // BeginSeries stores b as the first backup of a restored cluster. It returns the data for that cluster's NumberNode.
-func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byte, error) {
+func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup, unused ...Leftover) ([]byte, error) {
 	o := objects{store}
 	l, err := o.list(ctx)
 	if err != nil {
@@ -116,6 +116,10 @@ func BeginSeries(ctx context.Context, store objectstore.Store, b *Backup) ([]byt
 		x.LastMoment = newest.LastMoment
 	}
 	if err := o.writeMetadata(ctx, number, x, b.Tree, tiered); err != nil {
+		return nil, err
+	}
+	// An empty list too replaces that of an interrupted restore, which had the same number.
+	if err := o.writeLeftovers(ctx, leftovers{number, unused}); err != nil {
 		return nil, err
 	}
 	return encodeNumber(number), o.writeIndex(ctx, number, x)

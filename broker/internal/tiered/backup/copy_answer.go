@@ -32,8 +32,10 @@ type copyRequest struct {
 	Cut    int64 `json:"cut"`
 	Number int64 `json:"number"`
 	// Rewrite says that the backup has these offsets already. They belong to no cut.
-	Rewrite bool        `json:"rewrite,omitempty"`
-	Orders  []copyOrder `json:"orders"`
+	Rewrite bool `json:"rewrite,omitempty"`
+	// Urgent exempts a rewrite from its pace.
+	Urgent bool        `json:"urgent,omitempty"`
+	Orders []copyOrder `json:"orders"`
 }
 
 // copyOrder asks a leader to store a span of its log.
@@ -54,6 +56,8 @@ type copyResult struct {
 	PurgesSeen int64        `json:"purges_seen,omitempty"`
 	// Diverged says that the log does not have the batch Previous.
 	Diverged bool `json:"diverged,omitempty"`
+	// Replaced adds that compaction does not explain it.
+	Replaced bool `json:"replaced,omitempty"`
 	// Purged says that compaction may have removed a tombstone or a marker that the earlier records need.
 	Purged bool   `json:"purged,omitempty"`
 	Error  string `json:"error,omitempty"`
@@ -86,7 +90,13 @@ func (t *participant) answerCopy(ctx context.Context, in copyRequest) ([]copyRes
 	if in.Rewrite {
 		u.Workers, u.Budget, u.Progress = rewriteUploads, math.MaxInt64, nil
 	}
+	if in.Rewrite && !in.Urgent {
+		u.Rate = t.pace.rate
+	}
 	u.Upload(ctx, copies)
+	if !in.Rewrite {
+		t.pace.addTails(copies)
+	}
 	for _, task := range tasks {
 		err := task.finish(in.Rewrite)
 		if err != nil {
@@ -111,8 +121,15 @@ func (t *participant) prepare(in copyRequest, task *copyTask) error {
 	same, err := extents.EndsWith(task.Log, task.From, *task.order.Previous)
 	if err = cmp.Or(err, s.check()); err == nil {
 		task.result.Diverged = !same
+		task.result.Replaced = !same && !task.mayBeCompactedAway(*task.order.Previous)
 	}
 	return err
+}
+
+// mayBeCompactedAway goes by the leader epochs, because a replica can have copied a log that was compacted already.
+func (c *copyTask) mayBeCompactedAway(previous extents.BatchID) bool {
+	_, epochEnd, known := c.Log.EpochEnd(previous.LeaderEpoch)
+	return previous == extents.BatchID{} || c.source.segments != nil && (!known || epochEnd >= c.From)
 }
 
 // check returns nil if the log cannot have been truncated since it was reported.

@@ -25,6 +25,8 @@ type cut struct {
 	tree         Tree
 	version      int32 // of NumberNode
 	committing   []int64
+	// originals are the topics that are no mirrors. A mirror gives up records when its source does.
+	originals map[string]meta.TopicNode
 	// Each partition of the backup is in positions, or in behind with the reason, or in both.
 	positions map[Partition]position
 	behind    map[Partition]error
@@ -39,7 +41,7 @@ type cut struct {
 func readCut(ctx context.Context, caller relay.Caller, now time.Time) (*cut, error) {
 	c := &cut{
 		id: rand.Int64(), began: now, positions: map[Partition]position{}, behind: map[Partition]error{},
-		reported: map[Partition]position{}, coordinators: map[int32]int32{},
+		reported: map[Partition]position{}, coordinators: map[int32]int32{}, originals: map[string]meta.TopicNode{},
 	}
 	alive, silent, err := relay.AskAll(ctx, caller, cutQuestion, cutRequest{Stage: ping})
 	c.silent = silent
@@ -92,6 +94,9 @@ func (c *cut) confirm(known Logs, clustered bool) error {
 		keys, err := c.tree.Config(meta.TopicConfigPath(name))
 		if err != nil {
 			return err
+		}
+		if keys["gregor.mirror"] == "" {
+			c.originals[name] = node
 		}
 		id, excluded := controller.FormatID(node.ID), OptedOut(name, keys)
 		for n := range int32(len(node.Replicas)) {

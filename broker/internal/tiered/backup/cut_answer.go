@@ -64,6 +64,7 @@ type position struct {
 	Bounds
 	Epochs      []log.EpochStart `json:"epochs,omitempty"`
 	LeaderEpoch int32            `json:"leader_epoch"`
+	LogEnd      int64            `json:"log_end"`
 	// Source is a random number that changes whenever committed records may have been replaced.
 	Source int64 `json:"source"`
 	// CompactedBytes is the size of the log if it is compacted.
@@ -89,6 +90,7 @@ type source struct {
 type participant struct {
 	config   *Config
 	progress func()
+	pace     rewritePace
 
 	mu      sync.Mutex
 	cut     int64
@@ -162,6 +164,7 @@ func (t *participant) read(id Partition, p *replica.Partition, epoch int32) posi
 	at.Start = min(l.StartOffset(), lost)
 	at.From = max(at.From, at.Start)
 	at.To = max(l.HighWatermark(), at.From)
+	at.LogEnd = l.EndOffset()
 	at.Tiered = setting.RemoteStorageEnable.Of(conf) || at.From > at.Start
 	if at.Tiered {
 		for _, e := range tier.Epochs() {

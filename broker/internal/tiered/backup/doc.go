@@ -6,7 +6,8 @@
 //	the scope all     recorder makes a moment from a cut and the tails of the logs; rewrite and expire run beside it;
 //	                  cut_answer and copy_answer are the leaders' side
 //	the scope tiered  round and leader store only the metadata, group offsets and schemas
-//	reading           load
+//	a stop            flush; in a cluster, leave and cluster_stop
+//	reading           load and search
 //
 // # Guarantees
 //
@@ -17,7 +18,9 @@
 //
 // Locks:
 //   - participant.mu, held while the barrier of the coordinators closes or opens
+//   - writeGate.mu, held over Config.RefuseWrites
+//   - rewritePace.mu, a leaf
 //   - Service.storing, which lets a broker hold only one partition's records in memory at a time
 //
-// Goroutines: one for the rounds, and at most one each for a rewrite and an expiry, all ended by Stop.
+// Goroutines: one for the rounds, one that ends holds, and at most one each for a rewrite and an expiry. Stop ends all.
 package backup

@@ -13,6 +13,9 @@ type erasure struct {
 // trackErasure advances Status.Erased. It follows a stored moment. A pack cannot have a record that was deleted before
 // its upload, so the oldest one with any deleted record decides.
 func (r *recorder) trackErasure(c *cut, policy rewritePolicy) {
+	if now := c.began.Round(0); r.erased.After(now) || r.erasing.before.After(now) { // the clock has gone back
+		r.erased, r.erasing = time.Time{}, erasure{}
+	}
 	if r.erasing.number > r.expired.oldest.Base || len(c.behind) > 0 {
 		return
 	}
@@ -27,7 +30,7 @@ func (r *recorder) trackErasure(c *cut, policy rewritePolicy) {
 		at := c.positions[p]
 		cleaned := at.Compacted && l.Extents.Bytes() > at.CompactedBytes
 		for _, e := range l.Extents {
-			stored := time.Unix(int64(e.Pack.Time), 0)
+			stored := policy.storedAt(e)
 			if stored.Before(r.erasing.before) && (cleaned && e.Size > 0 || policy.keepsDeleted(l.Start, e)) {
 				r.erasing.before = stored
 			}

@@ -14,10 +14,16 @@ import (
 )
 
 const (
-	// expiryInterval is the longest time between two listings of the backup.
+	// expiryInterval is the longest time between two listings of a backup that changes.
 	expiryInterval = time.Hour
 	// deletionsPerRequest is what S3 allows.
 	deletionsPerRequest = 1000
+
+	// An idle broker may make four requests a minute, and its other work leaves one in this time to the expiry.
+	idleRequestInterval = 150 * time.Second
+	// An expiry takes about searchRequests, and one for each page of objects. With the checks of the owner, a deleted
+	// object counts deletionCost times.
+	searchRequests, objectsPerPage, deletionCost = 24, 1000, 3
 )
 
 // expiry deletes what no moment within the retention needs, beside the rounds. Its listing also shows what the store
@@ -45,22 +51,31 @@ type expired struct {
 	starts map[string]map[int32]int64
 	lost   map[extents.Pack]bool
 	// lostIndex says that an index or a part of the newest moment is missing.
-	lostIndex bool
+	lostIndex   bool
+	objectCount int // listed and deleted
+}
+
+func (r *recorder) timeBetweenExpiries(retention time.Duration) time.Duration {
+	interval := expiryInterval
+	if r.expired.oldest.Base < r.last.Delta.Base {
+		interval = min(interval, retention/24)
+	}
+	if r.idle {
+		requests := time.Duration(searchRequests + r.expired.objectCount/objectsPerPage)
+		interval = max(interval, min(requests*idleRequestInterval, retention))
+	}
+	return interval
 }
 
 func (r *recorder) startExpiry() {
-	interval := expiryInterval
-	if r.expired.oldest.Base < r.last.Delta.Base {
-		interval = min(interval, r.retention()/24)
-	}
-	if r.expiry != nil || time.Since(r.expiredAt) < interval {
+	if r.expiry != nil || time.Since(r.expiredAt) < r.timeBetweenExpiries(r.retention()) {
 		return
 	}
 	e := &expiry{
 		objects: r.objects, number: r.number, last: r.last, logs: r.stored, cutoff: r.config.Earliest().Add(-r.retention()),
 		retention: r.retention(), used: map[string]bool{}, done: make(chan struct{}),
 	}
-	r.expiry, r.expiredAt = e, time.Now()
+	r.expiry, r.expiredAt, r.idle = e, time.Now(), true
 	r.running.Go(func() {
 		defer close(e.done)
 		e.err = r.pruning.Do(r.tasks, e.run)
@@ -74,6 +89,7 @@ func (r *recorder) collectExpiry() {
 	}
 	r.expiry = nil
 	if e.err != nil {
+		r.idle = false
 		r.expiredAt = time.Now().Add(rewriteRounds*r.interval() - expiryInterval)
 		return
 	}
@@ -112,22 +128,27 @@ func (e *expiry) run(ctx context.Context) error {
 	if err := objectstore.DeleteAll(ctx, e.store, unused); err != nil {
 		return err
 	}
-	return e.sweepPacks(ctx)
+	e.objectCount = len(found.numbers) + len(found.keys) + deletionCost*len(unused)
+	if err := e.sweepPacks(ctx); err != nil {
+		return err
+	}
+	return e.eraseLeftovers(ctx)
 }
 
 // findUsed finds the oldest full index to keep. Apart from those in Resumed, later ones use only its objects and newer
 // ones. If there is none, or it is damaged, nothing expires.
 func (e *expiry) findUsed(ctx context.Context, found listing) error {
-	older, next, err := e.takenBy(ctx, found.numbers, e.cutoff)
-	if err != nil {
+	candidates, oldest, err := e.takenBy(ctx, found.numbers, e.last.Delta.ClockSteps, e.cutoff)
+	e.oldest.Taken = oldest
+	if len(candidates) == 0 {
 		return err
 	}
+	older := candidates[0].numbers
 	// A moment looks older than it is if the cluster's clock was behind, so the store's clock has to agree.
 	for len(older) > 1 && found.stored[found.newest()].Sub(found.stored[older[0]]) < e.retention {
 		older = older[1:]
 	}
 	x, _, err := e.firstReadable(ctx, older)
-	e.oldest.Taken = next
 	if err != nil || x == nil || x.Delta == nil {
 		return err
 	}
@@ -196,7 +217,9 @@ func (e *expiry) sweepPacks(ctx context.Context) error {
 		}
 		if number, ok := numberOf(object.Key, extents.Prefix); ok && number < e.floor && !e.used[object.Key] {
 			unused = append(unused, object.Key)
+			e.objectCount += deletionCost
 		}
+		e.objectCount++
 		if len(unused) == deletionsPerRequest {
 			if err := objectstore.DeleteAll(ctx, e.store, unused); err != nil {
 				return err

@@ -43,23 +43,32 @@ func (s *Service) Flush(ctx context.Context) error {
 	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
 		return nil
 	}
-	if _, outage := s.config.Outage(); outage != nil && !s.isContinuous() {
-		s.config.Logger.Warn(incompleteAdvice, "error", outage)
-		return nil
-	}
-	ctx, cancel := s.flushContext(ctx)
-	defer cancel()
-	s.awaitCommitted(ctx)
-	err := s.askToFlush(ctx)
+	err := s.flush(ctx)
 	if err == nil {
 		return nil
 	}
-	err = cmp.Or(context.Cause(ctx), err)
-	s.config.Logger.Warn(incompleteAdvice, "complete_until", s.Status().Newest, "error", err)
+	s.warnOfIncomplete(err)
 	if !s.isContinuous() {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", incompleteAdvice, err)
+}
+
+func (s *Service) flush(ctx context.Context) error {
+	if _, outage := s.config.Outage(); outage != nil && !s.isContinuous() {
+		return outage
+	}
+	ctx, cancel := s.flushContext(ctx)
+	defer cancel()
+	s.awaitCommitted(ctx)
+	if err := s.askToFlush(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+func (s *Service) warnOfIncomplete(cause error) {
+	s.config.Logger.Warn(incompleteAdvice, "complete_until", s.Status().Newest, "error", cause)
 }
 
 // isContinuous is false while the store may have the scope tiered, which promises no last backup. A broker that
@@ -121,14 +130,10 @@ func (s *Service) askToFlush(ctx context.Context) error {
 	caller, single := s.config.Asking.Self(), !s.config.Settings.InCluster()
 	for attempt := 1; ; attempt++ {
 		final := attempt == flushAttempts
-		// Without a majority, the controller would wait for the metadata.
-		limited, cancel := context.WithTimeout(ctx, time.Second)
-		err := metatree.Sync(limited, s.config.Tree)
-		cancel()
-		if err != nil {
+		if err := s.syncTree(ctx); err != nil {
 			return fmt.Errorf("reading the metadata: %w", err)
 		}
-		_, err = relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{Final: final, last: single})
+		_, err := relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{Final: final, last: single})
 		if silent, _ := errors.AsType[relay.Unreachable](err); silent.Unsupported && s.Status().Scope == "" {
 			return nil // an upgrade has not reached the controller yet
 		}
@@ -136,6 +141,18 @@ func (s *Service) askToFlush(ctx context.Context) error {
 			attempt--
 		}
 		if err == nil || attempt == flushAttempts || ctxtime.Sleep(ctx, firstRetry) != nil {
+			return err
+		}
+	}
+}
+
+// syncTree fails soon without a majority, for which the controller would wait. It outlasts an election.
+func (s *Service) syncTree(ctx context.Context) error {
+	for {
+		limited, cancel := context.WithTimeout(ctx, time.Second)
+		err := metatree.Sync(limited, s.config.Tree)
+		cancel()
+		if err == nil || s.config.Voters == nil || s.lacksMajority(ctx) || ctxtime.Sleep(ctx, firstRetry) != nil {
 			return err
 		}
 	}

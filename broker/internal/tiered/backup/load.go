@@ -32,13 +32,8 @@ func LoadAt(ctx context.Context, store objectstore.Store, at time.Time) (b *Back
 	}
 	numbers := l.numbers
 	if !at.IsZero() && len(numbers) > 0 {
-		var next time.Time
-		if numbers, next, err = o.takenBy(ctx, numbers, at); err != nil {
+		if numbers, err = o.selectAt(ctx, numbers, at); err != nil {
 			return nil, nil, err
-		}
-		if len(numbers) == 0 {
-			return nil, nil, fmt.Errorf("the backup does not go back to %s; its oldest moment is %s", FormatTime(at),
-				FormatTime(next))
 		}
 	}
 	if b, skipped, err = o.loadFirst(ctx, numbers); err != nil {
@@ -69,31 +64,6 @@ func Newest(ctx context.Context, store objectstore.Store) (Summary, error) {
 // FormatTime returns the argument of gregor restore --at that selects a moment which was taken at t.
 func FormatTime(t time.Time) string {
 	return t.Add(time.Millisecond - 1).UTC().Format("2006-01-02T15:04:05.999Z")
-}
-
-// takenBy returns the end of numbers, from the newest backup that was taken by a time, and when the next was taken.
-func (o objects) takenBy(ctx context.Context, numbers []int64, at time.Time) (_ []int64, next time.Time, _ error) {
-	low, high := 0, len(numbers)
-	for low < high {
-		middle := (low + high) / 2
-		x, i, err := o.firstReadable(ctx, numbers[middle:high])
-		switch {
-		case err != nil:
-			return nil, next, err
-		case x != nil && x.taken().After(at) && !x.isNamedBy(at):
-			low, next = middle+i+1, x.taken()
-		default:
-			high = middle
-		}
-	}
-	return numbers[low:], next, nil
-}
-
-// isNamedBy reports whether a time is the one that Status has shown for a moment: the beginning of its cut, perhaps
-// rounded up to a millisecond. The first moment of a restored cluster has the time of another, and does not count.
-func (x *index) isNamedBy(at time.Time) bool {
-	rounded := x.Time.Add(time.Millisecond - 1).Truncate(time.Millisecond)
-	return x.Delta != nil && x.Delta.Base%seriesLength != 0 && (at.Equal(x.Time) || at.Equal(rounded))
 }
 
 // firstReadable returns an index and its place in numbers, or nil.

@@ -73,6 +73,8 @@ type delta struct {
 	Resumed []int64 `json:"resumed,omitempty"`
 	// TieredTopics has, by topic id, the number of the last index in which a topic was tiered.
 	TieredTopics map[string]int64 `json:"tiered_topics,omitempty"`
+	// ClockSteps lists the indexes whose time is before that of the previous one.
+	ClockSteps []int64 `json:"clock_steps,omitempty"`
 }
 
 // Logs are the partitions of a moment.
@@ -135,11 +137,15 @@ func (d *delta) follow(previous *delta, number, oldest int64, logs Logs) {
 	d.TieredTopics = map[string]int64{}
 	if previous != nil {
 		// The search by time needs the moments in order. Round drops the monotonic reading, which hides a step.
-		if step := previous.Taken.Sub(d.Taken.Round(0)); step >= 0 && step < maxClockStep {
+		if step := previous.Taken.Sub(d.Taken.Round(0)); step >= maxClockStep {
+			d.ClockSteps = []int64{number}
+		} else if step >= 0 {
 			d.Taken = previous.Taken.Add(time.Millisecond)
 		}
 		d.Whole = previous.Whole
-		d.Resumed = slices.DeleteFunc(slices.Concat(previous.Resumed, d.Resumed), func(n int64) bool { return n <= oldest })
+		expired := func(n int64) bool { return n <= oldest }
+		d.Resumed = slices.DeleteFunc(slices.Concat(previous.Resumed, d.Resumed), expired)
+		d.ClockSteps = slices.DeleteFunc(slices.Concat(previous.ClockSteps, d.ClockSteps), expired)
 		maps.Copy(d.TieredTopics, previous.TieredTopics)
 		maps.DeleteFunc(d.TieredTopics, func(_ string, last int64) bool { return last < oldest })
 	}

@@ -22,7 +22,7 @@ func TestIndexFormat(t *testing.T) {
 		"topic_id":"id","partition":2,"start":5,"from":7,"to":9,"tiered":true,"excluded":true,"retention_ms":11,
 		"retention_bytes":12,"first_start":4,"epochs":[{"Epoch":1,"Start":6}],
 		"extents":"DgQGAAAAAAAAAAToBwAAAAYBGhwAAAAPAgAAABA="}],"removed":[{"topic":"t","topic_id":"id",
-		"partition":2}],"floor":3,"resumed":[2],"tiered_topics":{"id":4}}}`
+		"partition":2}],"floor":3,"resumed":[2],"tiered_topics":{"id":4},"clock_steps":[2]}}`
 	at, p := time.Unix(1, 0).UTC(), Partition{"t", "id", 2}
 	pack := extents.Pack{Number: 3, Random: 4, Size: 500, Time: 6, Rewritten: true}
 	span := extents.Span{From: 7, To: 9}
@@ -33,7 +33,7 @@ func TestIndexFormat(t *testing.T) {
 			Span: span, Pack: pack, Pos: 13, Size: 14, Checksum: 15, Last: extents.BatchID{LeaderEpoch: 1, Checksum: 16},
 		}}}},
 	}}
-	want.RetentionMs = 17
+	want.RetentionMs, want.Delta.ClockSteps = 17, []int64{2}
 	var got index
 	if err := json.Unmarshal([]byte(stored), &got); err != nil || !reflect.DeepEqual(got, want) {
 		now, _ := json.Marshal(want)
@@ -41,6 +41,22 @@ func TestIndexFormat(t *testing.T) {
 	}
 	if key := pack.Key(); key != "gregor-backup/records/00000000000000000003-0000000000000004.pack" {
 		t.Error(key)
+	}
+}
+
+func TestFormatsBesideTheIndex(t *testing.T) {
+	ends := Ends{[16]byte([]byte("0123456789abcdef")): {0, 300}}
+	if got := ends.encode(); string(got) != "0123456789abcdef\x04\x00\xd8\x04" || !reflect.DeepEqual(decodeEnds(got), ends) {
+		t.Errorf("the ends are stored as %q, and read as %v", got, decodeEnds(got))
+	}
+	for want, value := range map[string]any{
+		`{"restore":1,"segments":[{"key":"k","keep_below":2}]}`: leftovers{1, []Leftover{{"k", 2}}},
+		`{"topic":"t","topic_id":"id","partition":1,"leader_epoch":2,"time":"1970-01-01T01:00:00Z","offset":3,` +
+			`"moment":"1970-01-01T00:00:00Z"}`: Loss{Partition{"t", "id", 1}, 2, hour(1), 3, hour(0)},
+	} {
+		if got, err := json.Marshal(value); string(got) != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
 	}
 }
 

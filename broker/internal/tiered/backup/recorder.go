@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/meta"
 )
 
 const (
@@ -53,6 +52,7 @@ type recorder struct {
 	expiry     *expiry // in progress
 	expired    expired // the latest result
 	expiredAt  time.Time
+	idle       bool // nothing has changed since expiredAt
 	erasing    erasure
 	erased     time.Time // see Status.Erased
 }
@@ -164,8 +164,9 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 	quiet := r.chained && d.Changed == nil && d.Removed == nil && strings.HasSuffix(r.last.Tree, partSuffix(tree)) &&
 		slices.Equal(d.Committing, r.last.Delta.Committing) && slices.Equal(d.Behind, r.last.Delta.Behind)
 	r.changed = r.changed || !quiet
+	r.idle = r.idle && quiet
 	full := !r.chained || r.number-r.last.Delta.Base >= maxDeltas ||
-		r.changed && c.taken.Sub(r.fullAt) >= min(fullInterval, r.retention())
+		r.changed && c.taken.Sub(r.fullAt).Abs() >= min(fullInterval, r.retention())
 	switch {
 	case full:
 		d.Base, next.Tree = r.number+1, ""
@@ -216,8 +217,7 @@ func (r *recorder) write(ctx context.Context, c *cut, next *index, tree []byte) 
 	if next.Tree, err = r.objects.writePart(ctx, number, tree, next.Tree); err != nil {
 		return err
 	}
-	// Of two brokers that both act as the controller, only one gets this number.
-	if err := r.config.Tree.Multi(ctx, meta.SetOp(NumberNode, encodeNumber(number), c.version)); err != nil {
+	if err := r.storeNumber(ctx, c, number); err != nil {
 		return err
 	}
 	r.number, r.chained = number, false // a write that fails may still arrive, so its number is not used again

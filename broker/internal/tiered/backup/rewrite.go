@@ -44,7 +44,16 @@ type rewritePolicy struct {
 }
 
 func (p rewritePolicy) age(e extents.Extent) time.Duration {
-	return max(0, p.now.Sub(time.Unix(int64(e.Pack.Time), 0)))
+	return max(0, p.now.Sub(p.storedAt(e)))
+}
+
+// storedAt returns zero for a pack from before the clock went back, which may have any age.
+func (p rewritePolicy) storedAt(e extents.Extent) time.Time {
+	stored := time.Unix(int64(e.Pack.Time), 0)
+	if stored.Sub(p.now) > clockSlack {
+		return time.Time{}
+	}
+	return stored
 }
 
 // keepsDeleted reports whether the pack of an extent may have records that no log has any more.
@@ -73,7 +82,7 @@ func (r *recorder) startRewrite(c *cut) {
 	if r.rewrite != nil || time.Now().Before(r.rewriteDue) {
 		return
 	}
-	policy := rewritePolicy{now: c.taken, retention: r.retention(), used: r.logs.Packs(), lost: r.expired.lost}
+	policy := rewritePolicy{now: r.config.Now(), retention: r.retention(), used: r.logs.Packs(), lost: r.expired.lost}
 	r.rewriteDue = time.Now().Add(min(rewriteRounds*r.interval(), policy.retention))
 	maps.DeleteFunc(policy.lost, func(p extents.Pack, _ bool) bool { return policy.used[p] == 0 })
 	r.trackErasure(c, policy)
@@ -97,9 +106,10 @@ func (r *recorder) startRewrite(c *cut) {
 	}
 	w := &rewrite{number: r.number + 1, done: make(chan struct{})}
 	r.rewrite = w
+	request := copyRequest{Number: w.number, Rewrite: true, Urgent: len(policy.lost) > 0 || policy.retention == 0}
 	r.running.Go(func() {
 		defer close(w.done)
-		w.results = r.askToCopy(r.tasks, copyRequest{Number: w.number, Rewrite: true}, orders)
+		w.results = r.askToCopy(r.tasks, request, orders)
 	})
 }
 

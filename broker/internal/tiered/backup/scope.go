@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 )
 
-// clockSlack is how far the clock of the store may be behind.
+// clockSlack is how far the clock of the store or of another broker may differ.
 const clockSlack = time.Minute
 
 func (s *Service) mayBeContinuous() bool {

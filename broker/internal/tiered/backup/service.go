@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
@@ -32,9 +33,10 @@ const (
 	partTimeout = 3 * time.Minute
 )
 
-// Config is what a Service needs. All fields are required.
+// Config is what a Service needs. All fields but Voters are required.
 type Config struct {
 	Store        objectstore.Store
+	Bucket       objectstore.Store                   // Store without the checks of its owner, which need a majority; it is only read
 	Outage       func() (since time.Time, err error) // see owner.Guard
 	Tree         meta.Tree
 	Catalog      *replica.Catalog
@@ -48,6 +50,11 @@ type Config struct {
 	Now, Earliest func() time.Time
 	Jobs          *jobs.Supervisor
 	Logger        *slog.Logger
+
+	// For Leave.
+	Voters       func() []int32 // nil without a quorum of the cluster's own
+	RefuseWrites func(bool)
+	CloseHTTP    func(context.Context)
 }
 
 // Service makes backups while its broker is the controller, and uploads for the controller from the logs that it leads.
@@ -60,6 +67,9 @@ type Service struct {
 	noticed                 atomic.Pointer[notice]
 	stalled                 atomic.Pointer[time.Timer] // ends a flush
 	repairAsked             atomic.Bool
+	losses                  health.Latest
+	phase                   atomic.Int32
+	writes                  writeGate
 	flushes                 chan flushRequest
 	lifetime                context.Context
 	cancel                  context.CancelFunc
@@ -83,6 +93,7 @@ func Start(c Config) *Service {
 	s := &Service{config: c, objects: objects{c.Store}, started: time.Now(), flushes: make(chan flushRequest)}
 	s.lifetime, s.cancel = context.WithCancel(context.Background())
 	s.noticed.Store(new(notice))
+	s.writes = writeGate{refuse: c.RefuseWrites, holds: make(chan struct{}, 1)}
 	s.job = c.Jobs.Job(jobs.Spec{
 		Kind:    problem.RemoteBackup,
 		Symptom: "the controller has stored no backup in the bucket",
@@ -110,6 +121,11 @@ func Start(c Config) *Service {
 	answer(c, repairQuestion, s.answerRepair)
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
+	if c.Settings.InCluster() {
+		answer(c, phaseQuestion, s.answerPhase)
+		answer(c, holdQuestion, s.answerHold)
+		s.running.Go(func() { s.releaseHolds(s.lifetime) })
+	}
 	if setting.RemoteBackup.Of(c.Settings) {
 		s.running.Go(func() { s.run(s.lifetime) })
 	}
@@ -162,9 +178,11 @@ func (s *Service) attempt(ctx context.Context, final bool) error {
 		s.dropRecorder()
 		s.job.Forget()
 		s.pruning.Forget()
+		s.losses.Set(nil)
 		return kerr.NotController
 	}
 	return s.job.Do(ctx, func(ctx context.Context) error {
+		_ = s.reviewLosses(ctx) // the round reports a tree that fails
 		if err := s.chooseScope(ctx); err != nil {
 			s.due = time.Now().Add(s.retry.Next(firstRetry, s.interval()))
 			return err

@@ -42,8 +42,8 @@ func (r *recorder) storeTails(ctx context.Context, c *cut) (progress bool) {
 	}
 	orders := map[int32][]copyOrder{}
 	for p, at := range c.positions {
-		if at.Damaged && at.To < r.logs[p].To {
-			c.behind[p] = errLost
+		if err := r.checkLength(ctx, c, at); err != nil {
+			c.behind[p] = err
 		} else if order, needed := r.orderTail(at); needed {
 			orders[at.broker] = append(orders[at.broker], order)
 		} else {
@@ -52,6 +52,12 @@ func (r *recorder) storeTails(ctx context.Context, c *cut) (progress bool) {
 	}
 	for _, done := range r.askToCopy(ctx, copyRequest{Cut: c.id, Number: r.number + 1}, orders) {
 		p := done.order.Partition
+		if done.Replaced && !c.positions[p].Damaged {
+			if err := r.recordLoss(ctx, c, c.positions[p]); err != nil {
+				c.behind[p] = err
+				continue
+			}
+		}
 		before := r.logs[p].To
 		if err := r.acceptTail(c.positions[p], done.copyResult); err != nil {
 			c.behind[p] = err
@@ -62,6 +68,17 @@ func (r *recorder) storeTails(ctx context.Context, c *cut) (progress bool) {
 }
 
 var errLost = errors.New("its log has lost records, which the backup keeps until the loss is accepted")
+
+// checkLength returns nil if the backup may follow a log that ends below it.
+func (r *recorder) checkLength(ctx context.Context, c *cut, at position) error {
+	switch l := r.logs[at.Partition]; {
+	case at.Damaged && at.To < l.To:
+		return errLost
+	case at.LogEnd < l.To && len(l.Extents) > 0 && !at.Excluded:
+		return r.recordLoss(ctx, c, at)
+	}
+	return nil
+}
 
 // trimmedTo returns what a leader's log may still have in common with l.
 func (l Log) trimmedTo(at position) Log {

@@ -151,3 +151,14 @@ func TestOnlyASlowUploadGetsMoreWorkers(t *testing.T) {
 		})
 	}
 }
+
+func TestUploadKeepsItsRate(t *testing.T) {
+	c, _ := newCopy(t, 3<<20)
+	synctest.Test(t, func(t *testing.T) {
+		copies, began := []*Copy{new(*c), new(*c), new(*c), new(*c)}, time.Now()
+		Uploader{Store: memstore.New(), Workers: 2, Rate: func(size int64) int64 { return size / 40 }}.Upload(t.Context(), copies)
+		if took := time.Since(began); took < 19*time.Second || took > 40*time.Second || copies[3].Stored == nil {
+			t.Errorf("four packs of 10 seconds took %v: %v", took, copies[3].Err)
+		}
+	})
+}

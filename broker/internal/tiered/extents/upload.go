@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/pacing"
 	"gregor/log"
 )
 
@@ -42,6 +43,8 @@ type Uploader struct {
 	Budget int64
 	// Progress, unless it is nil, is called for each batch that the store takes, by several goroutines.
 	Progress func()
+	// Rate, unless it is nil, returns the bytes per second for an upload of a size.
+	Rate func(size int64) int64
 }
 
 // Upload fills in the results of copies.
@@ -112,6 +115,11 @@ func (u Uploader) putAll(ctx context.Context, packs [][]*piece) error {
 		queue <- pack
 	}
 	close(queue)
+	perSecond := pacing.Unlimited
+	if u.Rate != nil {
+		perSecond = u.Rate(sizeOf(packs...))
+	}
+	var pacer pacing.Pacer
 	// The first failure ends all workers: during an outage, each further request would wait for its timeout.
 	working, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -120,7 +128,11 @@ func (u Uploader) putAll(ctx context.Context, packs [][]*piece) error {
 		workers.Go(func() error {
 			defer stop()
 			for pack := range queue {
-				if err := u.put(ctx, pack); err != nil || working.Err() != nil {
+				next := pacer.Charge(time.Now(), int(sizeOf(pack)), perSecond)
+				if err := u.put(ctx, pack); err != nil || working.Err() != nil || len(queue) == 0 {
+					return err
+				}
+				if err := ctxtime.Sleep(ctx, time.Until(next)); err != nil {
 					return err
 				}
 			}
@@ -133,10 +145,18 @@ func (u Uploader) putAll(ctx context.Context, packs [][]*piece) error {
 	return workers.Wait()
 }
 
+func sizeOf(packs ...[]*piece) (size int64) {
+	for _, pack := range packs {
+		last := pack[len(pack)-1]
+		size += int64(last.Pos + last.Size)
+	}
+	return size
+}
+
 // put returns only errors of the store.
 func (u Uploader) put(ctx context.Context, pieces []*piece) error {
 	pack, last := u.Template, pieces[len(pieces)-1]
-	pack.Random, pack.Size = rand.Int64(), int64(last.Pos+last.Size)
+	pack.Random, pack.Size = rand.Int64(), sizeOf(pieces)
 	body := &packReader{pieces: pieces, shared: len(pieces) > 1, progress: u.Progress}
 	defer body.slice.Release()
 	err := u.Store.Put(ctx, pack.Key(), body, pack.Size)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
@@ -27,16 +28,17 @@ import (
 type elected struct {
 	partition *replica.Partition
 	follower  *log.Follower
+	epoch     int32
 }
 
 // Follow delays the leaderships that come from unclean elections until their logs have what the bucket has. It must be
 // called before the broker joins its cluster.
 func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor) (stop func()) {
 	wake := make(chan struct{}, 1)
-	replicas.DelayUncleanLeaders(func(p *replica.Partition, f *log.Follower) {
+	replicas.DelayUncleanLeaders(func(p *replica.Partition, f *log.Follower, epoch int32) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.elected = append(r.elected, elected{p, f})
+		r.elected = append(r.elected, elected{p, f, epoch})
 		select {
 		case wake <- struct{}{}:
 		default:
@@ -99,12 +101,19 @@ func (r *Refiller) fillElected(ctx context.Context, replicas *replica.Manager) e
 	if err != nil {
 		return err
 	}
+	if err := metatree.Sync(ctx, r.Tree); err != nil {
+		return err
+	}
 	var workers errgroup.Group
 	workers.SetLimit(parallel)
 	for _, e := range all {
 		workers.Go(func() error {
 			p := e.partition
-			err := r.catchUp(ctx, s, target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower})
+			t := target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower}
+			err := r.catchUp(ctx, s, t)
+			if err == nil {
+				err = r.passLostEnd(ctx, s, t, e)
+			}
 			if err != nil {
 				return fmt.Errorf("partition %s: %w", p.ID(), err)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -11,6 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/meta"
 	"gregor/log"
@@ -18,34 +20,51 @@ import (
 )
 
 // CatchUpOldCopies continues those of the logs that end below their backup although they show no loss, as in a log
-// directory that was put back from a snapshot. They must have no other replica, and not be in use yet. Nothing hints at
-// a loss, so a store that fails does not hold up the start.
+// directory that was put back from a snapshot. They must have no other replica, and not be in use yet. It uses the store
+// only if there are any, and then waits for it rather than let them use offsets again.
 func (r *Refiller) CatchUpOldCopies(ctx context.Context, logs []logdir.Spec) error {
-	if len(logs) == 0 || !backup.WasMade(ctx, r.Tree) {
-		return nil
+	short, err := r.findShort(ctx, logs)
+	short = slices.DeleteFunc(short, func(t target) bool { return len(t.log.Losses()) > 0 }) // AtStart has done its best
+	if len(short) == 0 {
+		return err
 	}
-	s, err := r.openKnown(ctx)
-	if err != nil {
-		r.Logger.Warn("the logs cannot be compared with the backup; if a log directory is an old copy, stop this broker "+
-			"until the store works", "error", err)
-		return ctx.Err()
-	}
-	reading, store, cancel := r.patient(ctx, func(outage time.Duration) bool { return outage >= startPatience })
+	r.Logger.Warn("logs end below their backup, and get the rest from the bucket; "+giveUpAdvice, "partitions", len(short))
+	ctx, store, cancel := r.patient(ctx, func(time.Duration) bool { return false })
 	defer cancel()
-	s.store = store
+	s, err := r.openKnown(ctx, store)
+	if err != nil {
+		return short[0].cannotContinue(err)
+	}
 	var workers errgroup.Group
 	workers.SetLimit(parallel)
-	for _, id := range logs {
-		dir, found := r.Dirs.Get(id.TopicPartition)
-		if !found || dir.Log() == nil || !replica.SameID(dir.TopicID(), id.TopicID) || len(dir.Log().Losses()) > 0 {
-			continue
-		}
-		stored := s.Partitions[partitionOf(id)]
-		if !stored.Excluded && dir.Log().EndOffset() < stored.To {
-			workers.Go(func() error { return r.catchUpOldCopy(reading, s, target{Spec: id, log: dir.Log()}, stored.To) })
+	for _, t := range short {
+		if stored := s.Partitions[partitionOf(t.Spec)]; !stored.Excluded && t.log.EndOffset() < stored.To {
+			workers.Go(func() error { return r.catchUpOldCopy(ctx, s, t, stored.To) })
 		}
 	}
 	return workers.Wait()
+}
+
+const giveUpAdvice = "to give those records up and use their offsets again, add --set gregor.remote.backup=false"
+
+func (t target) cannotContinue(cause error) error {
+	return fmt.Errorf("%s ends below its backup, which cannot be read: %w; %s", t.TopicPartition, cause, giveUpAdvice)
+}
+
+// findShort returns the logs that end below their backup, as the metadata knows it.
+func (r *Refiller) findShort(ctx context.Context, logs []logdir.Spec) (short []target, _ error) {
+	if len(logs) == 0 {
+		return nil, nil
+	}
+	ends, err := backup.ReadEnds(ctx, r.Tree)
+	for _, id := range logs {
+		dir, found := r.Dirs.Get(id.TopicPartition)
+		if found && dir.Log() != nil && replica.SameID(dir.TopicID(), id.TopicID) &&
+			dir.Log().EndOffset() < ends.Of(id.TopicID, id.Partition) {
+			short = append(short, target{Spec: id, log: dir.Log()})
+		}
+	}
+	return short, err
 }
 
 func partitionOf(id logdir.Spec) backup.Partition {
@@ -54,10 +73,8 @@ func partitionOf(id logdir.Spec) backup.Partition {
 
 // openKnown returns a source without partitions if the metadata is an old copy too. The whole cluster has then been
 // rolled back, and its controller leaves the backup alone.
-func (r *Refiller) openKnown(ctx context.Context) (source, error) {
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
-	defer cancel()
-	s, err := r.open(ctx, r.Store)
+func (r *Refiller) openKnown(ctx context.Context, store objectstore.Store) (source, error) {
+	s, err := r.open(ctx, store)
 	if err != nil {
 		return s, err
 	}
@@ -70,12 +87,15 @@ func (r *Refiller) openKnown(ctx context.Context) (source, error) {
 
 // catchUpOldCopy only appends, because a log that differs from the backup may have records that nothing else has.
 func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, storedEnd int64) error {
-	if t.log.EndOffset() == 0 {
+	empty := t.log.EndOffset() == 0
+	if empty && !r.syncsLate(s, t.Topic) {
 		return r.fillLost(ctx, s, t)
 	}
 	t.follower = t.log.Follow(math.MaxInt32)
 	p, err := s.plan(ctx, t)
-	if err == nil {
+	if err == nil && empty {
+		err = r.replace(ctx, s, t, p, nil)
+	} else if err == nil {
 		err = extend(ctx, s, t, p)
 	}
 	if ctx.Err() != nil {

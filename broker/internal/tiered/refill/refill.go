@@ -35,6 +35,7 @@ type Refiller struct {
 	Tree     meta.Tree
 	Dirs     *logdir.Set
 	Settings func() *config.Server
+	Now      func() time.Time
 	Logger   *slog.Logger
 
 	// Backups tells the scope, once it is set.

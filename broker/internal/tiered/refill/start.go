@@ -41,10 +41,7 @@ func (r *Refiller) AtStart(ctx context.Context, logs []logdir.Spec) error {
 	interrupted := err == nil
 	missing, suspect := r.findSuspects(logs, interrupted)
 	if !interrupted && len(missing) == 0 {
-		if err := r.fillAll(ctx, suspect, startPatience); err != nil {
-			r.Logger.Error("missing offsets cannot be read from the bucket; the next start tries again", "error", err)
-		}
-		return ctx.Err()
+		return r.fillDamaged(ctx, suspect)
 	}
 	if err := metatree.Ensure(ctx, r.Tree, node, nil); err != nil {
 		return err
@@ -59,6 +56,24 @@ func (r *Refiller) AtStart(ctx context.Context, logs []logdir.Spec) error {
 			err, setting.RemoteBackup.Name)
 	}
 	return r.Tree.Multi(ctx, meta.DeleteOp(node, meta.AnyVersion))
+}
+
+// fillDamaged goes on without the store, unless a log would then use offsets again that the backup has.
+func (r *Refiller) fillDamaged(ctx context.Context, logs []logdir.Spec) error {
+	short, err := r.findShort(ctx, logs)
+	if err != nil {
+		return err
+	}
+	if len(short) == 0 {
+		if err := r.fillAll(ctx, logs, startPatience); err != nil {
+			r.Logger.Error("missing offsets cannot be read from the bucket; the next start tries again", "error", err)
+		}
+		return ctx.Err()
+	}
+	if err := r.fillAll(ctx, logs, math.MaxInt64); err != nil {
+		return short[0].cannotContinue(err)
+	}
+	return nil
 }
 
 func (r *Refiller) findSuspects(logs []logdir.Spec, interrupted bool) (missing, suspect []logdir.Spec) {

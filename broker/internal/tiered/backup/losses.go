@@ -1,0 +1,109 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/meta"
+	"gregor/internal/problem"
+)
+
+const (
+	// lossesNode has a child for each Loss, so that the report outlasts its controller.
+	lossesNode     = NumberNode + "/losses"
+	lossReportTime = 24 * time.Hour
+)
+
+// Loss says that a partition has gone on without records that it had committed. It is no log.Loss, which would have a
+// replica repaired from the others.
+type Loss struct {
+	Partition
+	LeaderEpoch int32     `json:"leader_epoch"`
+	Time        time.Time `json:"time"`
+	// Offset is where the backup ended.
+	Offset int64 `json:"offset"`
+	// Moment is the last that has the records. It is zero after an unclean election, which loses only what none has.
+	Moment time.Time `json:"moment,omitzero"`
+}
+
+// Record has the controller report the loss. Only the first of each kind in a leader epoch counts.
+func (l Loss) Record(ctx context.Context, tree meta.Tree) error {
+	data, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	node := fmt.Sprintf("%s/%s-%d-%d", lossesNode, l.TopicID, l.Index, l.LeaderEpoch)
+	if l.Moment.IsZero() {
+		node += "-unclean"
+	}
+	return metatree.Ensure(ctx, tree, node, data)
+}
+
+// recordLoss must succeed before the backup gives up extents that the leader does not have.
+func (r *recorder) recordLoss(ctx context.Context, c *cut, at position) error {
+	if _, original := c.originals[at.Topic]; !original || r.last.Delta == nil {
+		return nil
+	}
+	return Loss{at.Partition, at.LeaderEpoch, c.began, r.logs[at.Partition].To, r.last.Delta.Taken}.Record(ctx, r.config.Tree)
+}
+
+// Problems returns the losses of the last day, if this broker is the controller.
+func (s *Service) Problems() []problem.Problem { return s.losses.Problems() }
+
+// reviewLosses updates Problems, with one for each topic, and deletes the old losses.
+func (s *Service) reviewLosses(ctx context.Context) error {
+	names, err := s.config.Tree.Children(ctx, lossesNode)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	byTopic := map[string][]Loss{}
+	for _, name := range names {
+		node := lossesNode + "/" + name
+		data, version, err := s.config.Tree.Get(ctx, node)
+		if err != nil {
+			return err
+		}
+		var l Loss
+		if json.Unmarshal(data, &l) != nil || s.config.Now().Sub(l.Time).Abs() > lossReportTime {
+			if err := s.config.Tree.Multi(ctx, meta.DeleteOp(node, version)); err != nil {
+				return err
+			}
+		} else if t := s.config.Catalog.ByName(l.Topic); t != nil && controller.FormatID(t.ID) == l.TopicID {
+			byTopic[l.Topic] = append(byTopic[l.Topic], l)
+		}
+	}
+	var problems []problem.Problem
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		problems = append(problems, describeLosses(byTopic[topic]))
+	}
+	s.losses.Set(problems)
+	return nil
+}
+
+// describeLosses names the newest loss of a topic.
+func describeLosses(all []Loss) problem.Problem {
+	l := slices.MaxFunc(all, func(a, b Loss) int { return a.Time.Compare(b.Time) })
+	p := problem.Problem{Kind: problem.RecordsLost, Subject: problem.Topic(l.Topic)}
+	if l.Moment.IsZero() {
+		p.Cause = fmt.Sprintf("partition %s may have lost records from offset %d on in an unclean election at %s",
+			l.Partition, l.Offset, FormatTime(l.Time))
+		p.Fix = "check what was written in the last seconds of the former leader, and produce it again"
+	} else {
+		p.Cause = fmt.Sprintf("partition %s lacks records below offset %d that the backup had, and may have used "+
+			"their offsets again", l.Partition, l.Offset)
+		p.Fix = "restore them before their moment expires"
+		p.Command = fmt.Sprintf("gregor restore --topic=%s --as=%s-before --at %s", l.Topic, l.Topic, FormatTime(l.Moment))
+	}
+	if len(all) > 1 {
+		p.Detail = "the topic has " + prose.Count(len(all)-1, "more such report")
+	}
+	return p
+}
