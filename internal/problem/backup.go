@@ -5,5 +5,8 @@ var (
 	// RecordsLost means that a partition has gone on without committed records in the last day, as after an unclean election.
 	// Symptom: records.
 	// Fix: Restore them from the moment that the message names, or produce them again.
-	RecordsLost = Kind{Name: "records_lost", Impact: AtRisk, Page: "operations/restore.md", DataMissing: true}
+	RecordsLost = Kind{
+		Name: "records_lost", Impact: AtRisk, DataMissing: true,
+		Page: "reference/backup.md#when-only-some-disks-are-lost",
+	}
 )

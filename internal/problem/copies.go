@@ -37,7 +37,7 @@ var (
 	// RemoteReadOnly means that the broker is a drill, and backs nothing up.
 	// Symptom: copies.
 	// Fix: keep real clients away from it.
-	RemoteReadOnly = Kind{Name: "remote_read_only", Impact: AtRisk, Page: "operations/restore.md#a-drill"}
+	RemoteReadOnly = Kind{Name: "remote_read_only", Impact: AtRisk, Page: "reference/backup.md#a-drill"}
 
 	// RemoteObjectDamaged means that an object is missing, damaged or archived.
 	// Symptom: records.
@@ -50,7 +50,7 @@ var (
 	// Symptom: copies.
 	// Fix: remove the cause in the message.
 	RemoteBackup = Kind{
-		Name: "remote_backup", Impact: WorkStalled, Page: "operations/restore.md#checking-the-backup", Strict: true,
+		Name: "remote_backup", Impact: WorkStalled, Page: "operations/backup.md#checking-the-backup", Strict: true,
 	}
 
 	// MirrorFailed means that topics of a link have failed.

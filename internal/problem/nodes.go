@@ -61,7 +61,9 @@ var (
 	// RevocationList means that a revocation list cannot be loaded.
 	// Symptom: logins.
 	// Fix: replace the file.
-	RevocationList = Kind{Name: "revocation_list", Impact: AtRisk, Page: "operations/revocation.md", Strict: true}
+	RevocationList = Kind{
+		Name: "revocation_list", Impact: AtRisk, Page: "reference/security.md#revoking-certificates", Strict: true,
+	}
 
 	// UnregisteredBroker means that a node is down, starting or cut off.
 	// Symptom: nodes.

@@ -42,10 +42,12 @@ func newConversion(t *testing.T, zooKeeper string) *conversion {
 	for range c.nodes {
 		c.open, c.secure = append(c.open, harness.FreeAddr(t)), append(c.secure, harness.FreeAddr(t))
 	}
-	page, err := os.ReadFile(filepath.Join(harness.CompatDir(t), "../docs/operations/changing-listeners.md"))
+	page, err := os.ReadFile(filepath.Join(harness.CompatDir(t), "../docs/operations/security.md"))
 	must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## Securing a running cluster\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	c.rounds = []string{"listeners=PLAINTEXT://kafka1:9092\ngregor.cluster=" + strings.Join(c.open, ",")}
-	for _, block := range regexp.MustCompile("(?s)```properties\n(.*?)\n```").FindAllStringSubmatch(string(page), -1) {
+	for _, block := range regexp.MustCompile("(?s)```properties\n(.*?)\n```").FindAllStringSubmatch(section, -1) {
 		c.rounds = append(c.rounds, strings.ReplaceAll(block[1], "\\\n", ""))
 	}
 	c.configure(0, 0, 1, 2)

@@ -39,7 +39,7 @@ func TestDisasterRecovery(t *testing.T) {
 	sh.run("echo bootstrap.servers=$ADDR >standby.properties; echo bootstrap.servers=" + primary.addr + " >primary.properties")
 	// The files have the addresses. The variable keeps a command without -F away from the default port.
 	sh.prelude = "set -eu\n" + `gregor() { GREGOR_BOOTSTRAP_SERVER=$ADDR "$BINARY" "$@"; }` + "\n"
-	replay(t, "docs/operations/backup.md", func(command string) (string, bool) {
+	replay(t, "docs/operations/backup.md#a-standby-cluster", func(command string) (string, bool) {
 		if strings.Contains(command, "failover") {
 			sh.run("until gregor group list | grep -q billing; do sleep 0.1; done") // offsets follow their records
 			primary.stop()

@@ -22,8 +22,11 @@ const root = "../../.."
 type page struct {
 	anchors []string
 	links   []string
-	code    map[string]string // the fenced blocks of each language, joined
+	code    map[scope]string // fenced blocks, joined
 }
+
+// scope selects the blocks of one language. The section is the anchor of a second-level heading, or empty for all.
+type scope struct{ section, language string }
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -38,7 +41,8 @@ func readPage(t *testing.T, dir, name string) page {
 	check(t, err)
 	markdown := goldmark.New(goldmark.WithParserOptions(parser.WithAutoHeadingID()))
 	document := markdown.Parser().Parse(text.NewReader(source))
-	p := page{code: map[string]string{}}
+	p := page{code: map[scope]string{}}
+	var section string
 	check(t, ast.Walk(document, func(node ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering {
 			return ast.WalkContinue, nil
@@ -47,12 +51,19 @@ func readPage(t *testing.T, dir, name string) page {
 		case *ast.Heading:
 			id, _ := node.AttributeString("id")
 			p.anchors = append(p.anchors, string(id.([]byte)))
+			if node.Level == 2 {
+				section = string(id.([]byte))
+			}
 		case *ast.Link:
 			p.links = append(p.links, string(node.Destination))
 		case *ast.Image:
 			p.links = append(p.links, string(node.Destination))
 		case *ast.FencedCodeBlock:
-			p.code[string(node.Language(source))] += string(node.Lines().Value(source))
+			language, code := string(node.Language(source)), string(node.Lines().Value(source))
+			p.code[scope{"", language}] += code
+			if section != "" {
+				p.code[scope{section, language}] += code
+			}
 		}
 		return ast.WalkContinue, nil
 	}))
@@ -60,9 +71,11 @@ func readPage(t *testing.T, dir, name string) page {
 }
 
 // readCode fails if the page has no such block, so that a reformatted page cannot silently go untested.
+// A name with an anchor selects one section.
 func readCode(t *testing.T, name, language string) string {
 	t.Helper()
-	code := readPage(t, root, name).code[language]
+	file, section, _ := strings.Cut(name, "#")
+	code := readPage(t, root, file).code[scope{section, language}]
 	if code == "" {
 		t.Fatalf("%s has no code block marked %q", name, language)
 	}
