@@ -93,7 +93,8 @@ func TestExampleConfiguration(t *testing.T) {
 func TestEmbeddingExample(t *testing.T) {
 	const clause = "package orders\n"
 	dir, args := t.TempDir(), []string{"-C", root, "test", "-vet=off", "-timeout", hangLimit.String()}
-	for i, code := range strings.Split(readCode(t, "docs/guides/embedding.md", "go"), clause)[1:] {
+	examples := readCode(t, "docs/guides/testing.md", "go") + readCode(t, "docs/reference/embedding.md", "go")
+	for i, code := range strings.Split(examples, clause)[1:] {
 		file := filepath.Join(dir, "example"+strconv.Itoa(i)+"_test.go")
 		check(t, os.WriteFile(file, []byte(clause+code), 0o644))
 		args = append(args, file)
