@@ -183,8 +183,8 @@ func (r *recovery) loadAll(logStart int64) error {
 	return err
 }
 
-const missingAdvice = "restore the missing data, or accept the loss: stop the broker and delete " +
-	"recovery-point-offset-checkpoint and gregor-manifest in the log directory"
+const missingAdvice = "restore the missing data, or accept the loss: stop the broker and run " +
+	"gregor log salvage on the partition's directory"
 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")
@@ -232,8 +232,13 @@ func (r *recovery) loadSealed(s *segment) error {
 		return nil
 	}
 	err = s.ensure()
-	if _, damaged := errors.AsType[*CorruptError](err); damaged && !r.replicated {
+	damage, damaged := errors.AsType[*CorruptError](err)
+	if !damaged {
+		return err
+	}
+	if !r.replicated {
 		return nil // no other replica can serve the rest of the log, and Scrub names the damage
 	}
-	return err
+	return &CorruptError{File: damage.File, Pos: damage.Pos,
+		Err: fmt.Errorf("%w; unless another replica has the records, %s", damage.Err, missingAdvice)}
 }

@@ -27,14 +27,9 @@ func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
 	all := make([]*Dir, len(dirs))
 	for i, path := range dirs {
 		d := &Dir{opts: Options{FS: fsys, Dir: path, Logger: logger, Config: config}.withDefaults(), siblings: all}
-		var err error
-		if d.read, err = readCheckpoints(fsys, path, func(string, error) {}); err != nil {
+		if err := d.readState(); err != nil {
 			return advise(err)
 		}
-		if err := d.readManifest(); err != nil {
-			return advise(err)
-		}
-		d.lookForMarker()
 		all[i] = d
 	}
 	homes, err := findHomes(all)
@@ -46,6 +41,18 @@ func Replay(fsys vfs.FS, dirs []string, logger *slog.Logger) error {
 			return advise(err)
 		}
 	}
+	return nil
+}
+
+// readState reads the checkpoints, the manifest and the marker of a directory that is not going to be opened.
+func (d *Dir) readState() (err error) {
+	if d.read, err = readCheckpoints(d.opts.FS, d.Path(), func(string, error) {}); err != nil {
+		return err
+	}
+	if err := d.readManifest(); err != nil {
+		return err
+	}
+	d.lookForMarker()
 	return nil
 }
 

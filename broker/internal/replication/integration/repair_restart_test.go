@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,9 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/log"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
 )
 
 // losses are the ways in which a stopped broker loses the partition's second record, or both.
@@ -136,16 +138,15 @@ func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 			awaitOffline(c, 2)
 
 			c.Brokers[2].Stop()
-			for _, file := range []string{".kafka_cleanshutdown", "gregor-manifest", "t-0/gregor-missing-offsets"} {
-				brokertest.Must(t, os.RemoveAll(filepath.Join(c.Dirs[2], file)))
-			}
-			for _, file := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint"} {
-				path := filepath.Join(c.Dirs[2], file)
-				text, err := os.ReadFile(path)
+			if name == "damaged" {
+				salvage, err := logdir.PlanSalvage(vfs.OS(), c.dir(2))
 				brokertest.Must(t, err)
-				text = regexp.MustCompile(`(?m)^t 0 .*`).ReplaceAll(text, []byte("t 0 0"))
-				brokertest.Must(t, os.WriteFile(path, text, 0o644))
+				brokertest.Must(t, salvage.Apply())
+				c.Start(2, broker.Config{})
+				awaitOffline(c, 2)
+				c.Brokers[2].Stop()
 			}
+			brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), log.LossFile)))
 			c.Start(2, broker.Config{})
 			c.Start(1, broker.Config{})
 			c.wantRepaired("first", "second")

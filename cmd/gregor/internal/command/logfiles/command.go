@@ -12,8 +12,9 @@ func Command(s terminal.Streams) *cobra.Command {
 	return usage.Parent(&cobra.Command{
 		Use:   "log",
 		Short: "Print and verify segment files",
-		Long:  "Reads the segment files of gregor or Apache Kafka. It needs no broker, and only replay changes files.",
+		Long: `Reads the segment files of gregor or Apache Kafka. It needs no broker, and only
+replay and salvage change files.`,
 		Example: `  gregor log verify /var/lib/gregor
   gregor log dump /var/lib/gregor/orders-0 --records`,
-	}, dumpCommand(s), verifyCommand(s), replayCommand(s))
+	}, dumpCommand(s), verifyCommand(s), replayCommand(s), salvageCommand(s))
 }

@@ -29,7 +29,7 @@ partition out of them.`,
 		RunE: func(_ *cobra.Command, dirs []string) error {
 			logger := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			for _, dir := range dirs {
-				lock, err := lockDataDir(dir)
+				lock, err := lockDataDir(dir, "name each of log.dirs")
 				if err != nil {
 					return err
 				}
@@ -44,12 +44,13 @@ partition out of them.`,
 	}
 }
 
-func lockDataDir(dir string) (io.Closer, error) {
+// lockDataDir takes the lock of a stopped broker. fix is the advice if dir is not a data directory.
+func lockDataDir(dir, fix string) (io.Closer, error) {
 	switch id, err := logdir.IdentityOf(vfs.OS(), dir); {
 	case err != nil:
 		return nil, err
 	case id.Version < 0:
-		return nil, fmt.Errorf("%s has no meta.properties, so it is not a data directory; name each of log.dirs", dir)
+		return nil, fmt.Errorf("%s has no meta.properties, so it is not a data directory; %s", dir, fix)
 	}
 	if err := checkOwner(filepath.Join(dir, "meta.properties")); err != nil {
 		return nil, err

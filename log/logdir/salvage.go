@@ -1,0 +1,87 @@
+package logdir
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"gregor/log"
+	"gregor/log/internal/manifest"
+	"gregor/log/internal/syncpoint"
+	"gregor/log/vfs"
+)
+
+// Salvage is a change that lets the next start open a partition with damage below its recovery point. That start sets
+// the damaged bytes aside and reports their offsets in [log.Log.Losses], so the replica never passes for a whole one.
+type Salvage struct {
+	dir       *Dir
+	partition *Partition
+	plan      *log.SalvagePlan
+}
+
+// PlanSalvage verifies the partition at path, and changes nothing. It returns nil if there is no such damage. The
+// caller holds the lock of the log directory, which is not open, until it has called Apply.
+func PlanSalvage(fsys vfs.FS, path string) (_ *Salvage, err error) {
+	tp, kind := parseName(filepath.Base(path))
+	if kind != live {
+		return nil, fmt.Errorf("%s is not a partition's directory; name one of the form TOPIC-NUMBER", path)
+	}
+	d := &Dir{opts: Options{FS: fsys, Dir: filepath.Dir(path)}.withDefaults()}
+	if err := d.readState(); err != nil {
+		return nil, err
+	}
+	p := &Partition{id: tp, dir: path}
+	p.topicID, _ = readTopicID(fsys, path) // a start goes on without it too
+	plan, err := log.PlanSalvage(log.Options{
+		FS: fsys, Dir: path, Contents: d.expectedContents(p),
+		RecoveryPoint: d.read[recoveryPoints][tp], LogStart: d.read[logStarts][tp],
+	})
+	if plan == nil {
+		return nil, err
+	}
+	return &Salvage{dir: d, partition: p, plan: plan}, nil
+}
+
+// Damage returns the offsets that may be lost; see [log.SalvagePlan].
+func (s *Salvage) Damage() []log.Loss { return s.plan.Damage }
+
+// Apply lowers the partition's recovery point. It takes effect with its last step, a commit of the manifest, so it can
+// be interrupted at any time. The next start is one after a crash, and corrects Kafka's checkpoint file.
+func (s *Salvage) Apply() error {
+	d, tp := s.dir, s.partition.id
+	if err := s.recordDurableEnd(); err != nil {
+		return err
+	}
+	if err := d.takeMarker(); err != nil {
+		return err
+	}
+	e := manifest.Entry{TopicID: d.recorded(tp).TopicID, Contents: s.plan.Contents}
+	for file, listed := range d.read {
+		e.Offsets[file] = noOffset(listed, tp)
+	}
+	e.Offsets[recoveryPoints] = s.plan.RecoveryPoint
+	d.manifest.Set(manifest.Key(tp), e)
+	return d.manifest.Commit(true)
+}
+
+// recordDurableEnd raises the sync point to the old recovery point. Without it, the start would take the damage for a
+// torn write, cut off all that follows and use its offsets again.
+func (s *Salvage) recordDurableEnd() error {
+	d, name, end := s.dir, s.partition.id.String(), s.plan.DurableEnd
+	if _, err := d.readCommitLog(); err != nil { // drops the sync points that another broker has outdated
+		return err
+	}
+	d.syncPoints.Open(d.opts.Logger)
+	defer d.syncPoints.Close()
+	if d.syncPoints.Point(name).Offset < end {
+		d.syncPoints.Advance(name, syncpoint.Point{Offset: end, LeaderEpoch: -1})
+	}
+	d.syncPoints.Flush()
+	if err := d.syncPoints.Sync(); err != nil {
+		return err
+	}
+	if syncpoint.Read(d.opts.FS, d.Path()).Point(name).Offset < end { // Advance and Flush report no failure
+		return fmt.Errorf("%s cannot be written; check the disk, its free space and the file's owner",
+			filepath.Join(d.Path(), syncpoint.FileName))
+	}
+	return d.opts.FS.SyncDir(d.Path())
+}
