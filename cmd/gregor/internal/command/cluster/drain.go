@@ -20,19 +20,27 @@ func drainCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "drain ID...",
 		SuggestFor: []string{"decommission"},
-		Short:      "Move all replicas off brokers, to remove them for good",
+		Short:      "Move all replicas off brokers or off a disk, to remove them for good",
 		Long: `Moves the replicas of the brokers to the others, and keeps the replication factor
 of every partition. The brokers may be down. A restart needs no drain.
 
 On the built-in quorum, stop each broker afterwards and run gregor cluster remove.`,
 		Example: `  gregor cluster drain 3 --dry-run
-  gregor cluster drain 3 4 --throttle 50MB`,
+  gregor cluster drain 3 4 --throttle 50MB
+  gregor cluster drain 3 --log-dir /disk2/gregor`,
 		ValidArgsFunction: s.Connection.CompleteBrokers,
 	}
 	m := newMover(c, s)
+	c.Long += drainDirHelp
+	dir := c.Flags().String("log-dir", "", "empty only this `DIRECTORY` of the broker's log.dirs")
 	var ids []int32
 	c.Args = brokerArgs(&ids)
-	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		if c.Flags().Changed("log-dir") { // an empty value must not drain the whole broker
+			return m.drainDir(ctx, ids, *dir)
+		}
+		return m.drain(ctx, ids)
+	})
 	return c
 }
 
