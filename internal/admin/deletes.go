@@ -25,8 +25,12 @@ func DeletesRecords(key, old, next string) bool {
 		return old != "" && old != next
 	case "gregor.deliver.to": // retention waits for the delivery
 		return old != "" && next == ""
-	case "remote.storage.enable", "gregor.archive", "gregor.backup.enable":
+	case "remote.storage.enable", "gregor.archive":
 		return strings.EqualFold(old, "true") && !strings.EqualFold(next, "true")
+	case "gregor.backup.enable": // on by default, and not described until it is set
+		return !strings.EqualFold(old, "false") && strings.EqualFold(next, "false")
+	case "unclean.leader.election.enable": // a partition without a leader gets one that lacks records
+		return !strings.EqualFold(old, "true") && strings.EqualFold(next, "true")
 	}
 	return false
 }

@@ -15,6 +15,8 @@ func TestDeletesRecords(t *testing.T) {
 		{"gregor.retention.schedule", "0 4 * * *", ""},
 		{"gregor.deliver.to", "a", ""},
 		{"remote.storage.enable", "TRUE", "false"},
+		{"gregor.backup.enable", "", "False"},
+		{"unclean.leader.election.enable", "false", "true"},
 	} {
 		if !DeletesRecords(c.key, c.keeps, c.deletes) || DeletesRecords(c.key, c.deletes, c.keeps) ||
 			DeletesRecords(c.key, c.deletes, c.deletes) {
