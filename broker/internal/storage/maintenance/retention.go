@@ -30,6 +30,9 @@ const (
 	maxPause    = 100 * time.Millisecond
 )
 
+// A check that is asked for waits this long after the last one, so that changing n topics does not cause n checks of all.
+const restPerTopic, maxRest = 200 * time.Microsecond, time.Second
+
 // A check that has failed is repeated after a delay that doubles from firstRecheck to lastRecheck.
 const firstRecheck, lastRecheck = 15 * time.Second, time.Minute
 
@@ -56,6 +59,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 	defer timer.Stop()
 	var retry backoff.Backoff
 	var scheduled time.Time // the next run of any schedule
+	var rested time.Time
 	for {
 		wait := max(time.Until(check), 0)
 		if !scheduled.IsZero() {
@@ -70,6 +74,9 @@ func (m *Manager) runRetention(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-m.retentionDue:
+			if ctxtime.Sleep(ctx, time.Until(rested)) != nil {
+				return
+			}
 			check = time.Now()
 		case <-m.localDue:
 			m.outsideCheck(func(failures map[*replica.Partition]error) { m.retainLocal(ctx, false, failures) })
@@ -84,6 +91,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 				retry.Reset()
 			}
 			check, scheduled = time.Now().Add(delay), m.schedules.nextAfter(now)
+			rested = time.Now().Add(min(time.Duration(len(m.catalog.Unsorted()))*restPerTopic, maxRest))
 		}
 	}
 }

@@ -1,0 +1,48 @@
+package integration_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/log"
+)
+
+func TestSeriesOfChangesDoesNotKeepRetentionBusy(t *testing.T) {
+	t.Parallel()
+	topics := make([]string, 100)
+	for i := range topics {
+		topics[i] = fmt.Sprint("t", i)
+	}
+	b := brokertest.New(t, broker.Config{}, t.TempDir(), "gregor.apply.topics", strings.Join(topics, ","))
+	visits := make(chan time.Time, 30)
+	brokertest.Replace(b, func(m *maintenance.Manager) *maintenance.Manager {
+		m.AddKeeper(func(p *replica.Partition, _ *config.Topic, r log.Retention) log.Retention {
+			if p.Topic.Name == "t0" {
+				select {
+				case visits <- time.Now():
+					m.ConfigChanged()
+				default:
+				}
+			}
+			return r
+		})
+		return m
+	})
+	b.MustStart()
+	manager(b).ConfigChanged()
+	first := <-visits
+	for range 28 {
+		<-visits
+	}
+	// A check visits a log up to three times, and is followed by a rest of 20 ms.
+	if took := (<-visits).Sub(first); took < 150*time.Millisecond {
+		t.Errorf("retention has visited a log 30 times in %v", took)
+	}
+}
