@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -32,7 +33,8 @@ func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devM
 		logger.Warn("--dev does not turn on the console and the schema registry", "reason", conf.CheckHTTP())
 		d.defaults.Values = devSettings()
 	}
-	if settings := config.Merge(given...); settings["log.dirs"] != "" || settings["log.dir"] != "" {
+	settings := config.Merge(given...)
+	if cmp.Or(settings["log.dirs"], settings["log.dir"], settings["metadata.log.dir"]) != "" { // metadata needs its logs
 		return d, nil
 	}
 	if d.temporary, err = os.MkdirTemp("", "gregor-dev-"); err != nil {

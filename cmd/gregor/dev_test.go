@@ -89,6 +89,7 @@ func TestDev(t *testing.T) {
 }
 
 func TestDevKeepsANamedDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
 	for _, c := range []struct{ variable, flags string }{
 		{flags: "--data-dir PATH"},
 		{flags: "--set log.dir=PATH"},
@@ -97,10 +98,12 @@ func TestDevKeepsANamedDirectory(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		fill := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, "PATH", dir)) }
-		s, _ := startDev(t, fill(c.variable), fill(c.flags)...)
+		s, at := startDev(t, fill(c.variable), fill(c.flags)...)
 		s.end(t, 0)
-		if _, err := os.Stat(filepath.Join(dir, "meta.properties")); err != nil {
-			t.Errorf("%+v: %v", c, err)
+		for _, kept := range append(at.DataDirs, dir) {
+			if _, err := os.Stat(filepath.Join(kept, "meta.properties")); err != nil {
+				t.Errorf("%+v: %v", c, err)
+			}
 		}
 	}
 }
