@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"log/slog"
 
 	"gregor/wire"
@@ -16,9 +17,12 @@ type Request struct {
 	authorizer Authorizer
 }
 
+// self is how logs name this broker, whose own questions have no principal.
+func self() Principal { return Principal{Type: "Broker", Name: "self"} }
+
 // Sender returns the log attribute that says who sent the request.
 func (r Request) Sender() slog.Attr {
-	attrs := []any{"principal", r.Principal.String(), "client", r.ClientID}
+	attrs := []any{"principal", cmp.Or(r.Principal, self()).String(), "client", r.ClientID}
 	if r.Conn != nil && r.Conn.Remote != nil {
 		attrs = append(attrs, "address", r.Conn.Remote.String())
 	}

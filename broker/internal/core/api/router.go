@@ -108,7 +108,7 @@ func (r *Router) HandleOwn(ctx context.Context, parsed *wire.Request) wire.Reply
 	if route.Handle == nil {
 		return wire.Reply{Close: "no handler for this key"}
 	}
-	return route.Handle(ctx, Request{Request: parsed, Principal: Principal{Type: "Broker", Name: "self"}})
+	return route.Handle(ctx, Request{Request: parsed, Principal: self()})
 }
 
 // Identify returns the request as a handler gets it, with its sender and the authorizer.
