@@ -202,17 +202,25 @@ func (e *exporter) readACLs(ctx context.Context) error {
 		operations[r] = append(operations[r], word)
 	}
 	for _, r := range grants {
-		resource := field{acls.FlagOf(r.Type).Name, r.Name}
+		resource := field{acls.FlagOf(r.Type).Name, nameOf(r.Name)}
 		if r.Type == kmsg.ACLResourceTypeCluster {
 			resource.value = true
 		}
 		e.add("acls", fields{
-			{"user", strings.TrimPrefix(r.Principal, "User:")}, {"operation", operations[r]}, resource,
+			{"user", nameOf(strings.TrimPrefix(r.Principal, "User:"))}, {"operation", operations[r]}, resource,
 			{"prefix", r.Pattern == kmsg.ACLResourcePatternTypePrefixed}, {"host", strings.TrimPrefix(r.Host, "*")},
 			{"deny", r.Permission == kmsg.ACLPermissionTypeDeny},
 		})
 	}
 	return err
+}
+
+// nameOf returns a name in the form that entry.names takes.
+func nameOf(name string) any {
+	if looksLikeList(name) {
+		return []string{name}
+	}
+	return name
 }
 
 func (e *exporter) readQuotas(ctx context.Context) error {

@@ -173,13 +173,13 @@ func (r *reader) readACL(n *yaml.Node) {
 	e := r.entry(n, "an ACL", "user", "operation", "producer", "consumer", "topic", "group", "cluster",
 		"transactional-id", "delegation-token", "token-owner", "prefix", "host", "deny")
 	s := acls.Selection{
-		Users: e.texts("user"), Hosts: e.texts("host"), Operations: e.texts("operation"),
+		Users: e.names("user"), Hosts: e.texts("host"), Operations: e.texts("operation"),
 		Producer: e.flag("producer"), Consumer: e.flag("consumer"),
 		Cluster: e.flag("cluster"), Prefix: e.flag("prefix"), Deny: e.flag("deny"),
 	}
 	for t := kmsg.ACLResourceTypeTopic; t <= kmsg.ACLResourceTypeUser; t++ {
 		if t != kmsg.ACLResourceTypeCluster {
-			s.Names[t] = e.texts(acls.FlagOf(t).Name)
+			s.Names[t] = e.names(acls.FlagOf(t).Name)
 		}
 	}
 	size := 4 * nodeBytes

@@ -23,7 +23,7 @@ topics:
     <<: *small
     replication-factor: 1
     config: {cleanup.policy: [compact, delete], retention.ms: 6.048e+08, segment.ms: 1h}
-  - name: no
+  - {name: no, config: {flush.ms: 9.223372036854776e+18}}
 ---
 topics:
   - name: 2024-01-01
@@ -40,7 +40,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 			t.Fatalf("%q: %v", text, err)
 		}
 		const want = "010 partitions=10 replicas=1 cleanup.policy=compact,delete retention.ms=604800000 segment.ms=3600000;" +
-			"no partitions=-1 replicas=-1;2024-01-01 partitions=-1 replicas=-1;"
+			"no partitions=-1 replicas=-1 flush.ms=9223372036854775807;2024-01-01 partitions=-1 replicas=-1;"
 		if got := listTopics(s); got != want || s.users[0].name != "1.10" || s.users[0].password != "hunter2" {
 			t.Errorf("%q: got %s and %v", text, got, s.users)
 		}
@@ -82,6 +82,8 @@ func TestBadFileNamesItsLine(t *testing.T) {
 		{"acls: [{user: a, consumer: yes, topic: b}]", "f:1: consumer needs group"},
 		{"acls: [{user: a, operation: read, topic: b, host: []}]", "f:1: host is empty"},
 		{"acls: [{user: a, operation: read, topic: b, deny: }]", "f:1: deny has no value"},
+		{"acls:\n- user: a, b\n  operation: read\n  topic: c\n  deny: true", `f:2: user "a, b" would be one name`},
+		{"acls:\n- user: a\n  operation: read\n  topic: b,c\n  deny: true", `f:4: topic "b,c" would be one name`},
 		{"quotas: [{user: a, config: {producer_byte_rate: 0}}]", "f:1: producer_byte_rate=0: must be greater"},
 	} {
 		for _, text := range []string{c[0], "\ufeff" + strings.ReplaceAll(c[0], "\n", "\r\n")} {

@@ -58,6 +58,8 @@ type Plan struct {
 	// Topics are those that exist once the plan is applied, and NewACLs those that it adds.
 	Topics  []string
 	NewACLs []acls.Rule
+	// NewPasswords names the existing users whose passwords it replaces.
+	NewPasswords []string
 
 	target Target
 	state  *State

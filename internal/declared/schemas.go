@@ -34,6 +34,8 @@ type subject struct {
 	planned  map[int]schemaclient.Schema // by the numbers that they are expected to get
 	assigned map[int]int                 // the numbers that they have got instead
 	declared int                         // the version of the latest entry in the file so far
+	entries  int                         // how many the file has
+	older    int                         // how many of the next entries precede one that is registered
 }
 
 func (p *Plan) planSchemas(ctx context.Context) error {
@@ -92,6 +94,12 @@ func (p *schemaPlanner) planSubject(ctx context.Context, v version) (err error) 
 		}
 	}
 	s := p.subjects[v.Subject]
+	if s.entries > 0 && len(s.versions) > 0 {
+		if _, err := p.registry.Find(ctx, v.Subject, v.Schema); err == nil { // planVersion reports errors
+			s.older = s.entries
+		}
+	}
+	s.entries++
 	if v.level == "" || v.level == s.level || p.skipsReadOnly(v) {
 		return nil
 	}
@@ -114,6 +122,8 @@ func (p *schemaPlanner) skipsReadOnly(v version) bool {
 
 func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	s := p.subjects[v.Subject]
+	precedesRegistered := s.older > 0
+	s.older--
 	v.References = slices.Clone(v.References)
 	needsPlanned, err := p.pinReferences(ctx, v)
 	if err == nil && !needsPlanned {
@@ -121,6 +131,10 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 			s.declared = found.Version
 			return err
 		}
+	}
+	if precedesRegistered || p.wasRetired(ctx, v) { // registering it would make it the latest
+		p.warnf(v.place, "this schema is skipped, because subject %q has a later version; remove the entry", v.Subject)
+		return nil
 	}
 	if p.skipsReadOnly(v) {
 		return nil
@@ -140,6 +154,17 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	p.add(v.place, Change{Kind: "schema", Name: v.Subject, New: fmt.Sprintf("version %d (%s)", number, v.Type)})
 	p.steps = append(p.steps, func(ctx context.Context) error { return v.failure(p.register(ctx, v, number)) })
 	return nil
+}
+
+// wasRetired reports whether v is a deleted version of a subject that has a later one.
+func (p *schemaPlanner) wasRetired(ctx context.Context, v version) bool {
+	s := p.subjects[v.Subject]
+	stored := s.versions[:len(s.versions)-len(s.planned)]
+	if len(stored) == 0 {
+		return false
+	}
+	found, err := p.registry.Find(sr.WithParams(ctx, sr.ShowDeleted), v.Subject, v.Schema)
+	return err == nil && found.Version < slices.Max(stored)
 }
 
 // register corrects the references to planned versions that have got other numbers.

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/admin/queues"
+	"gregor/internal/protocol"
 	"gregor/internal/schemaclient"
 )
 
@@ -27,14 +28,53 @@ func (s *State) SetsPassword(name string) bool {
 	return slices.ContainsFunc(s.users, func(u user) bool { return u.name == name && u.password != "" })
 }
 
-// OnlyTopics returns the part of s in which changes can delete records.
-func (s *State) OnlyTopics() *State { return &State{topics: s.topics} }
+// HasUser reports whether s names a user, with or without a password.
+func (s *State) HasUser(name string) bool {
+	return slices.ContainsFunc(s.users, func(u user) bool { return u.name == name })
+}
+
+// Passwords returns the passwords that s sets, by user.
+func (s *State) Passwords() map[string]string {
+	passwords := map[string]string{}
+	for _, u := range s.users {
+		if u.password != "" {
+			passwords[u.name] = u.password
+		}
+	}
+	return passwords
+}
+
+// ACLs returns the rules of s.
+func (s *State) ACLs() []protocol.ACL {
+	rules := make([]acls.Rule, len(s.acls))
+	for i, a := range s.acls {
+		rules[i] = a.Rule
+	}
+	return acls.Named(rules)
+}
+
+// Remainder returns the topics of s for which a plan has withheld changes. Applying it creates none of them.
+func (s *State) Remainder(withheld []Change) *State {
+	names := map[string]bool{}
+	for _, c := range withheld {
+		names[c.Name] = true
+	}
+	rest := new(State)
+	for _, t := range s.topics {
+		if names[t.Name] {
+			t.onlyChange = true
+			rest.topics = append(rest.topics, t)
+		}
+	}
+	return rest
+}
 
 type topic struct {
 	place
 	admin.NewTopic
 	keys       map[string]place // where each of Settings is
 	onlyCreate bool             // leave the topic alone if it exists
+	onlyChange bool             // do not create it
 }
 
 type queue struct {

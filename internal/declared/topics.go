@@ -49,8 +49,11 @@ func (p *topicPlanner) plan(ctx context.Context) error {
 	}
 	for _, t := range p.state.topics {
 		p.declared[t.Name] = t
-		if p.partitions[t.Name] == nil {
+		if p.partitions[t.Name] == nil && !t.onlyChange {
 			t.Settings = maps.Clone(t.Settings) // a queue adds to them
+			if needsCompaction(t.Name) {
+				t.Settings[policyKey] = cmp.Or(t.Settings[policyKey], new("compact"))
+			}
 			p.missing[t.Name] = t
 		}
 	}
@@ -76,6 +79,12 @@ func (p *topicPlanner) plan(ctx context.Context) error {
 	p.addQueues(prepared)
 	p.Topics = slices.AppendSeq(slices.Collect(maps.Keys(p.partitions)), maps.Keys(p.missing))
 	return nil
+}
+
+// needsCompaction reports whether retention would delete the state that a topic holds. Apache Kafka gives such a topic
+// the default policy if a client creates it.
+func needsCompaction(name string) bool {
+	return name == "__consumer_offsets" || name == "__transaction_state" || name == schemasTopic
 }
 
 // read takes two requests for any number of topics.
@@ -203,6 +212,10 @@ func (p *topicPlanner) planPartitions(ctx context.Context, t topic) error {
 	}
 	if int(t.Partitions) <= count {
 		return nil
+	}
+	if p.partitions[t.Name][0].Internal { // Apache Kafka would allow it
+		return t.errorf("topic %q is internal, and brokers would not find its records in %d partitions; write partitions: %d",
+			t.Name, t.Partitions, count)
 	}
 	p.add(t.place, Change{Kind: "topic", Name: t.Name, Key: "partitions", Old: fmt.Sprint(count), New: fmt.Sprint(t.Partitions)})
 	p.warnf(t.place, "with more partitions, the keys of topic %q map to other ones", t.Name)

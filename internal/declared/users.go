@@ -48,6 +48,7 @@ func (p *Plan) planUsers(ctx context.Context) error {
 				continue
 			}
 			change.Key, change.Old, change.New = "password", "(hidden)", "(hidden)"
+			p.NewPasswords = append(p.NewPasswords, u.name)
 		}
 		p.add(u.place, change)
 		p.steps = append(p.steps, func(ctx context.Context) error { return u.wrap(p.setPassword(ctx, u)) })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -252,6 +253,19 @@ func (e entry) texts(key string) (all []string) {
 	return all
 }
 
+// names is texts for an ACL. A list without its brackets would be one name, and a denial of it would stop nobody.
+func (e entry) names(key string) []string {
+	if n := e.resolve(e.values[key]); n != nil && looksLikeList(n.Value) {
+		e.failf(n, "%s %.100q would be one name; write [%.100s] for several, or [%.100q] for one", key, n.Value, n.Value, n.Value)
+	}
+	return e.texts(key)
+}
+
+// looksLikeList is false for the distinguished name of a certificate.
+func looksLikeList(name string) bool {
+	return strings.Contains(name, ",") && !strings.Contains(name, "=")
+}
+
 func (e entry) flag(key string) bool {
 	text := e.text(key)
 	switch strings.ToLower(text) {
@@ -310,6 +324,9 @@ func (r *reader) setting(p pair) string {
 		// Helm writes large numbers with an exponent.
 		if n, err := strconv.ParseFloat(text, 64); err == nil && strings.Contains(text, "e+") {
 			text = formatNumber(n)
+			if n == math.MaxInt64 { // Kafka's "never", rounded up
+				text = strconv.FormatInt(math.MaxInt64, 10)
+			}
 		}
 		items = append(items, strings.TrimSpace(text))
 	}

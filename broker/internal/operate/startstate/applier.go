@@ -70,6 +70,7 @@ type outcome struct {
 	err error
 	// refused means that err will not pass by itself, and applied that at most changes which delete records are left.
 	refused, applied bool
+	withheld         []declared.Change
 }
 
 var errPending = errors.New("it is being applied")
@@ -140,15 +141,13 @@ func (a *Applier) Settled() <-chan struct{} { return a.settled }
 func (a *Applier) attempt(ctx context.Context) error {
 	last := a.latest.Load()
 	plan, err := a.prepare(ctx, last)
-	next := &outcome{err: err, applied: last.applied}
-	if !last.applied { // afterwards the cluster is only watched, so that no later change by an operator is undone
-		if err == nil {
-			next.err = a.apply(ctx, plan)
-		}
-		next.applied = next.err == nil
-		next.refused = !next.applied && ctx.Err() == nil && !mayPass(next.err, a.config.Settings.InCluster())
+	if err == nil && (!last.applied || len(plan.Changes) > 0) {
+		err = a.apply(ctx, plan)
 	}
-	if next.err == nil && len(plan.Withheld) > 0 {
+	next := &outcome{err: err, applied: last.applied || err == nil, withheld: last.withheld}
+	next.refused = !next.applied && ctx.Err() == nil && !mayPass(err, a.config.Settings.InCluster())
+	if err == nil && len(plan.Withheld) > 0 {
+		next.withheld = plan.Withheld
 		next.err = fmt.Errorf("%v can delete records", plan.Withheld[0])
 	}
 	a.latest.Store(next)
@@ -163,8 +162,8 @@ func (a *Applier) prepare(ctx context.Context, last *outcome) (_ *declared.Plan,
 			return nil, err
 		}
 	}
-	if last.applied {
-		state = state.OnlyTopics()
+	if last.applied { // so that no later change by an operator is undone
+		state = state.Remainder(last.withheld)
 	}
 	return declared.Prepare(ctx, a.target, state, func(declared.Change) bool { return false })
 }
@@ -181,6 +180,11 @@ func (a *Applier) apply(ctx context.Context, plan *declared.Plan) error {
 	}
 	for _, warning := range plan.Warnings {
 		a.config.Logger.Warn("declared state", "warning", warning)
+	}
+	for _, c := range plan.Changes {
+		if c.Kind == "user" && c.Key != "" {
+			a.config.Logger.Warn("the declared state has replaced a password", "change", c.String())
+		}
 	}
 	a.config.Logger.Info("applied the declared state", "changes", len(plan.Changes), "withheld", len(plan.Withheld))
 	return nil

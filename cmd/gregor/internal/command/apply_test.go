@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/mirror"
+	"gregor/cmd/gregor/internal/command/schemas"
 )
 
 const wholeState = `
@@ -31,6 +32,8 @@ schemas:
 acls:
   - {user: [alice, "*"], consumer: true, topic: ord, group: billing, prefix: true}
   - {user: bob, operation: alter, cluster: true, deny: true, host: 10.0.0.1}
+  - {user: ["Doe, Jo"], operation: read, group: ["a,b"]}
+  - {user: "CN=a,OU=b", operation: read, topic: mail}
 quotas:
   - {user: alice, client-id: <default>, config: {producer_byte_rate: 1MiB}}
   - {ip: "2001:db8::1", config: {connection_creation_rate: 20}}
@@ -99,6 +102,11 @@ func TestApplyAsksBeforeDeletingRecords(t *testing.T) {
 	c.Stdin = "topics: [{name: a, partitions: 2, config: {retention.ms: 2s, gregor.deliver.to: b}}, {name: b}]"
 	c.Prints("Made 4 changes.", "-f", "-")
 
+	for _, setting := range []string{"gregor.backup.enable: false", "unclean.leader.election.enable: true"} {
+		c.Stdin = "topics: [{name: a, config: {" + setting + "}}]"
+		c.Fails("add --yes", "-f", "-")
+	}
+
 	file := filepath.Join(t.TempDir(), "state.yaml")
 	clitest.Check(t, os.WriteFile(file, []byte("topics: [{name: a, partitions: 1, config: {retention.ms: 1s}}]"), 0o600))
 	c.Fails("add --yes", "-f", file)
@@ -134,4 +142,31 @@ func TestApplyLeavesMirrorsAlone(t *testing.T) {
 	if exported := c.Output("--export"); strings.Contains(exported, "gregor.mirror") {
 		t.Errorf("the state of the link is in\n%s", exported)
 	}
+}
+
+func TestApplyDoesNotMakeADeletedSchemaTheLatest(t *testing.T) {
+	t.Parallel()
+	const first, second = `{subject: s, schema: '"int"', compatibility: none}`, `{subject: s, schema: '"long"'}`
+	b := clitest.StartBroker(t, "gregor.registry.listener=127.0.0.1:0")
+	c, registry := b.Command(apply.Command), b.Command(schemas.Command)
+	applies := func(want string, entries ...string) {
+		t.Helper()
+		c.Stdin = "schemas: [" + strings.Join(entries, ",") + "]"
+		c.Prints(want, "-f", "-", "--timeout", "2m")
+	}
+	applies("version 2", first, second)
+	registry.Output("delete", "s:1")
+	applies("Nothing to change.", first)
+	registry.Output("delete", "s:1", "--permanent")
+	applies("Nothing to change.", first, second)
+	registry.Output("delete", "s:2")
+	applies("create schema s", second)
+}
+
+func TestApplyProtectsInternalTopics(t *testing.T) {
+	t.Parallel()
+	c := startForApply(t, "topics: [{name: __transaction_state, partitions: 1}]")
+	c.Prints("cleanup.policy=compact", "-f", "-")
+	c.Stdin = "topics: [{name: __transaction_state, partitions: 2}]"
+	c.Fails("write partitions: 1", "-f", "-")
 }
