@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/offline/securitycheck"
+	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/meta"
 )
 
@@ -14,9 +15,20 @@ type SecurityReport = securitycheck.Report
 // CheckSecurity applies the security checks of Start to the settings, key stores, users and ACLs. It changes nothing.
 // While a broker without ZooKeeper runs, its users and ACLs cannot be read, and the report says so.
 func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
-	view := func(do func(meta.Tree) error) error { return offline.Tools(*m).ViewOrEmpty(ctx, do) }
-	_, err := New(Config{Layers: m.Layers})
-	return securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, Refusal: err, View: view, Empty: offline.EmptyTree{}})
+	in := m.checkInput()
+	in.Empty = offline.EmptyTree{}
+	in.View = func(do func(meta.Tree) error) error { return offline.Tools(*m).ViewOrEmpty(ctx, do) }
+	return securitycheck.Run(ctx, in)
+}
+
+// checkInput reads what a start reads before it opens anything.
+func (m *MetadataTools) checkInput() securitycheck.Input {
+	b, err := New(Config{Layers: m.Layers})
+	in := securitycheck.Input{Layers: m.Layers, Refusal: err}
+	if err == nil {
+		in.Declared, in.Refusal = startstate.Read(b.conf)
+	}
+	return in
 }
 
 // ConfigReport is the result of CheckConfig. It holds no secret.
@@ -29,7 +41,8 @@ type ConfigReport struct {
 // CheckConfig checks the settings and the files that they name (gregor config check). It opens no data directory, so
 // the broker may be running, and it connects only to the remote store.
 func (m *MetadataTools) CheckConfig(ctx context.Context) ConfigReport {
-	_, err := New(Config{Layers: m.Layers})
-	r := securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, Refusal: err, OnlyFiles: true})
+	in := m.checkInput()
+	in.OnlyFiles = true
+	r := securitycheck.Run(ctx, in)
 	return ConfigReport{Errors: r.Errors, Warnings: r.Warnings, Notes: r.Notes}
 }

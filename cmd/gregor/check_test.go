@@ -77,6 +77,7 @@ func TestChecksAgreeWithServe(t *testing.T) {
 	cases := map[string]struct{ settings, variable string }{ // by a part of the error
 		"":                  {tls + "ssl.client.auth=required ssl.truststore.location=secure/ca.pem", ""},
 		"num.partitions":    {"", "GREGOR_NUM_PARTITIONS=0"},
+		"broken.conf:1":     {"gregor.apply.file=broken.conf", ""},
 		"together with":     {"listeners=PLAINTEXT://127.0.0.1:1 gregor.cluster=127.0.0.1:1 zookeeper.connect=127.0.0.1:1", ""},
 		"gregor.http":       {sasl + "SCRAM-SHA-256 gregor.http.listener=0.0.0.0:0", ""},
 		"no private key":    {tls + "ssl.keystore.location=secure/ca.pem", ""},

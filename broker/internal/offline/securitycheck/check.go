@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
+	"gregor/internal/declared"
 	"gregor/log/logdir"
 )
 
@@ -28,8 +29,10 @@ import (
 type Input struct {
 	// Layers are the static settings, the strongest first.
 	Layers []config.Layer
-	// Refusal is the error of broker.New for these layers, if it has one.
+	// Refusal is the error of broker.New for these layers or of their declared state, if there is one.
 	Refusal error
+	// Declared is the state that a start applies, or nil.
+	Declared *declared.State
 	// OnlyFiles limits the check to the settings, their files and the remote store, and the report to what a start would
 	// refuse or log. View and Empty are then not used.
 	OnlyFiles bool
@@ -72,7 +75,7 @@ func Run(ctx context.Context, in Input) Report {
 	}
 	c.logins.KeepPasswords()
 	c.loadListeners()
-	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree) }); err != nil {
+	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree, in.Declared) }); err != nil {
 		c.users = nil
 		c.explainUnread(err)
 		c.fail(c.checkAuthorizer(ctx, in.Empty))
@@ -144,7 +147,7 @@ func (c *checker) explainUnread(err error) {
 	}
 }
 
-func (c *checker) readMetadata(ctx context.Context, tree meta.Tree) (err error) {
+func (c *checker) readMetadata(ctx context.Context, tree meta.Tree, state *declared.State) (err error) {
 	stored := scram.Offline{Tree: tree}
 	if c.users, err = stored.List(ctx); err != nil {
 		return err
@@ -163,6 +166,11 @@ func (c *checker) readMetadata(ctx context.Context, tree meta.Tree) (err error) 
 	}
 	if err := c.checkPeerLogin(ctx, stored); err != nil {
 		return err
+	}
+	if state != nil { // only now, because the nodes must log in to each other before they can apply it
+		for user, password := range state.Passwords() {
+			c.addUser(user, password)
+		}
 	}
 	if err := c.checkDynamicSettings(ctx, tree); err != nil {
 		return err

@@ -16,11 +16,17 @@ func (c *checker) addInitialUsers(ctx context.Context, stored scram.Offline) err
 	unused, err := stored.Unused(ctx)
 	for user, password := range users {
 		if unused && c.users[user] == nil {
-			for _, m := range scram.Mechanisms() {
-				c.users[user] = append(c.users[user], m.String())
-			}
-			c.fail(c.logins.Users().SetPassword(user, password))
+			c.addUser(user, password)
 		}
 	}
 	return err
+}
+
+// addUser counts a user whose password the next start sets.
+func (c *checker) addUser(user, password string) {
+	c.users[user] = nil
+	for _, m := range scram.Mechanisms() {
+		c.users[user] = append(c.users[user], m.String())
+	}
+	c.fail(c.logins.Users().SetPassword(user, password))
 }
