@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -21,6 +22,15 @@ type declaredParts struct {
 func (b *Broker) readDeclared(_ context.Context, s *services) (err error) {
 	s.declared.state, err = startstate.Read(b.conf)
 	return err
+}
+
+// nextDeclared reads the state that the next start would apply. While the file is bad, the state of this start stands in.
+func (b *Broker) nextDeclared(s *services) func() *declared.State {
+	atStart := s.declared.state
+	return func() *declared.State {
+		state, _ := startstate.Read(b.conf)
+		return cmp.Or(state, atStart)
+	}
 }
 
 // mayLogIn counts the users that are about to be created, so that a file can declare the first super user.

@@ -80,6 +80,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Quotas:        b.quotas,
 		Audit:         b.audit,
 		ACLs:          s.acls,
+		Declared:      b.nextDeclared(s),
 		Catalog:       b.replicas.Catalog(),
 		FS:            b.fs,
 		Dirs:          b.store.Dirs,

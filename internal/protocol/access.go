@@ -6,10 +6,11 @@ const PreviewAccess = Question[AccessChange, []string]("access.preview")
 
 // AccessChange is a change of ACLs, users and quotas.
 type AccessChange struct {
-	AddACLs     []ACL        `json:"add_acls,omitempty"`
-	RemoveACLs  []ACL        `json:"remove_acls,omitempty"`
-	RemoveUsers []string     `json:"remove_users,omitempty"`
-	SetQuota    *QuotaEntity `json:"set_quota,omitempty"`
+	AddACLs      []ACL        `json:"add_acls,omitempty"`
+	RemoveACLs   []ACL        `json:"remove_acls,omitempty"`
+	RemoveUsers  []string     `json:"remove_users,omitempty"`
+	SetPasswords []string     `json:"set_passwords,omitempty"` // the names of the users
+	SetQuota     *QuotaEntity `json:"set_quota,omitempty"`
 }
 
 // QuotaEntity is whom quotas are for: a user, a client id, both, or an address. A name may be quota.Default.

@@ -33,6 +33,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/status"
 	"gregor/broker/quota"
+	"gregor/internal/declared"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -57,6 +58,7 @@ type Parts struct {
 	Quotas      *quota.Manager
 	Audit       *audit.Log
 	ACLs        *authorizer.Authorizer
+	Declared    func() *declared.State
 
 	Catalog     *replica.Catalog
 	FS          vfs.FS
@@ -92,7 +94,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 		})
 		recorder.Start()
 	}
-	accessview.Register(r, accessview.Config{NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit})
+	accessview.Register(r, accessview.Config{NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit, Declared: p.Declared})
 	history.Register(r, recorder, p.Catalog)
 	explainer := groupexplain.Config{
 		Groups: p.Groups, Catalog: p.Catalog, Source: source, Maintenance: p.Maintenance, Losses: p.Losses,

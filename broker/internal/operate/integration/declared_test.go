@@ -16,6 +16,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/accessview"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -147,4 +148,44 @@ func TestStateThatNeedsMoreBrokersLetsTheFirstBecomeReady(t *testing.T) {
 	wantUnapplied(t, first, false, "")
 	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, t.TempDir(), "broker.id", "1").MustStart()
 	awaitApplied(t, first)
+}
+
+func TestOtherSettingsFollowWhenWithheldChangeIsWithdrawn(t *testing.T) {
+	t.Parallel()
+	data, dir := t.TempDir(), t.TempDir()
+	brokertest.Start(t, data, "gregor.apply.topics", "kept,deleted").Stop()
+	const state = `topics:
+- {name: kept, config: {retention.ms: 30d, cleanup.policy: %s}}
+- {name: deleted, config: {retention.ms: 1h}}
+- {name: tuned, config: {segment.ms: 1h}}`
+	b := brokertest.Start(t, data, "gregor.apply.file", declare(t, dir, fmt.Sprintf(state, "compact")))
+	wantUnapplied(t, b, false, "can delete records")
+	b.SetTopicConfig("tuned", "segment.ms", "5000")
+	b.DeleteTopic("deleted")
+	declare(t, dir, fmt.Sprintf(state, "delete"))
+	awaitApplied(t, b)
+	if keys := b.StoredConfig(meta.TopicConfigPath("kept")); keys["retention.ms"] != "2592000000" {
+		t.Errorf("health passes, but the topic has %v", keys)
+	}
+	if b.Topic("deleted") != nil || b.Topic("tuned").Overrides()["segment.ms"] != "5000" {
+		t.Error("a change by the operator was undone")
+	}
+}
+
+func TestConsoleWarnsOfAccessThatTheNextStartGivesBack(t *testing.T) {
+	t.Parallel()
+	const state = "{users: [{name: a, password-file: secret}], acls: [{user: a, operation: read, topic: t}]}"
+	b := brokertest.Start(t, t.TempDir(), "gregor.apply.file", declare(t, t.TempDir(), state),
+		"authorizer.class.name", standardAuthorizer, "super.users", "User:ANONYMOUS")
+	c := brokertest.Part[*relay.Registry](b).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+	warns := func(change accessview.Change, err error) {
+		t.Helper()
+		if err != nil || len(change.Warnings) != 1 || !strings.Contains(change.Warnings[0], "gregor.apply.file") {
+			t.Errorf("got %q, %v", change.Warnings, err)
+		}
+	}
+	warns(accessview.ChangePassword(t.Context(), c, "a", "new"))
+	warns(accessview.RemoveUser(t.Context(), c, "a"))
+	warns(accessview.RemoveACL(t.Context(), c,
+		accessview.ACL{Principal: "User:a", Operation: "READ", ResourceType: "TOPIC", ResourceName: "t"}))
 }

@@ -31,7 +31,12 @@ func (c Config) judgeEdit(_ context.Context, req api.Request, e edit) (Change, e
 		return Change{}, err
 	}
 	policy, rules := c.ACLs.InForce()
-	return e.judge(policy, rules, questionFrom(req))
+	change, err := e.judge(policy, rules, questionFrom(req))
+	if err == nil && !e.add {
+		removal := protocol.AccessChange{RemoveACLs: []protocol.ACL{protocol.ACL(aclOf(e.rule))}}
+		change.Warnings = append(change.Warnings, c.declaredWarnings(removal)...)
+	}
+	return change, err
 }
 
 // questionFrom returns a question that has only the principal and the host of a request.
@@ -50,6 +55,7 @@ func (c Config) preview(ctx context.Context, req api.Request, in protocol.Access
 	if slices.ContainsFunc(in.RemoveUsers, func(name string) bool { return isSender(req, name) }) {
 		warnings = append(warnings, ownUserWarning)
 	}
+	warnings = append(warnings, c.declaredWarnings(in)...)
 	if c.ACLs == nil {
 		return warnings, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
+	"gregor/internal/declared"
 	"gregor/internal/protocol"
 )
 
@@ -18,6 +19,8 @@ type Config struct {
 	NodeID int32
 	ACLs   *authorizer.Authorizer // nil without an authorizer
 	Audit  *audit.Log
+	// Declared returns the state that the next start applies, or nil.
+	Declared func() *declared.State
 }
 
 // Register makes the registry answer the questions of this package.
@@ -25,6 +28,7 @@ func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, denialsQuestion, c.denials)
 	relay.Answer(r, protocol.PreviewAccess, c.preview)
 	relay.AnswerLocally(r, editQuestion, c.judgeEdit)
+	relay.AnswerLocally(r, declaredQuestion, c.judgeDeclared)
 }
 
 // check returns an error unless there is an authorizer and the sender has a right on the cluster.

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
 // The longest name and password of a user, in bytes. Even percent-encoded, they fit into the console's login form.
@@ -128,7 +129,7 @@ func ChangePassword(ctx context.Context, c relay.Caller, name, password string) 
 	if isSender(c.Request(), name) {
 		change.Warnings = append(change.Warnings, "This is your own user. You will have to log in again.")
 	}
-	return change, nil
+	return withDeclaredWarnings(ctx, c, change, protocol.AccessChange{SetPasswords: []string{name}})
 }
 
 // RemoveUser prepares the removal of all credentials of a user.
@@ -149,7 +150,7 @@ func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error
 	if change.LocksOut = isSender(c.Request(), name); change.LocksOut {
 		change.Warnings = append(change.Warnings, ownUserWarning)
 	}
-	return change, nil
+	return withDeclaredWarnings(ctx, c, change, protocol.AccessChange{RemoveUsers: []string{name}})
 }
 
 const ownUserWarning = "This locks you out: you are logged in as this user."

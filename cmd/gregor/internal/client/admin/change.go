@@ -80,10 +80,7 @@ func (s *Session) printNotes(change Change) {
 	if t := change.Time; !t.IsZero() {
 		fmt.Fprintf(s.Err, "Time: %s\n", t.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
-	for _, sentence := range change.Warnings {
-		first, rest, _ := strings.Cut(strings.TrimSuffix(sentence, "."), " ")
-		s.Warnf("%s %s", strings.ToLower(first), rest)
-	}
+	s.WarnAll(change.Warnings)
 }
 
 func (s *Session) confirm(ctx context.Context, change Change) error {
@@ -131,5 +128,13 @@ func NothingToChange() Change {
 		Show:  func(*terminal.Page) {},
 		Apply: func(context.Context) error { return nil },
 		Done:  "Nothing to change.",
+	}
+}
+
+// WarnAll prints whole sentences in the form of other warnings.
+func (s *Session) WarnAll(sentences []string) {
+	for _, sentence := range sentences {
+		first, rest, _ := strings.Cut(strings.TrimSuffix(sentence, "."), " ")
+		s.Warnf("%s %s", strings.ToLower(first), rest)
 	}
 }

@@ -107,8 +107,9 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 		Long:  true,
 		Done:  "Made " + terminal.Count(len(plan.Changes), "change") + ".",
 	}
-	if len(plan.NewACLs) > 0 {
-		change.Warnings = question.AccessWarnings(ctx, s.Session, protocol.AccessChange{AddACLs: acls.Named(plan.NewACLs)})
+	if len(plan.NewACLs) > 0 || len(plan.NewPasswords) > 0 {
+		change.Warnings = question.AccessWarnings(ctx, s.Session,
+			protocol.AccessChange{AddACLs: acls.Named(plan.NewACLs), SetPasswords: plan.NewPasswords})
 	}
 	if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.DeletesRecords }) {
 		change.Question = "This can delete records at once. Apply it?"

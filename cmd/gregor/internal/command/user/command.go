@@ -162,6 +162,7 @@ func (s session) add(ctx context.Context, users store, a account, secret string,
 			return "", fmt.Errorf("the user %s exists; to change its password, add --replace", a.Name)
 		}
 		s.AnnounceCluster(false)
+		s.WarnAll(question.AccessWarnings(ctx, s.Session, protocol.AccessChange{SetPasswords: []string{a.Name}}))
 	}
 	return fmt.Sprintf(done, a.Name), users.set(ctx, a.Name, secret, a.Mechanisms, had)
 }
