@@ -37,6 +37,7 @@ type Revocations struct {
 	// revoked has the Unix time of each revocation, by issuer and serial number.
 	revoked     map[string]map[string]int64
 	authorities []*x509.Certificate
+	der         []byte
 }
 
 // RevocationList describes one list.
@@ -75,7 +76,7 @@ func parseRevocations(data []byte, authorities []*x509.Certificate) (*Revocation
 	if err != nil {
 		return nil, err
 	}
-	r := &Revocations{revoked: map[string]map[string]int64{}, authorities: authorities}
+	r := &Revocations{revoked: map[string]map[string]int64{}, authorities: authorities, der: der}
 	for len(bytes.TrimSpace(der)) > 0 {
 		var list pkix.CertificateList
 		if der, err = asn1.Unmarshal(der, &list); err != nil {

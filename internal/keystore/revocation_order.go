@@ -20,6 +20,9 @@ func (r *Revocations) CheckReplaces(current *Revocations) error {
 		case !found && r.releases(old) && r.hasSignerOf(old):
 			return fmt.Errorf("the list of %q (%s) is missing, so its revoked certificates would get in; add it to the "+
 				"file, or remove that authority from the stores", old.Issuer, old.version())
+		case !found && r.releases(old) && old.mayBeOfIntermediate() && time.Now().Before(old.NextUpdate):
+			return fmt.Errorf("the list of %q (%s) is missing, so its revoked certificates could get in; keep it in "+
+				"the file, at least until %s", old.Issuer, old.version(), old.NextUpdate.UTC().Format(time.RFC3339))
 		}
 	}
 	return nil
@@ -69,6 +72,11 @@ func (r *Revocations) hasSignerOf(l RevocationList) bool {
 	return l.Verified && slices.ContainsFunc(r.authorities, func(c *x509.Certificate) bool {
 		return haveSameKey(c, l.signer)
 	})
+}
+
+// mayBeOfIntermediate reports whether the signer may be trusted without being in a store, because clients send it.
+func (l RevocationList) mayBeOfIntermediate() bool {
+	return !l.Verified || !bytes.Equal(l.signer.RawSubject, l.signer.RawIssuer)
 }
 
 func haveSameKey(a, b *x509.Certificate) bool {

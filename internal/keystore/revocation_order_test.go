@@ -83,3 +83,24 @@ func TestReplacingRevocationLists(t *testing.T) {
 		}
 	}
 }
+
+// A trust store often has only the root, and clients send the intermediate.
+func TestCurrentListIsNeededUnlessItsRootIsRetired(t *testing.T) {
+	root, retired := certtest.NewAuthority(t, "root"), certtest.NewAuthority(t, "retired")
+	issuing := root.Issue(t, "issuing", func(c *x509.Certificate) { c.IsCA, c.BasicConstraintsValid = true, true })
+	kept := root.Revoke(t)
+	for ca, needed := range map[*certtest.Identity]bool{issuing: true, retired: false} {
+		both := kept + ca.Revoke(t, ca.Issue(t, "lost"))
+		current, err := parseRevocations([]byte(both), append(chainOf(root), retired.Certificate))
+		if err != nil {
+			t.Fatal(err)
+		}
+		next, err := parseRevocations([]byte(kept), chainOf(root))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := next.CheckReplaces(current); (err != nil) != needed {
+			t.Errorf("without the list of %s: got %v", ca.Certificate.Subject, err)
+		}
+	}
+}

@@ -23,6 +23,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/internal/declared"
 	"gregor/log/logdir"
+	"gregor/log/vfs"
 )
 
 // Input is the broker to check.
@@ -96,6 +97,7 @@ func (c *checker) loadListeners() {
 		c.loginsBuilt = true
 	}
 	certificates := tlsconfig.NewSet(c.logger)
+	certificates.KeepRevocationsIn(vfs.OS(), c.conf.LogDirs)
 	c.stores, err = certificates.Prepare(c.conf)
 	c.fail(err)
 	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {

@@ -3,12 +3,14 @@ package integration_test
 import (
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
@@ -56,4 +58,31 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 		t.Log(other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "0", false, kafkatest.Set(key, "")))
 		wantClosed(b.Dial().WithTLS(ca.Client(lost)))
 	}
+}
+
+func TestStartRefusesOlderRevocationList(t *testing.T) {
+	t.Parallel()
+	ca, dir := certtest.NewAuthority(t, "ca"), t.TempDir()
+	older := ca.Revoke(t)
+	newer, path := ca.Revoke(t, ca.Issue(t, "lost")), certtest.File(t, older)
+	settings := append(stores(t, ca), "listeners", "SSL://127.0.0.1:0", "ssl.client.auth", "required",
+		"gregor.ssl.crl.location", path)
+	install := func(list string) { brokertest.Must(t, os.WriteFile(path, []byte(list), 0o600)) }
+	b := brokertest.Start(t, dir, settings...)
+	install(newer)
+	b.MustReload(settings...)
+	b.Stop()
+
+	install(older)
+	history := filepath.Join(dir, "gregor-revocations.json")
+	err := brokertest.New(t, broker.Config{}, dir, settings...).Start(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "older than") || !strings.Contains(err.Error(), history) {
+		t.Fatalf("a start with the earlier list gives %v", err)
+	}
+	install(newer)
+	brokertest.Start(t, dir, settings...).Stop()
+
+	install(older)
+	brokertest.Must(t, os.Remove(history))
+	brokertest.Start(t, dir, settings...)
 }

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ func (s *Set) Reload() error {
 		}
 		listeners[name].warnOfExpiry(s.logger)
 	}
+	s.history.save(listeners)
 	ofLists := s.RevocationError()
 	if rejected == nil && ofLists != nil {
 		return filewatch.Reported(ofLists)
@@ -153,6 +155,10 @@ func checkReplacement(old, next *state) error {
 	if revoked := next.ownRevocation(); revoked != nil && !leaf.Equal(old.chain[0]) {
 		return source.Errorf("%s", revoked[0])
 	}
+	if lacksIntermediate(old, next) {
+		return source.Errorf("the intermediate %q is missing, so clients that trust only the root would refuse the "+
+			"certificate; add it to the store", old.chain[1].Subject)
+	}
 	if err := old.checkNextRevocations(next.revoked.Load()); err != nil {
 		return err
 	}
@@ -164,6 +170,17 @@ func checkReplacement(old, next *state) error {
 			"trust store for as long as it is used", err)
 	}
 	return nil
+}
+
+// lacksIntermediate reports whether a certificate comes without the issuer that the listener has sent so far. One that
+// is in the trust store is taken to be in those of the clients too.
+func lacksIntermediate(old, next *state) bool {
+	if len(old.chain) == 1 || len(next.chain) > 1 {
+		return false
+	}
+	issuer := old.chain[1]
+	isKnown := bytes.Equal(issuer.RawSubject, issuer.RawIssuer) || slices.ContainsFunc(next.stores.Trusted, issuer.Equal)
+	return !isKnown && next.chain[0].CheckSignatureFrom(issuer) == nil
 }
 
 // checkChange is checkReplacement for new settings. A key store that is set through the Kafka protocol must also keep

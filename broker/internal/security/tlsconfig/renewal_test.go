@@ -162,3 +162,21 @@ func TestExpiryIsWarnedOfDaily(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewalMustKeepTheIntermediate(t *testing.T) {
+	f := newFixture(t)
+	issuing := f.ca.Issue(t, "issuing", func(c *x509.Certificate) { c.IsCA, c.BasicConstraintsValid = true, true })
+	f.write(f.keyStore, issuing.Issue(t, "broker").KeyStore()+issuing.CertificatePEM)
+	f.start(nil)
+	renewed := issuing.Issue(t, "broker").KeyStore()
+	for _, step := range []struct{ store, want string }{
+		{renewed, `the intermediate "CN=issuing" is missing`},
+		{renewed + issuing.CertificatePEM, ""},
+		{f.ca.Issue(t, "broker").KeyStore() + f.ca.CertificatePEM, ""},
+		{f.ca.Issue(t, "broker").KeyStore(), ""},
+	} {
+		f.write(f.keyStore, step.store)
+		wantError(t, f.set.Reload(), step.want)
+		f.wantHandshake(nil, "")
+	}
+}

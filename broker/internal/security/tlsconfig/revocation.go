@@ -84,9 +84,13 @@ func (l *Listener) revocationsChanged(previous *keystore.Revocations, logger *sl
 		return
 	}
 	l.connections.endRevoked(lists)
+	warnOfDropped(logger, l.current.Load().listener, lists, previous)
+}
+
+func warnOfDropped(logger *slog.Logger, listener string, lists, previous *keystore.Revocations) {
 	for _, issuer := range lists.Dropped(previous) {
 		logger.Warn("a revocation list has been removed; put it back unless its authority is retired",
-			"listener", l.current.Load().listener, "issuer", issuer)
+			"listener", listener, "issuer", issuer)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 // Set holds the listeners of a broker that use TLS.
 type Set struct {
 	logger    *slog.Logger
+	history   history
 	mu        sync.Mutex
 	listeners atomic.Pointer[map[string]*Listener] // replaced as a whole, under mu
 }
@@ -55,7 +56,11 @@ func (s *Set) Prepare(conf *config.Server) (*Update, error) {
 			}
 			if l == nil {
 				l = newListener(next)
-			} else if err := checkChange(l.current.Load(), next); err != nil {
+				err = s.history.check(next)
+			} else {
+				err = checkChange(l.current.Load(), next)
+			}
+			if err != nil {
 				return nil, err
 			}
 			u.changed[l] = next
@@ -89,6 +94,7 @@ func (u *Update) Commit() {
 		}
 	}
 	s.listeners.Store(&u.listeners)
+	s.history.save(u.listeners)
 }
 
 // Problems reports the certificates of the listeners that have expired or soon will.

@@ -97,6 +97,7 @@ func New(c Config) *Set {
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.sasl.KeepReplaysIn(c.FS, c.Initial.LogDirs)
+	s.tls.KeepRevocationsIn(c.FS, c.Initial.LogDirs)
 	s.peerSecurity = s.newPeerSecurity()
 	s.bound.Store(new([]listener))
 	return s

@@ -30,6 +30,7 @@ func rareKinds(v variant) map[string]func(*scene) {
 		"partition:gregor-missing-offsets": (*scene).loseSegment,
 
 		"gregor-remote-store.json":       plant("gregor-remote-store.json"),
+		"gregor-revocations.json":        plant("gregor-revocations.json"),
 		"gregor-settings-lost.txt":       plant("gregor-settings-lost.txt"),
 		"N-N.unreplayed":                 plant("1798222583000-0.unreplayed"),
 		"partition:N-N.damaged":          plant(saved + ".damaged"),

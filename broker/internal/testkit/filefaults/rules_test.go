@@ -74,6 +74,7 @@ func rules() map[string]rule {
 		"gregor-quorum.oldN:raft.db":       staysWhole,
 		"gregor-remote-store.json":         staysWhole,
 		"gregor-settings-lost.txt":         keepsWarning,
+		"gregor-revocations.json":          staysWhole,
 		"N-N.unreplayed":                   staysWhole,
 		"partition:gregor-missing-offsets": namesOffsets,
 		"partition:gregor-set-aside.txt":   keepsWarning,
