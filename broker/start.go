@@ -98,7 +98,7 @@ type services struct {
 	records      recordParts
 	replication  replicationParts
 	mirror       *fetcher.Manager
-	linkGuards   *link.Guards
+	linkSources  *link.Sources
 	inspection   inspectionParts
 	declared     declaredParts
 }

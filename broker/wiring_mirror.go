@@ -17,7 +17,7 @@ func (b *Broker) startMirror(ctx context.Context, s *services) error {
 	keys := bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
 	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)
-	s.linkGuards = &sources.Guards
+	s.linkSources = sources
 	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),
 		Source:     sources.Get,
@@ -40,6 +40,6 @@ func (b *Broker) startMirror(ctx context.Context, s *services) error {
 	})
 	b.replicas.Observe(s.mirror.Observer())
 	b.onStop(s.mirror.Stop)
-	testhook.Visit(ctx, &s.mirror)
+	testhook.Visit(ctx, &s.mirror, &s.linkSources)
 	return nil
 }

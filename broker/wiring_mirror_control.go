@@ -22,6 +22,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Transactions:  s.coordinators.txns,
 	}
 	stores.Register(s.inspection.questions)
+	s.linkSources.ShareRefusals(s.inspection.questions, asking)
 	c := control.Config{
 		Tree:       b.store.Tree,
 		Controller: b.store.Controller,
@@ -32,7 +33,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		ACLs:       s.acls,
 		Entities:   s.server.entityConfigs,
 		AWSKeys:    bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf)),
-		Guards:     s.linkGuards,
+		Guards:     &s.linkSources.Guards,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,

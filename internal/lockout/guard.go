@@ -22,7 +22,7 @@ const (
 	// Remote is for other servers that lock no accounts. The pause doubles up to a minute.
 	Remote
 	// Account is for a key or a password that a directory checks. Directories commonly lock an account after ten
-	// failures, and forget failures after half an hour. Each broker uses up two, and then one in an hour.
+	// failures, and forget failures after half an hour. Each Guard uses up two, and then one in an hour.
 	Account
 )
 
@@ -53,6 +53,10 @@ type Login struct {
 
 // Guard remembers refusals. The zero value is ready, and safe for concurrent use.
 type Guard struct {
+	// Veto, if it is set, runs before each attempt at an Account, and prevents it with an error. Brokers that share the
+	// account use it to learn of each other's refusals.
+	Veto func(context.Context) error
+
 	makeTurn sync.Once
 	turn     chan struct{}
 
@@ -94,6 +98,11 @@ func (g *Guard) Try(ctx context.Context, l Login, attempt Attempt) error {
 	if err := g.Check(l); err != nil {
 		return err
 	}
+	if l.Policy == Account && g.Veto != nil {
+		if err := g.Veto(ctx); err != nil {
+			return err
+		}
+	}
 	refusals, err := attempt()
 	if err == nil {
 		g.Accepted(l)
@@ -111,6 +120,18 @@ func (g *Guard) Check(l Login) error {
 		return p
 	}
 	return nil
+}
+
+// AccountPaused reports whether any login with the policy Account is paused.
+func (g *Guard) AccountPaused() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for l, p := range g.pauses {
+		if l.Policy == Account && time.Now().Before(p.end) {
+			return true
+		}
+	}
+	return false
 }
 
 // Accepted forgets the refusals of a login.

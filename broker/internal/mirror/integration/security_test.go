@@ -154,7 +154,9 @@ func TestQuestionsNeedRights(t *testing.T) {
 		user.refuses(question, named(), "ALTER")
 		user.refuses(question+".controller", named(), "ALTER")
 	}
-	for _, question := range []string{"mirror.report", "mirror.fitness", "mirror.offsets", "mirror.copies", "mirror.renew"} {
+	for _, question := range []string{
+		"mirror.report", "mirror.fitness", "mirror.offsets", "mirror.copies", "mirror.renew", "mirror.login_refused",
+	} {
 		user.refuses(question, named(), "CLUSTER_ACTION")
 	}
 }

@@ -31,12 +31,12 @@ func (s *Source) explain(endpoint meta.Endpoint, err error) error {
 		if refusal.Fix != "" {
 			text += "; check the login, the certificates and security.protocol in the source's client.properties"
 		}
-		if errors.Is(err, lockout.ErrPaused) {
-			text += "; after a refusal the link waits up to an hour, or until gregor mirror update " + s.Link +
-				" --source FILE"
-		}
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()
+	}
+	if errors.Is(err, lockout.ErrPaused) {
+		text += "; after a refusal the link waits up to an hour, or until gregor mirror update " + s.Link +
+			" --source FILE"
 	}
 	text = s.hideSecrets.Load().Replace(text)
 	const maxLength = 1000

@@ -1,15 +1,20 @@
 package link
 
 import (
+	"context"
 	"crypto/sha256"
 	"sync"
+	"sync/atomic"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/internal/lockout"
 )
 
 // Guards remembers the refused logins of a broker's links. The fetchers and the controller share it, because their
 // failures count against the same account. The zero value is ready, and safe for concurrent use.
 type Guards struct {
+	asking atomic.Pointer[relay.Registry] // nil until Sources.ShareRefusals
+
 	mu     sync.Mutex
 	byName map[string]*linkGuard
 }
@@ -32,6 +37,7 @@ func (g *Guards) Of(l Link) *lockout.Guard {
 	guard := g.byName[l.Name]
 	if guard == nil || guard.source != source {
 		guard = &linkGuard{source: source}
+		guard.Veto = func(ctx context.Context) error { return g.askController(ctx, l.Name) }
 		g.byName[l.Name] = guard
 	}
 	if guard.version != l.NodeVersion {
