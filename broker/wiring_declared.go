@@ -50,11 +50,12 @@ func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 	}
 	config := startstate.Config{
 		NodeID: b.store.NodeID, Settings: b.conf, State: state, Relay: s.inspection.questions, Peers: b.newPeerPool(),
-		Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
+		Secrets: b.settings.Secrets(), Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
 	}
 	testhook.Visit(ctx, &config)
 	s.declared.applier = startstate.New(config)
 	testhook.Visit(ctx, &s.declared.applier)
+	b.onStop(s.declared.applier.StopFollowing)
 	b.checks.Add(s.declared.applier.Problems)
 	if !b.conf.InCluster() {
 		hasTopics := slices.ContainsFunc(b.replicas.Catalog().Unsorted(), func(t *replica.Topic) bool {

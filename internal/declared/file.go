@@ -156,7 +156,8 @@ func (r *reader) readUser(n *yaml.Node) {
 	case e.has("password-env") && e.has("password-file"):
 		err = errors.New("password-env and password-file exclude each other; give one")
 	case e.has("password-file"):
-		u.password, err = admin.ReadPasswordFile(e.path("password-file"))
+		u.passwordFile = e.path("password-file")
+		u.password, err = admin.ReadPasswordFile(u.passwordFile)
 	case e.has("password-env"):
 		// The error does not repeat the name, which may be the password by mistake.
 		value := r.getenv(e.text("password-env"))

@@ -92,6 +92,7 @@ type version struct {
 type user struct {
 	place
 	name, password string // without a password, the user must exist
+	passwordFile   string
 }
 
 type acl struct {

@@ -67,6 +67,40 @@ func TestDeclaredStateCreatesFirstSuperUser(t *testing.T) {
 	brokertest.Must(t, client.Ping(t.Context()))
 }
 
+func TestDeclaredPasswordFollowsItsFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	settings := []string{
+		"gregor.apply.file", declare(t, dir, "users: [{name: ann, password-file: secret}]"),
+		"listeners", "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms", "SCRAM-SHA-512",
+	}
+	b := brokertest.Start(t, t.TempDir(), settings...)
+	awaitLogin := func(password string) {
+		login := scram.Auth{User: "ann", Pass: password}.AsSha512Mechanism()
+		client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.SASL(login))
+		brokertest.Must(t, err)
+		defer client.Close()
+		kafkatest.WaitFor(t, func() bool { return client.Ping(t.Context()) == nil })
+	}
+	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), nil, 0o600))
+	if _, err := b.TryReload(settings...); !errors.Is(err, broker.ErrSecretRejected) {
+		t.Fatalf("a reload with an empty file gives %v", err)
+	}
+	awaitLogin("secret")
+
+	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("rotated"), 0o600))
+	b.MustReload(settings...)
+	awaitLogin("rotated")
+
+	// A file that stays the same must not undo what an operator, or a node with a newer file, has set.
+	b.Change(meta.SetOp("/config/users/ann", []byte(`{"version":1,"config":{}}`), meta.AnyVersion),
+		brokertest.ConfigNotification("users/ann"))
+	b.MustReload(settings...)
+	if keys := b.StoredConfig("/config/users/ann"); len(keys) > 0 {
+		t.Error("the deleted user is back")
+	}
+}
+
 func TestRefusedStateStopsOnlyNewBroker(t *testing.T) {
 	t.Parallel()
 	data, dir := t.TempDir(), t.TempDir()

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
@@ -48,6 +49,7 @@ type Config struct {
 	State    *declared.State // from Read
 	Relay    *relay.Registry
 	Peers    cluster.Client
+	Secrets  *filewatch.Watcher
 	Jobs     *jobs.Supervisor
 	Logger   *slog.Logger
 	// Wait is how long health fails for a cause that may pass. The state may need brokers that are started only when
@@ -63,6 +65,9 @@ type Applier struct {
 	waited  atomic.Bool
 	settled chan struct{}
 	settle  func()
+
+	following sync.Mutex // guards stopped
+	stopped   bool
 }
 
 // outcome is the result of an attempt.
@@ -140,9 +145,16 @@ func (a *Applier) Settled() <-chan struct{} { return a.settled }
 
 func (a *Applier) attempt(ctx context.Context) error {
 	last := a.latest.Load()
-	plan, err := a.prepare(ctx, last)
+	var plan *declared.Plan
+	state, err := a.read(last)
+	if err == nil {
+		plan, err = declared.Prepare(ctx, a.target, state, func(declared.Change) bool { return false })
+	}
 	if err == nil && (!last.applied || len(plan.Changes) > 0) {
 		err = a.apply(ctx, plan)
+	}
+	if err == nil && !last.applied {
+		a.followPasswords(state)
 	}
 	next := &outcome{err: err, applied: last.applied || err == nil, withheld: last.withheld}
 	next.refused = !next.applied && ctx.Err() == nil && !mayPass(err, a.config.Settings.InCluster())
@@ -154,8 +166,8 @@ func (a *Applier) attempt(ctx context.Context) error {
 	return next.err
 }
 
-// prepare reads the file again for each further attempt, so that a correction needs no restart.
-func (a *Applier) prepare(ctx context.Context, last *outcome) (_ *declared.Plan, err error) {
+// read reads the file again for each further attempt, so that a correction needs no restart.
+func (a *Applier) read(last *outcome) (_ *declared.State, err error) {
 	state := a.config.State
 	if last.err != errPending {
 		if state, err = Read(a.config.Settings); err != nil {
@@ -165,7 +177,7 @@ func (a *Applier) prepare(ctx context.Context, last *outcome) (_ *declared.Plan,
 	if last.applied { // so that no later change by an operator is undone
 		state = state.Remainder(last.withheld)
 	}
-	return declared.Prepare(ctx, a.target, state, func(declared.Change) bool { return false })
+	return state, nil
 }
 
 func (a *Applier) apply(ctx context.Context, plan *declared.Plan) error {

@@ -5,5 +5,5 @@
 // broker are not subject to ACLs, because whoever writes its settings can already name the super users. Those to the
 // controller and to the registry's leader are sent as the user that the broker logs in as.
 //
-// The package has no locks. One goroutine runs until everything is applied.
+// Applier.following is held while changed password files are applied. One goroutine runs until everything is applied.
 package startstate
