@@ -76,7 +76,11 @@ func (o *Options) explainConnect(err error) error {
 
 // securityFix returns "" for an error that does not come from TLS or SASL.
 func securityFix(err error) string {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	switch op, _ := errors.AsType[*net.OpError](err); {
+	case isInvalid && invalid.Reason == x509.Expired:
+		return "check this machine's clock, and renew the broker's certificate or its authority, for example with " +
+			"gregor security renew"
 	case errors.As(err, new(x509.HostnameError)):
 		return "connect by a name that the broker's certificate has"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
