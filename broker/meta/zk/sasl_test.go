@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+
+	"gregor/internal/lockout"
 )
 
 func TestDigestOfTheExampleInRFC2831(t *testing.T) {
@@ -49,6 +54,37 @@ func TestFailedLogins(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+func TestOnlyRefusedLoginIsPaused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDialer(time.Minute, 2, nil, nil)
+		defer d.close()
+		d.login = &Login{"kafka", "old"}
+		connect := func(server string, responses ...[]byte) {
+			near, far := net.Pipe()
+			defer far.Close()
+			go io.Copy(io.Discard, far)
+			go far.Write(bytes.Join(responses, nil))
+			_ = near.SetDeadline(time.Now().Add(time.Second))
+			if _, err := (&conn{Conn: near, dialer: d, server: server}).Read(make([]byte, 1)); err == nil {
+				t.Fatal("the login has succeeded")
+			}
+		}
+		isPaused := func(server string) bool {
+			_, err := d.dial("tcp", server, time.Second) // without a port, it connects to nothing
+			return errors.Is(err, lockout.ErrPaused)
+		}
+		connect("silent", firstResponse(6000))
+		connect("refusing", firstResponse(6000), saslResponse(-115, ""))
+		if !isPaused("refusing") || isPaused("silent") {
+			t.Error("want a pause only at the server that has refused")
+		}
+		<-time.After(5 * time.Second)
+		if isPaused("refusing") {
+			t.Error("the pause has not ended")
+		}
+	})
 }
 
 func TestExpiredSessionReachesTheLibraryWithoutLogin(t *testing.T) {
