@@ -211,9 +211,16 @@ func (c *testCluster) eventually(what string, holds func() bool) {
 func (c *testCluster) expectVoters(machines ...*machine) {
 	c.t.Helper()
 	c.eventually("the voters", func() bool {
-		voters := slices.DeleteFunc(machines[0].member.Node.Servers(), func(s rpc.Server) bool { return !s.Voter })
-		return len(voters) == len(machines) && !slices.ContainsFunc(machines, func(m *machine) bool {
-			return !slices.Contains(voters, rpc.Server{Member: m.self(), Address: m.Address, Voter: true}) || !m.has("/kept")
-		})
+		// A node that has not heard of a new voter does not vote for it, so the next fault must wait for all.
+		for _, observer := range machines {
+			voters := slices.DeleteFunc(observer.member.Node.Servers(), func(s rpc.Server) bool { return !s.Voter })
+			missing := func(m *machine) bool {
+				return !slices.Contains(voters, rpc.Server{Member: m.self(), Address: m.Address, Voter: true})
+			}
+			if len(voters) != len(machines) || slices.ContainsFunc(machines, missing) || !observer.has("/kept") {
+				return false
+			}
+		}
+		return true
 	})
 }
