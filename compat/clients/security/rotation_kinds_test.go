@@ -118,10 +118,8 @@ func rotateProvidedPassword(c *rotating) rotation {
 			c.write("broker-password", adminPassword)
 			c.eventually("health "+c.admin, "broker 1 has a new password", "broker 2 has a new", "broker 3 has a new")
 		},
-		switchOver: func() {
-			c.eventually("user add broker --replace --password-file broker-password -b " + c.addrs[1] + " " + c.admin)
-		},
-		verify: func() { c.expectRefused("broker", old) },
+		switchOver: func() { c.eventually("user add broker --replace --password-file broker-password " + c.admin) },
+		verify:     func() { c.expectRefused("broker", old) },
 	}
 }
 

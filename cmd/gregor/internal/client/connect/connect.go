@@ -99,15 +99,7 @@ func (o *Options) Client(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
-	// Ping does not watch ctx during the handshake with a broker that accepts connections but hangs.
-	pinged := make(chan error, 1)
-	go func() { pinged <- client.Ping(ctx) }()
-	select {
-	case err = <-pinged:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
+	if err := ping(ctx, client, o.target.Servers, min(3*time.Second, o.Timeout/3)); err != nil {
 		client.Close()
 		return nil, o.explainConnect(err)
 	}

@@ -60,6 +60,19 @@ func TestSilentBroker(t *testing.T) {
 	}
 }
 
+func TestSilentSeedIsLeftOut(t *testing.T) {
+	o := Options{Servers: []string{clitest.Listen(t).Addr().String(), clitest.StartBroker(t).Addr()}, Timeout: time.Minute}
+	client, err := o.Client(t.Context())
+	clitest.Check(t, err)
+	defer client.Close()
+	seeds := client.SeedBrokers()
+	if len(seeds) != 1 {
+		t.Fatalf("the client has %d seeds, so later requests can wait for the silent one", len(seeds))
+	}
+	_, err = seeds[0].Request(t.Context(), kmsg.NewPtrMetadataRequest())
+	clitest.Check(t, err)
+}
+
 func TestExplainNamesTheAdvertisedAddress(t *testing.T) {
 	advertised := clitest.Listen(t)
 	b := clitest.StartBroker(t, "advertised.listeners=PLAINTEXT://"+advertised.Addr().String())

@@ -6,12 +6,9 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -128,41 +125,9 @@ func (r *renewal) storePasswords(ctx context.Context, all []passwordChange) erro
 	return fmt.Errorf("cannot set the passwords with %s: %w\nwhen that is corrected, repeat the command", path, err)
 }
 
-// connectToAny tries all brokers at once, because one that has restarted between the steps accepts connections, but
-// does not respond until its new password is set.
-func connectToAny(ctx context.Context, clientFile string) (first *kgo.Client, err error) {
-	target, err := (&connect.Options{ConfigFile: clientFile}).Target()
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var attempts errgroup.Group
-	var found atomic.Bool
-	for _, server := range target.Servers {
-		attempts.Go(func() error {
-			options := &connect.Options{ConfigFile: clientFile, Servers: []string{server}, Timeout: requestTimeout}
-			client, err := options.Client(ctx)
-			if err != nil {
-				return err
-			}
-			if found.Swap(true) {
-				client.Close()
-			} else {
-				first = client
-				cancel()
-			}
-			return nil
-		})
-	}
-	if err := attempts.Wait(); first == nil {
-		return nil, err
-	}
-	return first, nil
-}
-
 func storeWith(ctx context.Context, clientFile string, all []passwordChange) error {
-	client, err := connectToAny(ctx, clientFile)
+	options := &connect.Options{ConfigFile: clientFile, Timeout: requestTimeout}
+	client, err := options.Client(ctx)
 	if err != nil {
 		return err
 	}
@@ -172,7 +137,7 @@ func storeWith(ctx context.Context, clientFile string, all []passwordChange) err
 			upsert := kadm.UpsertSCRAM{User: c.user, Mechanism: m, Password: c.next}
 			results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
 			if err != nil {
-				return err
+				return options.Explain(err)
 			}
 			if result := results[c.user]; result.Err != nil {
 				return fmt.Errorf("user %s: %w", c.user, admin.BrokerError(result.Err, result.ErrMessage))
