@@ -88,7 +88,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 		return err
 	}
 	n.network = link.NewNetwork(func(ctx context.Context, address string) peers.Dialer {
-		return n.config.Gate.Listeners.DialerOn(listeners.At(ctx, address), "gregor-quorum")
+		return n.config.Gate.Listeners.DialerOn(listeners.At(ctx, address), address, "gregor-quorum")
 	})
 	n.Member, err = formation.Start(ctx, formation.Config{
 		Nodes:           conf.Cluster.Nodes,

@@ -27,13 +27,13 @@ func (s *Set) Dialer(clientID string) peers.Dialer {
 
 // DialerOn is Dialer for a node that has another inter-broker listener, as while a cluster moves to a new one. It is
 // the same as Dialer if this broker has no listener of that name.
-func (s *Set) DialerOn(name, clientID string) peers.Dialer {
+func (s *Set) DialerOn(name, address, clientID string) peers.Dialer {
 	conf := s.settings()
 	exists := slices.ContainsFunc(conf.Listeners, func(l config.Listener) bool { return l.Name == name })
 	if !exists || name == s.initial.InterBrokerListener {
 		return s.Dialer(clientID)
 	}
-	login := func() (sasl.Mechanism, error) { return s.anyLogin(name) }
+	login := func() (sasl.Mechanism, error) { return s.anyLogin(name, address) }
 	return s.dialer(name, clientID, s.newSecurity(name, conf.Protocol(name), login))
 }
 
@@ -120,7 +120,7 @@ func (s *Set) peerTLS(name, host string) (*tls.Config, error) {
 
 // anyLogin returns a login for a listener that is not the inter-broker one. sasl.mechanism.inter.broker.protocol may
 // be meant for that one only, so another mechanism with a credential will do.
-func (s *Set) anyLogin(name string) (login sasl.Mechanism, err error) {
+func (s *Set) anyLogin(name, address string) (login sasl.Mechanism, err error) {
 	l := s.SASL().Listener(name)
 	if l == nil {
 		return nil, s.errNoListener(name)
@@ -130,7 +130,22 @@ func (s *Set) anyLogin(name string) (login sasl.Mechanism, err error) {
 			break
 		}
 	}
+	if err == nil && (login.Name() == "PLAIN" || login.Name() == "OAUTHBEARER") && !s.mayRevealLogin(address) {
+		return nil, fmt.Errorf("the %s login of listener %s is not sent to %s, because a listener without "+
+			"authentication has named that address; use a host of this node's gregor.cluster", login.Name(), name, address)
+	}
 	return login, err
+}
+
+// mayRevealLogin reports whether an address may get a password or a token, which its owner could use elsewhere. Anyone
+// can claim to be a node at an inter-broker listener without authentication, so only the settings count then.
+func (s *Set) mayRevealLogin(address string) bool {
+	host, _, _ := net.SplitHostPort(address) // a malformed address cannot be dialed
+	isListed := slices.ContainsFunc(s.initial.Cluster.Nodes, func(node string) bool {
+		listed, _, _ := net.SplitHostPort(node)
+		return strings.EqualFold(listed, host)
+	})
+	return isListed || s.settings().Authenticates(s.initial.InterBrokerListener)
 }
 
 func (s *Set) peerLogin() (sasl.Mechanism, error) {
