@@ -89,6 +89,7 @@ func TestOlderListOfMissingOffsets(t *testing.T) {
 
 func TestEveryDocumentedKindHasARule(t *testing.T) {
 	ruled := map[string]bool{"partition:N.log": true} // by its position
+	ruled["gregor-renaming"] = true                   // exists only during a change, whose tests cut the power
 	for kind := range rules() {
 		for i, c := range kind + ":" {
 			if c == ':' { // a directory has the rules of its files
