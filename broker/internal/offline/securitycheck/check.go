@@ -111,6 +111,9 @@ func (c *checker) checkOnlyFiles() {
 	c.logins.StayOffline()
 	if c.loadListeners(); c.stores != nil {
 		c.stores.LogWarnings()
+		if c.conf.InCluster() {
+			c.fail(c.stores.Listener(c.conf.InterBrokerListener).CheckNotExpired())
+		}
 	}
 	if c.conf.ZooKeeper.Connect != "" {
 		err := zookeeper.CheckSettings(c.conf, c.logger)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -169,5 +170,16 @@ func TestKeyThatEveryoneCanRead(t *testing.T) {
 	}
 	if must(t, errors.Join(os.Chmod(dir, 0o755), os.Chmod(path, 0o640))); warned() {
 		t.Error("a warning although only the group can read the key")
+	}
+}
+
+func TestExpiredCertificateStopsOnlyClusterNode(t *testing.T) {
+	expired := keyStore(t, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) })
+	for setting, stops := range map[string]bool{"node.id=1": false, "gregor.cluster=localhost:9093": true} {
+		in := input(t, "listeners=SSL://localhost:9093", "security.inter.broker.protocol=SSL", expired, setting)
+		in.OnlyFiles = true
+		if r := Run(t.Context(), in); has(r.Errors, "expired at") != stops {
+			t.Errorf("%s: got the errors %q", setting, r.Errors)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package tlsconfig
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -99,6 +100,17 @@ func (l *Listener) Defects() []string {
 		defects = append(defects, st.wrongHost)
 	}
 	return defects
+}
+
+// CheckNotExpired keeps a broker out of its cluster if the others could not connect to it. It could still connect to
+// them or to ZooKeeper, and be elected. l is the inter-broker listener, and nil without TLS.
+func (l *Listener) CheckNotExpired() error {
+	if l == nil || time.Now().Before(l.Chain()[0].NotAfter) {
+		return nil
+	}
+	return fmt.Errorf("the certificate of the inter-broker listener %s expired at %s, so other brokers would refuse "+
+		"this one; renew it in the listener's key store, with gregor security renew if gregor security init made it",
+		l.current.Load().listener, utc(l.Chain()[0].NotAfter))
 }
 
 // Hosts returns the names and addresses that the certificate is valid for.

@@ -3,7 +3,6 @@ package listeners
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net"
 	"time"
 )
@@ -16,16 +15,8 @@ func (s *Set) CertificateExpiry() time.Time {
 	return time.Time{}
 }
 
-// checkNotExpired keeps a broker out of its cluster if the others could not connect to it. It could still connect to
-// them or to ZooKeeper, and be elected.
 func (s *Set) checkNotExpired() error {
-	expiry := s.CertificateExpiry()
-	if expiry.IsZero() || time.Now().Before(expiry) {
-		return nil
-	}
-	return fmt.Errorf("the certificate of the inter-broker listener %s expired at %s, so other brokers would refuse "+
-		"this one; renew it in the listener's key store, with gregor security renew if gregor security init made it",
-		s.initial.InterBrokerListener, expiry.UTC().Format(time.RFC3339))
+	return s.tls.Listener(s.initial.InterBrokerListener).CheckNotExpired()
 }
 
 // HasValidCertificate reports whether the inter-broker listener of another broker presents a certificate that this one
