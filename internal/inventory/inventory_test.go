@@ -57,6 +57,7 @@ func TestEveryNodeIsDeclared(t *testing.T) {
 		t.Fatalf("the search has found only %v: %v", found, err)
 	}
 	partsOfPaths := []string{"/brokers", "/cluster", "/config", "/gregor", "/acl_changes_"}
+	delete(found, "/proc/net/route") // a file
 	for node, dir := range found {
 		if _, declared := KindsAt(node); !declared && !slices.Contains(partsOfPaths, node) {
 			t.Errorf("%s has the node %s; declare in places.go whose state it holds", dir, node)
