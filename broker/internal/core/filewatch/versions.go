@@ -36,11 +36,14 @@ func (v Versions) Paths() []string { return slices.Collect(maps.Keys(v)) }
 func (v Versions) Changed() bool { return !v.Equal(Stat(v.Paths()...)) }
 
 // Equal compares inode, size and modification time.
-func (v Versions) Equal(other Versions) bool {
-	return maps.EqualFunc(v, other, func(a, b os.FileInfo) bool {
-		if a == nil || b == nil {
-			return a == b
-		}
-		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
-	})
+func (v Versions) Equal(other Versions) bool { return maps.EqualFunc(v, other, sameVersion) }
+
+// Same is Equal for one path.
+func (v Versions) Same(other Versions, path string) bool { return sameVersion(v[path], other[path]) }
+
+func sameVersion(a, b os.FileInfo) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }

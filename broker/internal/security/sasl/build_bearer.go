@@ -89,7 +89,14 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 		Backoff:    s.setting(bearerPrefix + "jwks.endpoint.retry.backoff.ms").Duration(),
 		MaxBackoff: s.setting(bearerPrefix + "jwks.endpoint.retry.backoff.max.ms").Duration(),
 	}}
-	keys := cmp.Or(b.next.keys[source], b.set.current.Load().keys[source])
+	if trust.location != "" {
+		b.next.files.Add(trust.location)
+	}
+	keys := b.next.keys[source]
+	// A changed trust store must prove itself with a fetch.
+	if running := b.set.current.Load(); keys == nil && running.files.Same(b.next.files, trust.location) {
+		keys = running.keys[source]
+	}
 	if keys == nil {
 		endpoint, err := b.endpointOf(s, address)
 		if err != nil {
@@ -110,6 +117,9 @@ func (b *builder) endpointOf(s *site, address config.Setting) (oauthclient.Endpo
 	options, err := trustOptionsOf(s, address)
 	if err != nil {
 		return oauthclient.Endpoint{}, err
+	}
+	if options.location != "" {
+		b.next.files.Add(options.location)
 	}
 	trust, warning, err := options.load()
 	if err != nil {

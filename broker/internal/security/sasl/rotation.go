@@ -10,7 +10,8 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 )
 
-// Files returns the versions of the JAAS file and the keytabs that are in effect. They must not be modified.
+// Files returns the versions of the JAAS file, keytabs and providers' trust stores that are in effect.
+// They must not be modified.
 func (s *Set) Files() filewatch.Versions { return s.current.Load().files }
 
 // UpdateInterimUser gives the interim users, if there are any, the node's changed login.

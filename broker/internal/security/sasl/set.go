@@ -45,7 +45,7 @@ type generation struct {
 	listeners map[string]*Listener
 	keys      map[keySource]*oauth.Keys // passed on, so that a change of other settings does not need the provider
 	warnings  []warning
-	files     filewatch.Versions // the JAAS file and the keytabs
+	files     filewatch.Versions // the JAAS file, keytabs and providers' trust stores
 }
 
 type warning struct{ key, text string }

@@ -1,10 +1,12 @@
 package sasl
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -42,5 +44,20 @@ func TestProviderIsVerifiedWithTheDefaultTrustStore(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%v: got %v", c, err)
 		}
+	}
+
+	set := NewSet(slog.New(slog.DiscardHandler), time.Now)
+	load := func() error {
+		return prepare(t, set, enable+bearerName, bearerLine+";", keysURLKey+"="+provider.URL,
+			bearerPrefix+"expected.issuer=i", bearerPrefix+"expected.audience=a", defaultTrustKey+"="+right)
+	}
+	if err := errors.Join(load(), os.Rename(wrong, right)); err != nil {
+		t.Fatal(err)
+	}
+	if !set.Files().Changed() {
+		t.Error("the trust store is not watched")
+	}
+	if err := load(); !strings.Contains(fmt.Sprint(err), "authority to the trust store") {
+		t.Errorf("the changed trust store was not tried: %v", err)
 	}
 }

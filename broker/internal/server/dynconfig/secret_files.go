@@ -34,7 +34,7 @@ func (m *Manager) reloadPasswords() error {
 	return errors.Join(unreadable, rejected)
 }
 
-// logins returns the JAAS file and the keytabs, for the watcher.
+// logins returns the JAAS file, keytabs and providers' trust stores, for the watcher.
 func (m *Manager) logins() filewatch.Source {
 	return filewatch.Source{Files: func() []string { return m.listeners.SASL().Files().Paths() }, Reload: m.reloadLogins}
 }

@@ -20,7 +20,7 @@ type Bucket struct {
 	objectstore.Store
 	// above are the stores that contain this one, by name.
 	above map[string]objectstore.Store
-	keys  *accessKeys // nil for a folder
+	s3    *s3 // nil for a folder
 	close func()
 }
 
@@ -33,7 +33,7 @@ func Open(_ context.Context, c setting.Store) (*Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gregor.remote.url=%s: %w", c, err)
 	}
-	b := &Bucket{Store: s, keys: s.keys, above: map[string]objectstore.Store{}, close: s.transport.CloseIdleConnections}
+	b := &Bucket{Store: s, s3: s, above: map[string]objectstore.Store{}, close: s.transport.CloseIdleConnections}
 	for c.Prefix != "" {
 		c.Prefix = c.Prefix[:strings.LastIndexByte(c.Prefix[:len(c.Prefix)-1], '/')+1]
 		outer := *s

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"errors"
 	"log/slog"
 	"sync"
 
@@ -12,20 +13,23 @@ import (
 	"gregor/broker/internal/core/setting"
 )
 
-// Source returns the bucket's keys, for the watcher. They are in a credentials file or in the current settings.
+// Source returns the bucket's ca.file and keys, for the watcher. The keys are in a credentials file or in the current
+// settings.
 func (b *Bucket) Source(settings func() *config.Server) filewatch.Source {
 	return filewatch.Source{
 		Files: func() []string {
-			if path := setting.RemoteStore.Of(settings()).CredentialsFile; path != "" {
-				return []string{path}
-			}
-			return settings().SecretFiles()
+			c := setting.RemoteStore.Of(settings())
+			return append(settings().SecretFiles(), c.CredentialsFile, c.CAFile)
 		},
 		Reload: func() error {
-			if c := setting.RemoteStore.Of(settings()); b.keys != nil && c.Credentials != "instance" {
-				return b.keys.reload(c)
+			if b.s3 == nil {
+				return nil
 			}
-			return nil
+			err := b.s3.transport.reload()
+			if c := setting.RemoteStore.Of(settings()); c.Credentials != "instance" {
+				err = errors.Join(err, b.s3.keys.reload(c))
+			}
+			return err
 		},
 	}
 }

@@ -2,17 +2,13 @@ package bucket
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -21,14 +17,13 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/lockout"
-	"gregor/internal/textfile"
 )
 
 // s3 uses minio-go's single requests. Its own uploader chooses its buffers, and cannot abort an upload whose context
 // has ended.
 type s3 struct {
 	client         *minio.Core
-	transport      *http.Transport
+	transport      *trustingTransport
 	keys           *accessKeys
 	bucket, prefix string
 	options        minio.PutObjectOptions
@@ -56,8 +51,9 @@ func openS3(c setting.Store) (*s3, error) {
 			return nil, err
 		}
 	}
-	if s.transport, err = newTransport(c.CAFile); err != nil {
-		return nil, rejected("ca.file: %w", err)
+	s.transport = &trustingTransport{caFile: c.CAFile}
+	if err := s.transport.reload(); err != nil {
+		return nil, rejected("%w", err)
 	}
 	credentials, err := credentialsOf(c, s.keys)
 	if err != nil && !c.FromPlugin {
@@ -65,27 +61,6 @@ func openS3(c setting.Store) (*s3, error) {
 	}
 	s.client, err = newClient(c, credentials, s.transport)
 	return s, err
-}
-
-func newTransport(caFile string) (*http.Transport, error) {
-	t := &http.Transport{
-		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: stallTime}).DialContext,
-		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
-		TLSHandshakeTimeout: stallTime,
-		MaxIdleConnsPerHost: 64,
-		IdleConnTimeout:     time.Minute,
-		DisableCompression:  true,
-	}
-	if caFile == "" {
-		return t, nil
-	}
-	text, err := textfile.ReadFile(caFile, 4<<20)
-	t.TLSClientConfig.RootCAs = x509.NewCertPool()
-	if err == nil && !t.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(text)) {
-		err = fmt.Errorf("%s has no PEM certificate", caFile)
-	}
-	return t, err
 }
 
 // request runs one request, with its retries.

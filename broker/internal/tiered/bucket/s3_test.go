@@ -21,8 +21,10 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/certtest"
 )
 
 func fakeS3(t *testing.T) http.HandlerFunc {
@@ -65,7 +67,7 @@ func (l *oneConn) Accept() (conn net.Conn, err error) {
 func openOnPipes(t *testing.T, handler http.HandlerFunc) *Bucket {
 	t.Cleanup(func() { time.Sleep(time.Second) }) // the server lingers after an unread body
 	b := open(t, settings("http://127.0.0.1"))
-	b.Store.(*s3).transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+	b.Store.(*s3).transport.current.Load().DialContext = func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
 		go http.Serve(&oneConn{server}, handler)
 		return client, nil
@@ -202,6 +204,23 @@ func TestPrivateCA(t *testing.T) {
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	must(t, os.WriteFile(c.CAFile, append([]byte("\ufeff"), certificate...), 0o600))
 	must(t, objectstore.Probe(t.Context(), open(t, c), "1"))
+
+	b := open(t, c)
+	conf, _, err := config.NewServer()
+	must(t, err)
+	t.Setenv("AWS_ACCESS_KEY_ID", c.AccessKeyID)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", c.SecretAccessKey)
+	replace := func(content []byte) error {
+		must(t, os.WriteFile(c.CAFile, content, 0o600))
+		return b.Source(func() *config.Server { return conf }).Reload()
+	}
+	must(t, replace([]byte(certtest.NewAuthority(t, "other").CertificatePEM)))
+	wantError(t, objectstore.Probe(t.Context(), b, "1"), objectstore.ErrRejected)
+	must(t, replace(certificate))
+	if replace(nil) == nil {
+		t.Error("an empty ca.file was accepted")
+	}
+	must(t, objectstore.Probe(t.Context(), b, "1"))
 }
 
 func TestFindAbove(t *testing.T) {
