@@ -171,7 +171,7 @@ func (p *crashProducer) transaction(x *kafkatest.TxnClient, l *ledgerEntry, sequ
 			return false
 		}
 	}
-	check("offset", x.CommitTxnOffset(commitVersion, p.id, "out", l.number))
+	check("offset", kafkatest.Retry(p.w.t, func() int16 { return x.CommitTxnOffset(commitVersion, p.id, "out", l.number) }))
 	if p.stop() {
 		return false
 	}
