@@ -16,6 +16,8 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
 )
 
 func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
@@ -169,12 +171,13 @@ func TestAdviceForALogThatCannotBeOpened(t *testing.T) {
 		os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
 
 	b = brokertest.Start(t, dir)
-	advice := regexp.MustCompile(`offsets 5 to 6 .* delete (\S+) and (\S+) in`).FindStringSubmatch(problems(b))
-	if advice == nil {
+	if !regexp.MustCompile(`offsets 5 to 6 .* run gregor log salvage`).MatchString(problems(b)) {
 		t.Fatalf("the problems are %s", problems(b))
 	}
 	b.Stop()
-	brokertest.Must(t, os.Remove(filepath.Join(dir, advice[1])), os.RemoveAll(filepath.Join(dir, advice[2])))
+	salvage, err := logdir.PlanSalvage(vfs.OS(), filepath.Join(dir, "t-0"))
+	brokertest.Must(t, err)
+	brokertest.Must(t, salvage.Apply())
 	b = brokertest.Start(t, dir)
 	if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
 		t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))
