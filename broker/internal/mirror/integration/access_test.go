@@ -81,6 +81,7 @@ func linkedWithAccess(t *testing.T) (source, mirror, user *side) {
 	mirror.must(mirrorapi.Create, r)
 	mirror.awaitUserKey("app", byteRate, "5000")
 	mirror.awaitValues("t", "a", "b", "c")
+	mirror.awaitValues("t2", "a", "b", "c")
 	return source, mirror, &side{Client: mirror.broker.DialAs("copy")}
 }
 
