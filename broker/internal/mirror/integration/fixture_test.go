@@ -134,11 +134,14 @@ func (s *side) awaitWarning(text string) {
 // awaitRound waits for a copy of the group offsets that has begun after the call.
 func (s *side) awaitRound() {
 	s.T.Helper()
-	began, passed := time.Now(), int64(0)
-	s.await(func(l mirrorapi.Link) bool {
-		defer func() { passed = time.Since(began).Milliseconds() }()
-		return l.OffsetsAgeMs >= 0 && l.OffsetsAgeMs < passed
-	})
+	// The offsets are only one step of a round. All the others run between two copies of them.
+	for range 2 {
+		began, passed := time.Now(), int64(0)
+		s.await(func(l mirrorapi.Link) bool {
+			defer func() { passed = time.Since(began).Milliseconds() }()
+			return l.OffsetsAgeMs >= 0 && l.OffsetsAgeMs < passed
+		})
+	}
 }
 
 // promoteUntil repeats a promotion until it waits for something, or with "" until it has gone ahead.

@@ -39,7 +39,6 @@ func TestAccessFollowsOnTheWayBackAndAfterIt(t *testing.T) {
 	primary.awaitUserKey("app", byteRate, "6000")
 
 	standby.adoptWithAccess(primary)
-	standby.awaitRound() // a rule that the link has never seen at the source is only named, not removed
 	primary.setUser("app", "third")
 	primary.setQuota("app", 0)
 	primary.revokeAll()
