@@ -131,7 +131,7 @@ func (s *side) awaitWarning(text string) {
 	s.await(func(l mirrorapi.Link) bool { return strings.Contains(strings.Join(l.Warnings, "\n"), text) })
 }
 
-// awaitRound waits for a copy of the group offsets that has begun after the call.
+// awaitRound waits until each step of a round has run after the call.
 func (s *side) awaitRound() {
 	s.T.Helper()
 	// The offsets are only one step of a round. All the others run between two copies of them.
