@@ -10,11 +10,12 @@ import (
 	"gregor/compat/bench/stats"
 )
 
-// OpenLoop sends requests at fixed times whether or not answers come, over one connection, and takes each latency from
+// OpenLoop sends requests at fixed times whether or not answers come, and takes each latency from
 // the time at which the request should have left, so that neither a slow broker nor a late sender hides anything
 // (no coordinated omission).
 type OpenLoop struct {
 	Conn     *Conn
+	Others   []*Conn // take turns with Conn, one request each
 	Cycle    *Cycle
 	Interval time.Duration // between two requests
 	Warm     int           // requests before the measured ones
@@ -41,11 +42,11 @@ func (o *OpenLoop) Run(start time.Time) (Result, error) {
 	res := Result{Latency: stats.NewSamples(o.Count), Late: stats.NewSamples(o.Count)}
 	ended := make(chan error, 1)
 	go func() { ended <- o.write(start, res.Late) }()
-	end := time.AfterFunc(o.givesUp()-time.Since(start), o.Conn.Abort)
+	end := time.AfterFunc(o.givesUp()-time.Since(start), o.abort)
 	defer end.Stop()
 	n, err := o.read(start, res.Latency)
 	if err != nil {
-		o.Conn.Abort()
+		o.abort()
 	}
 	err = errors.Join(err, <-ended)
 	if time.Since(start) < o.givesUp() {
@@ -68,7 +69,7 @@ func (o *OpenLoop) missing(n int, start time.Time, latency *stats.Samples) int {
 func (o *OpenLoop) write(start time.Time, late *stats.Samples) error {
 	runtime.LockOSThread() // the thread's timer slack is changed; it ends with this goroutine
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
-	next, sent, all := 0, 0, o.Warm+o.Count
+	sent, all := 0, o.Warm+o.Count
 	for sent < all {
 		wait := o.Due(sent) - time.Since(start)
 		if wait > 0 { // the runtime's timers are good for a millisecond only; this is good for microseconds
@@ -83,9 +84,8 @@ func (o *OpenLoop) write(start time.Time, late *stats.Samples) error {
 				late.Add(now - o.Due(i))
 			}
 		}
-		var err error
-		if next, err = o.Cycle.send(o.Conn, next, due); err != nil {
-			o.Conn.Abort()
+		if err := o.send(sent, due); err != nil {
+			o.abort()
 			return err
 		}
 		sent += due
@@ -93,10 +93,38 @@ func (o *OpenLoop) write(start time.Time, late *stats.Samples) error {
 	return nil
 }
 
+// send writes count requests from number first on. On a single connection they leave together.
+func (o *OpenLoop) send(first, count int) error {
+	together := count
+	if len(o.Others) > 0 {
+		together = 1
+	}
+	for i := first; i < first+count; i += together {
+		if _, err := o.Cycle.send(o.conn(i), i%o.Cycle.len(), together); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// conn returns the connection of request i.
+func (o *OpenLoop) conn(i int) *Conn {
+	if turn := i % (len(o.Others) + 1); turn > 0 {
+		return o.Others[turn-1]
+	}
+	return o.Conn
+}
+
+func (o *OpenLoop) abort() {
+	for i := range len(o.Others) + 1 {
+		o.conn(i).Abort()
+	}
+}
+
 // read returns how many answers came.
 func (o *OpenLoop) read(start time.Time, latency *stats.Samples) (int, error) {
 	for i := range o.Warm + o.Count {
-		frame, err := o.Conn.ReadFrame()
+		frame, err := o.conn(i).ReadFrame()
 		if err != nil {
 			return i, err
 		}

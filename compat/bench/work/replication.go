@@ -122,17 +122,22 @@ func (e *Env) clusterMemory(v Values) error {
 
 // replicationAck is the time from when a record is due to its acknowledgement. Unlike ack, it uses a client that
 // batches: Kafka handles one request of a connection at a time, and cannot replicate 2,000 of them in a second.
-func replicationAck(e *Env) (v Values, err error) {
-	if !e.Brief {
-		e.Warm, e.Window = 3*e.Warm, 2*e.Window
-	}
-	err = e.withReplicatedTopic(e.topic(), nil, func() error {
-		if v, err = e.pacedAcks("replication-ack", ackRate); err == nil {
-			v["replication-ack/tail"] = v["replication-ack/p99"] / v["replication-ack/p50"]
+func replicationAck(name string, rate int) Workload {
+	return Workload{Name: name, Stage: Cluster, Run: func(e *Env) (v Values, err error) {
+		e.Window *= 2
+		if !e.Brief {
+			e.Warm *= 3
 		}
-		return err
-	})
-	return v, err
+		err = e.withReplicatedTopic(e.topic(), nil, func() error {
+			if v, err = e.pacedAcks(name, rate); err != nil {
+				return err
+			}
+			v[name+"/tail"] = v[name+"/p99"] / v[name+"/p50"]
+			v[name+"/cores"] = e.used.Broker.Seconds() / e.used.Wall.Seconds()
+			return nil
+		})
+		return v, err
+	}}
 }
 
 // pacedAcks times the acknowledgements of a client without linger.

@@ -153,7 +153,7 @@ func sizeOfFiles(dir string) (size int64) {
 
 func (s *scale) ack() error {
 	s.Broker = s.Cluster.Brokers[0]
-	v, err := replicationAck(s.Env)
+	v, err := replicationAck("replication-ack", ackRate).Run(s.Env)
 	if err == nil {
 		s.set("ack-p50", v["replication-ack/p50"])
 		s.set("ack-p99", v["replication-ack/p99"])

@@ -32,7 +32,7 @@ func shareWorkers(e *Env) (Values, error) {
 			warm = max(warm, e.WarmLimit/3)
 		}
 		out := Values{}
-		for _, n := range []int{100, 10, 1} { // many workers warm a JVM soonest
+		for _, n := range e.clientCounts(100, 10, 1) { // many workers warm a JVM soonest
 			if _, err := e.shareLoad(fmt.Sprint(e.topic(), "-warm-", n), n, warm); err != nil {
 				return nil, fmt.Errorf("warm-up with %d workers: %w", n, err)
 			}

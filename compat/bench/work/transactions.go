@@ -23,7 +23,7 @@ const (
 // next when the commit was answered.
 func transactions(e *Env) (Values, error) {
 	out := Values{}
-	for _, n := range []int{1, 10, 100} {
+	for _, n := range e.clientCounts(1, 10, 100) {
 		u, err := e.commitTransactions(n)
 		if err != nil {
 			return nil, fmt.Errorf("%d producers: %w", n, err)

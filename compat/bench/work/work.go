@@ -65,6 +65,7 @@ func All() []Workload {
 		{Name: "ack", Stage: Stream, Run: ack},
 		{Name: "ack-6", Stage: Stream, Run: ack6},
 		{Name: "end-to-end", Stage: Stream, Run: endToEnd},
+		{Name: "producers-2000", Stage: Stream, Run: manyProducers},
 		{Name: "tail-10", Stage: Stream, Run: tail10},
 		{Name: "raw-produce-1x1k", Stage: Stream, Run: rawProduce1x1k},
 	}
@@ -100,7 +101,8 @@ func All() []Workload {
 		{Name: "acls-100000", Stage: Start, Run: acls100000, Alone: true},
 		{Name: "file-limit", Stage: Start, Run: fileLimit, Alone: true},
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
-		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
+		replicationAck("replication-ack", ackRate),
+		replicationAck("replication-ack-500", 500),
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
 	}, failoverWorkloads(), clusterWorkloads(), crowdedWorkloads(), scaleWorkloads())
 }
@@ -355,6 +357,14 @@ func (e *Env) withTopic(name string, partitions int, f func(control *raw.Conn) (
 		return nil, err
 	}
 	return v, c.DeleteTopic(name)
+}
+
+// clientCounts returns the numbers of clients to measure. The summary shows only ten.
+func (e *Env) clientCounts(all ...int) []int {
+	if e.Brief {
+		return []int{10}
+	}
+	return all
 }
 
 // topic names are different in every run, since deletion may take its time.
