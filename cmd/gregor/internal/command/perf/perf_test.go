@@ -2,6 +2,7 @@ package perf
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,17 @@ func TestProduceThenConsume(t *testing.T) {
 	}
 	c.Fails("max.message.bytes", "produce", "t", "--size=2000000")
 	c.Fails("no records", "consume", "t", "--from=end")
+}
+
+func TestLinger(t *testing.T) {
+	c := clitest.StartBroker(t).Command(Command)
+	for want, flag := range map[string]string{"Linger: 5 ms": "--acks=all", "Linger: 0 ms": "--linger=0"} {
+		if out := c.Output("produce", "t", "--count=1", flag); !strings.Contains(out, want) {
+			t.Errorf("with %s, %q is missing from %q", flag, want, out)
+		}
+	}
+	c.Fails("--linger -1ms must be between 0 and 1m0s", "produce", "t", "--linger=-1ms")
+	c.Fails("--linger 1h0m0s must be between", "produce", "t", "--linger=1h")
 }
 
 func TestPercentiles(t *testing.T) {

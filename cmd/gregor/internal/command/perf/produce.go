@@ -21,6 +21,7 @@ import (
 const (
 	maxSamples    = 100_000
 	maxRecordSize = 64 << 20
+	maxLinger     = time.Minute // the limit of kgo
 	// payloadBytes is larger than a usual batch, so that compression finds no repeated values.
 	payloadBytes = 4 << 20
 )
@@ -32,6 +33,7 @@ type load struct {
 
 	payload []byte
 	began   time.Time
+	woke    time.Time       // when the last wait for a record's turn ended
 	samples []time.Duration // belongs to the Sender's callbacks until it has closed without an error
 }
 
@@ -42,9 +44,10 @@ func produceCommand(o *options) *cobra.Command {
 		Short: "Write random records and report throughput and latency",
 		Long: `Writes records of random letters, which stay in the topic. Latency is the time
 until a record is acknowledged. At full speed most of it is spent in the client's
-queue, so use --rate to measure it. Ctrl-C ends the run and prints the result.`,
+queue, so use --rate to measure it. Add --linger 0 to send each record at once.
+Ctrl-C ends the run and prints the result.`,
 		Example: `  gregor perf produce load-test --count 1000000 --size 100
-  gregor perf produce load-test --rate 10000 --format json`,
+  gregor perf produce load-test --rate 2000 --linger 0 --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -55,6 +58,8 @@ queue, so use --rate to measure it. Ctrl-C ends the run and prints the result.`,
 				return fmt.Errorf("--size %d must be between 0 and %d bytes", l.size, maxRecordSize)
 			case l.rate < 0:
 				return fmt.Errorf("--rate %d must be positive; omit it for full speed", l.rate)
+			case l.settings.Linger < 0 || l.settings.Linger > maxLinger:
+				return fmt.Errorf("--linger %v must be between 0 and %v", l.settings.Linger, maxLinger)
 			}
 			l.settings.Topic = args[0]
 			ctx, stop := interrupt.Context(c.Context())
@@ -66,6 +71,7 @@ queue, so use --rate to measure it. Ctrl-C ends the run and prints the result.`,
 	c.Flags().Int64VarP(&l.records, "count", "c", 100_000, "number of records")
 	c.Flags().Int64Var(&l.size, "size", 1000, "size of each value in `bytes`")
 	c.Flags().Int64Var(&l.rate, "rate", 0, "records per second (default: full speed)")
+	c.Flags().DurationVar(&l.settings.Linger, "linger", l.settings.Linger, "how long a batch waits for more records")
 	return c
 }
 
@@ -88,6 +94,7 @@ func (l *load) run(ctx context.Context, o *options) error {
 		return fmt.Errorf("%w (%s acknowledged)", err, terminal.Count(r.Records, "record"))
 	}
 	r.Latency = percentiles(l.samples)
+	r.Linger = new(milliseconds(l.settings.Linger))
 	return o.format.Print(o.streams.Out, r, r.print)
 }
 
@@ -112,7 +119,8 @@ func (l *load) send(ctx context.Context, sender *produce.Sender, bar *progress.B
 }
 
 // awaitTurn waits until record i is due and returns that time. Latency counts from there, so a stall of the cluster
-// shows in all the records that it held up.
+// shows in all the records that it held up. A timer can be a millisecond late, which the cluster did not cause, so no
+// record is due before the wait has ended.
 func (l *load) awaitTurn(ctx context.Context, i int64) time.Time {
 	if l.rate == 0 {
 		return time.Now()
@@ -123,6 +131,10 @@ func (l *load) awaitTurn(ctx context.Context, i int64) time.Time {
 		case <-time.After(wait):
 		case <-ctx.Done():
 		}
+		l.woke = time.Now()
+	}
+	if due.Before(l.woke) {
+		return l.woke
 	}
 	return due
 }

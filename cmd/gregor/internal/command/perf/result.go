@@ -16,6 +16,7 @@ type result struct {
 	RecordsPerSecond int64    `json:"records_per_second"`
 	BytesPerSecond   int64    `json:"bytes_per_second"`
 	Latency          *latency `json:"latency_ms,omitempty"`
+	Linger           *float64 `json:"linger_ms,omitempty"`
 }
 
 type latency struct {
@@ -41,15 +42,20 @@ func percentiles(samples []time.Duration) *latency {
 	}
 	slices.Sort(samples)
 	at := func(perMille int) float64 {
-		return float64(samples[(len(samples)*perMille-1)/1000].Microseconds()) / 1000
+		return milliseconds(samples[(len(samples)*perMille-1)/1000])
 	}
 	return &latency{P50: at(500), P95: at(950), P99: at(990), P999: at(999), Max: at(1000)}
 }
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func (r *result) print(p *terminal.Page) {
 	p.Linef("%s (%s) in %.2f s: %d records/s, %s/s", terminal.Count(r.Records, "record"),
 		humanize.IBytes(uint64(r.Bytes)), r.Seconds, r.RecordsPerSecond, humanize.IBytes(uint64(r.BytesPerSecond)))
 	if l := r.Latency; l != nil {
 		p.Linef("Latency in ms: p50 %.1f, p95 %.1f, p99 %.1f, p99.9 %.1f, max %.1f", l.P50, l.P95, l.P99, l.P999, l.Max)
+	}
+	if r.Linger != nil {
+		p.Linef("Linger: %g ms, which is part of the latency; set it with --linger", *r.Linger)
 	}
 }

@@ -177,7 +177,7 @@ func (s *Sender) watch(cluster *connect.Options) {
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
 	var before int64
-	for stalled := time.Duration(0); stalled <= cluster.Timeout; stalled += retryInterval {
+	for stalled := time.Duration(0); stalled <= s.settings.Linger+cluster.Timeout; stalled += retryInterval {
 		select {
 		case <-ticker.C:
 		case <-s.ctx.Done():

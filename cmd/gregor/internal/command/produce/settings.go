@@ -10,14 +10,16 @@ import (
 
 // Settings say where and how a [Sender] writes.
 type Settings struct {
-	Topic string
+	Topic  string
+	Linger time.Duration // how long a batch waits for more records
 
 	acks, compression string
 	manualPartitions  bool // each record names its partition
 }
 
-// AddFlags adds --acks and --compression to c.
+// AddFlags adds --acks and --compression to c, and sets the defaults.
 func (s *Settings) AddFlags(c *cobra.Command) {
+	s.Linger = 5 * time.Millisecond // the default of the Java client
 	f := c.Flags()
 	f.StringVar(&s.acks, "acks", "all", "who acknowledges a record: all (the in-sync replicas) or 1 (the leader)")
 	f.StringVarP(&s.compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
@@ -40,7 +42,7 @@ func (s *Settings) clientOptions() ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
 		kgo.DefaultProduceTopic(s.Topic),
 		kgo.ProducerBatchCompression(codec),
-		kgo.ProducerLinger(5 * time.Millisecond), // the default of the Java client
+		kgo.ProducerLinger(s.Linger),
 		kgo.MaxBufferedRecords(chunkCount * chunkRecords),
 		kgo.MaxBufferedBytes(maxBatchBytes),
 		kgo.MetadataMinAge(retryInterval),
