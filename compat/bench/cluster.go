@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
 )
@@ -15,25 +14,24 @@ const reelection = 3 * time.Second
 // clusterStage runs the workloads on three brokers, in each round one kind after another. Kafka's cluster is warmed
 // once and paused between its runs. gregor needs no warm-up, so each of its runs has a new cluster.
 func (s *sitting) clusterStage(ctx context.Context) {
-	var warm *target.Cluster
+	warm := map[string]*target.Cluster{}
 	defer func() {
-		if warm != nil {
-			_ = warm.Remove()
+		for _, c := range warm {
+			_ = c.Remove()
 		}
 	}()
 	for _, w := range s.options.workloads(work.Cluster) {
 		for round := range s.options.clusterRounds {
 			for _, k := range s.kinds {
-				if ctx.Err() != nil || k.Name != report.Gregor && k.Name != report.KafkaDefault {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) {
 					continue
 				}
 				t := s.newTrial(w, round, k)
-				if k.JVM() {
-					t.env.Cluster, warm = warm, nil
-				}
+				t.env.Cluster = warm[k.Name]
+				delete(warm, k.Name)
 				succeeded := t.finish(t.runOnCluster())
 				if c := t.env.Cluster; succeeded && k.JVM() && c.Pause() == nil {
-					warm = c
+					warm[k.Name] = c
 				} else if c != nil {
 					_ = c.Remove()
 				}

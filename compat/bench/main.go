@@ -82,14 +82,14 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.out, "out", "", "also write the table as Markdown to this file")
 	fs.StringVar(&o.perf, "perf", "", "write a `perf record -g` profile of the broker for each run into this folder")
 	fs.DurationVar(&o.warm, "warm", 0, "longest warm-up of a JVM with small requests, and half of that with large ones (default 40s; 10s with -quick; 100s in the summary)")
-	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick; 3s or 30s in the summary)")
+	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick; 3s or 10s in the summary)")
 	fs.DurationVar(&o.settle, "settle", 0, "longest wait for a quiet disk before a load (default 5s; none with -quick)")
 	fs.StringVar(&o.save, "save", "", "write the results to this JSON file after each run")
 	fs.BoolVar(&o.merge, "merge", false, "keep the results in the file of -save, except those that this run measures again")
 	fs.StringVar(&o.page, "page", "", "put the headline rows into this Markdown page, and benchmark.svg beside it")
 	fs.StringVar(&o.from, "from", "", "measure nothing; report the results in this file, which -save wrote")
 	fs.StringVar(&o.summary, "summary", "", "write the headline rows to benchmark.md and benchmark.svg in this folder")
-	fs.Func("suite", "only the workloads of headline or summary, on gregor and kafka unless flags say otherwise", func(name string) (err error) {
+	fs.Func("suite", "only the workloads of headline or summary, by default on gregor and kafka, and the summary on kafka-sync too", func(name string) (err error) {
 		o.suite, err = suite(name)
 		o.brief = name == "summary"
 		return err
@@ -133,13 +133,16 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	if o.suite != nil && !given["target"] {
 		o.targets = []string{report.Gregor, report.KafkaDefault}
+		if o.brief {
+			o.targets = append(o.targets, report.KafkaSynced)
+		}
 	}
 	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, 3
 	switch {
 	case o.quick:
 		warm, window, settle, rounds = 10*time.Second, 2*time.Second, 0, 1
 	case o.brief:
-		warm, window, o.long = 100*time.Second, 3*time.Second, 30*time.Second
+		warm, window, o.long = 100*time.Second, 3*time.Second, 10*time.Second
 	case o.suite != nil:
 		rounds = 1
 	}
@@ -172,9 +175,9 @@ func suite(name string) ([]string, error) {
 	case "headline":
 		return headline, nil
 	case "summary":
-		return strings.Fields(`ack-6 end-to-end tail-10 raw-produce-1x1k fs-ext4-nojournal fs-xfs fs-ext4-journal limited-disk
+		return strings.Fields(`ack-6 end-to-end producers-2000 tail-10 raw-produce-1x1k transactions share-workers
 			produce-1k produce-wide produce-lz4 produce-snappy produce-zstd produce-gzip raw-fetch start-empty
-			idle-partitions-30000 replication-ack replication-kill-controller`), nil
+			tls-produce tls-fetch replication-ack replication-ack-500 replication-kill-controller`), nil
 	}
 	return nil, errors.New("want headline or summary")
 }

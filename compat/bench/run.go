@@ -191,7 +191,7 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	for _, w := range s.options.workloads(stage) {
 		for round := range s.options.rounds {
 			for i, k := range s.kinds {
-				if ctx.Err() != nil || !runsOn(w, k.Name) || w.AllRounds && round > 0 {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) || w.AllRounds && round > 0 {
 					continue
 				}
 				t := s.newTrial(w, round, k)
@@ -211,7 +211,10 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 }
 
 // runsOn reports if a workload is for a broker: one about old clients is for the Kafka that serves them, and the others are for the newest.
-func runsOn(w work.Workload, broker string) bool {
+func (o *options) runsOn(w work.Workload, broker string) bool {
+	if o.brief && w.NoSyncs && broker == report.KafkaSynced {
+		return false
+	}
 	return broker == report.Gregor || !w.Alone && w.Old == (broker == report.KafkaOld)
 }
 

@@ -52,6 +52,11 @@ func (t *trial) runOn(b *target.Broker) (work.Values, error) {
 		return nil, err
 	}
 	defer func() { _ = b.Pause() }()
+	if t.round == 0 {
+		if err := t.env.Rehearse(t.workload); err != nil {
+			return nil, err
+		}
+	}
 	values, err := t.workload.Run(t.env)
 	if err == nil {
 		t.env.AwaitDeletion()

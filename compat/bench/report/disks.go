@@ -57,7 +57,7 @@ func loadMetrics() []Metric {
 	var m []Metric
 	for _, codec := range codecs() {
 		name := "produce-" + codec
-		goal := &Goal{Limit: 1, Least: true, Or: name + "/share"}
+		goal := &Goal{Limit: 1.2, Least: true, Or: name + "/share"}
 		m = append(m,
 			Metric{name + "/mb", "produce JSON with " + codec + ", bytes before compression", "MB/s", goal},
 			Metric{name + "/cpu", "… broker CPU", "s/GB", most(1)},

@@ -12,7 +12,7 @@ func groupMetrics() []Metric {
 		name := "share-workers/" + workers
 		m = append(m,
 			Metric{name, "share group, " + workers + " worker(s)", "records/s", least(1.5)},
-			Metric{name + "/cpu", "… broker CPU of a million records", "ms", nil},
+			Metric{name + "/cpu", "… broker CPU of a record", "ns", nil},
 		)
 	}
 	return m

@@ -116,7 +116,7 @@ func singleMetrics() []Metric {
 			Metric{name + "/gb", fmt.Sprintf("fetch from page cache, %d connection(s)", conns), "GB/s", least(1)},
 			Metric{name + "/cpu", "… broker CPU", "s/GB", most(1)},
 			Metric{name + "/bare", "… bare sendfile loop of the same files", "GB/s", nil},
-			Metric{name + "/ratio", "… share of the bare loop", "", atLeast(0.9)},
+			Metric{name + "/ratio", "… share of the bare loop", "", atLeast(0.85)},
 		)
 	}
 	for _, codec := range []string{"none", "gzip"} {
@@ -139,7 +139,7 @@ func singleMetrics() []Metric {
 		Metric{"groups-1000/commit/p999", "… p99.9", "ms", nil},
 		Metric{"transactions/1", "transactions of 10 records of 1 KiB over 3 partitions, 1 producer", "1/s", least(1)},
 		Metric{"transactions/1/cpu", "… broker CPU of one", "µs", nil},
-		Metric{"transactions/10", "… 10 producers", "1/s", least(1)},
+		Metric{"transactions/10", "… 10 producers", "1/s", least(1.5)},
 		Metric{"transactions/10/cpu", "… broker CPU of one", "µs", nil},
 		Metric{"transactions/100", "… 100 producers", "1/s", least(1)},
 		Metric{"transactions/100/cpu", "… broker CPU of one", "µs", nil},

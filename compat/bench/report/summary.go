@@ -17,8 +17,11 @@ type headline struct {
 }
 
 func headlines() []headline {
-	const write, bulk = "one durable write", "the disk syncs"
+	const write, bulk, sendfile = "one durable write", "the disk syncs", "bare sendfile"
 	judged := func(key, label string) headline { return headline{key: key, label: label, goal: key} }
+	rate := func(name, figure, label string) headline {
+		return headline{key: name + figure, label: label, cpu: name + "/cpu", goal: name + figure}
+	}
 	beside := func(h headline, baseline, of string) headline {
 		h.baseline, h.of = baseline, of
 		return h
@@ -27,31 +30,29 @@ func headlines() []headline {
 	h := []headline{
 		beside(judged("ack-6/p50", "Ack p50"), "ack-6/sync", write),
 		bare(headline{key: "ack-6/p99", label: "Ack p99"}),
-		bare(judged("ack-6/cpu", "CPU for a record at 2,000 records/s")),
-	}
-	for _, fs := range filesystems() {
-		h = append(h, beside(judged(fs[0]+"/p50", "Ack p50 on "+fs[1]), fs[0]+"/sync", write))
-	}
-	h = append(h,
-		judged("limited-disk/p99", "Ack p99 on a disk with 3,000 operations/s"),
 		bare(judged("end-to-end/p50", "End to end p50")),
 		bare(headline{key: "end-to-end/p99", label: "End to end p99"}),
+		judged("producers-2000/cpu", "CPU for a record of 2,000 producers"),
 		bare(judged("raw-produce-1x1k/mb", "Produce one 1 KiB record per request")),
 		judged("produce-wide/rate", "Produce 200 B records to 1,000 partitions"),
-		beside(judged("produce-1k/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
-		beside(judged("produce-1k/cpu", "CPU for 1 KiB records in bulk"), "produce-1k/bare-cpu", "writing and syncing"),
-	)
+		beside(rate("produce-1k", "/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
+	}
 	for _, codec := range codecs() {
 		name := "produce-" + codec
-		h = append(h, headline{name + "/mb", "Produce with " + codec, name + "/bare", bulk, name + "/cpu", name + "/mb"})
+		h = append(h, beside(rate(name, "/mb", "Produce with "+codec), name+"/bare", bulk))
 	}
-	const idle = "idle-partitions-30000"
+	const light, heavy = "replication-ack-500", "replication-ack"
 	return append(h,
-		headline{key: "raw-fetch-8/gb", label: "Fetch from the page cache", baseline: "raw-fetch-8/bare", of: "bare sendfile"},
+		rate("tls-produce", "/mb", "Produce over TLS"),
+		rate("tls-fetch", "/mb", "Fetch over TLS"),
+		beside(judged("raw-fetch-1/gb", "Fetch from the page cache, 1 connection"), "raw-fetch-1/bare", sendfile),
+		beside(judged("raw-fetch-8/gb", "Fetch from the page cache, 8 connections"), "raw-fetch-8/bare", sendfile),
 		bare(judged("tail-10/cpu", "CPU for 10 consumers at the tail")),
-		headline{key: "replication-ack/p50", label: "Three nodes: ack p50"},
-		headline{key: "replication-ack/p99", label: "Three nodes: ack p99", goal: "replication-ack/tail"},
-		headline{idle + "/p50", "Three nodes: ack p50 beside 30,000 idle partitions", idle + "/alone", "without them", "", idle + "/ratio"},
+		rate("transactions/10", "", "Transactions of 10 producers"),
+		rate("share-workers/10", "", "Jobs of 10 workers"),
+		headline{key: light + "/p50", label: "Three nodes at 500 records/s: ack p50", cpu: light + "/cores"},
+		headline{key: light + "/p99", label: "Three nodes at 500 records/s: ack p99", goal: light + "/tail"},
+		headline{heavy + "/p99", "Three nodes at 2,000 records/s: ack p99", heavy + "/p50", "gregor's p50", heavy + "/cores", heavy + "/tail"},
 		headline{key: "replication-kill-controller/ms", label: "Three nodes: pause after kill -9 of the controller"},
 		headline{key: "start-empty/ms", label: "Start"},
 		headline{key: "idle/rss", label: "Idle memory"},
@@ -68,7 +69,7 @@ func (r Results) figure(key, broker string) string {
 	if len(r[key][broker]) == 0 {
 		return ""
 	}
-	return grouped(r.median(key, broker)) + strings.Replace(" "+metric(key).Unit, " records/s", "/s", 1)
+	return grouped(r.median(key, broker)) + strings.NewReplacer(" records/s", "/s", " 1/s", "/s").Replace(" "+metric(key).Unit)
 }
 
 // spread is figure with the lowest and the highest of several rounds.
@@ -104,24 +105,47 @@ func (r Results) advantage(key string) (times float64, ok bool) {
 	return times, times > 0 && !math.IsInf(times, 0)
 }
 
+const equal = "equal"
+
+// factor writes an advantage without its direction.
+func factor(times float64) string {
+	if s := fmt.Sprintf("%.1f×", max(times, 1/times)); s != "1.0×" {
+		return s
+	}
+	return equal
+}
+
+// standing compares gregor with Kafka at its defaults.
+func (r Results) standing(key string) string {
+	times, ok := r.advantage(key)
+	if !ok {
+		return ""
+	}
+	s := factor(times)
+	switch {
+	case s == equal:
+		return s
+	case times < 1:
+		s = "**" + s + " behind**"
+	default:
+		s += " ahead"
+	}
+	if r.overlap(key) {
+		s += ", within the spread"
+	}
+	return s
+}
+
 // Summary is a Markdown table of the headline figures of gregor and Kafka, with their spread and their baselines.
 func Summary(r Results) string {
 	var b strings.Builder
-	b.WriteString("| Workload | gregor | Kafka | gregor is | Baseline |\n| --- | --: | --: | --- | --- |\n")
+	b.WriteString("| Workload | gregor | Kafka | gregor is | Kafka with `flush.messages=1` | Baseline |\n")
+	b.WriteString("| --- | --: | --: | --- | --: | --- |\n")
 	for _, h := range headlines() {
 		if len(r[h.key][Gregor]) == 0 {
 			continue
 		}
-		var standing, baseline string
-		if times, ok := r.advantage(h.key); ok {
-			standing = fmt.Sprintf("%.1f× ahead", times)
-			if times < 1 {
-				standing = fmt.Sprintf("**%.1f× behind**", 1/times)
-			}
-			if r.overlap(h.key) {
-				standing += ", within the spread"
-			}
-		}
+		var baseline string
 		if figure := r.spread(h.baseline, Gregor); figure != "" {
 			baseline = h.of + ": " + figure
 		}
@@ -131,7 +155,8 @@ func Summary(r Results) string {
 			}
 			return r.spread(h.key, broker)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", h.label, cell(Gregor), cell(KafkaDefault), standing, baseline)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
+			h.label, cell(Gregor), cell(KafkaDefault), r.standing(h.key), cell(KafkaSynced), baseline)
 	}
 	return b.String()
 }
@@ -191,11 +216,11 @@ func Chart(r Results) string {
 		length := min(math.Abs(math.Log2(times))*doubling, longestBar)
 		left, class, end, anchor := float64(axis), "ahead", axis+length+5, "start"
 		if times < 1 {
-			left, class, end, anchor, times = axis-length, "behind", axis-length-5, "end", 1/times
+			left, class, end, anchor = axis-length, "behind", axis-length-5, "end"
 		}
 		fmt.Fprintf(&body, "<rect class=\"%s\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"14\"/>\n", class, left, y, length)
 		text(labelEnd, y+11, "end", h.label)
-		text(end, y+11, anchor, fmt.Sprintf("%.1f×", times))
+		text(end, y+11, anchor, factor(times))
 		text(chartWidth-12, y+11, "end", grouped(r.median(h.key, Gregor))+" / "+r.figure(h.key, KafkaDefault))
 		y += rowHeight
 	}

@@ -22,24 +22,26 @@ func TestHeadlinesNameMetrics(t *testing.T) {
 
 func summaryResults() Results {
 	return Results{
-		"fs-xfs/p50":        {Gregor: {0.5, 0.4, 0.6}, KafkaDefault: {0.25, 0.25, 0.3}},
-		"fs-xfs/sync":       {Gregor: {0.2}},
+		"ack-6/p50":         {Gregor: {0.5, 0.4, 0.6}, KafkaDefault: {0.25, 0.25, 0.3}, KafkaSynced: {0.75}},
+		"ack-6/sync":        {Gregor: {0.2}},
 		"produce-wide/rate": {Gregor: {1_200_000}, KafkaDefault: {400_000}},
 		"produce-lz4/mb":    {Gregor: {900, 950}, KafkaDefault: {940, 1200}},
 		"produce-lz4/cpu":   {Gregor: {2}, KafkaDefault: {1}},
 		"produce-lz4/bare":  {Gregor: {1000}},
 		"produce-lz4/share": {Gregor: {0.925}},
+		"start-empty/ms":    {Gregor: {104}, KafkaDefault: {100}},
 		"idle/rss":          {Gregor: {12}},
 	}
 }
 
 func TestSummary(t *testing.T) {
-	want := `| Workload | gregor | Kafka | gregor is | Baseline |
-| --- | --: | --: | --- | --- |
-| Ack p50 on XFS | 0.500 ms (0.400–0.600) | 0.250 ms (0.250–0.300) | **2.0× behind** | one durable write: 0.200 ms |
-| Produce 200 B records to 1,000 partitions | 1,200,000/s | 400,000/s | 3.0× ahead |  |
-| Produce with lz4 | 925 MB/s (900–950) at 2 s/GB | 1,070 MB/s (940–1,200) at 1 s/GB | **1.2× behind**, within the spread | the disk syncs: 1,000 MB/s |
-| Idle memory | 12 MB |  |  |  |
+	want := "| Workload | gregor | Kafka | gregor is | Kafka with `flush.messages=1` | Baseline |" + `
+| --- | --: | --: | --- | --: | --- |
+| Ack p50 | 0.500 ms (0.400–0.600) | 0.250 ms (0.250–0.300) | **2.0× behind** | 0.750 ms | one durable write: 0.200 ms |
+| Produce 200 B records to 1,000 partitions | 1,200,000/s | 400,000/s | 3.0× ahead |  |  |
+| Produce with lz4 | 925 MB/s (900–950) at 2 s/GB | 1,070 MB/s (940–1,200) at 1 s/GB | **1.2× behind**, within the spread |  | the disk syncs: 1,000 MB/s |
+| Start | 104 ms | 100 ms | equal |  |  |
+| Idle memory | 12 MB |  |  |  |  |
 `
 	if got := Summary(summaryResults()); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
@@ -52,9 +54,9 @@ func TestGoals(t *testing.T) {
 		got = append(got, row[0]+" "+row[6]+": "+row[7])
 	}
 	want := []string{
-		"Ack p50 on XFS ≤ Kafka + 1 write: missed",
+		"Ack p50 ≤ Kafka + 1 write: missed",
 		"Produce 200 B records to 1,000 partitions ≥ 2×: met",
-		"Produce with lz4 ≥ 1× or 0.900 of bare: met",
+		"Produce with lz4 ≥ 1.20× or 0.900 of bare: met",
 		"… CPU ≤ 1×: missed",
 	}
 	if !slices.Equal(got, want) {
@@ -75,7 +77,7 @@ func TestChartHasTheRowsThatAreBehind(t *testing.T) {
 	for _, r := range svg.Rects {
 		classes = append(classes, r.Class)
 	}
-	if got, want := strings.Join(classes, " "), "page behind ahead behind"; got != want {
+	if got, want := strings.Join(classes, " "), "page behind ahead behind behind"; got != want {
 		t.Errorf("rectangles %q, want %q", got, want)
 	}
 }

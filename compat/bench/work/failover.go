@@ -31,7 +31,7 @@ func failoverWorkloads() (all []Workload) {
 		{"replication-kill-leader", usual, first, kill},
 		{"replication-kill-controller", [...]int{controller, first, second}, controller, kill},
 	} {
-		all = append(all, Workload{Name: f.name, Stage: Cluster, Run: f.run})
+		all = append(all, Workload{Name: f.name, Stage: Cluster, Run: f.run, NoSyncs: true})
 	}
 	return all
 }

@@ -22,9 +22,6 @@ func manyProducers(e *Env) (Values, error) {
 				return nil, err
 			}
 		}
-		if e.Kind.JVM() { // the stage's warm-up has no idempotent producer
-			e.Warm = max(e.Warm, e.WarmLimit/20)
-		}
 		loop := e.ackLoop(conns[0])
 		loop.Others = conns[1:]
 		records := loop.Warm + loop.Count

@@ -19,8 +19,8 @@ const (
 )
 
 // WarmUp loads a broker on a JVM until it is steady: with small requests and a consumer for at most WarmLimit, and, if
-// bulk is set, with large ones for at most half of that. A cluster gets the load of replication-ack. Other brokers need
-// no warm-up.
+// bulk is set, with large ones for at most half of that. A cluster gets the load of replication-ack, and a TLS listener
+// only large requests. Other brokers need no warm-up.
 func (e *Env) WarmUp(bulk bool) error {
 	if !e.Kind.JVM() || e.WarmLimit <= 0 {
 		return nil
@@ -36,15 +36,36 @@ func (e *Env) WarmUp(bulk bool) error {
 			})
 		})
 	}
+	if e.Kind.TLS() {
+		return e.warmWith("large", e.WarmLimit, onNewTopic((*Env).floodLarge))
+	}
 	if err := e.warmWith("small", e.WarmLimit, onNewTopic((*Env).smallRequests)); err != nil || !bulk {
 		return err
 	}
 	return e.warmWith("large", e.WarmLimit/2, onNewTopic(func(e *Env) (Usage, error) {
-		if e.Kind.TLS() {
-			return e.floodLarge()
-		}
 		return e.saturate(e.topic(), 1024)
 	}))
+}
+
+// Rehearse repeats a Cold workload on a JVM until its compilers are nearly idle, for at most half of WarmLimit.
+func (e *Env) Rehearse(w Workload) error {
+	if !w.Cold || !e.Kind.JVM() || e.WarmLimit <= 0 {
+		return nil
+	}
+	for n, start := 0, time.Now(); time.Since(start) < e.WarmLimit/2; n++ {
+		run := e.sub(fmt.Sprint("warm", n))
+		run.Window, run.Perf, run.Recorder = 2*e.Window, "", nil
+		compiled := e.compilerCPU()
+		if _, err := w.Run(run); err != nil {
+			return fmt.Errorf("warm-up: %w", err)
+		}
+		run.AwaitDeletion()
+		if (e.compilerCPU() - compiled).Seconds() < warmCompiling*(run.Warm+run.Window).Seconds() {
+			return e.Settle()
+		}
+	}
+	e.doubt("The JVM was still compiling after its warm-up with this workload (see -warm)")
+	return e.Settle()
 }
 
 // onNewTopic keeps a repeated load from filling the disk.

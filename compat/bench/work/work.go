@@ -55,6 +55,10 @@ type Workload struct {
 	Old   bool // about requests that the newest Kafka does not serve
 	Alone bool // runs on gregor only
 	Long  bool // needs a longer window in the summary, because a cache or a commit log absorbs the first seconds
+	// Cold is set if the stage's warm-up leaves the code for this workload uncompiled in a JVM.
+	Cold bool
+	// NoSyncs is set if Kafka's flush.messages has no bearing on the figures.
+	NoSyncs bool
 	// AllRounds is set if one run takes all of Env.Rounds and gives their figures to Env.Recorder.
 	AllRounds bool
 }
@@ -65,7 +69,7 @@ func All() []Workload {
 		{Name: "ack", Stage: Stream, Run: ack},
 		{Name: "ack-6", Stage: Stream, Run: ack6},
 		{Name: "end-to-end", Stage: Stream, Run: endToEnd},
-		{Name: "producers-2000", Stage: Stream, Run: manyProducers},
+		{Name: "producers-2000", Stage: Stream, Run: manyProducers, Cold: true},
 		{Name: "tail-10", Stage: Stream, Run: tail10},
 		{Name: "raw-produce-1x1k", Stage: Stream, Run: rawProduce1x1k},
 	}
@@ -78,25 +82,25 @@ func All() []Workload {
 		compressedWorkload("produce-zstd", kgo.ZstdCompression()),
 		compressedWorkload("produce-gzip", kgo.GzipCompression()),
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
-		{Name: "raw-fetch", Stage: Stream, Run: rawFetch},
+		{Name: "raw-fetch", Stage: Stream, Run: rawFetch, NoSyncs: true},
 		{Name: "backlog", Stage: Stream, Run: coldBacklog},
 		{Name: "fetch-v2", Stage: Stream, Run: fetchV2, Old: true},
 		{Name: "groups-1000", Stage: Stream, Run: groups1000},
-		{Name: "transactions", Stage: Stream, Run: transactions},
-		{Name: "share-workers", Stage: Stream, Run: shareWorkers},
+		{Name: "transactions", Stage: Stream, Run: transactions, Cold: true},
+		{Name: "share-workers", Stage: Stream, Run: shareWorkers, Cold: true},
 		{Name: "consumer-group-1000", Stage: Start, Run: consumerGroup1000},
 		{Name: "streams-group-100", Stage: Start, Run: streamsGroup100},
 		{Name: "partitions-1000", Stage: Partitions, Run: partitions1000},
 		{Name: "compact-10m", Stage: Start, Run: compact10m, Old: true},
 		{Name: "retention-1000", Stage: Partitions, Run: retention1000},
-		{Name: "start-empty", Stage: Start, Run: startEmpty},
+		{Name: "start-empty", Stage: Start, Run: startEmpty, NoSyncs: true},
 		{Name: "start-1000", Stage: Start, Run: start1000},
 		{Name: "zookeeper-start-2000", Stage: Start, Run: zookeeperStart, Old: true},
 		{Name: "zookeeper-create-1000", Stage: Start, Run: zookeeperCreate, Old: true},
 	}
 	return slices.Concat(small, filesystemWorkloads(), single, besideWorkloads(), []Workload{
 		{Name: "tls-produce", Stage: Secure, Run: tlsProduce},
-		{Name: "tls-fetch", Stage: Secure, Run: tlsFetch},
+		{Name: "tls-fetch", Stage: Secure, Run: tlsFetch, Cold: true, NoSyncs: true},
 		{Name: "tls-idle", Stage: Start, Run: tlsIdle},
 		{Name: "acls-100000", Stage: Start, Run: acls100000, Alone: true},
 		{Name: "file-limit", Stage: Start, Run: fileLimit, Alone: true},
