@@ -91,7 +91,7 @@ func syncDir(dir string) error {
 	if err != nil {
 		return &fs.PathError{Op: "open", Path: dir, Err: err}
 	}
-	_, err = retry(func() (int, error) { return 0, unix.Fsync(fd) })
+	_, err = retry(func() (int, error) { return 0, fsync(fd) })
 	if closeErr := unix.Close(fd); err == nil {
 		err = closeErr
 	}
@@ -102,7 +102,7 @@ func syncDir(dir string) error {
 }
 
 func datasync(f *os.File, raw syscall.RawConn) error {
-	if err := controlRaw(raw, unix.Fdatasync); err != nil {
+	if err := controlRaw(raw, fdatasync); err != nil {
 		return &fs.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
 	}
 	return nil

@@ -7,11 +7,12 @@ import (
 )
 
 func (f *osFile) writeback(off, length int64, wait bool) error {
-	flags := unix.SYNC_FILE_RANGE_WRITE
-	if wait {
-		flags |= unix.SYNC_FILE_RANGE_WAIT_AFTER
-	}
-	err := controlRaw(f.raw, func(fd int) error { return unix.SyncFileRange(fd, off, length, flags) })
+	err := controlRaw(f.raw, func(fd int) error {
+		if wait {
+			return awaitFileRange(fd, off, length, unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
+		}
+		return unix.SyncFileRange(fd, off, length, unix.SYNC_FILE_RANGE_WRITE)
+	})
 	switch err {
 	case nil:
 		return nil
