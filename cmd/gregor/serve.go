@@ -16,6 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/serve/logwriter"
+	"gregor/cmd/gregor/internal/serve/sysmon"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -127,6 +128,8 @@ func serve(o *options, s streams) error {
 		stopReloads()
 		return err
 	}
+	stopSysmon := sysmon.Start()
+	defer stopSysmon()
 	o.advice.aim(b.Addrs()[0], layers)
 	close(reloads.started)
 	status.clear()
