@@ -29,6 +29,7 @@ type s3 struct {
 	options        minio.PutObjectOptions
 	encryption     string
 	parts          *sync.Pool
+	crc            *crcSupport
 	guard          *lockout.Guard
 }
 
@@ -39,9 +40,10 @@ func openS3(c setting.Store) (*s3, error) {
 	}
 	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption, keys: new(accessKeys),
 		parts: &sync.Pool{New: func() any { return newPartBuffer() }},
-		// The signature covers Content-MD5, so a second hash of the body would add little.
+		// The signature covers the checksum, so a second hash of the body would add little.
 		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
 	s.guard = new(lockout.Guard)
+	s.crc = newCRCSupport()
 	var err error
 	switch c.Encryption {
 	case "AES256":

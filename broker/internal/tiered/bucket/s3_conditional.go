@@ -73,9 +73,9 @@ func (s *s3) putIf(ctx context.Context, key, etag string, data []byte) error {
 		conditional.SetMatchETag(etag)
 	}
 	return s.request(ctx, key, func(w *watchdog, object string) error {
-		err := s.putWhole(w, object, data, conditional)
+		err := s.putWhole(w, object, data, md5Of(data), conditional)
 		if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
-			return s.putWhole(w, object, data, s.optionsFor(key))
+			return s.putWhole(w, object, data, md5Of(data), s.optionsFor(key))
 		}
 		return err
 	})

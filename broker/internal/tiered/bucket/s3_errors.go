@@ -33,6 +33,8 @@ func explain(w *watchdog, key string, err error) error {
 		return fmt.Errorf("%s: %w", key, objectstore.ErrExists)
 	case "InvalidRange":
 		return fmt.Errorf("%s is too short: %w", key, objectstore.ErrDamaged)
+	case "BadDigest", "XAmzContentChecksumMismatch":
+		return fmt.Errorf("%s: %w (%s)", key, errMismatch, code)
 	case "InvalidObjectState":
 		return fmt.Errorf("%s: %w", key, objectstore.ErrArchived)
 	case "NoSuchBucket", "InvalidBucketName":

@@ -3,8 +3,6 @@ package bucket
 import (
 	"bytes"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,17 +19,51 @@ const (
 	// partBytes is the smallest part that S3 accepts, and all the memory that an upload takes.
 	partBytes      = 5 << 20
 	minPooledBytes = 256 << 10
-	maxParts       = 10000
-	abortTime      = 2 * time.Second
+	// stepBytes stay in the CPU's cache between their copy and their checksum.
+	stepBytes = 64 << 10
+	maxParts  = 10000
+	abortTime = 2 * time.Second
 )
 
 // partBuffer has partBytes of data, which are valid only as long as the buffer itself is reachable.
 type partBuffer struct{ data []byte }
 
-func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	if size > partBytes {
-		return s.putParts(ctx, key, body, size)
+// upload is an object on its way to the server.
+type upload struct {
+	key       string
+	body      io.Reader
+	size      int64
+	algorithm algorithm
+}
+
+// fill reads the next bytes of the body.
+func (u upload) fill(data []byte) (checksum, error) {
+	h := u.algorithm.newHash()
+	var turns yielder
+	for step := range slices.Chunk(data, stepBytes) {
+		turns.yield()
+		_, err := io.ReadFull(u.body, step)
+		if err == io.EOF {
+			err = io.ErrUnexpectedEOF
+		}
+		if err != nil {
+			return checksum{}, fmt.Errorf("reading the content of %s: %w", u.key, err)
+		}
+		h.Write(step)
 	}
+	return u.algorithm.encode(h), nil
+}
+
+func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	u := upload{key, body, size, s.chooseAlgorithm(ctx, size)}
+	if size > partBytes {
+		return s.putParts(ctx, u)
+	}
+	return s.putSingle(ctx, u)
+}
+
+func (s *s3) putSingle(ctx context.Context, u upload) error {
+	key, size := u.key, u.size
 	var data []byte
 	if size < minPooledBytes {
 		data = make([]byte, size)
@@ -40,11 +72,12 @@ func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) er
 		defer s.parts.Put(buffer)
 		data = buffer.data[:size]
 	}
-	if _, err := io.ReadFull(body, data); err != nil {
-		return fmt.Errorf("reading the content of %s: %w", key, err)
+	sum, err := u.fill(data)
+	if err != nil {
+		return err
 	}
-	err := s.request(ctx, key, func(w *watchdog, object string) error {
-		return s.putWhole(w, object, data, s.optionsFor(key))
+	err = s.request(ctx, key, func(w *watchdog, object string) error {
+		return s.putWhole(w, object, data, sum, s.optionsFor(key))
 	})
 	if err != nil || s.encryption == "" || !objectstore.IsBulk(key) { // the probe at the start stands for the others
 		return err
@@ -61,64 +94,72 @@ func (s *s3) optionsFor(key string) minio.PutObjectOptions {
 	return options
 }
 
-func (s *s3) putWhole(w *watchdog, object string, data []byte, options minio.PutObjectOptions) error {
+func (s *s3) putWhole(w *watchdog, object string, data []byte, sum checksum, options minio.PutObjectOptions) error {
 	body := &payload{data: bytes.NewReader(data), watch: w}
 	defer body.release()
-	_, err := s.client.PutObject(w.ctx, s.bucket, object, body, int64(len(data)), checksum(data), "", options)
-	return err
+	if sum.crc != "" {
+		options.UserMetadata = map[string]string{crcHeader: sum.crc}
+	}
+	info, err := s.client.PutObject(w.ctx, s.bucket, object, body, int64(len(data)), sum.md5, "", options)
+	return s.crc.confirm(sum, info.ChecksumCRC32C, err)
 }
 
-// checksum is the Content-MD5, which unlike the newer checksums is part of every version of the S3 API.
-func checksum(data []byte) string {
-	sum := md5.Sum(data)
-	return base64.StdEncoding.EncodeToString(sum[:])
-}
-
-func (s *s3) putParts(ctx context.Context, key string, body io.Reader, size int64) error {
+func (s *s3) putParts(ctx context.Context, u upload) error {
+	key, size := u.key, u.size
 	if size > maxParts*partBytes {
 		return fmt.Errorf("%s has %d bytes, and the limit is %d", key, size, int64(maxParts*partBytes))
 	}
-	var upload string
+	options := s.optionsFor(key)
+	if u.algorithm != withMD5 {
+		options.UserMetadata = map[string]string{algorithmHeader: "CRC32C"}
+	}
+	var id string
 	err := s.request(ctx, key, func(w *watchdog, object string) (err error) {
-		upload, err = s.client.NewMultipartUpload(w.ctx, s.bucket, object, s.optionsFor(key))
+		id, err = s.client.NewMultipartUpload(w.ctx, s.bucket, object, options)
+		s.crc.noteRefusal(err)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if err := s.sendParts(ctx, key, upload, body, size); err != nil {
+	if err := s.sendParts(ctx, u, id); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
 		defer cancel()
-		_ = s.client.AbortMultipartUpload(ctx, s.bucket, s.prefix+key, upload) // otherwise Delete does
+		_ = s.client.AbortMultipartUpload(ctx, s.bucket, s.prefix+key, id) // otherwise Delete does
 		return err
 	}
 	return s.verify(ctx, key, size)
 }
 
-func (s *s3) sendParts(ctx context.Context, key, upload string, body io.Reader, size int64) error {
+func (s *s3) sendParts(ctx context.Context, u upload, id string) error {
 	buffer := s.parts.Get().(*partBuffer)
 	defer s.parts.Put(buffer)
 	var parts []minio.CompletePart
-	for ; size > 0; size -= partBytes {
-		data := buffer.data[:min(size, partBytes)]
-		if _, err := io.ReadFull(body, data); err != nil {
-			return fmt.Errorf("reading the content of %s: %w", key, err)
+	for left := u.size; left > 0; left -= partBytes {
+		data := buffer.data[:min(left, partBytes)]
+		sum, err := u.fill(data)
+		if err != nil {
+			return err
 		}
-		err := s.request(ctx, key, func(w *watchdog, object string) error {
+		options := minio.PutObjectPartOptions{Md5Base64: sum.md5, DisableContentSha256: true}
+		if sum.crc != "" {
+			options.CustomHeader = http.Header{crcHeader: {sum.crc}}
+		}
+		err = s.request(ctx, u.key, func(w *watchdog, object string) error {
 			p, number := &payload{data: bytes.NewReader(data), watch: w}, len(parts)+1
 			defer p.release()
-			part, err := s.client.PutObjectPart(w.ctx, s.bucket, object, upload, number, p, int64(len(data)),
-				minio.PutObjectPartOptions{Md5Base64: checksum(data), DisableContentSha256: true})
-			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
-			return err
+			part, err := s.client.PutObjectPart(w.ctx, s.bucket, object, id, number, p, int64(len(data)), options)
+			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag, ChecksumCRC32C: sum.crc})
+			return s.crc.confirm(sum, part.ChecksumCRC32C, err)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return s.request(ctx, key, func(w *watchdog, object string) error {
+	return s.request(ctx, u.key, func(w *watchdog, object string) error {
 		w.timer.Reset(10 * stallTime) // some servers copy all parts into one file before they respond
-		_, err := s.client.CompleteMultipartUpload(w.ctx, s.bucket, object, upload, parts, minio.PutObjectOptions{})
+		_, err := s.client.CompleteMultipartUpload(w.ctx, s.bucket, object, id, parts, minio.PutObjectOptions{})
+		s.crc.noteRefusal(err)
 		return err
 	})
 }
@@ -223,11 +264,13 @@ type payload struct {
 	mu    sync.Mutex
 	data  *bytes.Reader
 	watch *watchdog
+	turns yielder
 }
 
 func (p *payload) Read(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.turns.yield()
 	p.watch.progress()
 	return p.data.Read(b)
 }
