@@ -45,3 +45,18 @@ func TestSecondCopyStaysUntilItsRecordsAreDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestOldPacksComeDueTogetherAndInTime(t *testing.T) {
+	const day = 24 * time.Hour
+	cutoffs := map[int64]bool{}
+	for passed := time.Duration(0); passed < day; passed += time.Minute {
+		p := rewritePolicy{now: time.Unix(0, 0).Add(passed), retention: day}
+		if p.maxAge() > day {
+			t.Fatalf("deleted records stay for %v", p.maxAge())
+		}
+		cutoffs[p.now.Add(-p.maxAge()).Unix()] = true
+	}
+	if len(cutoffs) != dueSteps {
+		t.Errorf("packs come due %d times a day", len(cutoffs))
+	}
+}

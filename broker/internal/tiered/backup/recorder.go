@@ -52,7 +52,7 @@ type recorder struct {
 	expiry     *expiry // in progress
 	expired    expired // the latest result
 	expiredAt  time.Time
-	idle       bool // nothing has changed since expiredAt
+	idle       bool // no log has grown since expiredAt
 	erasing    erasure
 	erased     time.Time // see Status.Erased
 }
@@ -164,7 +164,7 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 	quiet := r.chained && d.Changed == nil && d.Removed == nil && strings.HasSuffix(r.last.Tree, partSuffix(tree)) &&
 		slices.Equal(d.Committing, r.last.Delta.Committing) && slices.Equal(d.Behind, r.last.Delta.Behind)
 	r.changed = r.changed || !quiet
-	r.idle = r.idle && quiet
+	r.idle = r.idle && !r.advanced
 	full := !r.chained || r.number-r.last.Delta.Base >= maxDeltas ||
 		r.changed && c.taken.Sub(r.fullAt).Abs() >= min(fullInterval, r.retention())
 	switch {

@@ -13,6 +13,8 @@ const (
 	rewriteRounds = 12
 	// settleTime is how old a pack must be to be given up for its unused bytes. Until then, merges may empty it.
 	settleTime = 15 * time.Minute
+	// dueSteps is how often within the retention packs come due for their age.
+	dueSteps = 12
 	// compactionSlack is the least saving for which a compacted log is stored again.
 	compactionSlack = 1 << 20
 )
@@ -47,6 +49,13 @@ func (p rewritePolicy) age(e extents.Extent) time.Duration {
 	return max(0, p.now.Sub(p.storedAt(e)))
 }
 
+// maxAge is how old a pack with deleted records may be. All that would pass the retention before the next step are due
+// now, so that they share their requests.
+func (p rewritePolicy) maxAge() time.Duration {
+	step := p.retention / dueSteps
+	return p.retention - step + p.now.Sub(p.now.Truncate(step))
+}
+
 // storedAt returns zero for a pack from before the clock went back, which may have any age.
 func (p rewritePolicy) storedAt(e extents.Extent) time.Time {
 	stored := time.Unix(int64(e.Pack.Time), 0)
@@ -64,12 +73,12 @@ func (p rewritePolicy) keepsDeleted(logStart int64, e extents.Extent) bool {
 func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 	if at.Compacted {
 		removed := l.Extents.Bytes() - at.CompactedBytes
-		if t.rewriteAll || removed > at.CompactedBytes+compactionSlack || removed > 0 && p.age(l.Extents[0]) >= p.retention {
+		if t.rewriteAll || removed > at.CompactedBytes+compactionSlack || removed > 0 && p.age(l.Extents[0]) >= p.maxAge() {
 			return l.Extents
 		}
 	}
 	chosen := l.Extents.NextMatching(func(e extents.Extent) bool {
-		return p.lost[e.Pack] || p.keepsDeleted(l.Start, e) && p.age(e) >= p.retention ||
+		return p.lost[e.Pack] || p.keepsDeleted(l.Start, e) && p.age(e) >= p.maxAge() ||
 			p.used[e.Pack] < e.Pack.Size/2 && p.age(e) >= settleTime
 	})
 	if chosen == nil {
