@@ -33,14 +33,28 @@ func createWideTopic(c *raw.Conn) (*raw.Cycle, error) {
 
 // compareBackup puts a steady load on a broker with a backup, and on one without a bucket.
 func (b *benchmark) compareBackup(ctx context.Context) error {
+	location := func(prefix string) string { return seaweed.URL(b.store.Addr, prefix) }
+	if b.sink {
+		options, stop, err := b.startSink(ctx)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		location = func(prefix string) string { return "s3://" + seaweed.Bucket + "/" + prefix + "?" + options }
+	}
 	var age time.Duration
 	err := b.compare(func(backedUp bool) (figures []float64, err error) {
 		var settings []string
 		if backedUp {
 			prefix := fmt.Sprint("backup-", time.Now().UnixNano())
-			settings = []string{"gregor.remote.url=" + seaweed.URL(b.store.Addr, prefix)}
+			settings = []string{"gregor.remote.url=" + location(prefix)}
 		}
 		err = b.withSettings(ctx, settings, func(broker *target.Broker, c *raw.Conn) (err error) {
+			if backedUp {
+				if err := b.awaitFirstMoment(ctx, broker); err != nil {
+					return err
+				}
+			}
 			w := watcher{benchmark: b, broker: broker}
 			figures, err = w.underLoad(ctx, c)
 			if backedUp {
@@ -52,6 +66,18 @@ func (b *benchmark) compareBackup(ctx context.Context) error {
 	}, fmt.Sprintf("producing %.0f MB/s, p50 ms", b.load), "  p99 ms", "  CPU s/GB", "  memory, MB")
 	fmt.Fprintf(b.table, "  highest age of the backup, s\t\t%.2f\t\t\n", age.Seconds())
 	return err
+}
+
+// awaitFirstMoment keeps the records out of the moment that the broker compares with a listing. A sink lists none.
+func (b *benchmark) awaitFirstMoment(ctx context.Context, broker *target.Broker) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+		if _, known := b.newestMoment(ctx, broker); known {
+			return nil
+		}
+	}
+	return fmt.Errorf("waiting for the first backup: %w", ctx.Err())
 }
 
 // watcher finds the highest memory and backup age of a broker.

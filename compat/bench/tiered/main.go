@@ -28,6 +28,8 @@ type benchmark struct {
 	only, storeDir     string
 	cache, dir, gregor string
 	settings           []string
+	sink               bool
+	sinkFor            string
 
 	store *seaweed.Server
 	table *tabwriter.Writer
@@ -39,12 +41,14 @@ func main() {
 	flag.IntVar(&b.megabytes, "mb", 600, "MB that a round reads or restores; a round of the producer writes half as much")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each comparison")
 	flag.Float64Var(&b.load, "load", 50, "MB/s at which the producer's latency is measured")
-	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request in the second comparison of reads")
+	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request by -sink, and in the second reads")
 	flag.DurationVar(&b.duration, "duration", 20*time.Second, "length of a round of -only backup")
 	flag.StringVar(&b.only, "only", "", "consume, produce, backup, upload or restore (default: the first two)")
 	flag.StringVar(&b.cache, "cache", filepath.Join(cache, "gregor-bench"), "folder on a disk for the data")
 	flag.StringVar(&b.storeDir, "store-dir", "", "folder for the store, to keep it off the broker's disk")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
+	flag.BoolVar(&b.sink, "sink", false, "with -only backup, use a stand-in for a store on another machine")
+	flag.StringVar(&b.sinkFor, "serve-sink", "", "be that stand-in, in front of this address; -sink sets it")
 	flag.Func("set", "a broker setting as key=value; may be repeated", func(setting string) error {
 		b.settings = append(b.settings, setting)
 		return nil
@@ -57,6 +61,9 @@ func main() {
 }
 
 func (b *benchmark) run() (err error) {
+	if b.sinkFor != "" {
+		return serveSink(b.sinkFor, b.delay)
+	}
 	if b.megabytes < 400 || b.rounds < 1 || b.load < 1 || b.delay <= 0 {
 		return errors.New("-mb must be at least 400, to exceed the broker's cache, and -rounds, -load and -delay above 0")
 	}
