@@ -46,8 +46,7 @@ func (s *BareServer) accept() {
 		if err != nil {
 			return // closed
 		}
-		sock, err := nc.(*net.TCPConn).File()
-		nc.Close()
+		sock, err := blockingSocket(nc)
 		if err != nil {
 			return
 		}

@@ -40,17 +40,32 @@ func Dial(addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer nc.Close() // File made a copy
-	file, err := nc.(*net.TCPConn).File()
+	file, err := blockingSocket(nc)
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{file: file, fd: int(file.Fd()), buf: make([]byte, 64<<10)} // Fd makes the socket blocking
+	c := &Conn{file: file, fd: int(file.Fd()), buf: make([]byte, 64<<10)}
 	if err := c.SetTimeout(answerLimit); err != nil {
 		file.Close()
 		return nil, fmt.Errorf("receive timeout of the socket to %s: %w", addr, err)
 	}
 	return c, nil
+}
+
+// blockingSocket closes nc and returns a blocking copy that Go's poller does not watch. The poller does watch the copy
+// that TCPConn.File makes, so each packet would wake a second thread, and on loopback the sender pays for that.
+func blockingSocket(nc net.Conn) (*os.File, error) {
+	defer nc.Close()
+	watched, err := nc.(*net.TCPConn).File()
+	if err != nil {
+		return nil, err
+	}
+	defer watched.Close()
+	fd, err := unix.FcntlInt(watched.Fd(), unix.F_DUPFD_CLOEXEC, 0) // Fd makes the socket blocking
+	if err != nil {
+		return nil, os.NewSyscallError("fcntl", err)
+	}
+	return os.NewFile(uintptr(fd), watched.Name()), nil
 }
 
 // Abort ends both directions, so that a goroutine blocked in a read or write returns. Close is still needed.
