@@ -46,9 +46,6 @@ func rawFetch(e *Env) (Values, error) {
 			return nil, err
 		}
 		for _, conns := range []int{1, 8} {
-			if e.Brief && conns == 1 {
-				continue
-			}
 			if err := e.fetchWith(conns, ends[0], v); err != nil {
 				return nil, err
 			}
