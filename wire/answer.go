@@ -147,6 +147,9 @@ func (c *conn) ask(s *slot) (bool, *ending) {
 			reply = Reply{}
 		}
 		s.reply, s.pending = checked(reply), nil
+		if s.req.Key == keyFetch {
+			c.short.noteResponse(now, c.wakeFn)
+		}
 		return true, nil
 	}
 	if final {

@@ -42,6 +42,7 @@ type conn struct {
 	woken   atomic.Bool   // somebody asked for a look at the pending answers
 	parked  atomic.Bool   // the goroutine blocks, or is about to, and must be interrupted
 	wakeups chan struct{} // interrupts where there is nothing to read; nil where sock can wait by itself
+	short   shortWait
 
 	// in holds the received bytes in.buf.b[in.r:in.w] that are not handled yet.
 	in struct {

@@ -5,6 +5,7 @@
 // (a produce that waits for its sync, a fetch that waits for data) leaves a Pending in the connection's queue; the goroutine then waits for
 // either the next frame or Request.Wake (see conn.wake for why no wake is lost). Only requests whose Reply says Pipeline are handled while an
 // earlier one is pending; after any other nothing is read until the queue is empty, but a hangup of the peer is noticed.
+// Between fetches that follow each other closely, that may take up to 80 ms; see shortWait.
 //
 // The broker's Produce handler may leave the sync of its appends to the connection, which then commits once for all
 // requests that it has received. It does so on its own goroutine if it has nothing else to do; see commit.go.

@@ -30,6 +30,7 @@ var errReset = errors.New("connection reset by peer")
 // goroutine takes every timeout as a reason to look at everything and to arm anew, so that costs one round and loses nothing.
 func (c *conn) wake() {
 	c.woken.Store(true)
+	c.short.interrupt()
 	if !c.parked.CompareAndSwap(true, false) {
 		return
 	}
@@ -60,7 +61,13 @@ func (c *conn) wait() *ending {
 	if e := c.flush(); e != nil {
 		return e
 	}
-	c.arm(time.Now(), reading)
+	now := time.Now()
+	if c.expectsShortWait(now) {
+		c.vacate()
+		c.short.wait(&c.woken)
+		return nil
+	}
+	c.arm(now, reading)
 	c.parked.Store(true)
 	if c.woken.Load() {
 		c.parked.Store(false)
