@@ -16,27 +16,29 @@ import (
 const (
 	sharePartitions = 6
 	shareBatch      = 100 // records, of 100 bytes
-	shareBacklog    = 30_000_000
+	shareBacklog    = 12_000_000
 )
 
 // shareWorkers measures how many records a second the members of a share group can acquire and accept.
 func shareWorkers(e *Env) (Values, error) {
-	return e.withTopic(e.topic(), sharePartitions, func(*raw.Conn) (Values, error) {
+	return e.withTopic(e.topic(), sharePartitions, func(c *raw.Conn) (Values, error) {
+		// Only the backlog is written without syncs. Acknowledgements go to the broker's own topic.
+		for key, value := range unsynced() {
+			if err := alterConfig(c, kmsg.ConfigResourceTypeTopic, e.topic(), key, value); err != nil {
+				return nil, err
+			}
+		}
 		batch := raw.AppendBatch(nil, raw.Batch{Records: shareBatch, ValueSize: 100, Timestamp: time.Now().UnixMilli()})
 		request := raw.ProduceRequest(e.topic(), sequence(sharePartitions), batch)
 		if err := fill(e.Broker.Addr, request, sharePartitions, shareBacklog/shareBatch/sharePartitions); err != nil {
 			return nil, err
 		}
-		warm := e.Warm
-		if e.Kind.JVM() {
-			warm = max(warm, e.WarmLimit/3)
+		if err := e.Settle(); err != nil {
+			return nil, err
 		}
 		out := Values{}
-		for _, n := range e.clientCounts(100, 10, 1) { // many workers warm a JVM soonest
-			if _, err := e.shareLoad(fmt.Sprint(e.topic(), "-warm-", n), n, warm); err != nil {
-				return nil, fmt.Errorf("warm-up with %d workers: %w", n, err)
-			}
-			u, err := e.shareLoad(fmt.Sprint(e.topic(), "-", n), n, e.Window)
+		for _, n := range e.clientCounts(100, 10, 1) {
+			u, err := e.shareLoad(fmt.Sprint(e.topic(), "-", n), n)
 			if err != nil {
 				return nil, fmt.Errorf("%d workers: %w", n, err)
 			}
@@ -47,8 +49,8 @@ func shareWorkers(e *Env) (Values, error) {
 	})
 }
 
-// shareLoad runs a new group for the given time. It stops at half the backlog, before any partition can run dry.
-func (e *Env) shareLoad(group string, workers int, limit time.Duration) (Usage, error) {
+// shareLoad runs a new group for the window. It stops at half the backlog, before any partition can run dry.
+func (e *Env) shareLoad(group string, workers int) (Usage, error) {
 	members := make([]*raw.ShareMember, workers)
 	for i := range members {
 		c, err := e.Broker.Dial()
@@ -78,7 +80,7 @@ func (e *Env) shareLoad(group string, workers int, limit time.Duration) (Usage, 
 		})
 	}
 	endPerf := e.perf()
-	for time.Since(from.at) < limit && accepted.Load() < shareBacklog/2 {
+	for time.Since(from.at) < e.Window && accepted.Load() < shareBacklog/2 {
 		time.Sleep(10 * time.Millisecond)
 	}
 	u, err := e.usage(from, accepted.Load())
