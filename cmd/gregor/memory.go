@@ -33,7 +33,7 @@ func detectMemoryLimit(environ []string, logger *slog.Logger) config.Layer {
 		logger.Info("cannot read the memory limit of the cgroup; if there is one, set "+memoryKey, "error", err)
 	}
 	goLimit := int64(math.MaxInt64)
-	if hasGoLimit(environ) {
+	if hasVariable(environ, "GOMEMLIMIT") {
 		goLimit = debug.SetMemoryLimit(-1) // as the runtime has parsed it
 	}
 	return memoryLayer(lowerToMemoryHigh(os.DirFS("/"), cgroup), goLimit)
@@ -73,9 +73,9 @@ func memoryLayer(cgroup uint64, goLimit int64) config.Layer {
 	return config.Layer{Origin: origin, Values: map[string]string{memoryKey: strconv.FormatUint(limit, 10)}}
 }
 
-func hasGoLimit(environ []string) bool {
+func hasVariable(environ []string, name string) bool {
 	return slices.ContainsFunc(environ, func(entry string) bool {
-		return strings.HasPrefix(entry, "GOMEMLIMIT=") && entry != "GOMEMLIMIT="
+		return strings.HasPrefix(entry, name+"=") && entry != name+"="
 	})
 }
 
@@ -86,7 +86,7 @@ func limitMemory(layers []config.Layer, environ []string, logger *slog.Logger) {
 	if err != nil || limit < 0 {
 		return
 	}
-	if !hasGoLimit(environ) {
+	if !hasVariable(environ, "GOMEMLIMIT") {
 		debug.SetMemoryLimit(limit / 100 * goPercent)
 	}
 	logger.Info("fitting buffers to the memory limit", memoryKey, limit, "go_limit", debug.SetMemoryLimit(-1))

@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/serve/gcpace"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/serve/logwriter"
 	"gregor/cmd/gregor/internal/serve/sysmon"
@@ -136,6 +137,10 @@ func serve(o *options, s streams) error {
 	announceReady(b, layers, o, s.out, logger)
 	if o.kafkaEnv && o.format != terminal.JSON {
 		fmt.Fprintln(s.out, kafkaenv.ReadyLine(config.Merge(layers...)))
+	}
+	if !hasVariable(s.environ, "GOGC") {
+		stopPacing := gcpace.Start() // only now, or the start would count as load
+		defer stopPacing()
 	}
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)
 }

@@ -1,6 +1,7 @@
 // Package serve is what gregor serve needs around the broker. Its packages are independent of each other:
 //
 //	durability    recognizes file systems that can lose synced data
+//	gcpace        makes garbage collections rarer while a small heap is busy
 //	kafkaenv      the defaults that Kafka's container images derive from their environment
 //	logwriter     keeps an output that hangs from stopping the broker
 //	reloadsocket  carries gregor reload to the running broker
