@@ -83,12 +83,23 @@ func (l *Log) update(path string, from int, h header) error {
 	for chunk := from; chunk < h.chunks; chunk++ {
 		if zeros == nil {
 			zeros = aligned(chunkSize)
+		} else if from >= growChunks { // a smaller file could fill up in one pause
+			l.yieldDisk()
 		}
 		if err := file.write(zeros, chunkStart(chunk)); err != nil {
 			return err
 		}
 	}
 	return writeHeaders(file, h)
+}
+
+// yieldDisk pauses unless space is short. Without pauses, every round during a growth waits behind a chunk of zeros.
+func (l *Log) yieldDisk() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.hurried() {
+		l.pause(syncPause)
+	}
 }
 
 // writeHeaders writes one copy after the other, so that a power cut can tear only one.

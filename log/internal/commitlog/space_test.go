@@ -213,3 +213,28 @@ func TestFailedGrowthIsNotRetriedAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestGrowthPausesUnlessSpaceIsShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, logs := startOnSink(t, 1<<40, 1)
+		fillAndPause := func(chunks int64) {
+			for l.Stats().Used < chunks*chunkSize {
+				if !logs[0].add(nil) {
+					t.Fatal("an append was declined")
+				}
+				logs[0].Commit(true)
+				synctest.Wait()
+			}
+			time.Sleep(syncPause)
+			synctest.Wait()
+		}
+		fillAndPause(growChunks / 2)
+		if got, want := l.Stats().Size, chunkStart(growChunks); got != want {
+			t.Errorf("the half full file has %d bytes after one pause, want %d", got, want)
+		}
+		fillAndPause(growChunks*3/4 + 1)
+		if got, want := l.Stats().Size, chunkStart(2*growChunks); got != want {
+			t.Errorf("the nearly full file has %d bytes after one pause, want %d", got, want)
+		}
+	})
+}
