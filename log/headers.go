@@ -19,7 +19,8 @@ type EntryHeader struct {
 }
 
 // Headers iterates over the entries of the slice without reading their records, and ends after an error. The slice
-// must not have been cut off inside an entry, which Read avoids if maxBytes is math.MaxInt.
+// must not have been cut off inside an entry, which Read avoids if maxBytes is math.MaxInt. If the caller stops at
+// an entry, a Read that continues with it needs no search.
 func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 	return func(yield func(EntryHeader, error) bool) {
 		if s.Size == 0 {
@@ -50,6 +51,9 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 				return
 			}
 			if !yield(h, nil) {
+				if s.seg != nil && h.Pos > s.Pos && h.BaseOffset == next {
+					s.seg.lastSeek.set(next, place{pos: h.Pos, size: h.Size, offset: next})
+				}
 				return
 			}
 		}

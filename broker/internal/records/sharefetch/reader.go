@@ -56,16 +56,17 @@ func (r *reader) read(l wholelog.Log, offset int64, limit log.ReadLimit, want in
 		if err != nil && len(r.batches) == 0 {
 			return slice, err
 		}
-		if maxBytes -= h.Size; err != nil || h.BaseOffset >= missing || maxBytes < 0 && len(r.batches) > 0 {
+		// Stopping at the first batch that is left, and not before it, spares the next read its search.
+		maxBytes -= h.Size
+		full := want <= 0 || maxBytes < 0 || len(r.batches) == maxBatches
+		if err != nil || h.BaseOffset >= missing || full && len(r.batches) > 0 {
 			break
 		}
 		b := batchOf(h, next)
 		r.batches = append(r.batches, b)
 		r.places = append(r.places, place{extent{h.Pos, h.Size}, h.TransactionalProducer})
 		next, transactional = b.Last+1, transactional || h.TransactionalProducer >= 0
-		if want -= max(0, next-max(b.First, offset, r.delivered)); want <= 0 || len(r.batches) == maxBatches {
-			break
-		}
+		want -= max(0, next-max(b.First, offset, r.delivered))
 	}
 	if transactional && limit == log.ToLastStable {
 		err = r.skipAborted(l)
