@@ -25,8 +25,8 @@ const (
 	stopWakeups  = 1000
 	// With more than these shares of the cores in use, the monitor costs little beside the work, and additional
 	// processors could exceed a CPU quota.
-	startShare = 0.35
-	stopShare  = 0.45
+	startShare = 0.3
+	stopShare  = 0.35
 	// maxReadBytes a second may come from the disk, which leaves room for scrubbing. Consumers that read more block
 	// their processors, and need a quick monitor.
 	maxReadBytes = 8 << 20
