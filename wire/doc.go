@@ -41,6 +41,7 @@
 //   - Server.mu: the sets of listeners and connections, and the gate
 //   - budget.Budget.mu: the queue for request memory
 //   - takeover.mu: the commits that run on the goroutines of connections
+//   - pipePool.mu: the pipes through which large sections are spliced
 //   - limiter.mu: the log windows
 //   - usage.mu: the client id, software and user of one connection
 package wire

@@ -19,6 +19,7 @@ type transfer struct {
 	moved  int // in this round
 	err    error
 	cork   int
+	pipe   *pipe // may be nil
 	conn   *conn
 	sendFn func(fd uintptr) bool
 	fromFn func(fd uintptr)
@@ -82,6 +83,11 @@ func (c *conn) sendSection(s *Section) error {
 func (x *transfer) from(fd uintptr) {
 	x.src = int(fd)
 	c := x.conn
+	x.pipe = nil
+	if x.left >= minPiped {
+		x.pipe = c.srv.pipes.get()
+		defer c.srv.pipes.put(x.pipe)
+	}
 	var since time.Time
 	for {
 		x.moved = 0
@@ -102,7 +108,7 @@ func (x *transfer) from(fd uintptr) {
 // send is called by the runtime's poller, first at once and then whenever the socket became writable.
 func (x *transfer) send(fd uintptr) bool {
 	for x.left > 0 {
-		n, err := unix.Sendfile(int(fd), x.src, &x.off, min(x.left, sendfileMax))
+		n, err := x.pipe.sendfile(int(fd), x.src, &x.off, min(x.left, sendfileMax))
 		switch {
 		case n > 0:
 			x.left -= n

@@ -43,6 +43,7 @@ type Server struct {
 	budget   budget.Budget
 	bursts   budget.Budget // buffers of responses that are being sent over TLS
 	buffers  buffers
+	pipes    pipePool
 	slots    sync.Pool // *slot
 	produce  sync.Pool // *kmsg.ProduceRequest
 	count    counters
@@ -165,6 +166,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		l.Close() //nolint:errcheck // nothing is lost with a listener, and a second Shutdown closes it again
 	}
 	s.mu.Unlock()
+	defer s.pipes.close()
 	return stop(ctx, conns, &s.running)
 }
 
