@@ -154,10 +154,17 @@ func (c *Committer) take(empty []Source) (sources []Source, end bool) {
 	return sources, c.mu.closed && c.mu.open == 0
 }
 
-// finish ends the ticket that s was taken with.
-func (c *Committer) finish(s Source) {
+// finish ends the tickets that sources were taken with. Those that are dirty again go into the same round.
+func (c *Committer) finish(sources ...Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	for _, s := range sources {
+		c.endTicket(s)
+	}
+}
+
+// endTicket is finish for one source. c.mu must be held.
+func (c *Committer) endTicket(s Source) {
 	t := c.mu.tickets[s]
 	if t.waiting == 0 {
 		delete(c.mu.tickets, s)

@@ -2,13 +2,14 @@
 //
 // A round takes all dirty sources and syncs their files concurrently. It starts at once unless a few are running
 // already; a source that reports new bytes meanwhile shares the next. A source with many unsynced bytes is synced
-// beside the rounds. EndSync(nil) means that everything that BeginSync named is durable.
+// beside the rounds. EndSync(nil) means that everything that BeginSync named is durable. It is called at once, but
+// the source then waits briefly for the others of its round, so that they share the next one too.
 //
 // Small appends seldom wait for these syncs: the commit log of their directory acknowledges them (package logdir).
 //
 // Goroutines. A Committer owns one, which calls BeginSync. Each round has up to 32 more, and each large sync one. They
 // end with their work, so nothing runs when nothing is dirty.
 //
-// Locks. Committer.mu is a leaf: Dirty takes it below the log's lock, and nothing is called under it. Pacer.mu is a
-// leaf too. Committer.calling is held over BeginSync and EndSync, so it comes before the locks of all sources.
+// Locks. Committer.mu is a leaf: Dirty takes it below the log's lock, and nothing is called under it. So are Pacer.mu
+// and exit.mu. Committer.calling is held over BeginSync and EndSync, so it comes before the locks of all sources.
 package commit

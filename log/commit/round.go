@@ -25,6 +25,8 @@ type round struct {
 
 	next    atomic.Int64 // the first item that no goroutine has taken
 	workers atomic.Int64
+
+	exit exit
 }
 
 type item struct {
@@ -45,6 +47,7 @@ func (c *Committer) startRound(sources []Source) {
 // begin asks the sources what to sync. It starts the large syncs and returns the others.
 func (c *Committer) begin(sources []Source) *round {
 	r := &round{items: make([]item, 0, len(sources))}
+	r.exit.began = time.Now()
 	counted, awaited := false, false
 	for _, s := range sources {
 		c.calling.Lock()
@@ -77,6 +80,7 @@ func (c *Committer) startLarge(it item) {
 	c.running.Go(func() {
 		c.large <- struct{}{}
 		c.syncItem(&it)
+		c.finish(it.source)
 		<-c.large
 	})
 }
@@ -108,6 +112,7 @@ func (r *round) startWriteback() {
 func (c *Committer) work(r *round) {
 	for i := r.next.Add(1) - 1; i < int64(len(r.items)); i = r.next.Add(1) - 1 {
 		c.syncItem(&r.items[i])
+		c.leave(r, r.items[i].source)
 	}
 	if r.workers.Add(-1) == 0 {
 		<-c.rounds
@@ -129,12 +134,7 @@ func (c *Committer) syncItem(it *item) {
 	if err != nil && !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
 		c.log.Error("sync failed, the bytes may be lost", "dir", c.dir, "error", err)
 	}
-	c.end(it, err)
-}
-
-func (c *Committer) end(it *item, err error) {
 	c.calling.Lock()
 	it.source.EndSync(it.target, err)
 	c.calling.Unlock()
-	c.finish(it.source)
 }
