@@ -13,8 +13,11 @@ import (
 const (
 	// largeAppend is the size from which writing the bytes twice costs more than a sync of the segment.
 	largeAppend = 32 << 10
-	// largeBacklog is the same for all appends that wait to become durable.
-	largeBacklog = 64 << 10
+	// largeBacklog is the same for all appends that wait to become durable. A sync covers about half of them.
+	largeBacklog = 128 << 10
+	// bulkSyncs is how long a large backlog is remembered. That of a busy log is small after each sync, and if the next
+	// appends went to the commit log, they would be written twice and still wait for the sync of those before them.
+	bulkSyncs = 3
 	// fullSync is the size from which a sync gains too little by waiting for further deferred appends.
 	fullSync = 256 << 10
 )
@@ -28,9 +31,10 @@ type gaps struct {
 	staleBelow uint64
 	// waiting is the newest receipt, if a gap before it is still open.
 	waiting commitlog.Receipt
-	// bytes were appended without the commit log since the last sync began, and bulk says that that sync had many.
+	// bytes were appended without the commit log since the last sync began.
 	bytes int64
-	bulk  bool
+	// bulk counts the syncs that have yet to begin before appends go to the commit log again.
+	bulk int
 	// deferred says that a sync has been left to Commit.
 	deferred bool
 	// bypass keeps appends out of the commit log until ready is called.
@@ -110,22 +114,28 @@ func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
 	f.Lock()
 	defer f.Unlock()
 	l.end.store(end)
+	if f.backlog(end) >= largeBacklog {
+		f.gaps.bulk = bulkSyncs
+	}
 	at := commitlog.Place{Segment: end.segment, Position: end.pos - int64(len(b)), End: end.offset}
-	if c := l.commitLog.Load(); c == nil || !l.isSmall(end, len(b)) || !c.Add(at, b, f.gaps.last, !deferred) {
+	if c := l.commitLog.Load(); c == nil || !l.isSmall(len(b)) || !c.Add(at, b, f.gaps.last, !deferred) {
 		f.gaps.last++
 		f.gaps.bytes += int64(len(b))
 	}
 }
 
-// isSmall reports whether an append is one for the commit log. flush must be locked.
-func (l *Log) isSmall(end mark, size int) bool {
-	f := &l.flush
-	backlog := end.pos
-	if f.durable.segment == end.segment {
-		backlog -= f.durable.pos
+// backlog returns how many bytes of the active segment, which ends at end, are not durable. f must be locked.
+func (f *flushState) backlog(end mark) int64 {
+	if f.durable.segment != end.segment {
+		return end.pos
 	}
-	return size < largeAppend && backlog < largeBacklog && !f.gaps.bulk && !f.gaps.bypass && !f.gaps.inDoubt &&
-		l.cfg.Load().FlushMessages == 1
+	return end.pos - f.durable.pos
+}
+
+// isSmall reports whether an append is one for the commit log. flush must be locked.
+func (l *Log) isSmall(size int) bool {
+	g := &l.flush.gaps
+	return size < largeAppend && g.bulk == 0 && !g.bypass && !g.inDoubt && l.cfg.Load().FlushMessages == 1
 }
 
 // needsOwnSync reports whether a gap waits for a sync to begin. With mayDefer, a small sync is left to Commit instead.
@@ -144,7 +154,8 @@ func (l *Log) needsOwnSync(mayDefer bool) bool {
 // beginClosingGaps is called when a sync begins that covers all of the log. flush must be locked.
 func (l *Log) beginClosingGaps() {
 	g := &l.flush.gaps
-	g.syncing, g.bulk, g.bytes, g.deferred = g.last, g.bytes >= largeBacklog, 0, false
+	g.syncing, g.bytes, g.deferred = g.last, 0, false
+	g.bulk = max(g.bulk-1, 0)
 	if c := l.commitLog.Load(); c != nil {
 		c.BeginSync()
 	}

@@ -50,7 +50,10 @@ func (l *Log) writeBehind(synced bool) {
 	if synced {
 		due -= (seen + s.writebackPhase) % writebackBytes
 	}
-	if end < due || !s.writebackSeen.CompareAndSwap(seen, end) {
+	if end < due || synced && l.awaitsSmallSync() {
+		return
+	}
+	if !s.writebackSeen.CompareAndSwap(seen, end) {
 		return
 	}
 	if synced {
@@ -67,6 +70,14 @@ func (l *Log) writeBehind(synced bool) {
 	if to > from && s.writebackTo.CompareAndSwap(from, to) && s.sendToDisk(from, to-from) {
 		pacer.Started(to-from, func() { s.awaitWriteback(from, to-from) })
 	}
+}
+
+// awaitsSmallSync reports whether the log is about to sync so little that a head start would only split its one write.
+func (l *Log) awaitsSmallSync() bool {
+	l.flush.Lock()
+	defer l.flush.Unlock()
+	waiting := l.flush.gaps.bytes
+	return waiting > 0 && waiting < writebackBytes
 }
 
 func (l *Log) pacer() *commit.Pacer {

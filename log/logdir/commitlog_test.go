@@ -115,6 +115,40 @@ func TestDeferredAppendsShareTheSyncOfTheirSegment(t *testing.T) {
 	})
 }
 
+func TestBusyPartitionWritesSmallAppendsOnce(t *testing.T) {
+	withCommitLog(t, 1, func(t *testing.T, d *Dir, fsys *faultfs.FS) {
+		p := d.Partitions()[0]
+		// round appends so many batches, and returns the number of writes to the commit log.
+		round := func(batches int) uint64 {
+			before := d.CommitStats().CommitLog.Writes
+			for range batches {
+				appendDeferred(t, p, 20<<10)
+			}
+			p.Log().Commit(false)
+			synctest.Wait()
+			if l := p.Log(); l.HighWatermark() != l.EndOffset() {
+				t.Fatalf("%d of %d records are acknowledged", l.HighWatermark(), l.EndOffset())
+			}
+			return d.CommitStats().CommitLog.Writes - before
+		}
+		round(7)
+		early := countCalls(fsys, faultfs.StartWriteback)
+		for range 4 {
+			if writes := round(1) + round(7); writes != 0 {
+				t.Fatalf("%d writes to the commit log between large backlogs", writes)
+			}
+		}
+		if n := countCalls(fsys, faultfs.StartWriteback) - early; n != 0 {
+			t.Errorf("%d small syncs were split by an early writeback", n)
+		}
+		round(1)
+		round(1)
+		if writes := round(1); writes != 1 {
+			t.Errorf("%d writes to the commit log after the load has fallen, want 1", writes)
+		}
+	})
+}
+
 func TestEvenlyFilledPartitionsAreNotWrittenBackTogether(t *testing.T) {
 	const partitions = 40
 	withCommitLog(t, partitions, func(t *testing.T, d *Dir, fsys *faultfs.FS) {
