@@ -2,6 +2,7 @@ package wire
 
 import (
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,6 +14,8 @@ const (
 	maxPipes = 8
 	// minPiped is the smallest range that takes a pipe, which costs two more system calls.
 	minPiped = 256 << 10
+	// pipeRetry keeps a system that refuses pipes from being asked for every response.
+	pipeRetry = time.Second
 )
 
 // pipe carries references to a file's pages to a socket. sendfile does the same through a pipe of 64 KiB, so it
@@ -67,11 +70,12 @@ func (p *pipe) sendfile(socket, file int, offset *int64, count int) (int, error)
 type pipePool struct {
 	mu     sync.Mutex
 	idle   []*pipe
-	opened int // includes failed attempts, so that a system that refuses is not asked for every response
+	opened int
+	failed time.Time
 }
 
 // get returns an empty pipe, or nil.
-func (pool *pipePool) get() *pipe {
+func (pool *pipePool) get(open func() *pipe) *pipe {
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
 	if last := len(pool.idle) - 1; last >= 0 {
@@ -79,11 +83,16 @@ func (pool *pipePool) get() *pipe {
 		pool.idle = pool.idle[:last]
 		return p
 	}
-	if pool.opened == maxPipes {
+	if pool.opened == maxPipes || time.Since(pool.failed) < pipeRetry {
+		return nil
+	}
+	p := open()
+	if p == nil {
+		pool.failed = time.Now()
 		return nil
 	}
 	pool.opened++
-	return openPipe()
+	return p
 }
 
 // put takes back the result of get. A pipe that is not empty is closed, or its bytes would reach another client.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // servingFile responds to every request with a whole file that fits a pipe, but not the buffers of a socket.
@@ -36,7 +38,7 @@ func TestStalledReadersKeepNobodyFromSending(t *testing.T) {
 	for range maxPipes + 2 {
 		stalled = append(stalled, stallInSection(t, addr))
 	}
-	if s.pipes.get() != nil {
+	if s.pipes.get(openPipe) != nil {
 		t.Errorf("there are more than %d pipes", maxPipes)
 	}
 	got := make([]byte, len(data)-1)
@@ -70,4 +72,26 @@ func TestTruncationOfPipedBytesEndsTheConnection(t *testing.T) {
 	if _, err := io.ReadFull(c, make([]byte, len(data)-1)); err != io.ErrUnexpectedEOF {
 		t.Errorf("reading the response: %v, want it to end early", err)
 	}
+}
+
+func TestPipesOpenAfterAShortageOfDescriptors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pool pipePool
+		defer pool.close()
+		attempts := 0
+		refuse := func() *pipe {
+			attempts++
+			return nil
+		}
+		for range maxPipes {
+			pool.get(refuse)
+			pool.get(refuse)
+			time.Sleep(pipeRetry)
+		}
+		p := pool.get(openPipe)
+		defer pool.put(p)
+		if p == nil || attempts != maxPipes {
+			t.Errorf("got %v after %d attempts, want a pipe after %d", p, attempts, maxPipes)
+		}
+	})
 }

@@ -85,7 +85,7 @@ func (x *transfer) from(fd uintptr) {
 	c := x.conn
 	x.pipe = nil
 	if x.left >= minPiped {
-		x.pipe = c.srv.pipes.get()
+		x.pipe = c.srv.pipes.get(openPipe)
 		defer c.srv.pipes.put(x.pipe)
 	}
 	var since time.Time
