@@ -33,6 +33,7 @@ type conn struct {
 	aborting  atomic.Bool // their time is over: it ends whatever is pending
 	resetting bool        // see setReset
 
+	sends        atomic.Uint32          // counts the starts and ends of sends, so it is odd during one
 	disconnected atomic.Pointer[ending] // see ConnInfo.Disconnect
 
 	cohort     *cohort // nil without ServeOnly, and once the connection has priority

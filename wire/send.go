@@ -36,7 +36,9 @@ func (c *conn) flush() *ending {
 		return nil
 	}
 	c.startCommit() // the write may block
+	c.sends.Add(1)
 	err := c.send()
+	c.sends.Add(1)
 	c.dropOut()
 	c.lastActive = time.Now()
 	switch {

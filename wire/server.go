@@ -154,7 +154,7 @@ func (s *Server) startAccepting() {
 // Shutdown stops accepting, ends the contexts of all requests, asks the pending answers once more, writes what is ready and
 // closes every connection. Pending answers whose Reply said Pipeline are short by nature and are waited for; others that are not
 // ready are cancelled. When ctx ends first the connections are closed at once and ctx's error is returned. All goroutines have
-// ended when it returns.
+// ended when it returns. A client that does not read its response is disconnected within four seconds, without an error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	conns := slices.Collect(maps.Keys(s.conns))
@@ -168,27 +168,4 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Unlock()
 	defer s.pipes.close()
 	return stop(ctx, conns, &s.running)
-}
-
-// stop ends connections whose contexts have ended, and waits for running. Once ctx ends, it closes them.
-func stop(ctx context.Context, conns []*conn, running *sync.WaitGroup) error {
-	for _, c := range conns {
-		c.stopping.Store(true)
-		c.wake()
-	}
-	done := make(chan struct{})
-	go func() {
-		running.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-	}
-	for _, c := range conns {
-		c.abort()
-	}
-	<-done
-	return fmt.Errorf("wire: shutdown: connections closed with answers outstanding: %w", ctx.Err())
 }
