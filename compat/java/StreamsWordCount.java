@@ -2,6 +2,7 @@ import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 
 /**
  * Reads words with Kafka Streams, and writes each word with its count so far, exactly once. The arguments are the
@@ -32,7 +33,17 @@ public final class StreamsWordCount {
         .to(args[2]);
 
     KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+    streams.setUncaughtExceptionHandler(StreamsWordCount::respondTo);
     Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
     streams.start();
+  }
+
+  /**
+   * Survives one race in the client: after a leader change, the consumer's background thread can mark a position for
+   * validation while poll advances it. Any other exception still ends the application, and so fails the test.
+   */
+  private static StreamThreadExceptionResponse respondTo(Throwable error) {
+    boolean race = error.toString().contains("Cannot set a new position without a valid current position");
+    return race ? StreamThreadExceptionResponse.REPLACE_THREAD : StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
   }
 }
