@@ -46,7 +46,8 @@ Kafka ran, or lines such as "topic key=value key=value".
 
 Topics inherit their retention from Kafka's server.properties, so pass that file
 with --config, here and at every start of serve. The import does not store its
-settings: without it, such topics lose records older than 7 days.`,
+settings. If it saw a retention above 7 days, serve refuses to start without one.
+If neither command gets the file, such topics lose records older than 7 days.`,
 		Example: "  gregor import --config server.properties\n" +
 			"  gregor import --from /var/lib/kafka --dry-run\n  gregor import --from /disk1/kafka,/disk2/kafka --configs topics.txt",
 		Args: noStrayDirs,
@@ -130,7 +131,7 @@ func (o *importOptions) nextStep(plan *adopt.Plan) string {
 	if o.onZooKeeper { // otherwise serve would use ZooKeeper instead of the imported metadata
 		text += " --set zookeeper.connect="
 	}
-	return text + "\nalways give --config: without it, topics that take their retention from that file lose records older than 7 days"
+	return text + "\nalways give --config: its settings are not stored, and a start that forgets a retention above 7 days is refused"
 }
 
 func runImport(ctx context.Context, o *importOptions, s streams) error {
