@@ -68,3 +68,19 @@ func TestNewDiskReportsOnlyUnreplicatedPartitions(t *testing.T) {
 		t.Errorf("the note has %q (%v)", listed, err)
 	}
 }
+
+// As after an upgrade, no earlier start has recorded the number of directories.
+func TestPartitionsMissingAtTheFirstStartAreReported(t *testing.T) {
+	dir, _ := unpack(t, "kafka-2.8.2/2.8.zip")
+	_, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}})
+	brokertest.Must(t, err, os.RemoveAll(filepath.Join(dir, "old-0")))
+	brokertest.Start(t, dir).AwaitStuck(problem.PartitionsLost, lostPartitionsFile)
+}
+
+func TestPartitionsThatAnImportMayMissAreNotReported(t *testing.T) {
+	dir, _ := unpack(t, "kafka-2.8.2/2.8.zip")
+	brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "old-0")))
+	_, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}, AllowMissing: true})
+	brokertest.Must(t, err)
+	brokertest.Start(t, dir).AwaitUnstuck(problem.PartitionsLost)
+}

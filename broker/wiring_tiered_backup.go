@@ -45,11 +45,17 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 	if s.tiered.bucket == nil || !setting.RemoteBackup.Of(b.conf) {
 		return nil
 	}
-	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
-		refiller := &refill.Refiller{
+	newRefiller := func() *refill.Refiller { // Tree and Dirs are not open yet
+		return &refill.Refiller{
 			Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Settings: b.settings.Current, Logger: b.logger,
 			Now: b.clock.Now,
 		}
+	}
+	b.store.NotBackedUp = func(ctx context.Context, logs []logdir.Spec) ([]logdir.Spec, error) {
+		return newRefiller().NotBackedUp(ctx, logs)
+	}
+	b.store.Refill = func(ctx context.Context, logs []logdir.Spec) error {
+		refiller := newRefiller()
 		s.tiered.refiller = refiller
 		if err := refiller.AtStart(ctx, logs); err != nil {
 			return err

@@ -110,6 +110,11 @@ func (i *Import) write(ctx context.Context, plan *adopt.Plan, location metadatad
 			return err
 		}
 	}
+	if i.AllowMissing { // in a used directory, checkLostDirectories lets missing partitions start empty
+		if err := metadatadir.RecordIdentity(i.FS, i.Dirs[0], node, adoption.ClusterID); err != nil {
+			return err
+		}
+	}
 	if err := markIfSettingsLost(i.FS, location, plan); err != nil {
 		return err
 	}

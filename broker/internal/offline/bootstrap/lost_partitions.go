@@ -7,15 +7,15 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/meta"
 	"gregor/internal/atomicfile"
 	"gregor/internal/problem"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -45,8 +45,13 @@ func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
 		return fmt.Errorf("reading %s: %w", node, err)
 	}
 	before, _ := strconv.Atoi(string(data)) // what is no number proves nothing
-	if used := s.countUsedDirectories(); used < before || used == 0 && s.config.Initial.InCluster() {
-		if err := s.noteLostPartitions(plan); err != nil {
+	// No directory is a used one on new disks, and at the first start after an upgrade or an import.
+	if used := s.countUsedDirectories(); used < max(before, 1) {
+		lost, err := s.findLostPartitions(ctx, plan)
+		if err != nil {
+			return err
+		}
+		if err := s.noteLostPartitions(lost); err != nil {
 			return fmt.Errorf("a log directory is gone, and its partitions cannot be listed in %s: %w; repair that disk, "+
 				"or put the directory back into log.dirs", s.lostPartitionsPath, err)
 		}
@@ -76,19 +81,22 @@ func (s *Store) storeDirCount(ctx context.Context, node string, count int) {
 	}
 }
 
-// noteLostPartitions leaves out the topics of the continuous backup, whose losses Refill reports.
-func (s *Store) noteLostPartitions(plan *logPlan) error {
-	backedUp := map[string]bool{}
-	if s.Refill != nil && setting.BackupScope.Of(s.config.Settings.Current()) != setting.ScopeTiered {
-		for _, t := range plan.topics {
-			backedUp[t.Name] = !backup.OptedOut(t.Name, t.Config)
-		}
+// findLostPartitions leaves out the partitions of the continuous backup, whose losses Refill reports.
+func (s *Store) findLostPartitions(ctx context.Context, plan *logPlan) ([]logdir.Spec, error) {
+	missing := slices.DeleteFunc(plan.soleReplicas(s.NodeID), func(sole logdir.Spec) bool {
+		_, found := s.Dirs.Get(sole.TopicPartition)
+		return found
+	})
+	if len(missing) == 0 || s.NotBackedUp == nil {
+		return missing, nil
 	}
+	return s.NotBackedUp(ctx, missing)
+}
+
+func (s *Store) noteLostPartitions(lost []logdir.Spec) error {
 	var lines []byte
-	for _, sole := range plan.soleReplicas(s.NodeID) {
-		if _, found := s.Dirs.Get(sole.TopicPartition); !found && !backedUp[sole.Topic] {
-			lines = fmt.Appendln(lines, sole.TopicPartition)
-		}
+	for _, id := range lost {
+		lines = fmt.Appendln(lines, id.TopicPartition)
 	}
 	if len(lines) == 0 {
 		return nil

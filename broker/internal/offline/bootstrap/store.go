@@ -70,6 +70,8 @@ type Store struct {
 	Fit func(broker int32) bool
 	// Refill, if the caller sets it before Open, gets the logs that have no other replica before they are used.
 	Refill func(context.Context, []logdir.Spec) error
+	// NotBackedUp is set with Refill. It returns those of the logs that the continuous backup lacks.
+	NotBackedUp func(context.Context, []logdir.Spec) ([]logdir.Spec, error)
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum

@@ -52,10 +52,33 @@ func (r *Refiller) AtStart(ctx context.Context, logs []logdir.Spec) error {
 		return err
 	}
 	if err := r.fillAll(ctx, append(suspect, missing...), math.MaxInt64); err != nil {
-		return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, add --set %s=false",
-			err, setting.RemoteBackup.Name)
+		return cannotFill(err)
 	}
 	return r.Tree.Multi(ctx, meta.DeleteOp(node, meta.AnyVersion))
+}
+
+func cannotFill(cause error) error {
+	return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, add --set %s=false",
+		cause, setting.RemoteBackup.Name)
+}
+
+// NotBackedUp returns those of the missing logs that the newest moment lacks. The settings cannot tell: the store may
+// keep another scope, and a topic may be newer than the backup. Like AtStart, it waits for the store.
+func (r *Refiller) NotBackedUp(ctx context.Context, missing []logdir.Spec) ([]logdir.Spec, error) {
+	ctx, store, cancel := r.patient(ctx, func(time.Duration) bool { return false })
+	defer cancel()
+	s, err := r.open(ctx, store)
+	if err != nil {
+		return nil, cannotFill(err)
+	}
+	if s.Moment == nil {
+		return missing, nil
+	}
+	return slices.DeleteFunc(slices.Clone(missing), func(id logdir.Spec) bool {
+		stored, found := s.Partitions[partitionOf(id)]
+		// A moment deliberately omits the logs of some internal topics.
+		return found && !stored.Excluded || systemtopic.Named(id.Topic) != nil
+	}), nil
 }
 
 // fillDamaged goes on without the store, unless a log would then use offsets again that the backup has.

@@ -1,0 +1,40 @@
+package offline_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/broker/internal/core/setting"
+	"gregor/internal/problem"
+)
+
+func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
+	for scope, want := range map[string]string{setting.ScopeTiered: "out-1\nt-1\n", setting.ScopeAll: "out-1\n"} {
+		t.Run(scope, func(t *testing.T) {
+			s, kept := newSite(t), t.TempDir()
+			s.scope = scope
+			b := s.start(kept + "," + t.TempDir())
+			b.Dial().CreateTopic("out", 2, "gregor.backup.enable", "false")
+			b.Dial().CreateTopic("t", 2)
+			s.awaitBackup()
+			b.Stop()
+
+			s.scope = setting.ScopeAuto
+			s.start(kept).AwaitStuck(problem.PartitionsLost, "started again empty")
+			listed, err := os.ReadFile(filepath.Join(kept, "gregor-partitions-lost.txt"))
+			s.must(err)
+			s.want("partitions", string(listed), want)
+		})
+	}
+}
+
+func TestRestoreOfATopicWithoutRecordsIsNoLostDirectory(t *testing.T) {
+	s := newSite(t)
+	b := s.start(t.TempDir())
+	b.Dial().CreateTopic("t", 1)
+	s.put(b, "t", "a")
+	s.awaitBackup()
+	b.Stop()
+	s.restore().AwaitUnstuck(problem.PartitionsLost)
+}
