@@ -67,6 +67,7 @@ func TestRawKerberosTokens(t *testing.T) {
 			}
 			offer := exchangeRaw(c, l.Token(t))
 			if mutual {
+				l.Verify(t, offer)
 				offer = exchangeRaw(c, nil)
 			}
 			c.Conn.Write(rawToken(string(l.Answer(t, offer, noLayer))))

@@ -94,6 +94,8 @@ type Login struct {
 	Mutual  bool
 	// Edit, if set, changes the message after its parts are encrypted.
 	Edit func(*messages.APReq)
+
+	acceptorKey types.EncryptionKey
 }
 
 // Login returns a valid login of a client, whose ticket lasts for an hour.
@@ -136,13 +138,31 @@ func (l *Login) Token(t testing.TB) []byte {
 	return kerberos.Frame(kerberos.APRequest, message)
 }
 
+// Verify decrypts the broker's reply to a mutual login, and keeps its subkey for Answer.
+func (l *Login) Verify(t testing.TB, token []byte) (part messages.EncAPRepPart) {
+	t.Helper()
+	message, err := kerberos.Unframe(kerberos.APReply, token)
+	must(t, err)
+	var reply messages.APRep
+	must(t, reply.Unmarshal(message))
+	plain, err := crypto.DecryptEncPart(reply.EncPart, l.Ticket.Key, keyusage.AP_REP_ENCPART)
+	must(t, err)
+	must(t, part.Unmarshal(plain))
+	l.acceptorKey = part.Subkey
+	return part
+}
+
 // Answer checks the broker's offer of security layers, and returns the client's last token with the given content.
 func (l *Login) Answer(t testing.TB, offer []byte, choice string) []byte {
 	t.Helper()
-	if layers, err := kerberos.Unwrap(l.Proof.SubKey, kerberos.FromAcceptor, offer); string(layers) != "\x01\x00\x00\x00" {
+	key, keyFlag := l.Proof.SubKey, kerberos.WrapFlags(0)
+	if len(l.acceptorKey.KeyValue) > 0 {
+		key, keyFlag = l.acceptorKey, kerberos.AcceptorSubkey
+	}
+	if layers, err := kerberos.Unwrap(key, kerberos.FromAcceptor|keyFlag, offer); string(layers) != "\x01\x00\x00\x00" {
 		t.Fatalf("the broker offers %x (%v)", layers, err)
 	}
-	token, err := kerberos.Wrap(l.Proof.SubKey, kerberos.FromInitiator, uint64(l.Proof.SeqNumber), []byte(choice))
+	token, err := kerberos.Wrap(key, kerberos.FromInitiator|keyFlag, uint64(l.Proof.SeqNumber), []byte(choice))
 	must(t, err)
 	return token
 }

@@ -9,11 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/iana/adtype"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
-	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -134,12 +132,7 @@ func TestMutualAuthenticationAndNegotiation(t *testing.T) {
 		l.Mutual = true
 		c, _, err := newAcceptor(t, service).Accept(l.Token(t))
 		must(t, err)
-		var reply messages.APRep
-		var part messages.EncAPRepPart
-		message, _ := kerberos.Unframe(kerberos.APReply, c.Reply)
-		must(t, reply.Unmarshal(message))
-		plain, _ := crypto.DecryptEncPart(reply.EncPart, l.Ticket.Key, keyusage.AP_REP_ENCPART)
-		must(t, part.Unmarshal(plain))
+		part := l.Verify(t, c.Reply)
 		offer, err := c.Offer()
 		must(t, err)
 		if part.CTime.Unix() != now().Unix() || part.Cusec != 5 || uint64(part.SequenceNumber) != binary.BigEndian.Uint64(offer[8:]) {
@@ -148,6 +141,30 @@ func TestMutualAuthenticationAndNegotiation(t *testing.T) {
 		want(t, c.Finish(offer), "not the expected")
 		want(t, c.Finish(l.Answer(t, offer, "\x04\x00\x10\x00")), "security layer")
 		must(t, c.Finish(l.Answer(t, offer, "\x01\x00\x00\x00kafka@localhost")))
+	}
+}
+
+func TestMutualLoginFailsAtAnotherBrokerWithTheSameKey(t *testing.T) {
+	service := tickettest.NewService(tickettest.Broker, 1)
+	for _, inChecksum := range []bool{true, false} {
+		l := service.Login(alice, now())
+		l.Mutual = inChecksum
+		withoutOption := l.Token(t) // the options are not protected
+		l.Edit = func(r *messages.APReq) { types.SetFlag(&r.APOptions, flags.APOptionMutualRequired) }
+		first := l.Token(t)
+		c, _, err := newAcceptor(t, service).Accept(first)
+		must(t, err)
+		l.Verify(t, c.Reply)
+		offer, err := c.Offer()
+		must(t, err)
+		last := l.Answer(t, offer, "\x01\x00\x00\x00")
+		must(t, c.Finish(last))
+
+		for _, token := range [][]byte{first, withoutOption} {
+			other, _, err := newAcceptor(t, service).Accept(token)
+			must(t, err)
+			want(t, other.Finish(last), "wrap token")
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package gssapi
 
 import (
 	"bytes"
+	cryptorand "crypto/rand"
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
@@ -32,6 +33,7 @@ type Context struct {
 	Reply []byte
 
 	key      types.EncryptionKey
+	keyFlag  kerberos.WrapFlags
 	sequence uint32 // of the broker's wrap token
 }
 
@@ -49,8 +51,12 @@ func newContext(request *messages.APReq, sessionKey types.EncryptionKey, proof *
 	if binary.LittleEndian.Uint32(checksum[flagsOffset:])&gssapi.ContextFlagMutual != 0 ||
 		request.APOptions.At(flags.APOptionMutualRequired) == 1 {
 		c.sequence = 1 + rand.Uint32N(1<<30) // 0 would not be encoded, and old clients take the number as signed
+		// The client must sign its last token with this key, so a recording of the login is useless at any broker.
+		c.key.KeyValue = make([]byte, kerberos.KeySize(c.key.KeyType))
+		cryptorand.Read(c.key.KeyValue)
+		c.keyFlag = kerberos.AcceptorSubkey
 		c.Reply, err = reply(sessionKey, messages.EncAPRepPart{
-			CTime: proof.CTime, Cusec: proof.Cusec, SequenceNumber: int64(c.sequence),
+			CTime: proof.CTime, Cusec: proof.Cusec, Subkey: c.key, SequenceNumber: int64(c.sequence),
 		})
 	}
 	return c, err
@@ -76,13 +82,13 @@ func reply(sessionKey types.EncryptionKey, part messages.EncAPRepPart) ([]byte, 
 
 // Offer returns the token that offers no security layer. Kafka has none either.
 func (c *Context) Offer() ([]byte, error) {
-	return kerberos.Wrap(c.key, kerberos.FromAcceptor, uint64(c.sequence), []byte{kerberos.NoSecurityLayer, 0, 0, 0})
+	return kerberos.Wrap(c.key, kerberos.FromAcceptor|c.keyFlag, uint64(c.sequence), []byte{kerberos.NoSecurityLayer, 0, 0, 0})
 }
 
 // Finish checks the client's answer to Offer. The authorization id in it is ignored, as in Kafka, because clients
 // disagree on what to put there. The user always comes from the ticket.
 func (c *Context) Finish(token []byte) error {
-	choice, err := kerberos.Unwrap(c.key, kerberos.FromInitiator, token)
+	choice, err := kerberos.Unwrap(c.key, kerberos.FromInitiator|c.keyFlag, token)
 	if err == nil && (len(choice) < 4 || choice[0]&kerberos.NoSecurityLayer == 0) {
 		return errors.New("the client demands a SASL security layer; use SASL_SSL to protect the traffic")
 	}
