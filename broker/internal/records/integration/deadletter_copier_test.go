@@ -206,6 +206,26 @@ func TestNoCopierWithoutAnAuthorizer(t *testing.T) {
 	}
 }
 
+func TestCopiesFromBeforeTheAuthorizerCannotBeRedirected(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	startSecured(t, dir).broker.Stop()
+	open := brokertest.Start(t, dir, quickShareGroups()...)
+	open.Dial().CreateTopic("dlq.theirs", 1, acceptKey, "true")
+	configure(open.Dial(), "dlq.theirs", true)
+	open.Stop()
+
+	b := brokertest.Start(t, dir, withAlice()...)
+	f := newFixtureWith(b, b.DialAs("admin"), 0)
+	f.reject(0, 0)
+	f.awaitDone(1)
+	if l := read(t, f.client, "dlq.theirs", 0)[0]; string(l.value) != "secret" {
+		t.Errorf("got %q, want a copy", l)
+	}
+	wantAllowed(t, set(b.DialAs("alice"), topicKey, "dlq.mine"))
+	f.wantNoCopy(aliceNeedsRead)
+}
+
 func TestCopierReachesOtherBrokers(t *testing.T) {
 	t.Parallel()
 	cluster := brokertest.StartCluster(t, 2, withAlice()...)
