@@ -50,7 +50,7 @@ func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 	}
 	config := startstate.Config{
 		NodeID: b.store.NodeID, Settings: b.conf, State: state, Relay: s.inspection.questions, Peers: b.newPeerPool(),
-		Secrets: b.settings.Secrets(), Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
+		Tree: b.store.Tree, Secrets: b.settings.Secrets(), Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
 	}
 	testhook.Visit(ctx, &config)
 	s.declared.applier = startstate.New(config)

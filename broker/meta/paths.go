@@ -65,7 +65,8 @@ func DeleteTopicPath(topic string) string { return DeleteTopicsPath + "/" + topi
 // MayHoldSecrets reports whether a node may hold passwords or SCRAM keys, so that its data must not be shown.
 func MayHoldSecrets(path string) bool {
 	return strings.HasPrefix(path, "/config/users/") || strings.HasPrefix(path, "/config/brokers/") ||
-		path == "/gregor/scram-decoy-key" || strings.HasPrefix(path, "/gregor/mirrors/")
+		path == "/gregor/scram-decoy-key" || strings.HasPrefix(path, "/gregor/mirrors/") ||
+		strings.HasPrefix(path, "/gregor/declared-access/")
 }
 
 // rootPaths are the persistent nodes that Kafka makes at its start, parents first.

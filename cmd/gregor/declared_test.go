@@ -7,7 +7,7 @@ import (
 	"gregor/broker/config"
 )
 
-func TestCommandsWarnOfAccessThatTheNextStartGivesBack(t *testing.T) {
+func TestCommandsWarnOfAccessThatIsStillDeclared(t *testing.T) {
 	sh := newShell(t)
 	sh.write("secret", "old")
 	sh.write("state.yaml", `
@@ -38,7 +38,7 @@ acls: [{user: [alice, bob], operation: describe-configs, cluster: true}]`)
 
 	s, _ = startDev(t, nil, flags...)
 	s.end(t, 0)
-	if want := "state.yaml:1: user alice, password"; !strings.Contains(s.log.String(), want) {
+	if want := "state.yaml:1: user alice, password: (hidden) -> (hidden) would give back"; !strings.Contains(s.log.String(), want) {
 		t.Errorf("want %s in\n%s", want, s.log)
 	}
 }

@@ -30,8 +30,12 @@ func (p *Plan) planACLs(ctx context.Context) error {
 			continue
 		}
 		present[a.Rule] = true
+		if a.allows() && p.state.given[a.grant()] {
+			p.withhold(a.place, a.change())
+			continue
+		}
 		p.NewACLs = append(p.NewACLs, a.Rule)
-		p.add(a.place, Change{Kind: "acl", Name: a.Principal, New: describeACL(a.Rule)})
+		p.add(a.place, a.change())
 	}
 	// Denials go first, so that no run that is cut short allows more than the file does.
 	slices.SortStableFunc(p.NewACLs, func(a, b acls.Rule) int { return cmp.Compare(a.Permission, b.Permission) })
@@ -40,6 +44,8 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	})
 	return nil
 }
+
+func (a acl) change() Change { return Change{Kind: "acl", Name: a.Principal, New: describeACL(a.Rule)} }
 
 func listACLs(ctx context.Context, c admin.Cluster) ([]acls.Rule, error) {
 	all, _ := new(acls.Selection).Filters(kmsg.ACLResourcePatternTypeAny) // an empty selection is valid

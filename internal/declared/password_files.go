@@ -31,8 +31,11 @@ func (f *PasswordFiles) Paths() (paths []string) {
 }
 
 // ApplyChanges sets each password that has changed in its file, and returns those users. A file that stays the same
-// undoes nothing that an operator, or a node with a newer file, has set since.
-func (f *PasswordFiles) ApplyChanges(ctx context.Context, target Target) (changed []string, failed error) {
+// undoes nothing that an operator, or a node with a newer file, has set since. A password is set again by the next
+// call unless remember succeeds.
+func (f *PasswordFiles) ApplyChanges(
+	ctx context.Context, target Target, remember func(context.Context, []Grant) error,
+) (changed []string, failed error) {
 	for i, u := range f.users {
 		password, err := admin.ReadPasswordFile(u.passwordFile)
 		if err != nil {
@@ -46,6 +49,9 @@ func (f *PasswordFiles) ApplyChanges(ctx context.Context, target Target) (change
 		plan, err := Prepare(ctx, target, &State{users: []user{u}}, func(Change) bool { return false })
 		if err == nil {
 			err = plan.Apply(ctx)
+		}
+		if err == nil {
+			err = remember(ctx, []Grant{u.grant()})
 		}
 		if err != nil {
 			failed = errors.Join(failed, err)

@@ -53,6 +53,7 @@ func (c Change) String() string {
 type Plan struct {
 	Changes []Change
 	// Withheld are the changes that delete records and were not allowed. No other setting of their topics changes.
+	// They are followed by those that would give back revoked access: see State.AfterGiving.
 	Withheld []Change
 	Warnings []string
 	// Topics are those that exist once the plan is applied, and NewACLs those that it adds.

@@ -21,6 +21,8 @@ type State struct {
 	users   []user
 	acls    []acl
 	quotas  []limit
+
+	given map[Grant]bool // see AfterGiving
 }
 
 // SetsPassword reports whether s has a password for a user.
@@ -53,17 +55,29 @@ func (s *State) ACLs() []protocol.ACL {
 	return acls.Named(rules)
 }
 
-// Remainder returns the topics of s for which a plan has withheld changes. Applying it creates none of them.
+// Remainder returns the entries of s for which a plan has withheld changes. Applying it creates no topic.
 func (s *State) Remainder(withheld []Change) *State {
-	names := map[string]bool{}
+	names, rules := map[[2]string]bool{}, map[Change]bool{}
 	for _, c := range withheld {
-		names[c.Name] = true
+		names[[2]string{c.Kind, c.Name}] = true
+		c.Place = "" // the line may have moved
+		rules[c] = true
 	}
 	rest := new(State)
 	for _, t := range s.topics {
-		if names[t.Name] {
+		if names[[2]string{"topic", t.Name}] {
 			t.onlyChange = true
 			rest.topics = append(rest.topics, t)
+		}
+	}
+	for _, u := range s.users {
+		if names[[2]string{"user", u.name}] {
+			rest.users = append(rest.users, u)
+		}
+	}
+	for _, a := range s.acls {
+		if rules[a.change()] {
+			rest.acls = append(rest.acls, a)
 		}
 	}
 	return rest

@@ -48,6 +48,12 @@ func (p *Plan) planUsers(ctx context.Context) error {
 				continue
 			}
 			change.Key, change.Old, change.New = "password", "(hidden)", "(hidden)"
+		}
+		if p.state.given[u.grant()] {
+			p.withhold(u.place, change)
+			continue
+		}
+		if exists {
 			p.NewPasswords = append(p.NewPasswords, u.name)
 		}
 		p.add(u.place, change)

@@ -88,6 +88,7 @@ func (o *Options) acl(path string) []zk.ACL {
 	acl := zk.AuthACL(zk.PermAll)
 	for _, secret := range [...]string{
 		"/config/users", "/config/brokers", "/delegation_token/tokens", "/gregor/scram-decoy-key", "/gregor/mirrors",
+		"/gregor/declared-access",
 	} {
 		if strings.HasPrefix(path, secret) {
 			return acl

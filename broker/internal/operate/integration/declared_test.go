@@ -206,7 +206,7 @@ func TestOtherSettingsFollowWhenWithheldChangeIsWithdrawn(t *testing.T) {
 	}
 }
 
-func TestConsoleWarnsOfAccessThatTheNextStartGivesBack(t *testing.T) {
+func TestConsoleWarnsOfAccessThatIsStillDeclared(t *testing.T) {
 	t.Parallel()
 	const state = "{users: [{name: a, password-file: secret}], acls: [{user: a, operation: read, topic: t}]}"
 	b := brokertest.Start(t, t.TempDir(), "gregor.apply.file", declare(t, t.TempDir(), state),

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
+	"gregor/broker/meta"
 	"gregor/internal/admin"
 	"gregor/internal/declared"
 	"gregor/internal/problem"
@@ -47,6 +48,7 @@ type Config struct {
 	NodeID   int32
 	Settings *config.Server
 	State    *declared.State // from Read
+	Tree     meta.Tree
 	Relay    *relay.Registry
 	Peers    cluster.Client
 	Secrets  *filewatch.Watcher
@@ -61,6 +63,7 @@ type Config struct {
 type Applier struct {
 	config  Config
 	target  declared.Target
+	history history
 	latest  atomic.Pointer[outcome]
 	waited  atomic.Bool
 	settled chan struct{}
@@ -73,7 +76,7 @@ type Applier struct {
 // outcome is the result of an attempt.
 type outcome struct {
 	err error
-	// refused means that err will not pass by itself, and applied that at most changes which delete records are left.
+	// refused means that err will not pass by itself, and applied that at most the withheld changes are left.
 	refused, applied bool
 	withheld         []declared.Change
 }
@@ -83,6 +86,7 @@ var errPending = errors.New("it is being applied")
 // New returns an Applier that has made no attempt.
 func New(c Config) *Applier {
 	a := &Applier{config: c, target: newTarget(c.Relay.Unrestricted(), c.Peers), settled: make(chan struct{})}
+	a.history = history{c.Tree, c.NodeID}
 	a.settle = sync.OnceFunc(func() {
 		for _, p := range a.Problems() {
 			c.Logger.Warn("the declared state is not applied", "cause", p.Detail, "fix", p.Fix)
@@ -148,10 +152,13 @@ func (a *Applier) attempt(ctx context.Context) error {
 	var plan *declared.Plan
 	state, err := a.read(last)
 	if err == nil {
-		plan, err = declared.Prepare(ctx, a.target, state, func(declared.Change) bool { return false })
+		plan, err = a.prepare(ctx, state)
 	}
 	if err == nil && (!last.applied || len(plan.Changes) > 0) {
 		err = a.apply(ctx, plan)
+	}
+	if err == nil {
+		err = a.history.remember(ctx, state.Grants())
 	}
 	if err == nil && !last.applied {
 		a.followPasswords(state)
@@ -160,10 +167,25 @@ func (a *Applier) attempt(ctx context.Context) error {
 	next.refused = !next.applied && ctx.Err() == nil && !mayPass(err, a.config.Settings.InCluster())
 	if err == nil && len(plan.Withheld) > 0 {
 		next.withheld = plan.Withheld
-		next.err = fmt.Errorf("%v can delete records", plan.Withheld[0])
+		next.err = whyWithheld(plan.Withheld[0])
 	}
 	a.latest.Store(next)
 	return next.err
+}
+
+func whyWithheld(c declared.Change) error {
+	if c.IsAccess() {
+		return fmt.Errorf("%v would give back access that was revoked", c)
+	}
+	return fmt.Errorf("%v can delete records", c)
+}
+
+func (a *Applier) prepare(ctx context.Context, state *declared.State) (*declared.Plan, error) {
+	given, err := a.history.given(ctx, state.Grants())
+	if err != nil {
+		return nil, err
+	}
+	return declared.Prepare(ctx, a.target, state.AfterGiving(given), func(declared.Change) bool { return false })
 }
 
 // read reads the file again for each further attempt, so that a correction needs no restart.

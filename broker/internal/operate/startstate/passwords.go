@@ -22,7 +22,7 @@ func (a *Applier) followPasswords(state *declared.State) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), passwordTimeout)
 		defer cancel()
-		users, err := files.ApplyChanges(ctx, a.target)
+		users, err := files.ApplyChanges(ctx, a.target, a.history.remember)
 		if len(users) > 0 {
 			a.config.Logger.Info("secrets reloaded", "users", users)
 		}

@@ -70,6 +70,6 @@ func mayPass(err error, clustered bool) bool {
 		return refusal.Status == tooManyRequests || refusal.Status >= serverError && refusal.Code != registryapi.CodeOff
 	}
 	return kerr.IsRetriable(err) || declared.IsOvertaken(err) || errors.Is(err, context.DeadlineExceeded) ||
-		errors.Is(err, kerr.BrokerNotAvailable) || errors.Is(err, kerr.UnknownServerError) ||
+		errors.Is(err, kerr.BrokerNotAvailable) || errors.Is(err, kerr.UnknownServerError) || errors.Is(err, errHistory) ||
 		clustered && errors.Is(err, kerr.InvalidReplicationFactor)
 }

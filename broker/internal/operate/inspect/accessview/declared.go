@@ -26,7 +26,7 @@ func (c Config) judgeDeclared(_ context.Context, req api.Request, in protocol.Ac
 	return c.declaredWarnings(in), nil
 }
 
-// declaredWarnings names the access that a change takes away and the next start of this broker gives back.
+// declaredWarnings names the access that a change takes away and the file of this broker still declares.
 func (c Config) declaredWarnings(in protocol.AccessChange) (warnings []string) {
 	if len(in.SetPasswords)+len(in.RemoveUsers)+len(in.RemoveACLs) == 0 {
 		return nil
@@ -35,10 +35,10 @@ func (c Config) declaredWarnings(in protocol.AccessChange) (warnings []string) {
 	if state == nil {
 		return nil
 	}
-	const prefix = "Each start applies gregor.apply.file, which has "
+	const prefix = "The file of gregor.apply.file has "
 	for _, name := range in.SetPasswords {
 		if state.SetsPassword(name) {
-			warnings = append(warnings, prefix+"a password for "+prose.Quote(name)+"; give it the new one, or the old one returns.")
+			warnings = append(warnings, prefix+"a password for "+prose.Quote(name)+"; give it the new one too.")
 		}
 	}
 	for _, name := range in.RemoveUsers {
@@ -48,7 +48,7 @@ func (c Config) declaredWarnings(in protocol.AccessChange) (warnings []string) {
 	}
 	for _, a := range state.ACLs() {
 		if slices.Contains(in.RemoveACLs, a) {
-			warnings = append(warnings, prefix+"this ACL of "+prose.Quote(a.Principal)+"; remove it there too, or it returns.")
+			warnings = append(warnings, prefix+"this ACL of "+prose.Quote(a.Principal)+"; remove it there too.")
 		}
 	}
 	return api.Distinct(warnings)
