@@ -18,6 +18,7 @@ const keepOrCopyAgain = "keep this copy with gregor mirror failover, or delete t
 type run struct {
 	batches   []byte
 	first     batch.Entry
+	last      sourceBatch
 	timestamp int64 // of the last batch
 	compacted bool  // some offsets may have no record
 	oldFormat bool  // some are messages of format 0 or 1
@@ -51,6 +52,7 @@ func readRun(records []byte, from int64) (r run, err error) {
 		r.compacted = r.compacted || e.BaseOffset > from
 		size, from = size+e.Size, e.LastOffset+1
 		r.batches, r.timestamp = records[:size], e.MaxTimestamp
+		r.last = sourceBatchOf(e)
 	}
 	return r, nil
 }

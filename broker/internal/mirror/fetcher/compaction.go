@@ -115,8 +115,7 @@ func (f *fetcher) probedEmpty(c *cursor, sourceEnd int64, now time.Time) error {
 	case c.probes < probesToNotice || c.probeEnd <= c.At.Offset:
 		return nil
 	case c.phase == comparing && (compacted || c.probeEnd == c.Log.EndOffset()):
-		f.endRange(c)
-		return nil
+		return f.endRange(c)
 	case c.probes != probesToSkip || !compacted || c.phase == rejoining:
 		c.setReason(errors.New("the source sends no records although its high watermark is higher"))
 		return nil

@@ -38,3 +38,19 @@ func TestSlowTieredStorageDoesNotEndAComparison(t *testing.T) {
 		}
 	})
 }
+
+func TestTheTimeOfASlowResponseCountsAsLag(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.keys["cleanup.policy"], w.keys["delete.retention.ms"] = "compact", "1000"
+		w.logs[0].write("a")
+		w.start()
+		w.then(func() { w.transit = 8 * time.Second })
+		w.then(func() {
+			w.logs[0].write("", "b")
+			w.transit = 0
+		})
+		if r := w.report(0); r.End != 1 || !strings.Contains(r.Failure, "delete.retention.ms=1000") {
+			w.t.Fatalf("got %+v, want a failure before the gap", r)
+		}
+	})
+}

@@ -45,13 +45,16 @@ func (f *fetcher) compare(c *cursor, batches []byte) (done bool, err error) {
 	case c.comparison.matched && c.rejoin == nil:
 		return true, nil
 	default:
-		f.endRange(c)
+		return false, f.endRange(c)
 	}
 	return false, nil
 }
 
 // endRange is called when the source has no more records in the range that is being compared.
-func (f *fetcher) endRange(c *cursor) {
+func (f *fetcher) endRange(c *cursor) error {
+	if !c.comparison.matched && c.truncation != nil {
+		return c.truncation
+	}
 	start, end := max(tierlog.Of(c.Log).LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
 		f.compareRange(c, max(start, from-(end-from)), from)
@@ -61,6 +64,7 @@ func (f *fetcher) endRange(c *cursor) {
 	} else {
 		f.seek(c, copying, end)
 	}
+	return nil
 }
 
 // compareBatch compares a batch of the source with the local batches that share offsets with it.
@@ -88,6 +92,9 @@ func (c *cursor) compareBatch(theirs []byte, e batch.Entry, offset int64) error 
 			if matched, err = compareRecords(ours, theirs); err != nil {
 				return err
 			}
+		}
+		if matched && e.LastOffset == c.Log.EndOffset()-1 {
+			c.update(func(s *status) { s.lastBatch = sourceBatchOf(e) })
 		}
 		c.comparison.matched, offset = c.comparison.matched || matched, local.LastOffset+1
 	}

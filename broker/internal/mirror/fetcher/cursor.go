@@ -37,6 +37,7 @@ type cursor struct {
 	fetchclient.Entry
 	phase      phase
 	comparison comparison
+	truncation error     // what the source's leader epochs show; it counts if the last record cannot be compared
 	rejoin     *rejoin   // nil unless one is due
 	start      int64     // of the source's log
 	probeAt    time.Time // see probeUnserved
@@ -150,8 +151,11 @@ func (f *fetcher) store(c *cursor, run run, sourceEnd int64, now time.Time) erro
 		if err == nil && run.timestamp > 0 {
 			s.lastTimestamp = run.timestamp
 		}
+		if err == nil && !run.empty() {
+			s.lastBatch = run.last
+		}
 		if wasEmpty {
-			s.emptyAt = now.UnixMilli()
+			s.emptyAt = f.servedAt.UnixMilli()
 		}
 	})
 	switch {
@@ -180,6 +184,6 @@ func (f *fetcher) advance(c *cursor, r *kmsg.FetchResponseTopicPartition, now ti
 		if s.verified = true; works {
 			s.reason = ""
 		}
-		s.advance(end, now.UnixMilli(), &f.lastResponse)
+		s.advance(end, f.servedAt.UnixMilli(), &f.lastResponse)
 	})
 }

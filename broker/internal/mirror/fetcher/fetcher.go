@@ -49,18 +49,20 @@ type fetcher struct {
 	withdrawals int64     // the router's count when the partitions were last looked at
 	hurry       bool      // the next fetch must not be parked, because a partition waits for its first response
 	notBefore   time.Time // of the next fetch, by the link's rate and the source's quota
+	servedAt    time.Time // the last response says nothing about the source after this time
 	released    []*partition
 	nextChores  time.Time
 
 	// Subsets of the session.
 	unserved    map[*cursor]struct{} // the source has more for them
 	movingStart map[*cursor]struct{} // their log starts below the source's
+	epochDue    map[*cursor]struct{} // see askEpochEnds
 }
 
 func newFetcher(r *router, address string) *fetcher {
 	return &fetcher{
 		manager: r.manager, router: r, source: r.source, address: address, inbox: newQueue[*cursor](),
-		unserved: map[*cursor]struct{}{}, movingStart: map[*cursor]struct{}{},
+		unserved: map[*cursor]struct{}{}, movingStart: map[*cursor]struct{}{}, epochDue: map[*cursor]struct{}{},
 	}
 }
 
@@ -102,6 +104,7 @@ func (f *fetcher) updatePartitions() {
 			f.release(c, context.Canceled)
 		case c.Log.StartOffset() < end:
 			f.compareRange(c, end-1, end)
+			f.planEpochCheck(c)
 		default:
 			f.seek(c, copying, end)
 		}
@@ -113,6 +116,7 @@ func (f *fetcher) release(c *cursor, err error) {
 	f.session.Remove(c)
 	delete(f.unserved, c)
 	delete(f.movingStart, c)
+	delete(f.epochDue, c)
 	f.router.postpone(c.partition, err, time.Now())
 	f.released = append(f.released, c.partition)
 }
@@ -154,6 +158,9 @@ func (f *fetcher) round(ctx context.Context) (err error) {
 			_, err = askMetadata(ctx, f.conn, f.source, nil)
 		}
 		return err
+	}
+	if len(f.epochDue) > 0 {
+		return f.askEpochEnds(ctx)
 	}
 	req := f.newRequest()
 	f.session.Fill(req, req.Version, min(req.MaxBytes, maxPartitionBytes))
@@ -217,6 +224,8 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.Fetc
 	if err != nil {
 		return nil, err
 	}
+	// A response that took longer than the source may park it was on its way, while the source's logs went on.
+	f.servedAt = asked.Add(min(time.Since(asked), maxWait))
 	resp, size := kresp.(*kmsg.FetchResponse), 0
 	for i := range resp.Topics {
 		for j := range resp.Topics[i].Partitions {
@@ -256,7 +265,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse, 
 		}
 	}
 	if resp.ThrottleMillis <= 0 { // a throttled response is empty whatever the source has
-		f.lastResponse.Store(now.UnixMilli())
+		f.lastResponse.Store(f.servedAt.UnixMilli())
 	}
 	return f.returnToRange(ctx, outOfRange)
 }

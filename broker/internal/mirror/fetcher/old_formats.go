@@ -25,7 +25,9 @@ func (m *Manager) upConvert(r run, from int64) (run, error) {
 		}
 		out, rest = next, rest[e.Size:]
 	}
-	return readRun(out, from)
+	converted, err := readRun(out, from)
+	converted.last = sourceBatch{} // its epoch may not be the source's
+	return converted, err
 }
 
 type converter struct {

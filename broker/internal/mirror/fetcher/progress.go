@@ -13,6 +13,7 @@ const freshFor = 2 * time.Second
 type progress struct {
 	sourceStart, sourceEnd int64
 	skipped                int64
+	lastBatch              sourceBatch
 
 	lastTimestamp int64 // of the last batch that was copied
 	completeAt    int64 // the copy has all that the source had at this time

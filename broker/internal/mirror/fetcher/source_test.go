@@ -30,6 +30,7 @@ type mockSource struct {
 	conns        []net.Conn
 	down         bool
 	throttleMs   int32
+	transit      time.Duration             // of the responses to Fetch
 	garble       func(frame []byte) []byte // changes the responses to Fetch
 
 	listOffsetsVersion int16 // from 8 on, the source tells its first local offset
@@ -42,7 +43,9 @@ type sourceLog struct {
 	start, end  int64
 	uncommitted int64
 	code        int16
-	remoteBelow int64 // fetches below it get no records
+	remoteBelow int64  // fetches below it get no records
+	epochEnd    *int64 // of the epoch of the batches; nil if the source does not know it
+	epochCode   int16
 }
 
 type sessionPartition struct {
@@ -99,8 +102,12 @@ func (s *mockSource) serve(conn net.Conn) {
 		if s.garble != nil && req.Key() == int16(kmsg.Fetch) {
 			out = s.garble(out)
 		}
+		transit := time.Millisecond
+		if req.Key() == int16(kmsg.Fetch) {
+			transit += s.transit
+		}
 		s.mu.Unlock()
-		elapse(time.Millisecond)
+		elapse(transit)
 		conn.Write(out)
 	}
 }
@@ -116,6 +123,17 @@ func (s *mockSource) respond(req kmsg.Request, session *[]*sessionPartition) kms
 		}
 		return &kmsg.MetadataResponse{ClusterID: &s.clusterID, Topics: []kmsg.MetadataResponseTopic{t},
 			Brokers: []kmsg.MetadataResponseBroker{{Host: "source", Port: 1}}}
+	case *kmsg.OffsetForLeaderEpochRequest:
+		t := kmsg.OffsetForLeaderEpochResponseTopic{Topic: "t"}
+		for _, p := range req.Topics[0].Partitions {
+			l := s.logs[p.Partition]
+			r := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, ErrorCode: l.epochCode, EndOffset: -1}
+			if l.epochEnd != nil && p.LeaderEpoch == 1000 {
+				r.EndOffset = *l.epochEnd
+			}
+			t.Partitions = append(t.Partitions, r)
+		}
+		return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{t}}
 	case *kmsg.ListOffsetsRequest:
 		t := kmsg.ListOffsetsResponseTopic{Topic: "t"}
 		for _, p := range req.Topics[0].Partitions {
@@ -131,6 +149,7 @@ func (s *mockSource) respond(req kmsg.Request, session *[]*sessionPartition) kms
 		{ApiKey: int16(kmsg.Fetch), MaxVersion: s.fetchVersion},
 		{ApiKey: int16(kmsg.ListOffsets), MaxVersion: max(4, s.listOffsetsVersion)},
 		{ApiKey: int16(kmsg.Metadata), MaxVersion: 12},
+		{ApiKey: int16(kmsg.OffsetForLeaderEpoch), MaxVersion: 4},
 	}}
 }
 
