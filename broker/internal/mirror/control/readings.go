@@ -54,15 +54,16 @@ func (h *readings[K, V]) advance(
 		h.waiting = nil
 		return h.passed, nil
 	}
+	var marked func(topic string) bool
 	if h.waiting != nil {
-		r.readCommits(ctx)
+		marked = r.readMarkers(ctx)
 	}
 	ends, err := r.endsAfterReading(ctx, topics)
 	if err != nil {
 		return h.passed, err
 	}
 	if h.waiting != nil {
-		h.waiting.Observe(ends, r.hasMarkers)
+		h.waiting.Observe(ends, marked)
 		if name := h.waiting.Lacking(r.gather(ctx, h.waiting.topics, false)); name != "" {
 			if time.Since(h.waitingSince) > quietBarrier {
 				r.notice("the copy of " + r.kind.Noun() + " waits for the records of topic " + name)
@@ -91,15 +92,21 @@ func (r *round) readCommits(ctx context.Context) {
 	}
 }
 
-// hasMarkers has to assume them at a source that does not tell; see nameUnseenCommits.
-func (r *round) hasMarkers(topic string) bool {
-	return !r.committing[topic] && (r.commitsErr == nil || errors.Is(r.commitsErr, peers.ErrUnsupported))
+// readMarkers finds the topics that have the markers of all decided commits. It has to assume those of the commits that
+// the source does not show; see nameUnseenCommits.
+func (r *round) readMarkers(ctx context.Context) func(topic string) bool {
+	r.readCommits(ctx)
+	committing, err := r.committing, r.commitsErr
+	if errors.Is(err, peers.ErrUnsupported) {
+		committing, err = r.client.ListCommitting(ctx)
+	}
+	return func(topic string) bool { return err == nil && !committing[topic] && !r.committing[topic] }
 }
 
 func (r *round) nameUnseenCommits(ctx context.Context) {
 	gap := inventory.Gap{
 		Kind: r.kind, Level: inventory.Risk,
-		What: "the source does not show unfinished commits, so a transaction's offsets may be here although the failover " +
+		What: "the source may not show unfinished commits, so a transaction's offsets may be here although the failover " +
 			"aborts its output, and its group then skips that input",
 		Fix: "if aborted transactions are listed, check their groups and rewind them with gregor group reset",
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,6 +29,8 @@ type proxy struct {
 	target   atomic.Pointer[side]
 	hangs    atomic.Bool
 	held     atomic.Int32 // requests other than Fetch that got no response
+	// onTransactions changes the requests and responses that list or describe transactions.
+	onTransactions atomic.Pointer[strings.Replacer]
 }
 
 func startProxy(t *testing.T, versions *kversion.Versions) *proxy {
@@ -97,13 +100,46 @@ func (p *proxy) serve(client net.Conn) {
 		case version > highest:
 			p.t.Errorf("%s was sent at version %d", key.Name(), version)
 		default:
-			server.Write(frame)
+			server.Write(p.rewrite(key, frame))
 			if frame = readFrame(server); frame == nil {
 				return
 			}
-			client.Write(frame)
+			client.Write(p.rewrite(key, frame))
 		}
 	}
+}
+
+func (p *proxy) rewrite(key kmsg.Key, frame []byte) []byte {
+	replacer := p.onTransactions.Load()
+	if replacer == nil || key != kmsg.ListTransactions && key != kmsg.DescribeTransactions {
+		return frame
+	}
+	body := replacer.Replace(string(frame[4:]))
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
+}
+
+func TestOffsetsWaitForACommitThatKafkaShows(t *testing.T) {
+	versions := kversion.V3_0_0()
+	versions.SetMaxKeyVersion(int16(kmsg.ApiVersions), 2)
+	p, mirror := startProxy(t, versions), start(t)
+	source := p.newSource()
+	mirror.must(mirrorapi.Create, linkTo(p.address))
+	txn := source.beginTransaction("d")
+	source.commit("g", 1)
+	mirror.awaitOffset("g", 1) // a transaction that is only open holds nothing up
+
+	const open, committing = "\x08Ongoing", "\x0ePrepareCommit" // compact strings
+	p.onTransactions.Store(strings.NewReplacer(open, committing, committing, open))
+	source.commit("g", 3)
+	for _, witness := range []string{"g-round-1", "g-round-2", "g-round-3"} {
+		source.commit(witness, 0)
+		mirror.awaitOffset(witness, 0)
+	}
+	if got := mirror.FetchOffset("g", "t").Offset; got != 1 {
+		t.Errorf("the group is at %d, and its output is %q", got, mirror.CommittedValues("t", 0))
+	}
+	txn.End(true)
+	mirror.awaitOffset("g", 3)
 }
 
 func TestTheRequestsOfKafka21Suffice(t *testing.T) {
