@@ -66,7 +66,8 @@ type Selection struct {
 type StopRequest struct {
 	Selection
 	QuietMs int64 `json:"quiet_ms,omitempty"` // how long the source's end must stand still for Promote; 0 is 5 s
-	// KeepOffsets lets Promote go ahead although some groups have other offsets here than at the source.
+	// KeepOffsets lets Promote go ahead although some groups have other offsets here than at the source, or still
+	// read there.
 	KeepOffsets bool `json:"keep_offsets,omitempty"`
 	// Reopen says whether to give back the rights and users that the topics' applications have lately lost at the source.
 	// If it is nil, only the rights of producers come back, and Promote refuses if others were lost.

@@ -97,8 +97,11 @@ func (r *round) readOffsets(ctx context.Context, exact bool) (map[string][]remot
 	query := remote.OffsetQuery{Groups: groups, Stable: exact, Topic: r.includes}
 	query.Reads = func(id, topic string) { r.subscriptions[subscription{group: id, topic: topic}] = true }
 	err := cmp.Or(listErr, r.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) { committed[id] = offsets }))
-	for id := range committed {
+	for id, offsets := range committed {
 		r.readers[id] = groups[id]
+		for _, o := range offsets {
+			r.notePosition(subscription{group: id, topic: o.Topic}, o.Partition, o.Offset)
+		}
 	}
 	if r.groups == nil || err == nil && !exact {
 		r.groups = remote.Groups{}

@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/inventory"
@@ -21,6 +22,8 @@ type progressCopies struct {
 	shares     readings[string, []progress.Share] // by group
 	deliveries readings[placement.ID, timetable.Cursor]
 	replays    readings[string, string] // the origins of each topic with the progress of replays
+
+	lastPositions map[subscription]rules.Ends // at the source
 
 	// What the link has last written, which tells it from the work of clients here.
 	copiedShares   map[sharestate.Key]uint64

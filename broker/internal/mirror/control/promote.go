@@ -77,6 +77,8 @@ func (p *promotion) attempt(ctx context.Context) error {
 		return err
 	}
 	return p.read(ctx, func(source *remote.Client) error {
+		asked := time.Now()
+		ranBefore := p.runningGroups(ctx, source) // a member that leaves during the round commits once more
 		r, err := p.beginRound(ctx, source)
 		if r == nil {
 			return cmp.Or(err, errors.New("the link has been paused"))
@@ -105,8 +107,13 @@ func (p *promotion) attempt(ctx context.Context) error {
 			p.decided = true
 			return refuse("%v; to promote with that in force, use --reopen=false", closed)
 		}
+		r.observePositions()
+		running := source.WithMembers(ctx, r.readers)
+		if err := p.checkReaders(r, slices.Concat(ranBefore, running), asked); err != nil {
+			return err
+		}
 		warnings := slices.Concat(p.warnings(aboutTopics), sentences(gaps), p.registryWarnings(p.mirroring))
-		warnings = append(warnings, memberWarnings(ctx, source, r.readers)...)
+		warnings = append(warnings, memberWarnings(running)...)
 		if ready, err := p.ready(ctx); !ready { // the copies have taken time
 			return err
 		}

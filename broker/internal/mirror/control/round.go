@@ -50,7 +50,8 @@ type round struct {
 	incapable   error         // why no topic may be added
 	readers     remote.Groups // the groups whose offsets this round has read
 
-	subscriptions map[subscription]bool // of the matching groups
+	subscriptions map[subscription]bool    // of the matching groups
+	positions     map[subscription][]int64 // by partition, in the topics that are copied
 
 	committing map[string]bool // nil until readCommits
 	commitsErr error
@@ -61,6 +62,7 @@ type round struct {
 func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *round, err error) {
 	r := &round{worker: w, incapable: w.checkCapable(ctx)}
 	r.readers, r.subscriptions = remote.Groups{}, map[subscription]bool{}
+	r.positions = map[subscription][]int64{}
 	r.comparison = comparison{here: w.Config, definition: w.stored(), client: source, previous: w.knownGaps()}
 	_ = w.note(aboutBrokers, cmp.Or(r.incapable, w.reseal(ctx)))
 	topics := inState(w.topics(), mirrorapi.Mirroring)
@@ -116,6 +118,7 @@ func (r *round) copyAll(ctx context.Context) {
 	err := r.carryAll(ctx, true, inState(r.topics(), mirrorapi.Mirroring))
 	_ = r.addTopics(ctx, cmp.Or(r.incapable, err)) // no record is readable before its ACLs are here
 	_ = r.carryAll(ctx, false, inState(r.topics(), mirrorapi.Mirroring))
+	r.observePositions()
 	r.publishGaps(ctx)
 }
 

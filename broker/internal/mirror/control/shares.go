@@ -69,6 +69,7 @@ func (r *round) readShares(ctx context.Context) (map[string][]progress.Share, er
 			if r.includes(s.Topic) {
 				shares[id] = append(shares[id], s)
 				r.readers[id] = groups[id]
+				r.notePosition(subscription{id, s.Topic, true}, s.Partition, s.Position())
 			}
 		}
 	}

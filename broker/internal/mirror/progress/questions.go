@@ -31,6 +31,17 @@ type Share struct {
 	Batches [][4]int64 `json:"batches,omitempty"`
 }
 
+// Position is the start offset plus the number of finished records above it. It reaches the log end with the last job.
+func (s Share) Position() int64 {
+	position := max(s.Start, 0)
+	for _, b := range s.Batches {
+		if state := sharestate.DeliveryState(b[2]); state == sharestate.Acknowledged || state == sharestate.Archived {
+			position += b[1] - b[0] + 1
+		}
+	}
+	return position
+}
+
 // NewShare returns the progress in a state.
 func NewShare(topic string, partition int32, state sharestate.State) Share {
 	s := Share{Topic: topic, Partition: partition, Start: state.StartOffset}

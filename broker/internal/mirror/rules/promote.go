@@ -72,3 +72,18 @@ func LeftBehind(stop *link.Stop, ends []int64) (n int64) {
 	}
 	return n
 }
+
+// commitInterval is the default auto.commit.interval.ms.
+const commitInterval = 5 * time.Second
+
+// StillReads reports whether a running group, whose positions were last requested at asked, is working through records
+// that it would get again after a promotion. One that stands still below the ends does not count, since it may never
+// reach them: it may have left the topic, or only a marker may remain. It gets more time than a producer, because its
+// commits follow its work.
+func StillReads(positions, ends Ends, asked time.Time, quiet time.Duration) bool {
+	reached := func(position, end int64) bool { return position >= end }
+	if slices.EqualFunc(positions.Offsets, ends.Offsets, reached) {
+		return false
+	}
+	return min(asked.Sub(positions.Since), asked.Sub(ends.Since)) < quiet+min(quiet, commitInterval)
+}

@@ -45,7 +45,10 @@ func (s *session) promoteCommand() *cobra.Command {
 		Long: `Stop the clients of the source first. promote waits until the source's end
 stands still, every record is committed here and no transaction is open. Then it
 copies all other state once more and makes the topics writable. If the wait
-ends before that, nothing changes. Without topics, it stops the whole link.`,
+ends before that, nothing changes. Without topics, it stops the whole link.
+
+It also waits for groups that still work through records at the source, unless
+you add --keep-offsets.`,
 		Example: "  gregor mirror promote\n  gregor mirror promote orders payments --wait 10m --yes",
 	})
 	c.Flags().DurationVar(&o.quiet, "quiet-period", 5*time.Second, "how long the source's end must stand still")
