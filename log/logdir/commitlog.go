@@ -29,7 +29,7 @@ func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 		recorded = syncpoint.Read(fsys, dir).CommitLog()
 	}
 	found, err := commitlog.Recover(fsys, dir, recorded)
-	if err == nil && found.Loss != nil {
+	if err == nil && found.NeedsStart() {
 		return nil, found.Loss
 	}
 	if err != nil || len(found.Entries) == 0 {

@@ -109,8 +109,8 @@ func (d *Dir) replayAll(h homes) error {
 	if err != nil || found.Path == "" {
 		return err
 	}
-	if found.Loss != nil {
-		return found.Loss // only a start looks at every partition
+	if found.NeedsStart() {
+		return found.Loss // the directory may go to Kafka next, which reads no report
 	}
 	r := d.newReplayer(found)
 	defer r.release()
@@ -123,6 +123,11 @@ func (d *Dir) replayAll(h homes) error {
 			r.add(tp, to)
 		} else {
 			orphans = append(orphans, name)
+		}
+	}
+	for tp, dirs := range h {
+		if found.Loss != nil && slices.Contains(dirs, d) && len(found.Entries[tp.String()]) == 0 {
+			r.add(tp, d) // all its entries may be lost, which its log has to report
 		}
 	}
 	r.dropRecords(orphans)

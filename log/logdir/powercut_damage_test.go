@@ -81,8 +81,8 @@ func flipped(file []byte, at int) byte {
 	return file[at] ^ 1
 }
 
-// expectReport expects that a start names every offset that a damaged commit log has lost, and that it reports nothing
-// once the file has been renamed to accept the loss.
+// expectReport expects that a start names every offset that a damaged commit log has lost, also if the file has been
+// renamed, and if it has then been replayed without a start.
 func (h *history) expectReport(c powerCut) {
 	h.t.Helper()
 	err := logdir.Replay(c.disk, h.options.Dirs, nil)
@@ -99,12 +99,11 @@ func (h *history) expectReport(c powerCut) {
 		h.t.Errorf("%s: the damaged file is not set aside: %v", c.when, err)
 	}
 	h.must(c.disk.Rename(commitLogPath, "/d1/"+commitlog.DamagedName))
-	for i, r := range h.all {
-		if h.dirOf(r) == "/d1" {
-			c.promises[i].acked = 0
-		}
-	}
-	h.verify(c)
+	replayed := h.mayReportLoss(c)
+	h.must(logdir.Replay(replayed.disk, h.options.Dirs, nil))
+	replayed.disk = replayed.disk.CrashClone(h.dice, crashfs.LoseAll())
+	c = h.mayReportLoss(c)
+	h.verify(c, replayed)
 	if _, err := c.disk.Stat("/d1/" + commitlog.StaleName); err != nil {
 		h.t.Errorf("%s: the damaged file is not kept: %v", c.when, err)
 	}
@@ -195,7 +194,7 @@ func TestDeletedCommitLogIsReported(t *testing.T) {
 func TestReplayWithoutAStartNoticesADeletedCommitLog(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		h.writeFrames()
-		c := h.cut(crashfs.KeepAll())
+		c := h.mayReportLoss(h.cut(crashfs.LoseAll()))
 		h.must(c.disk.Remove(commitLogPath))
 		_, listed := logdir.Unreplayed(c.disk, "/d1")
 		for _, err := range []error{listed, logdir.Replay(c.disk, h.options.Dirs, nil)} {
@@ -205,7 +204,22 @@ func TestReplayWithoutAStartNoticesADeletedCommitLog(t *testing.T) {
 		}
 		f, err := c.disk.Create("/d1/" + commitlog.DamagedName)
 		h.must(err)
-		h.must(errors.Join(f.Close(), logdir.Replay(c.disk, h.options.Dirs, nil)))
+		_, listed = logdir.Unreplayed(c.disk, "/d1")
+		h.must(errors.Join(f.Close(), listed, logdir.Replay(c.disk, h.options.Dirs, nil)))
+		h.verify(c)
+	})
+}
+
+func TestUnreadableCommitLogIsReportedOnceRenamed(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.writeFrames()
+		c := h.mayReportLoss(h.cut(crashfs.LoseAll()))
+		h.must(c.disk.Rename(commitLogPath, "/d1/"+commitlog.DamagedName))
+		failing := faultfs.New(c.disk)
+		failing.Add(faultfs.Rule{Kind: faultfs.Read, Path: commitlog.DamagedName, Err: syscall.EIO})
+		set, err := h.openOn(failing)
+		h.must(err)
+		h.must(set.Close())
 		h.verify(c)
 	})
 }

@@ -47,7 +47,7 @@ func (e *Loss) Error() string {
 		accept = "create an empty file named"
 	}
 	return fmt.Sprintf("%v: %s: %v; the last acknowledged records of %s may be missing. Start the broker, which copies "+
-		"them from other replicas or reports the offsets. To accept the loss without that, %s %s",
+		"them from other replicas or reports the offsets. To go on without a start, %s %s",
 		ErrDamaged, e.path, e.cause, suspects, accept, DamagedName)
 }
 

@@ -19,7 +19,7 @@ import (
 // Names of the file in its log directory.
 const (
 	FileName = "gregor-commitlog"
-	// DamagedName is given to the file by an operator, to accept the loss of what cannot be read.
+	// DamagedName is given to the file by an operator, to go on with what can be read. The loss is still reported.
 	DamagedName = FileName + ".damaged"
 	// StaleName is a file that is never read again. It is kept because it may have records that no segment has.
 	StaleName = FileName + ".stale"
@@ -62,10 +62,13 @@ type Contents struct {
 	newest []uint64 // for each chunk, the sequence number of its last frame that counts, or 0
 }
 
+// NeedsStart reports whether frames are missing, and no operator has allowed a replay without them.
+func (c *Contents) NeedsStart() bool { return c.Loss != nil && filepath.Base(c.Path) != DamagedName }
+
 // Read examines the commit log of dir, and changes nothing. The last frame may be torn: it was never acknowledged.
 func Read(fsys vfs.FS, dir string) (*Contents, error) {
 	c, err := read(fsys, dir, readOptions{})
-	if err == nil && c.Loss != nil {
+	if err == nil && c.NeedsStart() {
 		return nil, c.Loss
 	}
 	return c, err
@@ -128,9 +131,8 @@ func readFile(fsys vfs.FS, path string, o readOptions) (*Contents, error) {
 		return nil, err
 	}
 	if filepath.Base(path) == DamagedName {
-		r.Loss, r.damaged = nil, true
-	}
-	if r.Loss != nil && r.failure != nil {
+		r.damaged = true
+	} else if r.Loss != nil && r.failure != nil {
 		return nil, fmt.Errorf("%w: %s: %w; check the disk. Restore the directory, or on a node of a cluster empty it so "+
 			"that it is copied from the others. To accept the loss of the last acknowledged records, rename the file to %s",
 			ErrDamaged, path, r.failure, DamagedName)

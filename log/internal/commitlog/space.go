@@ -76,7 +76,7 @@ func (l *Log) resume(found *Contents) {
 	}
 	l.damaged, l.loss = found.damaged, found.Loss
 	switch {
-	case filepath.Base(l.path) == DamagedName:
+	case l.loss == nil && filepath.Base(l.path) == DamagedName:
 		l.opts.Logger.Warn("the loss in a damaged commit log is accepted; what can be read is replayed, and the file is "+
 			"then renamed; delete it when you no longer need it", "file", l.path, "readable partitions", len(found.Entries),
 			"renamed", StaleName)
