@@ -41,6 +41,11 @@ type intent struct {
 	// Each round has an epoch of its own, and writes one batch with sequence 0 to each partition.
 	ProducerID    int64 `json:"producer_id"`
 	ProducerEpoch int16 `json:"producer_epoch"`
+
+	// Written has partitions that are known to have committed their batch. Others may have too.
+	Written []int32 `json:"written,omitempty"`
+	// Earliest is set if a batch may have been written by a clock that was far behind Time.
+	Earliest *int64 `json:"earliest,omitempty"`
 }
 
 // route returns the partition of the target for a record.
@@ -115,7 +120,10 @@ func (s *session) save(ctx context.Context, cursor timetable.Cursor, round *inte
 	if err != nil {
 		return err
 	}
-	s.version++
-	key, value := deliverystate.KeyOf(s.partition), deliverystate.Value{Version: s.version, State: state}
-	return s.retry(ctx, func() error { return s.engine.config.Store.Save(ctx, key, value) })
+	key, value := deliverystate.KeyOf(s.partition), deliverystate.Value{Version: s.version + 1, State: state}
+	if err := s.retry(ctx, func() error { return s.engine.config.Store.Save(ctx, key, value) }); err != nil {
+		return err // that version may be another leader's, so no later save may build on it
+	}
+	s.version = value.Version
+	return nil
 }

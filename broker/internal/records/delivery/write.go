@@ -26,42 +26,64 @@ const remoteTimeout = 2 * time.Second
 var errTargetDeleted = errors.New("the target was deleted during a write")
 
 // deliver writes the batches of a stored round, trying for as long as it takes.
-func (w *worker) deliver(ctx context.Context, r *round) error {
+func (s *session) deliver(ctx context.Context, r *round) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	stored, done := s.newStoredRound(r), make(chan struct{})
+	go func() {
+		defer close(done)
+		s.writeAll(ctx, cancel, r, stored)
+	}()
+	if err := stored.saveWrittenUntil(ctx, done); err != nil {
+		cancel(err)
+	}
+	<-done
+	return context.Cause(ctx)
+}
+
+// writeAll writes the batches that are not known to be written, and gives any final error to cancel.
+func (s *session) writeAll(ctx context.Context, cancel context.CancelCauseFunc, r *round, stored *storedRound) {
 	var writes sync.WaitGroup
 	slots := make(chan struct{}, maxWrites)
 	for n, entries := range r.shares {
+		if slices.Contains(r.Written, n) {
+			continue
+		}
 		slots <- struct{}{}
 		writes.Go(func() {
 			defer func() { <-slots }()
-			err := w.retry(ctx, func() error {
-				start := w.partition.Log.StartOffset() // DeleteRecords also takes records out of a round that is stuck
+			err := s.retry(ctx, func() error {
+				start := s.partition.Log.StartOffset() // DeleteRecords also takes records out of a round that is stuck
 				entries = slices.DeleteFunc(entries, func(e timetable.Entry) bool { return e.Offset < start })
-				return w.write(ctx, r.intent, n, entries)
+				return s.write(ctx, stored, n, entries)
 			})
 			if err != nil {
 				cancel(err)
 				return
 			}
-			w.countDelivered(entries)
+			s.countDelivered(entries)
+			stored.markWritten(n)
 		})
 	}
 	writes.Wait()
-	return context.Cause(ctx)
 }
 
 // write returns nil once a partition of the target has committed its batch of a round, from this attempt or any other.
-func (w *worker) write(ctx context.Context, in *intent, n int32, entries []timetable.Entry) error {
+func (w *worker) write(ctx context.Context, stored *storedRound, n int32, entries []timetable.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
 	e := w.engine
+	now := e.config.Now().UnixMilli()
+	in, err := stored.cover(ctx, now)
+	if err != nil {
+		return err
+	}
 	target, err := e.findTarget(ctx, in, n)
 	if err != nil {
 		return err
 	}
-	records, err := buildBatch(in, entries, target.Topic, e.config.Now().UnixMilli())
+	records, err := buildBatch(in, entries, target.Topic, now)
 	if err != nil {
 		return err
 	}

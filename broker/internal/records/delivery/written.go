@@ -31,8 +31,19 @@ const (
 
 // mayBeForgotten reports whether a round is so old that its target may no longer recognize a repeated batch.
 func (e *Engine) mayBeForgotten(in *intent) bool {
+	if in.Earliest != nil {
+		return true // the clocks do not tell its age
+	}
 	age := e.config.Now().Sub(time.UnixMilli(in.Time)).Abs()
 	return age > min(e.config.Settings().ProducerIDExpiration/2, time.Hour)
+}
+
+// searchFrom returns a time before which no batch of the round was stamped.
+func (in *intent) searchFrom() int64 {
+	if in.Earliest != nil {
+		return *in.Earliest - maxClockSkew.Milliseconds()
+	}
+	return in.Time - maxClockSkew.Milliseconds()
 }
 
 // batchQuery names the batch of a round in one partition.
@@ -59,8 +70,7 @@ func (e *Engine) Register(r *relay.Registry) {
 
 // isWritten reports whether a partition has committed its batch of a round.
 func (e *Engine) isWritten(ctx context.Context, p *replica.Partition, in *intent) (written bool, err error) {
-	since := in.Time - maxClockSkew.Milliseconds()
-	q := batchQuery{in.Target, in.TargetID, p.Index, in.ProducerID, in.ProducerEpoch, since}
+	q := batchQuery{in.Target, in.TargetID, p.Index, in.ProducerID, in.ProducerEpoch, in.searchFrom()}
 	switch l := p.Leadership(); {
 	case l.IsLeader:
 		written, err = e.hasCommitted(ctx, q)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs/crashfs"
 )
@@ -62,6 +63,82 @@ func TestRetryAfterTheTargetHasForgottenTheProducer(t *testing.T) {
 	}))
 	n.send("a")
 	n.want(0, "a")
+}
+
+// While one partition holds a round up, another can forget both the producer and the batch.
+func TestStuckRoundDoesNotRepeatWhatItHasWritten(t *testing.T) {
+	t.Parallel()
+	n := newNode(t).start()
+	n.create(target, 2)
+	n.create(source, 1, delivering()...)
+	n.send(numbered(0, 10, "1h")...)
+	n.want(10)
+	var appends atomic.Int32
+	n.intercept.Store(new(func(step string) error {
+		if step == "before append" && appends.Add(1) > 1 {
+			return context.DeadlineExceeded
+		}
+		return nil
+	}))
+	n.jump(time.Hour)
+	kafkatest.WaitFor(t, func() bool { return n.hasStored(`"written":[`) })
+	consumed := values(t, n.Topic(target).Partitions()...)
+	n.forgetProducers()
+	for _, p := range n.Topic(target).Partitions() {
+		brokertest.Must(t, p.Log.AdvanceStart(p.Log.EndOffset()))
+	}
+	n.repeatRound()
+	rest := slices.DeleteFunc(numbered(0, 10, ""), func(v string) bool { return slices.Contains(consumed, v) })
+	wantOnce(t, rest, n.Topic(target).Partitions()...)
+}
+
+func TestClockGoesBackDuringARound(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.send("a 1h")
+	n.want(1)
+	var once sync.Once
+	var written atomic.Bool
+	n.intercept.Store(new(func(step string) error {
+		switch step {
+		case "after save":
+			once.Do(func() { n.clock.move(-48 * time.Hour) })
+		case "after append":
+			written.Store(true)
+		}
+		if written.Load() {
+			return context.DeadlineExceeded
+		}
+		return nil
+	}))
+	n.jump(48 * time.Hour)
+	kafkatest.WaitFor(t, written.Load)
+	n.forgetProducers()
+	n.repeatRound()
+	n.want(0, "a")
+	if !n.hasStored(`"earliest":`) {
+		t.Error("the earlier time is not stored")
+	}
+}
+
+// hasStored reports whether any version of the progress has the text.
+func (n *node) hasStored(text string) bool {
+	return strings.Contains(strings.Join(values(n.t, n.Partition("__gregor_delivery", 0)), ""), text)
+}
+
+// forgetProducers lets two days pass for the target.
+func (n *node) forgetProducers() {
+	n.clock.move(48 * time.Hour)
+	for _, p := range n.Topic(target).Partitions() {
+		p.Log.Tick()
+	}
+}
+
+// repeatRound restarts the broker without its faults, and waits until everything is delivered.
+func (n *node) repeatRound() {
+	n.Stop()
+	n.intercept.Store(nil)
+	awaitWaiting(n.t, n.start().Broker, 0)
 }
 
 func TestDeleteRecordsDuringARound(t *testing.T) {
