@@ -64,26 +64,6 @@ func surveyBases(fsys vfs.FS, dir string) (bases []int64, err error) {
 	return bases, err
 }
 
-// CheckLowerStart returns an error unless a closed log can start at offset instead of o.LogStart. It also uses FS and
-// Dir of o.
-func CheckLowerStart(o Options, offset int64) error {
-	bases, err := surveyBases(o.FS, o.Dir)
-	if err != nil {
-		return err
-	}
-	if _, err := o.FS.Stat(filepath.Join(o.Dir, tierDir)); err == nil {
-		return fmt.Errorf("%s is tiered, so the remote metadata decides where it starts", o.Dir)
-	}
-	if len(bases) == 0 || offset < bases[0] {
-		return fmt.Errorf("no segment of %s begins at or below offset %d; rename the *.log.TIME.cut files that the "+
-			"broker has logged back to *.log, or name a higher offset", o.Dir, offset)
-	}
-	if start := max(o.LogStart, bases[0]); offset > start {
-		return fmt.Errorf("%s starts at offset %d; to raise that, use gregor topic trim", o.Dir, start)
-	}
-	return nil
-}
-
 func (p *SalvagePlan) findDamage(o *Options) error {
 	bases, err := surveyBases(o.FS, o.Dir)
 	if err != nil {

@@ -75,11 +75,12 @@ func (r *recovery) keepBelowStart() error {
 	if err := r.Flush(); err != nil {
 		return err
 	}
-	suffix := fmt.Sprintf(".%d.cut", r.now().UnixMilli())
+	stamp := fmt.Sprintf(".%d", r.now().UnixMilli())
 	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
 		"or see docs/reference/damage.md#what-a-start-cannot-notice",
-		"dir", r.Dir(), "start", r.StartOffset(), "suffix", suffix)
-	for _, s := range below {
+		"dir", r.Dir(), "start", r.StartOffset(), "suffix", stamp+".*.cut")
+	for i, s := range below {
+		suffix := stamp + belowStartSuffix(r.list[i+1].base)
 		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+suffix); err != nil {
 			return err
 		}

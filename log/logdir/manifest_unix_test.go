@@ -193,18 +193,62 @@ func TestSegmentsBelowAnUncheckedLogStartComeBack(t *testing.T) {
 	if got := servedOffsets(t, o); got != "34" {
 		t.Fatalf("got offsets %s", got)
 	}
-	for _, offset := range []int64{-1, 0, 4} {
+	for _, offset := range []int64{-1, 4} {
 		if _, err := PlanLowerStart(o.FS, "a/t-0", offset); err == nil {
 			t.Errorf("the log start may become %d", offset)
 		}
 	}
-	shell(t, `for f in a/t-0/*.cut; do mv $f ${f%.*.cut}; done`)
-	lower, err := PlanLowerStart(o.FS, "a/t-0", 0)
+	faults := faultfs.New(o.FS)
+	faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: "t-0", After: 1, Err: syscall.EIO})
+	lower, err := PlanLowerStart(faults, "a/t-0", 0)
+	must(t, err)
+	if err := lower(); err == nil || servedOffsets(t, o) != "234" {
+		t.Fatalf("an interrupted run has the error %v, and leaves the offsets %s", err, servedOffsets(t, o))
+	}
+	lower, err = PlanLowerStart(o.FS, "a/t-0", 0)
 	must(t, err)
 	must(t, lower())
 	wantMissing(t, o, "")
 	if got := servedOffsets(t, o); got != "01234" {
 		t.Errorf("got offsets %s after the fix", got)
+	}
+}
+
+func TestLowerStartTakesNoOtherCutFilesAndLeavesNoGap(t *testing.T) {
+	for _, change := range []string{"rm ${z}1.*", "rm ${z}3.*", "mv ${z}0.*.cut ${z}0.log.1.cut"} {
+		o, _ := stoppedSet(t)
+		shell(t, `rm a/gregor-manifest; printf '0\n1\nt 0 3\n' >a/log-start-offset-checkpoint`)
+		servedOffsets(t, o)
+		shell(t, "cd a/t-0; "+change)
+		if _, err := PlanLowerStart(o.FS, "a/t-0", 0); err == nil {
+			t.Errorf("after %s, the log start may become 0", change)
+		}
+	}
+}
+
+func TestSegmentsComeBackWithTheirAbortedTransactions(t *testing.T) {
+	o, _ := stoppedSet(t)
+	o.Config = func(string) log.Config { return log.Config{SegmentBytes: 100} }
+	s := mustOpenSet(t, o)
+	l := s.Partitions()[0].Log()
+	b := batch.AppendEmpty(nil, &batch.Header{Magic: 2, Attributes: batch.AttrTransactional, ProducerID: 1})
+	h, err := batch.ReadHeader(b)
+	must(t, err)
+	_, err = l.Append(b, h, 0)
+	must(t, err)
+	for range 2 {
+		_, err = l.AppendMarker(producer.Marker{ProducerID: 1}, 0)
+		must(t, err)
+	}
+	must(t, s.Close())
+	shell(t, `rm a/gregor-manifest; printf '0\n1\nt 0 7\n' >a/log-start-offset-checkpoint`)
+	must(t, mustOpenSet(t, o).Close())
+	shell(t, "test -s a/t-0/${z}6.log.*.before-7.cut")
+	lower, err := PlanLowerStart(o.FS, "a/t-0", 0)
+	must(t, err)
+	must(t, lower())
+	if aborted, err := mustOpenSet(t, o).Partitions()[0].Log().AbortedIn(0, 8); err != nil || len(aborted) != 1 {
+		t.Errorf("the aborted transactions are %v, error %v", aborted, err)
 	}
 }
 

@@ -80,21 +80,25 @@ func (s *Salvage) recordDurableEnd() error {
 	return d.opts.FS.SyncDir(d.Path())
 }
 
-// PlanLowerStart returns a function that lowers the log start of the partition at path. The caller holds the lock, as
-// for PlanSalvage.
+// PlanLowerStart returns a function that lowers the log start of the partition at path, and puts back the segments that
+// were set aside below it. The caller holds the lock, as for PlanSalvage.
 func PlanLowerStart(fsys vfs.FS, path string, offset int64) (apply func() error, err error) {
 	d, tp, err := readClosedPartition(fsys, path)
 	if err != nil {
 		return nil, err
 	}
-	if err := log.CheckLowerStart(log.Options{FS: fsys, Dir: path, LogStart: d.read[logStarts][tp]}, offset); err != nil {
+	putBack, err := log.PlanLowerStart(log.Options{FS: fsys, Dir: path, LogStart: d.read[logStarts][tp]}, offset)
+	if err != nil {
 		return nil, err
 	}
 	return func() error {
 		e := d.entryAsRead(tp)
 		e.Offsets[logStarts] = offset
 		d.manifest.Set(manifest.Key(tp), e)
-		return d.manifest.Commit(true)
+		if err := d.manifest.Commit(true); err != nil {
+			return err
+		}
+		return putBack()
 	}, nil
 }
 

@@ -38,7 +38,8 @@ gregor health then names the missing offsets.
 --accept-loss gives up the offsets that gregor health has named, for one partition or
 a whole log directory. It refuses if a transaction may have ended among them.
 
---log-start corrects a log start that hides records which nobody has trimmed.`,
+--log-start corrects a log start that hides records which nobody has trimmed, and
+puts back the segments that a start has set aside below it.`,
 		Example: `  gregor log salvage /var/lib/gregor/orders-0 --dry-run
   gregor log salvage /var/lib/gregor/orders-0
   gregor log salvage /var/lib/gregor/orders-0 --accept-loss`,
