@@ -37,7 +37,7 @@ func (p *Partition) Gaps(r Range) (gaps []Range) {
 }
 
 // Conflicts returns the pairs of segments that have the same offsets and different content. Read uses the first of
-// each. Segments that only overlap are not compared.
+// each. It reads no file; Divergences also compares segments that only overlap.
 func (p *Partition) Conflicts() (pairs [][2]*Segment) {
 	first := map[Range]*Segment{}
 	for _, s := range p.Segments {

@@ -2,6 +2,7 @@ package archives
 
 import (
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
@@ -136,6 +137,44 @@ func TestGapsDamageAndRecreatedTopics(t *testing.T) {
 	f.offline.Fails("choose one with --topic-id", "cat", "orders", f.dir)
 	id := filepath.Base(filepath.Join(files[0], "../../.."))
 	f.offline.Prints("c\n", "cat", "orders", f.dir, "--topic-id="+id, "--from", "2")
+}
+
+// giveTopicID rewrites the manifests of an archive, so that it passes for that of another broker of one cluster.
+func (f *fixture) giveTopicID(id string) {
+	const field = `"manifest_crc32c":`
+	files, err := filepath.Glob(filepath.Join(f.dir, "orders/*/*/*/*.json"))
+	clitest.Check(f.t, err)
+	for _, file := range files {
+		b, err := os.ReadFile(file)
+		clitest.Check(f.t, err)
+		text, _, _ := strings.Cut(string(b), field)
+		text = strings.ReplaceAll(text, filepath.Base(filepath.Join(file, "../../..")), id)
+		sum := crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli))
+		clitest.Check(f.t, os.WriteFile(file, fmt.Appendf(nil, "%s%s%d}", text, field, sum), 0o600))
+	}
+}
+
+func TestTwoHistoriesAreNotMixedSilently(t *testing.T) {
+	archive := func(records ...*kgo.Record) *fixture {
+		f := start(t)
+		f.create(1)
+		f.Produce(records...)
+		f.expire()
+		f.giveTopicID("id")
+		return f
+	}
+	old := archive(record(0, "a"), record(0, "lost"))
+	f := archive(record(0, "a"), record(0, "b"), record(0, "c"))
+	const want = "different records from offset 1 on"
+	for _, args := range [][]string{{"cat", "orders"}, {"list", "--verify"}} {
+		if _, warnings, err := f.offline.Run(append(args, old.dir, f.dir)...); err != nil || !strings.Contains(warnings, want) {
+			t.Errorf("%s warned %q, error %v", args[0], warnings, err)
+		}
+	}
+	f.restore.Fails(want, "restore", "orders", old.dir, f.dir, "--as", "mixed")
+	f.restore.Prints("mixed 0 0-2 3", "restore", "orders", old.dir, f.dir, "--as", "mixed", "--allow-gaps")
+	f.restore.Prints("shared 0 0-0 1", "restore", "orders", old.dir, f.dir, "--as", "shared", "--to", "1")
+	f.restore.Prints("new 0 0-2 3", "restore", "orders", f.dir, "--as", "new")
 }
 
 func TestFailedRestoreSaysWhatIsLeft(t *testing.T) {

@@ -72,6 +72,7 @@ func (pr *printer) print(ctx context.Context, s terminal.Streams, found broker.A
 	problems := found.Problems
 	for _, p := range found.Partitions {
 		r := pr.within(p)
+		warnOfDivergences(ctx, s, p, r)
 		err := p.Read(ctx, r, broker.ArchiveVisitor{
 			Batch: func(b *broker.ArchiveBatch) error { return pr.printBatch(b, r.Next) },
 			Problem: func(err error) error {

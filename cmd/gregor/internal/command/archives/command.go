@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -109,6 +110,22 @@ func warnOfDoubts(s terminal.Streams, found broker.Archives) {
 			warnf(s, "%s and %s have different records at the same offsets; to read the second, name only its folder",
 				pair[0].Path(), pair[1].Path())
 		}
+	}
+}
+
+// divergences describes where p has two histories within r.
+func divergences(ctx context.Context, p *broker.ArchivePartition, r broker.ArchiveRange) (found []error) {
+	for _, d := range p.Divergences(ctx, r) {
+		found = append(found, fmt.Errorf("%s and %s have different records from offset %d on, as after an unclean "+
+			"election, and the first hides the second; to choose, name a folder that has only one of them",
+			d.First.Path(), d.Second.Path(), d.Offset))
+	}
+	return found
+}
+
+func warnOfDivergences(ctx context.Context, s terminal.Streams, p *broker.ArchivePartition, r broker.ArchiveRange) {
+	for _, err := range divergences(ctx, p, r) {
+		warnf(s, "%v", err)
 	}
 }
 

@@ -61,6 +61,9 @@ command fail. --verify reads everything, and so finds other damage too.`,
 			rows := []listedPartition{}
 			for _, p := range found.Partitions {
 				rows = append(rows, l.examine(c.Context(), p))
+				if l.verify {
+					warnOfDivergences(c.Context(), s, p, p.Range())
+				}
 			}
 			err = l.format.Print(s.Out, rows, func(page *terminal.Page) { l.print(page, rows) })
 			return errors.Join(append(l.problems, err)...)

@@ -43,7 +43,8 @@ offsets, with their keys, headers and timestamps. Aborted records are left out. 
 topic has unlimited retention, and must not exist yet.
 
 Every file is verified first. If offsets are missing or damaged, nothing is created
-unless --allow-gaps is given.`,
+unless --allow-gaps is given. The same holds if two files have different records at
+one offset.`,
 		Example: `  gregor archive restore orders /mnt/archive --as orders-2025
   gregor archive restore orders /mnt/broker1 /mnt/broker2 --as audit --partition 2 --from 1500`,
 		Args: usage.Args,
@@ -109,6 +110,7 @@ func (r *restorer) restore(ctx context.Context, original string, dirs []string) 
 // verify leaves only intact segments in found, and fails if that is less than the user has asked for.
 func (r *restorer) verify(ctx context.Context, found *broker.Archives) error {
 	missing := found.Problems
+	var hidden []error
 	for _, p := range found.Partitions {
 		wanted := r.within(p)
 		p.Segments = slices.DeleteFunc(p.Segments, func(s *broker.ArchiveSegment) bool {
@@ -124,6 +126,7 @@ func (r *restorer) verify(ctx context.Context, found *broker.Archives) error {
 		for _, gap := range p.Gaps(wanted) {
 			missing = append(missing, errors.New(describeGap(p, gap)))
 		}
+		hidden = append(hidden, divergences(ctx, p, wanted)...)
 	}
 	found.Partitions = slices.DeleteFunc(found.Partitions, func(p *broker.ArchivePartition) bool {
 		return len(p.Segments) == 0
@@ -135,8 +138,11 @@ func (r *restorer) verify(ctx context.Context, found *broker.Archives) error {
 		return errors.Join(append(missing, errors.New("no intact segment has the selected partitions and offsets"))...)
 	case len(missing) > 0 && !r.allowGaps:
 		return errors.Join(append(missing, errors.New("nothing was created; add folders, or --allow-gaps"))...)
+	case len(hidden) > 0 && !r.allowGaps:
+		return errors.Join(append(hidden, errors.New("nothing was created; restore each history to a topic of its own, "+
+			"or leave out the hidden records with --allow-gaps"))...)
 	}
-	for _, err := range missing {
+	for _, err := range slices.Concat(missing, hidden) {
 		r.Warnf("%v", err)
 	}
 	return nil
