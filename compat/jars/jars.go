@@ -42,6 +42,9 @@ func StreamsTest() Set {
 // JAXB has the base64 codec that SCRAM in the clients before 1.0 takes from the JDK, which lost it in Java 11.
 func JAXB() Set { return Set{"jaxb-api-2.3.1", []string{"javax.xml.bind:jaxb-api:2.3.1"}} }
 
+// Logger prints what any version of Kafka logs, if it comes first on the class path.
+func Logger() Set { return Set{"slf4j-simple-1.7.36", []string{"org.slf4j:slf4j-simple:1.7.36"}} }
+
 // Avro is Apache Avro's library.
 func Avro() Set { return Set{"avro-1.12.2", []string{"org.apache.avro:avro:1.12.2"}} }
 
@@ -79,7 +82,7 @@ func Versions() []string {
 
 // All lists every set the tests use.
 func All() []Set {
-	sets := []Set{JAXB(), Avro(), JUnit()}
+	sets := []Set{JAXB(), Logger(), Avro(), JUnit()}
 	for _, version := range slices.Compact(slices.Sorted(slices.Values(append(GroupVersions(), TxnVersions()...)))) {
 		sets = append(sets, Clients(version))
 	}

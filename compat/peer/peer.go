@@ -75,7 +75,10 @@ func StartOn(tb testing.TB, version, zk, dir string, settings ...string) *Kafka 
 // StartAt is StartOn at a given address. Settings that replace the listeners must keep one there.
 func StartAt(tb testing.TB, addr, version, zk, dir string, settings ...string) *Kafka {
 	tb.Helper()
-	lib, props := prepare(tb, version, dir, fmt.Sprintf("broker.id=1\nlisteners=PLAINTEXT://%s\nzookeeper.connect=%s\n", addr, zk), settings)
+	base := fmt.Sprintf("broker.id=1\nlisteners=PLAINTEXT://%s\nzookeeper.connect=%s\n", addr, zk)
+	// By default, Kafka exits unless it connects within the session timeout, which many tests make short.
+	base += fmt.Sprintf("zookeeper.connection.timeout.ms=%d\n", startLimit.Milliseconds())
+	lib, props := prepare(tb, version, dir, base, settings)
 	return run(tb, lib, props, addr, dir)
 }
 
@@ -102,7 +105,12 @@ func prepare(tb testing.TB, version, dir, base string, settings []string) (lib, 
 
 func run(tb testing.TB, lib, props, addr, dir string, options ...string) *Kafka {
 	tb.Helper()
-	cmd := jars.Java(tb.Context(), lib+"/*", "kafka.Kafka", props)
+	logger, err := jars.Logger().Ensure(tb.Context())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	cmd := jars.Java(tb.Context(), logger+"/*:"+lib+"/*", "kafka.Kafka", props)
+	cmd.Args = slices.Insert(cmd.Args, 1, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn")
 	cmd.Args = slices.Insert(cmd.Args, 1, options...)
 	d := startDaemon(tb, "Apache Kafka", addr, cmd)
 	return &Kafka{Broker: harness.At(addr), Dir: dir, File: props, daemon: d}

@@ -181,7 +181,7 @@ func backInKafka(t *testing.T, theirs *peer.Kafka, want *state) {
 	if _, ok := want.Ends["txn-0"]; ok {
 		endOpen(t, theirs.Broker, "Kafka again")
 	}
-	if out := theirs.Output(); strings.Contains(out, "CorruptRecord") || strings.Contains(out, "corrupted index") {
+	if out := theirs.Log(); strings.Contains(out, "CorruptRecord") || strings.Contains(out, "corrupted index") {
 		t.Errorf("Kafka complains:\n%s", out)
 	}
 }
