@@ -27,6 +27,15 @@ type Slice struct {
 	seg     *segment
 }
 
+// Modified returns when the slice's segment was last written, in Unix milliseconds, if it is local and that is known.
+func (s *Slice) Modified() (at int64, known bool) {
+	if s.seg == nil {
+		return 0, false
+	}
+	at, err := s.seg.modified()
+	return at, err == nil
+}
+
 // Release lets the file go. The slice must not be used afterwards.
 func (s *Slice) Release() {
 	if s.releaseFile() {

@@ -54,3 +54,27 @@ func TestTheTimeOfASlowResponseCountsAsLag(t *testing.T) {
 		}
 	})
 }
+
+func TestATimestampInTheFutureHidesNoLag(t *testing.T) {
+	for name, meanwhile := range map[string]func(*world){
+		"same leader": func(*world) {},
+		"election":    (*world).elect,
+		"restart":     func(w *world) { w.kill(); w.start() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 1, func(w *world) {
+				w.keys["cleanup.policy"], w.keys["delete.retention.ms"] = "compact", "60000"
+				w.logs[0].timestamp = time.Now().Add(2 * time.Minute).UnixMilli()
+				w.logs[0].write("a")
+				w.start()
+				w.then(func() { w.down = true; w.hangUp() })
+				elapse(2 * time.Minute)
+				meanwhile(w)
+				w.then(func() { w.logs[0].write("", "b"); w.down = false })
+				if r := w.report(0); r.End != 1 || !strings.Contains(r.Failure, "delete.retention.ms=60000") {
+					w.t.Fatalf("got %+v, want a failure before the gap", r)
+				}
+			})
+		})
+	}
+}

@@ -95,6 +95,9 @@ func (p *partition) readLastTimestamp() int64 {
 	slice, _ := p.Log.Read(p.Log.EndOffset()-1, 0, log.ToLogEnd, true) // empty after an error
 	defer slice.Release()
 	for header := range slice.Headers() {
+		if written, known := slice.Modified(); known {
+			return min(header.MaxTimestamp, written) // the producer's clock may have been ahead
+		}
 		return header.MaxTimestamp
 	}
 	return 0

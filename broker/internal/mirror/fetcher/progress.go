@@ -31,6 +31,9 @@ func (p *progress) advance(end, now int64, lastResponse *atomic.Int64) {
 		p.completeAt = max(p.completeAt, p.goalAt)
 		p.goalEnd, p.goalAt = p.sourceEnd, now
 	}
+	if p.lastTimestamp > p.goalAt { // the batch existed by then, so its timestamp would hide lag
+		p.lastTimestamp = 0
+	}
 	if end >= p.sourceEnd {
 		p.sourceEnd, p.completeAt, p.lastResponse = end, now, lastResponse
 	}

@@ -42,6 +42,7 @@ type sourceLog struct {
 	batches     [][]byte
 	start, end  int64
 	uncommitted int64
+	timestamp   int64 // of new records
 	code        int16
 	remoteBelow int64  // fetches below it get no records
 	epochEnd    *int64 // of the epoch of the batches; nil if the source does not know it
@@ -223,7 +224,7 @@ func (l *sourceLog) writeWith(o batch.Options, values ...string) {
 	w.Reset(o)
 	for _, v := range values {
 		if v != "" {
-			w.AppendRecord(&batch.Record{Offset: l.end, Timestamp: 1, Key: []byte("k"), Value: []byte(v)})
+			w.AppendRecord(&batch.Record{Offset: l.end, Timestamp: max(1, l.timestamp), Key: []byte("k"), Value: []byte(v)})
 		}
 		l.end++
 	}
