@@ -32,6 +32,9 @@ type moves struct {
 	slot     chan struct{} // capacity 1: one log is copied at a time
 	running  sync.WaitGroup
 	stopping atomic.Bool
+	// handover is read-locked during a search of all directories, which could otherwise see a move's target before the
+	// partition arrives and its source after it has left. It is above Set.mu and Dir.mu.
+	handover sync.RWMutex
 
 	mu   sync.Mutex // a leaf
 	byID map[TopicPartition]*move
@@ -197,7 +200,9 @@ func (s *Set) promote(m *move) (dir string, err error) {
 	old := filepath.Join(m.from.opts.Dir, deletedName(m.id))
 	err = fsys.SyncDir(m.to.opts.Dir)
 	if err == nil {
+		s.moves.handover.Lock()
 		m.to.enlist(&Partition{id: p.id, dir: dir, topicID: p.topicID, hw: p.hw, store: p.store})
+		s.moves.handover.Unlock()
 		err = m.to.checkpoint() // the log start and the recovery point go with it
 	}
 	if err == nil {

@@ -2,6 +2,8 @@ package logdir
 
 import (
 	"errors"
+	"runtime"
+	"runtime/pprof"
 	"strings"
 	"syscall"
 	"testing"
@@ -290,4 +292,51 @@ func TestCopyOutlivesItsLostOriginal(t *testing.T) {
 		}
 	}
 	t.Errorf("the copy was not set aside: %v", survey.Others)
+}
+
+func TestLookupsFindAPartitionThatMovesPastThem(t *testing.T) {
+	o := setOptions(crashfs.New(), 3)
+	o.open = nil
+	s, a := mustOpenSet(t, o), TopicPartition{"a", 0}
+	defer s.Abandon()
+	_, err := s.Create(spec("a", 0))
+	must(t, err)
+	moved(t, s, a, "/d3")
+	s.moves.slot <- struct{}{}
+	must(t, s.Move(a, "/d1"))
+
+	// The lookups stall between the target and the source.
+	between := s.live()[1]
+	between.mu.Lock()
+	found := make(chan bool)
+	go func() {
+		_, ok := s.Get(a)
+		found <- ok
+	}()
+	go func() { found <- len(s.Partitions()) > 0 }()
+	for !waitsForRWMutex("(*Set).find") || !waitsForRWMutex("(*Set).Unsorted") {
+		runtime.Gosched()
+	}
+	<-s.moves.slot
+	for s.moves.get(a) != nil && !waitsForRWMutex("(*Set).promote") {
+		runtime.Gosched()
+	}
+	between.mu.Unlock()
+	for range 2 {
+		if !<-found {
+			t.Error("a lookup has missed the partition")
+		}
+	}
+}
+
+// waitsForRWMutex reads the goroutines' stacks, because synctest.Wait does not count a wait for a mutex.
+func waitsForRWMutex(function string) bool {
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2)
+	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
+		if strings.Contains(stack, "[sync.RWMutex.") && strings.Contains(stack, function) {
+			return true
+		}
+	}
+	return false
 }

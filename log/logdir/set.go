@@ -100,6 +100,8 @@ func (s *Set) Get(tp TopicPartition) (*Partition, bool) {
 }
 
 func (s *Set) find(tp TopicPartition) (*Partition, *Dir) {
+	s.moves.handover.RLock()
+	defer s.moves.handover.RUnlock()
 	for _, d := range s.live() {
 		if p, ok := d.Get(tp); ok {
 			return p, d
@@ -117,6 +119,8 @@ func (s *Set) Partitions() []*Partition {
 
 // Unsorted is like Partitions without the cost of sorting.
 func (s *Set) Unsorted() (all []*Partition) {
+	s.moves.handover.RLock()
+	defer s.moves.handover.RUnlock()
 	for _, d := range s.live() {
 		d.mu.RLock()
 		all = slices.Grow(all, len(d.mu.partitions))
