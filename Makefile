@@ -21,7 +21,7 @@ CLUSTER_DIR ?= gregor-cluster
 # that they share what they compile.
 export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-build check policy unit unit-short simulation race-build compat-check cross apidiff: export GOGC = 400
+build check policy unit unit-short simulation race race-build compat-check cross apidiff: export GOGC = 400
 build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
