@@ -8,8 +8,8 @@ replace gregor/compat => ../
 
 require (
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/twmb/franz-go v1.22.4
-	github.com/twmb/franz-go/pkg/kmsg v1.15.2
+	github.com/twmb/franz-go v1.22.5
+	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	go.uber.org/goleak v1.3.0
 	golang.org/x/sys v0.51.0
 	gregor/compat v0.0.0
