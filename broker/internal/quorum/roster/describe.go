@@ -16,6 +16,8 @@ type Status struct {
 	Leader            int32 // -1 if there is none
 	Term, CommitIndex uint64
 	Members           []MemberStatus // by node id
+
+	racks racks // set only by Local
 }
 
 // MemberStatus describes a member. All but Server is known only to the leader.
@@ -49,6 +51,7 @@ func (r *Roster) Local() Status {
 	if s.Leader != (rpc.Member{}) {
 		status.Leader = s.Leader.Node
 	}
+	status.racks, _ = readRacks(context.Background(), r.node) // from memory; it fails only after the node has stopped
 	since := func(t time.Time) time.Duration {
 		if t.IsZero() {
 			return -1

@@ -3,7 +3,8 @@
 //
 // A node joins as a nonvoter, and is promoted when it has caught up. A quorum has three voters, or five from five
 // members on. A voter that has been away for five minutes gives its vote to a healthy nonvoter. No change is made that
-// would leave the healthy voters without a majority.
+// would leave the healthy voters without a majority. Votes are spread evenly over the racks, and there are only three
+// if that is the only way to survive the loss of any rack.
 //
 // Raft changes one server at a time, so a replacement or a removal takes several steps. The first step is always a
 // record in the tree, below [Path], from which the next leader or the joining node completes the rest.

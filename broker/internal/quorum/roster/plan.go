@@ -17,9 +17,12 @@ type member struct {
 	leader   bool
 	healthy  bool          // it answers
 	caughtUp bool          // it answers, and has the committed entries
+	steady   bool          // it has been caught up for steadyAfter
 	absence  time.Duration // since it last answered, or since this leader's election
 	removed  bool          // it has a tombstone
 }
+
+func (m member) dependable() bool { return m.Voter && !m.removed && m.absence < maxAbsence }
 
 type action int
 
@@ -38,14 +41,17 @@ type change struct {
 
 // nextChange returns the next step towards the wanted voters. Promotions come first, because a healthy voter more
 // never costs the majority.
-func nextChange(members []member) change {
-	wanted := wantedVoters(count(members, func(m member) bool { return !m.removed }))
-	dependable := count(members, func(m member) bool { return m.Voter && !m.removed && m.absence < maxAbsence })
-	if dependable < wanted {
-		for _, m := range members {
-			if !m.Voter && !m.removed && m.caughtUp {
-				return change{promote, m.Server}
-			}
+func nextChange(members []member, r racks) change {
+	var staying []int32
+	for _, m := range members {
+		if !m.removed {
+			staying = append(staying, m.Node)
+		}
+	}
+	wanted := r.wantedVoters(staying)
+	if count(members, member.dependable) < wanted {
+		if m, ok := r.bestCandidate(members, func(m member) bool { return m.caughtUp }); ok {
+			return change{promote, m.Server}
 		}
 	}
 	for _, m := range members {
@@ -58,28 +64,25 @@ func nextChange(members []member) change {
 		}
 	}
 	voters := slices.DeleteFunc(slices.Clone(members), func(m member) bool { return !m.Voter || m.removed })
-	if len(voters) > wanted {
-		voters = slices.DeleteFunc(voters, func(m member) bool { return m.leader })
-		if m := slices.MinFunc(voters, byUsefulness); canSpare(members, m) {
-			return change{demote, m.Server}
-		}
+	if len(voters) <= wanted {
+		return r.spreadVotes(members)
+	}
+	voters = slices.DeleteFunc(voters, func(m member) bool { return m.leader })
+	votes := r.votes(members)
+	surplus := slices.MinFunc(voters, func(a, b member) int {
+		return cmp.Or(byAbsence(a, b), cmp.Compare(votes[r[b.Node]], votes[r[a.Node]]), cmp.Compare(b.Node, a.Node))
+	})
+	if canSpare(members, surplus) {
+		return change{demote, surplus.Server}
 	}
 	return change{}
 }
 
-// wantedVoters is never even, because a fourth voter tolerates no more failures than three do.
-func wantedVoters(members int) int {
-	if members >= 5 {
-		return 5
-	}
-	return 3
-}
-
-// byUsefulness puts first the voter that is missed least: the one that has been away longest, or else the highest id.
-func byUsefulness(a, b member) int {
+// byAbsence puts first the member that has been away longest.
+func byAbsence(a, b member) int {
 	switch {
 	case a.healthy && b.healthy:
-		return cmp.Compare(b.Node, a.Node)
+		return 0
 	case a.healthy:
 		return 1
 	case b.healthy:

@@ -1,7 +1,6 @@
 package roster
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ func parseMembers(text string) (members []member) {
 		m := member{leader: word[0] == 'L', healthy: !strings.Contains(word, "-"), removed: strings.Contains(word, "x")}
 		m.Server = rpc.Server{Member: rpc.Member{Node: int32(i + 1), Directory: "d"}, Address: string(rune('a' + i)), Voter: word[0] != 'N'}
 		m.caughtUp = m.healthy && !strings.Contains(word, "~")
+		m.steady = m.caughtUp
 		m.absence = []time.Duration{0, time.Minute, time.Hour}[strings.Count(word, "-")]
 		members = append(members, m)
 	}
@@ -46,7 +46,7 @@ func TestNextChange(t *testing.T) {
 		{"Lx V V V", handOver, 1},
 		{"L V V Nx", remove, 4},
 	} {
-		if got := nextChange(parseMembers(c.members)); got.action != c.action || got.server.Node != c.node {
+		if got := nextChange(parseMembers(c.members), nil); got.action != c.action || got.server.Node != c.node {
 			t.Errorf("%s: got %+v, want action %d for node %d", c.members, got, c.action, c.node)
 		}
 	}
@@ -69,26 +69,14 @@ func TestChangesKeepTheMajorityAndEnd(t *testing.T) {
 }
 
 func checkChanges(t *testing.T, text string, members []member) {
-	for steps := 0; ; steps++ {
-		c := nextChange(members)
-		i := slices.IndexFunc(members, func(m member) bool { return m.Server == c.server })
-		switch c.action {
-		case none:
-			staying := count(members, func(m member) bool { return !m.removed })
-			fit := count(members, func(m member) bool { return !m.removed && m.healthy })
-			voters := count(members, func(m member) bool { return m.Voter })
-			if fit == len(members) && voters != min(staying, wantedVoters(staying)) {
-				t.Fatalf("%s: ends with %d voters", text, voters)
-			}
-			return
-		case remove:
-			members = slices.Delete(members, i, i+1)
-		default:
-			members[i].Voter = c.action == promote
-		}
-		if !canSpare(members, member{}) || steps > 10 {
-			t.Fatalf("%s: step %d, %+v, leaves %+v", text, steps, c, members)
-		}
+	members = settled(t, members, nil)
+	fit := count(members, func(m member) bool { return !m.removed && m.healthy })
+	want := min(fit, 3)
+	if fit >= 5 {
+		want = 5
+	}
+	if voters := votersOf(members); fit == len(members) && len(voters) != want {
+		t.Fatalf("%s: ends with the voters %v", text, voters)
 	}
 }
 

@@ -52,9 +52,10 @@ type Roster struct {
 	stop      context.CancelFunc
 	done      chan struct{}
 
-	turn    chan struct{} // a lock that a request can stop waiting for; guards term and elected
-	term    uint64
-	elected time.Time // when this node was first seen to lead in term
+	turn     chan struct{} // a lock that a request can stop waiting for; guards the fields below
+	term     uint64
+	elected  time.Time                // when this node was first seen to lead in term
+	caughtUp map[rpc.Member]time.Time // see markSteady
 }
 
 // Start serves Join, Remove and Describe until Close.
@@ -109,6 +110,7 @@ func (r *Roster) run(ctx context.Context) {
 type view struct {
 	records
 	members []member
+	racks   racks
 	match   map[rpc.Member]uint64
 }
 
@@ -156,8 +158,12 @@ func (r *Roster) look(ctx context.Context) (v view, err error) {
 	}
 	if s.Term != r.term {
 		r.term, r.elected = s.Term, now
+		r.caughtUp = nil
 	}
 	if v.records, err = readRecords(ctx, r.node); err != nil {
+		return v, err
+	}
+	if v.racks, err = readRacks(ctx, r.node); err != nil {
 		return v, err
 	}
 	v.match = map[rpc.Member]uint64{}
@@ -167,6 +173,7 @@ func (r *Roster) look(ctx context.Context) (v view, err error) {
 		m.absence = min(now.Sub(p.LastContact), now.Sub(r.elected))
 		v.members, v.match[p.Member] = append(v.members, m), p.Match
 	}
+	r.caughtUp = markSteady(v.members, r.caughtUp, now)
 	return v, nil
 }
 
@@ -198,7 +205,7 @@ func (r *Roster) settle(ctx context.Context) error {
 
 // nextStep returns nil if there is nothing to do.
 func (r *Roster) nextStep(ctx context.Context, v view) func(context.Context) error {
-	if c := nextChange(v.members); c.action != none {
+	if c := nextChange(v.members, v.racks); c.action != none {
 		return func(ctx context.Context) error { return r.apply(ctx, c) }
 	}
 	ops := r.recordListeners(ctx, v)

@@ -1,5 +1,10 @@
 package roster
 
+import (
+	"maps"
+	"slices"
+)
+
 // AwaitsVote reports whether the quorum still has to give a node its vote. A node that returns with an empty disk is a
 // new member, and until it has replaced its predecessor, the loss of another voter can cost the majority.
 func (s Status) AwaitsVote(node int32) bool {
@@ -12,5 +17,5 @@ func (s Status) AwaitsVote(node int32) bool {
 			votes = votes || m.Node == node
 		}
 	}
-	return nodes[node] != 1 || !votes && voters < wantedVoters(len(nodes))
+	return nodes[node] != 1 || !votes && voters < s.racks.wantedVoters(slices.Collect(maps.Keys(nodes)))
 }
