@@ -42,7 +42,7 @@ func (b *Broker) mayLogIn(s *services) func(user string) bool {
 }
 
 // applyDeclared lets a single broker apply its state before any client can create a topic with the defaults. If the state
-// is refused, a new broker does not start. One that has topics serves them, and fails its health checks.
+// is refused, a new broker does not start. One that has topics serves them, and reports the problem.
 func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 	state := s.declared.state
 	if state == nil {

@@ -68,7 +68,7 @@ acls:
 		if !hasACLs(b, "denied") || hasACLs(b, "added") != (added != "") {
 			t.Fatalf("a denial or a new ACL is missing, with %q added to the file", added)
 		}
-		wantUnapplied(t, b, false, "state.yaml:1: user gone")
+		wantUnapplied(t, b, "state.yaml:1: user gone")
 	}
 
 	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "other"), []byte("third"), 0o600))

@@ -42,11 +42,11 @@ func awaitApplied(t *testing.T, b *brokertest.Broker) {
 	kafkatest.WaitFor(t, func() bool { return len(unapplied(b)) == 0 })
 }
 
-func wantUnapplied(t *testing.T, b *brokertest.Broker, fails bool, text string) {
+func wantUnapplied(t *testing.T, b *brokertest.Broker, text string) {
 	t.Helper()
 	got := unapplied(b)
-	if len(got) != 1 || got[0].Kind != problem.StateNotApplied || got[0].Fails != fails || !strings.Contains(got[0].Detail, text) {
-		t.Fatalf("got %#v, want %q with Fails=%v", got, text, fails)
+	if len(got) != 1 || got[0].Kind != problem.StateNotApplied || got[0].Fails || !strings.Contains(got[0].Detail, text) {
+		t.Fatalf("got %#v, want a warning with %q", got, text)
 	}
 }
 
@@ -111,8 +111,12 @@ func TestRefusedStateStopsOnlyNewBroker(t *testing.T) {
 	}
 	brokertest.Start(t, data, "gregor.apply.topics", "old:1:1").Stop()
 
-	b := brokertest.Start(t, data, "gregor.apply.file", file, "gregor.apply.topics", "old:2:1:compact")
-	wantUnapplied(t, b, true, "state.yaml:3: ")
+	b := brokertest.Start(t, data, "gregor.apply.file", file, "gregor.apply.topics", "old:2:1:compact",
+		listenerKey, anyPort)
+	if got := get(b.MetricsAddr(), "/health/ready"); !strings.HasPrefix(got, "200") || !strings.Contains(got, "declared") {
+		t.Errorf("want a ready broker with a warning, got %s", got)
+	}
+	wantUnapplied(t, b, "state.yaml:3: ")
 	if b.Topic("a") != nil {
 		t.Error("a part of the file was applied")
 	}
@@ -129,7 +133,7 @@ func TestStartWithholdsChangeThatDeletesRecords(t *testing.T) {
 	brokertest.Start(t, data, "gregor.apply.topics", "old:1:1").Stop()
 	file := declare(t, t.TempDir(), "topics: [{name: old, config: {retention.ms: 1h}}, {name: new}]")
 	b := brokertest.Start(t, data, "gregor.apply.file", file)
-	wantUnapplied(t, b, false, "retention.ms: 604800000 -> 3600000 can delete records")
+	wantUnapplied(t, b, "retention.ms: 604800000 -> 3600000 can delete records")
 	if keys := b.StoredConfig(meta.TopicConfigPath("old")); len(keys) > 0 || b.Topic("new") == nil {
 		t.Fatalf("the old topic has %v, or the new one is missing", keys)
 	}
@@ -179,7 +183,7 @@ func TestStateThatNeedsMoreBrokersLetsTheFirstBecomeReady(t *testing.T) {
 	})
 	first.MustStart()
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(unapplied(first)[0].Detail, "INVALID_REPLICATION_FACTOR") })
-	wantUnapplied(t, first, false, "")
+	wantUnapplied(t, first, "")
 	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, t.TempDir(), "broker.id", "1").MustStart()
 	awaitApplied(t, first)
 }
@@ -193,7 +197,7 @@ func TestOtherSettingsFollowWhenWithheldChangeIsWithdrawn(t *testing.T) {
 - {name: deleted, config: {retention.ms: 1h}}
 - {name: tuned, config: {segment.ms: 1h}}`
 	b := brokertest.Start(t, data, "gregor.apply.file", declare(t, dir, fmt.Sprintf(state, "compact")))
-	wantUnapplied(t, b, false, "can delete records")
+	wantUnapplied(t, b, "can delete records")
 	b.SetTopicConfig("tuned", "segment.ms", "5000")
 	b.DeleteTopic("deleted")
 	declare(t, dir, fmt.Sprintf(state, "delete"))

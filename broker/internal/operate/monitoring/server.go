@@ -140,6 +140,9 @@ type Server struct {
 type state struct {
 	sources *Sources
 	reason  string
+	// loaded is set once the coordinators have been seen loaded. When a broker fails later, all the others load its
+	// groups at the same time, and must stay in service.
+	loaded atomic.Bool
 }
 
 // New returns a server that does not listen yet.
@@ -226,15 +229,22 @@ func (st *state) notReady() string {
 	if st.sources == nil {
 		return st.reason
 	}
-	if n := st.sources.Loading(); n > 0 {
+	if n := st.sources.Loading(); n > 0 && !st.loaded.Load() {
 		return fmt.Sprintf("loading groups and transactions (partitions left: %d)", n)
 	}
+	st.loaded.Store(true)
 	for _, p := range st.sources.Checks() {
-		if p.Fails {
+		if failsReadiness(p) {
 			return p.Public().String()
 		}
 	}
 	return ""
+}
+
+// failsReadiness leaves out the failures of gregor health that concern one partition or another node. Several brokers
+// can report those at once, while they serve their clients.
+func failsReadiness(p problem.Problem) bool {
+	return p.Fails && p.Kind != problem.DisputedRecords && p.Kind != problem.MetadataDiverged
 }
 
 func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {

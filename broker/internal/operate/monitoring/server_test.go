@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/twophase"
+	"gregor/internal/problem"
 )
 
 func TestNotReadyWhileCoordinatorsLoad(t *testing.T) {
@@ -17,6 +18,31 @@ func TestNotReadyWhileCoordinatorsLoad(t *testing.T) {
 	if got := st.notReady(); !strings.Contains(got, "partitions left: 3") {
 		t.Errorf("the reason is %q", got)
 	}
+}
+
+func TestReadyBrokerFailsOnlyForItsOwnFaults(t *testing.T) {
+	var loading int
+	var problems []problem.Problem
+	st := state{sources: &Sources{
+		Loading: func() int { return loading },
+		Checks:  func() []problem.Problem { return problems },
+	}}
+	wantReason := func(want string) {
+		t.Helper()
+		if got := st.notReady(); got != want {
+			t.Errorf("the reason is %q, want %q", got, want)
+		}
+	}
+	wantReason("")
+	loading = 3
+	wantReason("")
+	problems = []problem.Problem{
+		{Kind: problem.DisputedRecords, Fails: true, Cause: "one partition"},
+		{Kind: problem.MetadataDiverged, Fails: true, Cause: "another node"},
+	}
+	wantReason("")
+	problems = append(problems, problem.Problem{Kind: problem.DiskFailing, Fails: true, Cause: "its disk"})
+	wantReason("its disk")
 }
 
 func produceResponse(codes ...int16) *kmsg.ProduceResponse {

@@ -65,7 +65,7 @@ type Applier struct {
 	target  declared.Target
 	history history
 	latest  atomic.Pointer[outcome]
-	waited  atomic.Bool
+	started atomic.Bool // set just before settled is closed
 	settled chan struct{}
 	settle  func()
 
@@ -88,6 +88,7 @@ func New(c Config) *Applier {
 	a := &Applier{config: c, target: newTarget(c.Relay.Unrestricted(), c.Peers), settled: make(chan struct{})}
 	a.history = history{c.Tree, c.NodeID}
 	a.settle = sync.OnceFunc(func() {
+		a.started.Store(true)
 		for _, p := range a.Problems() {
 			c.Logger.Warn("the declared state is not applied", "cause", p.Detail, "fix", p.Fix)
 		}
@@ -111,10 +112,7 @@ func (a *Applier) Start() (stop func()) {
 	if a.latest.Load().err == nil {
 		return func() {}
 	}
-	timer := time.AfterFunc(a.config.Wait, func() {
-		a.waited.Store(true)
-		a.settle()
-	})
+	timer := time.AfterFunc(a.config.Wait, a.settle)
 	job := a.config.Jobs.Job(jobs.Spec{
 		Kind: problem.StateNotApplied, Symptom: "the declared state is not applied", Fix: "see gregor health",
 		Quiet: jobs.LocalGrace,
@@ -224,7 +222,8 @@ func (a *Applier) apply(ctx context.Context, plan *declared.Plan) error {
 	return nil
 }
 
-// Problems is the health check.
+// Problems is the health check. It fails only while the start waits: all nodes have the same file, so one stale entry
+// would take them all out of service.
 func (a *Applier) Problems() []problem.Problem {
 	o := a.latest.Load()
 	if o.err == nil {
@@ -234,7 +233,7 @@ func (a *Applier) Problems() []problem.Problem {
 		Kind: problem.StateNotApplied, Subject: problem.Broker(a.config.NodeID),
 		Cause:  fmt.Sprintf("broker %d has not applied all of its declared state", a.config.NodeID),
 		Detail: o.err.Error(),
-		Fails:  o.refused || !o.applied && !a.waited.Load(),
+		Fails:  !a.started.Load(),
 	}
 	switch {
 	case o.applied:

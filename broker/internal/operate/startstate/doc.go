@@ -1,5 +1,5 @@
 // Package startstate applies the declared state of gregor.apply.file and gregor.apply.topics when a broker starts, and
-// fails its health checks until then.
+// reports what it could not apply.
 //
 // Every node applies its own file, so the first node of a rolling restart puts a new one into force. Requests to this
 // broker are not subject to ACLs, because whoever writes its settings can already name the super users. Those to the
