@@ -168,7 +168,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.store.Tree != nil && b.quorum == nil {
 		keep("closing the metadata tree", b.store.Tree.Close())
 	}
-	b.listeners.Hosts().Close()
+	b.listeners.StopDialing()
 	b.jobs.Stop()
 	return first
 }

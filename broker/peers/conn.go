@@ -9,12 +9,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/dialing"
 	"gregor/broker/meta"
 )
 
@@ -52,6 +52,9 @@ type Dialer struct {
 	// Quorum makes connections for QuorumRequest. They do not ask for versions, which a node that is starting does
 	// not tell, and are Broken as soon as the other side ends them, even while they are idle.
 	Quorum bool
+	// Shared is set by a broker, for its dialers with the same Security and without Quorum. An attempt to connect then
+	// outlives a Dial that stops waiting, and serves the next.
+	Shared *dialing.Pool[*Conn]
 }
 
 func (d *Dialer) timeout() time.Duration { return cmp.Or(d.Timeout, defaultTimeout) }
@@ -69,6 +72,7 @@ type Conn struct {
 	versions map[int16]span
 	highest  map[int16]int16
 	watched  bool // a goroutine reads while the connection is idle
+	costly   bool // its setup was slow
 
 	turn   chan struct{} // holds one token while nobody's request is under way
 	broken atomic.Bool
@@ -90,19 +94,28 @@ func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint) (*Conn, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
+	if d.Shared != nil {
+		return d.dialShared(ctx, e)
+	}
+	return d.connect(ctx, e)
+}
+
+func (d *Dialer) connect(ctx context.Context, e meta.Endpoint) (*Conn, error) {
 	dial := d.DialContext
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
-	address := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	address := addressOf(e)
 	conn, err := dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
+	accepted := time.Now()
 	c, err := d.open(ctx, conn, address)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
+	c.costly = d.Shared != nil && time.Since(accepted) > slowSetup
 	return c, nil
 }
 
@@ -118,10 +131,8 @@ func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *C
 	if err != nil {
 		return nil, err
 	}
-	c = &Conn{
-		conn: conn, r: bufio.NewReader(conn), address: address, clientID: d.ClientID, security: d.Security,
-		timeout: d.timeout(), limit: cmp.Or(d.MaxAnswer, defaultMaxAnswer), highest: d.Highest, turn: make(chan struct{}, 1),
-	}
+	c = &Conn{conn: conn, r: bufio.NewReader(conn), address: address, security: d.Security, turn: make(chan struct{}, 1)}
+	d.configure(c)
 	c.turn <- struct{}{}
 	if d.Quorum {
 		c.versions, c.watched = quorumVersions(), true
@@ -294,6 +305,11 @@ func (c *Conn) roundTrip(ctx, abandon context.Context, req kmsg.Request, buf *[]
 func (c *Conn) awaitResponse(abandon context.Context) (err error) {
 	if abandon.Done() == nil && c.arrival == nil {
 		return nil
+	}
+	if c.costly {
+		delayed, release := withGrace(abandon)
+		defer release()
+		abandon = delayed
 	}
 	stop := context.AfterFunc(abandon, func() { _ = c.Close() })
 	if c.arrival != nil {

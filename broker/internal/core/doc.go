@@ -7,6 +7,7 @@
 //	kafkaerr  Kafka's error codes and messages for Go errors
 //	cluster   the live brokers, and requests to them
 //	network   listening and dialing, with the last known addresses of other hosts
+//	dialing   attempts to connect to other brokers, which outlive their callers
 //	relay     requests and questions that run on any broker with the rights of one user
 //
 // These work with the metadata tree:

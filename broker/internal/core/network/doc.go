@@ -8,5 +8,5 @@
 //   - one for each lookup in flight
 //   - one that keeps the addresses of the peers current, after Hosts.Follow
 //
-// A dial has one more for each address that it tries, which ends with the dial.
+// A dial has one more for each address that it tries, which ends with the dial. So does that of DialPersistently.
 package network

@@ -12,5 +12,6 @@
 //
 // Goroutines:
 //   - one for each idle connection of a Network, which notices when the other side ends it
+//   - one for each attempt to connect; see package dialing
 //   - one for each message that a Gate is handling
 package link

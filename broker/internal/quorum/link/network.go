@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/core/dialing"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/peers"
 )
@@ -24,11 +25,13 @@ const (
 	refusalPause = time.Second
 )
 
-// Network implements rpc.Network. A call whose context has no deadline takes at most the dialer's timeout.
+// Network implements rpc.Network. A call whose context has no deadline takes at most dialing.Timeout once it has
+// a connection.
 type Network struct {
-	dialer DialerFor
-	closed context.Context
-	close  context.CancelFunc
+	dialer   DialerFor
+	attempts dialing.Pool[*peers.Conn]
+	closed   context.Context
+	close    context.CancelFunc
 
 	mu    sync.Mutex
 	nodes map[string]*node // by address
@@ -36,6 +39,7 @@ type Network struct {
 
 // node is what a Network keeps for one address. Its fields are guarded by Network.mu.
 type node struct {
+	address   string
 	calls     map[rpc.Kind]chan struct{} // one token for each call in flight
 	idle      []idleConn                 // the one that was used last is last
 	refusal   error
@@ -60,6 +64,7 @@ func NewNetwork(dialer DialerFor) *Network {
 // Close ends all connections and calls.
 func (n *Network) Close() {
 	n.close()
+	n.attempts.Close()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, to := range n.nodes {
@@ -107,7 +112,7 @@ func (n *Network) lookUp(address string, kind rpc.Kind) (to *node, calls chan st
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if to = n.nodes[address]; to == nil {
-		to = &node{calls: map[rpc.Kind]chan struct{}{}}
+		to = &node{address: address, calls: map[rpc.Kind]chan struct{}{}}
 		n.nodes[address] = to
 	}
 	if to.calls[kind] == nil {
@@ -116,7 +121,7 @@ func (n *Network) lookUp(address string, kind rpc.Kind) (to *node, calls chan st
 	return to, to.calls[kind]
 }
 
-// connection returns an idle connection, or else a new one.
+// connection returns an idle connection, or else the first that is made or becomes idle.
 func (n *Network) connection(ctx context.Context, to *node, address string) (conn *peers.Conn, reused bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, false, fmt.Errorf("connecting to %s: %w", address, err)
@@ -124,15 +129,21 @@ func (n *Network) connection(ctx context.Context, to *node, address string) (con
 	if conn, err = n.take(to); conn != nil || err != nil {
 		return conn, true, err
 	}
-	dialer := n.dialer(ctx, address)
+	return n.attempts.Get(ctx, address, func(ctx context.Context) (*peers.Conn, error) { return n.dial(ctx, to) })
+}
+
+func (n *Network) dial(ctx context.Context, to *node) (*peers.Conn, error) {
+	dialer := n.dialer(ctx, to.address)
 	dialer.MaxAnswer = rpc.MaxBody + 2*maxErrorText
-	conn, err = connect(ctx, dialer, address)
+	dialer.Shared = nil // the quorum's connections are of another kind, and must not wait behind the broker's
+	dialer.Timeout = dialing.Timeout
+	conn, err := connect(ctx, dialer, to.address)
 	if errors.Is(err, rpc.ErrDenied) || errors.Is(err, rpc.ErrUnsupported) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		to.refusal, to.refusedAt = err, time.Now()
 	}
-	return conn, false, err
+	return conn, err
 }
 
 // take returns an idle connection, or the reason not to make a new one, or neither.
@@ -154,6 +165,9 @@ func (n *Network) take(to *node) (*peers.Conn, error) {
 }
 
 func (n *Network) keep(to *node, conn *peers.Conn) {
+	if n.attempts.Offer(to.address, conn) {
+		return
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
@@ -172,6 +186,7 @@ func (n *Network) keep(to *node, conn *peers.Conn) {
 func (n *Network) discard(ctx context.Context, to *node, conn *peers.Conn) {
 	_ = conn.Close()
 	if ctx.Err() == nil {
+		n.attempts.CloseSpares(to.address)
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		to.closeIdle()

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/peers"
 	"gregor/wire"
 )
 
@@ -127,4 +128,26 @@ func TestServerOfAnotherProtocol(t *testing.T) {
 		}
 	}()
 	wantNotSent(t, listen(t, nil).hello(l.Addr().String()), rpc.ErrUnsupported, "inter-broker listener")
+}
+
+func TestConnectionOutlivesTheCallThatAskedForIt(t *testing.T) {
+	to := listen(t, nil)
+	impatient, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	proceed := make(chan struct{})
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if impatient.Err() != nil { // only the first attempt can succeed
+			<-ctx.Done()
+		}
+		giveUp()
+		<-proceed
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	from := NewNetwork(func(context.Context, string) peers.Dialer { return peers.Dialer{DialContext: dial} })
+	defer from.Close()
+	_, err := from.Call(impatient, to.address, rpc.Message{})
+	wantNotSent(t, err, context.Canceled, to.address)
+	close(proceed)
+	_, err = from.Call(t.Context(), to.address, rpc.Message{})
+	must(t, err)
 }

@@ -23,4 +23,5 @@
 // Goroutines, which Stop ends:
 //   - one that follows the list of brokers and counts the ticks
 //   - one for each watched broker, which owns the connection
+//   - one for each attempt to connect
 package liveness

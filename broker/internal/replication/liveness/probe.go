@@ -2,9 +2,7 @@ package liveness
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -12,12 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
 	"gregor/internal/backoff"
-	"gregor/internal/kerberos/initiator"
 	"gregor/internal/protocol"
 )
 
@@ -55,11 +50,10 @@ type watch struct {
 	reach      atomic.Pointer[Reach]            // the steady part of its last report
 	expiry     atomic.Int64                     // of its last valid certificate, in Unix seconds
 	expired    atomic.Bool                      // it is suspected because of its certificate
+	responded  atomic.Bool
 
 	// Used only by probe.
-	responded bool
-	response  []byte
-	missed    map[int32]int // how many reports in a row have missed each broker
+	missed map[int32]int // how many reports in a row have missed each broker
 }
 
 func (w *watch) state() State { return State(w.current.Load()) }
@@ -92,7 +86,7 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		case responded:
 			retry.Reset()
 		case errors.Is(err, syscall.ECONNREFUSED):
-			if w.responded || w.state() == Silent {
+			if w.responded.Load() || w.state() == Silent {
 				m.setState(w, Down)
 			}
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
@@ -109,32 +103,14 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 // connect sends heartbeats on one connection until it fails, and reports whether any was answered.
 func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err error) {
 	limit := timeoutsPerConnection * m.conf.Timeout
-	dialing, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	conn, err := m.conf.Dial(dialing, "tcp", w.address)
-	if err != nil {
-		return false, err
-	}
-	// The broker has answered the SASL handshake by then, and a KDC that hangs must not make it look silent.
-	dialing = initiator.BeforeKDC(dialing, func() { m.heardFrom(w, limit) })
-	conn, renewAt, err := m.conf.Security.Secure(dialing, conn, w.address, clientID)
+	conn, err := m.open(ctx, w, limit)
 	if err != nil {
 		return false, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	expiry := w.noteCertificate(conn)
-
-	heartbeat := kmsg.NewPtrApiVersionsRequest()
-	heartbeat.Version = heartbeatVersion
-	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, "1"
-	request := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, heartbeat, 0)
-	for {
-		resp, err := w.exchange(conn, request, limit)
-		if err != nil {
-			return responded, err
-		}
-		responded = true
+	expiry := w.noteCertificate(conn.Conn)
+	for resp := conn.first; ; {
 		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
 		m.notePause(w.id, protocol.Tagged(&resp.UnknownTags, protocol.PausedTag) != nil)
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
@@ -143,49 +119,24 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		m.setStorage(w, diskwatch.Told(resp))
 		w.pace.Store(new(diskwatch.PaceIn(resp)))
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
-			return responded, err
+			return true, err
 		}
-		if hasPassed(renewAt) || hasPassed(expiry) { // only a new handshake shows whether the certificate was renewed
+		if hasPassed(conn.renewAt) || hasPassed(expiry) { // only a new handshake shows whether the certificate was renewed
 			w.allow(limit) // the time that the next login takes is not the broker's silence
 			return true, nil
+		}
+		if resp, err = conn.exchange(limit); err != nil {
+			return true, err
 		}
 	}
 }
 
 // heardFrom records a sign of life, after which the next is not expected before the pause has passed.
 func (m *Monitor) heardFrom(w *watch, pause time.Duration) {
-	w.responded = true
+	w.responded.Store(true)
 	w.expired.Store(false)
 	w.patience.Store(int64(m.conf.Timeout + pause))
 	m.setState(w, Healthy)
-}
-
-// exchange sends one heartbeat. A response that it cannot read, as from Kafka before 2.4, is a sign of life too.
-func (w *watch) exchange(conn net.Conn, request []byte, limit time.Duration) (*kmsg.ApiVersionsResponse, error) {
-	if err := conn.SetDeadline(time.Now().Add(limit)); err != nil {
-		return nil, err
-	}
-	if _, err := conn.Write(request); err != nil {
-		return nil, err
-	}
-	var prefix [4]byte
-	if _, err := io.ReadFull(conn, prefix[:]); err != nil {
-		return nil, err
-	}
-	const correlationBytes = 4
-	size := binary.BigEndian.Uint32(prefix[:])
-	if size < correlationBytes || size > maxResponseBytes {
-		return nil, fmt.Errorf("%d bytes cannot be an ApiVersions response", size)
-	}
-	w.response = append(w.response[:0], make([]byte, size)...)
-	if _, err := io.ReadFull(conn, w.response); err != nil {
-		return nil, err
-	}
-	resp := &kmsg.ApiVersionsResponse{Version: heartbeatVersion}
-	if resp.ReadFrom(w.response[correlationBytes:]) != nil {
-		return new(kmsg.ApiVersionsResponse), nil
-	}
-	return resp, nil
 }
 
 // idle waits for d. It does so in a read, to learn at once when the connection ends.

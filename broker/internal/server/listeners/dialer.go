@@ -22,7 +22,9 @@ const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
 // Dialer returns a dialer for the inter-broker listener of other brokers. It uses the certificate and the login that
 // this broker's own listener of that name has at the time.
 func (s *Set) Dialer(clientID string) peers.Dialer {
-	return s.dialer(s.initial.InterBrokerListener, clientID, s.peerSecurity)
+	dialer := s.dialer(s.initial.InterBrokerListener, clientID, s.peerSecurity)
+	dialer.Shared = &s.attempts
+	return dialer
 }
 
 // DialerOn is Dialer for a node that has another inter-broker listener, as while a cluster moves to a new one. It is
@@ -38,14 +40,20 @@ func (s *Set) DialerOn(name, address, clientID string) peers.Dialer {
 }
 
 func (s *Set) dialer(name, clientID string, security *peers.Security) peers.Dialer {
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := s.hosts.DialContext(ctx, network, address)
+	dial := func(ctx context.Context, protocol, address string) (net.Conn, error) {
+		conn, err := network.DialPersistently(ctx, s.hosts, protocol, address)
 		if l := s.tls.Listener(name); l != nil && err == nil {
 			conn = l.Revocable(conn)
 		}
 		return conn, err
 	}
 	return peers.Dialer{Listener: name, ClientID: clientID, Security: security, DialContext: dial}
+}
+
+// StopDialing ends the attempts to connect to other brokers, and the lookups of their names.
+func (s *Set) StopDialing() {
+	s.attempts.Close()
+	s.hosts.Close()
 }
 
 // Hosts returns the broker's network.

@@ -69,6 +69,7 @@ func (c *loginCheck) dial(ctx context.Context) error {
 	}
 	dialer := c.set.Dialer("gregor-login-check")
 	dialer.Timeout = loginInterval
+	dialer.Shared = nil // only a new connection tries the current credentials
 	conn, err := dialer.Dial(ctx, brokers[c.turn%len(brokers)].Node.Endpoints)
 	if err == nil {
 		_ = conn.Close() // no request is in flight

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/dialing"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/network"
@@ -56,6 +57,7 @@ type Set struct {
 	hosts        *network.Hosts
 	gateways     func() []netip.Addr
 	peerSecurity *peers.Security // nil for PLAINTEXT
+	attempts     dialing.Pool[*peers.Conn]
 
 	jobs       *jobs.Supervisor
 	life       context.Context // ends with Close
