@@ -34,7 +34,7 @@ type Options struct {
 	Timeout time.Duration
 	// Tiered puts the ledger into the brokers' remote store.
 	Tiered bool
-	// OlderRelease leaves out the settings that the last release does not have.
+	// OlderRelease leaves out the settings that release 0.3 does not have.
 	OlderRelease bool
 	Dial         func(ctx context.Context, network, address string) (net.Conn, error)
 	// Logf gets the errors that the application recovers from.

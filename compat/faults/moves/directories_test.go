@@ -95,10 +95,18 @@ func (s *site) startKafka() *peer.Kafka {
 // The application keeps running while one node after the other is replaced.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	long.Only(t)
-	released := buildRelease(t, "1bcb46a5")
+	upgradeFrom(t, buildRelease(t, "2426d46f"), func(*apptest.Options) {})
+}
+
+func TestUpgradeThatSkipsARelease(t *testing.T) {
+	long.Only(t)
+	upgradeFrom(t, buildRelease(t, "1bcb46a5"), func(o *apptest.Options) { o.OlderRelease = true })
+}
+
+func upgradeFrom(t *testing.T, released string, adjust func(*apptest.Options)) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
-			app := newApplication(t, func(o *apptest.Options) { o.OlderRelease = true })
+			app := newApplication(t, adjust)
 			s := app.newSite(nodes)
 			upgraded := s.joined()
 			for i := range s.configs {

@@ -19,6 +19,7 @@ const (
 	firstRelease  = "4f2363c"
 	secondRelease = "739ad72"
 	thirdRelease  = "1bcb46a5"
+	fourthRelease = "2426d46f"
 )
 
 // recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.

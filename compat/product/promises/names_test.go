@@ -89,7 +89,7 @@ func TestCommandsAndFlags(t *testing.T) {
 	commands := names{}
 	addCommand(t, commands)
 	addCommand(t, commands, "completion") // hidden from the list of commands
-	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease)
+	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
 }
 
 // addCommand adds a command, its flags and its subcommands as --help shows them.
@@ -144,7 +144,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease)
+	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -164,7 +164,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease); t.Failed() {
+	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease); t.Failed() {
 		return
 	}
 
@@ -181,7 +181,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease)
+	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go
