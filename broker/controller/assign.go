@@ -13,6 +13,8 @@ type ring struct {
 	brokers []int32
 	rackOf  map[int32]string
 	racks   int
+	// share[i] is the most replicas that a rack has when i+1 of them are spread evenly.
+	share []int
 }
 
 // newRing arranges sorted brokers: the first of each rack, then the second of each, and so on.
@@ -27,6 +29,7 @@ func newRing(brokers []int32, rackOf map[int32]string) ring {
 		for _, rack := range racks {
 			if i < len(byRack[rack]) {
 				r.brokers = append(r.brokers, byRack[rack][i])
+				r.share = append(r.share, i+1)
 			}
 		}
 	}
@@ -46,7 +49,7 @@ func (r ring) checkRacks(topic string, replication int) error {
 
 // assign chooses replicas for the partitions first to first+count-1, as Kafka does. Leaders go around the ring from
 // start. The followers of a leader are shifted further with each round, so that the load of a failed broker spreads
-// over the others. No rack gets a second replica of a partition until every rack has one. The replication factor must
+// over the others. Each replica of a partition goes to a rack that has the fewest so far. The replication factor must
 // be between 1 and the number of brokers.
 func (r ring) assign(first, count int32, replication, start int) [][]int32 {
 	n := len(r.brokers)
@@ -68,8 +71,11 @@ func (r ring) assign(first, count int32, replication, start int) [][]int32 {
 
 // fits reports whether a broker may hold the next replica of a partition.
 func (r ring) fits(id int32, replicas []int32) bool {
-	if len(replicas) >= r.racks {
-		return !slices.Contains(replicas, id)
+	inRack := 0
+	for _, other := range replicas {
+		if r.rackOf[other] == r.rackOf[id] {
+			inRack++
+		}
 	}
-	return !slices.ContainsFunc(replicas, func(other int32) bool { return r.rackOf[other] == r.rackOf[id] })
+	return inRack < r.share[len(replicas)] && !slices.Contains(replicas, id)
 }

@@ -49,10 +49,16 @@ func TestPlacementProperties(t *testing.T) {
 
 		leaders, held := map[int32]int{}, map[int32]int{}
 		for p, replicas := range all {
-			racks := map[string]bool{}
+			racks := map[string]int{}
 			for _, id := range replicas {
-				racks[cl.racks[id]] = true
+				racks[cl.racks[id]]++
 				held[id]++
+			}
+			most := slices.Max(slices.Collect(maps.Values(racks)))
+			for rack, size := range sizes {
+				if n := racks[fmt.Sprint("rack", rack)]; n < size && n+2 <= most {
+					fail("racks are uneven")
+				}
 			}
 			leaders[replicas[0]]++
 			switch {
