@@ -69,6 +69,23 @@ func CheckRacks(brokers []placement.Broker) error {
 		rackless[0].ID)
 }
 
+// RackWarnings warns of moves that put more replicas into one rack than the racks of the brokers make necessary.
+func RackWarnings(brokers []placement.Broker, moves []placement.Move) []string {
+	racks := placement.RacksOf(brokers)
+	crowded := slices.DeleteFunc(slices.Clone(moves), func(m placement.Move) bool {
+		_, n := racks.Fullest(m.To)
+		return n <= racks.EvenShare(len(m.To))
+	})
+	if len(crowded) == 0 {
+		return nil
+	}
+	first := crowded[0]
+	rack, n := racks.Fullest(first.To)
+	return []string{fmt.Sprintf("%s will not be spread over the racks: %v will have %d of its %d replicas in rack %s. "+
+		"Use brokers in other racks, or the loss of one rack may stop writes.",
+		english.Plural(len(crowded), "partition", ""), first.ID, n, len(first.To), rack)}
+}
+
 // Usage is what the brokers say of their disks.
 type Usage struct {
 	Sizes placement.Sizes

@@ -58,7 +58,7 @@ type run struct {
 	brokers  []Broker  // at the last look
 	nextLook time.Time // unless something changes
 
-	racks      map[int32]string    // of all brokers that this controller has seen
+	racks      map[int32]string    // that the brokers last registered
 	absent     map[int32]time.Time // since when brokers have not been registered
 	unfit      map[int32]time.Time // the same, or not fit
 	mute       map[int32]time.Time // since when brokers have not described their disks
@@ -66,6 +66,9 @@ type run struct {
 	losing     []int32             // brokers that an operator may be draining
 	operatorAt time.Time           // when an operator's reassignment was last seen
 	calmSince  time.Time           // since when the brokers have been the same, and all fit
+
+	partitionCount int  // at the last look; -1 before the first
+	spreadDue      bool // see noteRacks
 
 	plan     plan
 	progress map[placement.ID]*progress
@@ -130,7 +133,7 @@ func (m *Mover) follow(r *run) *run {
 	return &run{
 		Mover: m, controller: active, progress: map[placement.ID]*progress{},
 		absent: map[int32]time.Time{}, unfit: map[int32]time.Time{}, mute: map[int32]time.Time{},
-		failed: map[int32]time.Time{}, racks: map[int32]string{},
+		failed: map[int32]time.Time{}, racks: map[int32]string{}, partitionCount: -1,
 	}
 }
 
@@ -161,6 +164,7 @@ func (r *run) step(ctx context.Context, now time.Time) error {
 	v := r.look(now)
 	r.noteAbsences(v)
 	r.noteOperator(v, requests)
+	r.forgetBypassed(v, requests)
 	if err := r.settle(ctx, v); err != nil {
 		return err
 	}
@@ -171,6 +175,7 @@ func (r *run) step(ctx context.Context, now time.Time) error {
 	if !r.state.Paused {
 		r.takeBack(ctx, v)
 	}
+	r.noteRacks(v)
 	r.updatePlan(ctx, v)
 	if err := r.startMoves(ctx, v); err != nil {
 		return err

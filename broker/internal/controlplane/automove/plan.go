@@ -23,6 +23,8 @@ type plan struct {
 	gone, targets []int32
 	// incomplete says that a move of the queue has been left out.
 	incomplete bool
+	// racksOnly says that a balance only spreads replicas over the racks.
+	racksOnly bool
 	// next is the earliest time for another plan for the same brokers.
 	next time.Time
 	// obstacle says why replicas of the brokers that are gone stay where they are, and what to do.
@@ -74,8 +76,9 @@ func (r *run) hold(v *view) (held bool, why string) {
 	if r.plan.kind == protocol.Balance {
 		quiet = r.settings.interval
 	}
+	spreading := r.spreadDue && (r.plan.racksOnly || len(r.plan.queue) == 0)
 	switch {
-	case r.state.Paused, r.plan.kind == protocol.Balance && !r.settings.balance:
+	case r.state.Paused, r.plan.kind == protocol.Balance && !r.settings.balance && !spreading:
 		return true, ""
 	case v.now.Sub(r.operatorAt) < quiet:
 		return true, "an operator's reassignment is in progress or has just ended"
@@ -212,27 +215,44 @@ func (r *run) planBalance(ctx context.Context, v *view) {
 	if !ok || len(r.mute) > 0 {
 		return
 	}
-	var reason string
-	if full, ok := placement.Overfull(brokers); ok {
-		reason = fmt.Sprintf("the disk of broker %d is %d %% full", full.ID, 100-full.Disk.Free/max(full.Disk.Total/100, 1))
-	} else if joined := without(r.targets(v), r.state.Balanced...); len(joined) == 0 {
-		return
-	} else if reason = "broker " + join(joined, " and broker ") + " has joined"; len(r.state.Balanced) == 0 {
-		reason = "balancing has been turned on"
+	planner, reason := placement.Balance, r.whyBalance(v, brokers)
+	r.plan.racksOnly = reason == ""
+	if r.plan.racksOnly {
+		if !r.spreadDue {
+			return
+		}
+		planner, reason = placement.Spread, "replicas share a rack"
 	}
 	if brokers, ok = r.readForPlan(ctx, v, nil); !ok || len(r.mute) > 0 {
 		return
 	}
-	for _, m := range placement.Balance(brokers, v.partitionsForPlan(func(p *Partition) bool { return r.mayMove(v, p) })) {
+	for _, m := range planner(brokers, v.partitionsForPlan(func(p *Partition) bool { return r.mayMove(v, p) })) {
 		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: protocol.Balance, Reason: reason})
 	}
 	r.plan.incomplete = false
 	r.noteIfBalanced(v)
 }
 
+// whyBalance returns the reason for a balance of the whole cluster, or "" if none is due.
+func (r *run) whyBalance(v *view, brokers []placement.Broker) string {
+	full, overfull := placement.Overfull(brokers)
+	joined := without(r.targets(v), r.state.Balanced...)
+	switch {
+	case !r.settings.balance:
+		return ""
+	case overfull:
+		return fmt.Sprintf("the disk of broker %d is %d %% full", full.ID, 100-full.Disk.Free/max(full.Disk.Total/100, 1))
+	case len(joined) == 0:
+		return ""
+	case len(r.state.Balanced) == 0:
+		return "balancing has been turned on"
+	}
+	return "broker " + join(joined, " and broker ") + " has joined"
+}
+
 // noteIfBalanced records that the brokers have their share, once all moves of a balance have started.
 func (r *run) noteIfBalanced(v *view) {
-	if r.plan.kind == protocol.Balance && len(r.plan.queue) == 0 && !r.plan.incomplete {
+	if r.plan.kind == protocol.Balance && len(r.plan.queue) == 0 && !r.plan.incomplete && !r.plan.racksOnly {
 		r.state.Balanced = with(r.state.Balanced, r.targets(v)...)
 	}
 }

@@ -28,7 +28,9 @@ type state struct {
 	Gone []int32 `json:"gone,omitempty"`
 	// Balanced are the brokers that a balance has included. Any other one has joined.
 	Balanced []int32 `json:"balanced,omitempty"`
-	Moves    []move  `json:"moves,omitempty"`
+	// Spread has the brokers, with their racks, over which the replicas have been spread.
+	Spread map[int32]string `json:"spread,omitempty"`
+	Moves  []move           `json:"moves,omitempty"`
 	// Rates are the keys that were added to the default configuration of the brokers.
 	Rates map[string]string `json:"rates,omitempty"`
 	// ConsoleThrottles are removed once nothing is moving.
@@ -62,6 +64,9 @@ func (r *run) load(ctx context.Context) error {
 	_, _, err := r.Tree.Get(ctx, metatree.FoundedPath)
 	if r.founded = err == nil; err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return fmt.Errorf("reading %s: %w", metatree.FoundedPath, err)
+	}
+	if err := r.loadRacks(ctx); err != nil {
+		return err
 	}
 	var s state
 	data, version, err := r.Tree.Get(ctx, Path)

@@ -65,7 +65,7 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 				"%v is already moving; wait for that move, cancel it, or leave the partition out", m.ID)
 		}
 	}
-	brokers := t.candidates(c)
+	brokers := brokersExcept(c, t.AwayFrom)
 	moves, err := t.moves(brokers, partitions)
 	if err != nil {
 		return Plan{}, kafkaerr.New(kerr.InvalidReplicaAssignment, "%v; start more brokers, or ask for fewer replicas", err)
@@ -74,6 +74,7 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := newPlan(ctx, c, moves)
+	plan.Warnings = append(plan.Warnings, admin.RackWarnings(brokersExcept(c, nil), moves)...)
 	if err := admin.CheckRacks(brokers); err != nil && len(t.Replicas) == 0 {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The replicas may share a rack: %v.", err))
 	}
@@ -105,10 +106,10 @@ func (t Target) check() error {
 
 const maxBrokers = 100
 
-// candidates returns the brokers that may get replicas.
-func (t Target) candidates(c relay.Caller) (brokers []placement.Broker) {
+// brokersExcept returns the registered brokers that are not excluded.
+func brokersExcept(c relay.Caller, excluded []int32) (brokers []placement.Broker) {
 	for _, b := range c.Cluster().Brokers {
-		if !slices.Contains(t.AwayFrom, b.ID) {
+		if !slices.Contains(excluded, b.ID) {
 			brokers = append(brokers, placement.Broker{ID: b.ID, Rack: b.Node.Rack})
 		}
 	}

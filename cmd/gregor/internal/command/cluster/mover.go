@@ -32,6 +32,7 @@ type mover struct {
 	// Set by load.
 	cluster    *topology.Cluster
 	brokers    []placement.Broker // those that may be given replicas
+	running    []placement.Broker // also those that are being drained
 	partitions []placement.Partition
 	usage      changes.Usage
 }
@@ -66,11 +67,13 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 	}
 	m.usage = m.cluster.Usage(ctx, m.Session, nil)
 	for _, b := range m.cluster.Brokers {
-		if b.State == topology.Up && !slices.Contains(excluded, b.ID) {
+		if b.State == topology.Up {
 			rack := *cmp.Or(b.Rack, new(""))
-			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: rack, Disk: m.usage.Disks[b.ID]})
+			m.running = append(m.running, placement.Broker{ID: b.ID, Rack: rack, Disk: m.usage.Disks[b.ID]})
 		}
 	}
+	isExcluded := func(b placement.Broker) bool { return slices.Contains(excluded, b.ID) }
+	m.brokers = slices.DeleteFunc(slices.Clone(m.running), isExcluded)
 	if err := changes.CheckRacks(m.brokers); err != nil {
 		return err
 	}
@@ -132,7 +135,7 @@ func (m *mover) change(ctx context.Context, moves []placement.Move, done string)
 	return admin.Change{
 		Plan:     plan,
 		Show:     func(p *terminal.Page) { m.show(p, plan) },
-		Warnings: m.usage.Warnings(moves),
+		Warnings: append(m.usage.Warnings(moves), changes.RackWarnings(m.running, moves)...),
 		Question: "Reassign " + terminal.Count(len(moves), "partition") + "?",
 		Apply:    func(ctx context.Context) error { return reassign.Run(ctx, m.Session, m.rate, internal, others) },
 		Long:     true,
