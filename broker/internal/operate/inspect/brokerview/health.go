@@ -18,8 +18,9 @@ func (a *Reporter) Problems() problem.List {
 	req := a.registry.Unrestricted().Request()
 	p := a.placement(req)
 	p.Cluster.HideNames()
+	p.nextFailure.HideNames()
 	p.fewReplicas = problem.Partitions{Count: p.fewReplicas.Count}
-	all := problem.Join(a.Checks(), a.measured(req), p.Cluster.Problems(), p.fewReplicasProblems())
+	all := problem.Join(a.Checks(), a.measured(req), p.Cluster.Problems(), p.redundancyProblems())
 	for i := range all {
 		all[i] = all[i].Public()
 	}
@@ -32,7 +33,7 @@ func (a *Reporter) ownProblems(_ context.Context, req api.Request, scope problem
 	if scope.All {
 		p := a.placement(req)
 		failed := p.Cluster.Problems().Where(func(p problem.Problem) bool { return p.Kind == problem.FailedReplicas })
-		all = problem.Join(all, a.measured(req), failed, clusterWide(req, p.fewReplicasProblems()))
+		all = problem.Join(all, a.measured(req), failed, clusterWide(req, p.redundancyProblems()))
 	}
 	return visibleTo(req, all), nil
 }
@@ -65,7 +66,7 @@ func (a *Reporter) health(ctx context.Context, req api.Request, scope problem.Sc
 		derived[i].Fails = d.Kind == problem.UnderMinISR || forming && d.Kind == problem.UnregisteredBroker
 	}
 	all := slices.Concat(visibleTo(req, append(a.Checks(), a.measured(req)...)), others,
-		clusterWide(req, append(derived, p.fewReplicasProblems()...)))
+		clusterWide(req, append(derived, p.redundancyProblems()...)))
 	if !scope.All {
 		all = problem.List(all).Where(func(p problem.Problem) bool { return p.Fails || p.KnownToOlder() })
 	}

@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/operate/inspect/redundancy"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
 )
@@ -26,6 +27,7 @@ type placement struct {
 	// fewReplicas has the partitions with fewer replicas than a new topic would get, and wanted the most that one should have.
 	fewReplicas problem.Partitions
 	wanted      int
+	nextFailure *redundancy.Survey
 }
 
 func (a *Reporter) placement(req api.Request) placement {
@@ -40,6 +42,7 @@ func (a *Reporter) placement(req api.Request) placement {
 		out.Roles = rolesOf(quorum)
 		addQuorum(c, quorum, live.Self)
 	}
+	out.nextFailure = newSurvey(c, live.Brokers)
 	self, seesAll := c.Node(live.Self), req.May(api.Describe, api.Cluster())
 	for _, t := range a.Catalog.All() {
 		partitions, hidden := t.Announced(), !req.May(api.Describe, api.Topic(t.Name))
@@ -62,6 +65,9 @@ func (a *Reporter) placement(req api.Request) placement {
 				described.ISR, described.Factor, described.MinISR = l.ISR, len(l.Replicas)-len(l.Adding), p.MinISR()
 			}
 			c.Add(described)
+			if len(l.Adding) == 0 { // a move lists both the old and the new replicas
+				out.nextFailure.Add(described, int(t.Config().MinInsyncReplicas))
+			}
 			if err := failure(p); err != nil && self.Failed.Add(t.Name, p.Index, hidden) && self.Failure == "" {
 				self.Failure = err.Error()
 			}
@@ -81,9 +87,10 @@ func failure(p *replica.Partition) error {
 	return p.Err
 }
 
-func (p placement) fewReplicasProblems() []problem.Problem {
-	return p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
+func (p placement) redundancyProblems() []problem.Problem {
+	few := p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
 		fmt.Sprintf("unless that is intended, add more with gregor replicas %d TOPIC", p.wanted))
+	return append(few, p.nextFailure.Problems()...)
 }
 
 func ownPlacement(ctx context.Context, c relay.Caller) (placement, error) {

@@ -112,7 +112,7 @@ func (s *Summary) addBrokers(ctx context.Context, c relay.Caller, p placement) (
 		found = slices.Concat(found, b.status.Problems, diskProblems(b.ID, b.status.LogDirs))
 	}
 	addSilent(p.Cluster, s.Silent)
-	return slices.Concat(p.Cluster.Problems(), found, p.fewReplicasProblems()), nil
+	return slices.Concat(p.Cluster.Problems(), found, p.redundancyProblems()), nil
 }
 
 // problemsOfUser returns the problems of the topics and groups of a user who may not describe the cluster.

@@ -89,7 +89,7 @@ func (st *status) judge(reported []problem.Problem) {
 		st.Verdict = unavailable
 	case len(st.Problems) > 0:
 		st.Verdict = degraded
-	case st.List.Impairment() != "":
+	case st.List.Impairment() != "", st.List.Fragility() != "":
 		st.Verdict = impaired
 	default:
 		st.Verdict = healthy

@@ -71,8 +71,8 @@ func statusCommand(s *admin.Session) *cobra.Command {
 		Long: `Ends with a verdict, and exits with 0 only for the first two of these:
 
   healthy      every broker and voter is up and every replica is in sync
-  impaired     the same, but a warning names stalled work or another fault
-               that need not hold up a rolling restart
+  impaired     the same, but a warning names stalled work, another fault, or a
+               node or rack whose loss would stop writes
   degraded     a broker, a voter, the controller, a replica or records are
                missing, or a disk takes no writes
   unavailable  a partition has no running leader or too few replicas for
@@ -237,7 +237,7 @@ func (st *status) show(p *terminal.Page) {
 	case healthy:
 		p.Linef("The cluster is healthy.")
 	case impaired:
-		p.Linef("The cluster is up, but %s.", st.List.Impairment())
+		p.Linef("The cluster is up, but %s.", cmp.Or(st.List.Impairment(), st.List.Fragility()))
 	}
 }
 

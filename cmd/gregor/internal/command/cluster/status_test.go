@@ -49,7 +49,8 @@ func TestStatusPrintsEachKindOnce(t *testing.T) {
 		var page strings.Builder
 		clitest.Check(t, terminal.WritePage(&page, st.show))
 		output := fmt.Sprint(&page, st.Problems)
-		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker
+		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker &&
+			problem.List{p}.Fragility() == ""
 		if strings.Count(output, p.String()) != 1 || strings.Contains(output, "healthy") != onlyRisk {
 			t.Errorf("%s: %s", p.Kind.Name, output)
 		}

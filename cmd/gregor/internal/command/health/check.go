@@ -176,7 +176,7 @@ func merge(reported, derived problem.List) problem.List {
 
 // judge adds the problems to the report, and returns the first that fails the check.
 func (r *report) judge(all problem.List, strict bool) error {
-	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), all.Impairment()
+	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), cmp.Or(all.Impairment(), all.Fragility())
 	failing := all.Where(func(p problem.Problem) bool { return p.Fails })
 	for _, p := range all.Where(func(p problem.Problem) bool { return !p.Fails }) {
 		r.Warnings = append(r.Warnings, p.String())

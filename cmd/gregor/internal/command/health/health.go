@@ -32,7 +32,8 @@ Exits with 0 if the broker is ready and has loaded its groups, there is a
 controller, the quorum (if any) has a leader, and every partition has a leader
 and enough in-sync replicas. Other problems, such as a full disk, missing data
 or stalled work, are warnings: the first line then says "ready, but ..." unless
-they are only risks. It connects only to the bootstrap address.`,
+they are only risks. It also says so if the loss of one node or rack would stop
+writes. It connects only to the bootstrap address.`,
 		Example: `  gregor health
   gregor health --wait 30s && gregor topic create orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -1,0 +1,37 @@
+package problem
+
+const nextFailurePage = "reference/replication.md#surviving-the-next-failure"
+
+// The next failure.
+var (
+	// NoSpareReplica means that replicated topics need all their replicas for `acks=all`, so a restart stops writes.
+	// Symptom: nodes.
+	// Fix: add replicas with `gregor replicas`, or lower `min.insync.replicas`.
+	NoSpareReplica = Kind{Name: "no_spare_replica", Impact: AtRisk, Page: nextFailurePage, Strict: true}
+
+	// DependsOnNode means that topics have one replica, or that the cluster is too small to lose a node.
+	// Symptom: nodes.
+	// Fix: add replicas or nodes, as the message says.
+	DependsOnNode = Kind{Name: "depends_on_node", Impact: AtRisk, Page: nextFailurePage}
+
+	// DependsOnRack means that the loss of one rack would stop writes or the quorum.
+	// Symptom: nodes.
+	// Fix: use three racks, and run `gregor cluster balance`.
+	DependsOnRack = Kind{Name: "depends_on_rack", Impact: AtRisk, Page: nextFailurePage}
+)
+
+// Fragility returns a clause that says why the cluster may not survive the next failure, or "". Like an impairment, it
+// rules out the word "healthy".
+func (l List) Fragility() string {
+	switch {
+	case l.Has(UnregisteredBroker, VoterAway):
+		return "a node is away"
+	case l.Has(UnderReplicated):
+		return "replicas are not in sync"
+	case l.Has(NoSpareReplica, DependsOnNode):
+		return "the loss of one node would stop writes"
+	case l.Has(DependsOnRack):
+		return "the loss of one rack would stop writes"
+	}
+	return ""
+}
