@@ -223,13 +223,16 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	produceBatch(measuring[0].Dial(), "on0", 10)
 	produceBatch(measuring[1].Dial(), "on1", 20)
 	clock.sample(history.Interval, measuring...)
-	if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) || kinds(s) != "" {
+	if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) {
 		t.Errorf("got %+v with %+v", s, s.Totals)
 	}
+	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == "depends_on_node no_spare_replica" })
+	c.Get("/").Want(200, "would stop writes to 2 partitions with only one replica.", "This affects on1.")
 	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.").Without(" of 3<")
 
 	brokers.Brokers[2].Kill()
-	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions"
+	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions " +
+		"depends_on_node depends_on_node"
 	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
 	c.Get("/").Want(200, "No running leader for 1 partition: on2-0.", "Broker 2 is down and has 2 replicas.",
 		">2 of 3<", "gregor cluster drain 2 -b "+measuring[0].Addr())
