@@ -6,6 +6,7 @@
 //
 //	inspect               connects the views to the broker
 //	inspect/brokerview    brokers and their disks
+//	inspect/redundancy    what the loss of one node or rack would stop
 //	inspect/topicview     topics and partitions
 //	inspect/recordview    reading, searching and producing records
 //	inspect/recordmatch   the conditions of a search: text, JSON fields and headers
