@@ -211,7 +211,6 @@ func (c *testCluster) eventually(what string, holds func() bool) {
 func (c *testCluster) expectVoters(machines ...*machine) {
 	c.t.Helper()
 	c.eventually("the voters", func() bool {
-		// A node that has not heard of a new voter does not vote for it, so the next fault must wait for all.
 		for _, observer := range machines {
 			voters := slices.DeleteFunc(observer.member.Node.Servers(), func(s rpc.Server) bool { return !s.Voter })
 			missing := func(m *machine) bool {

@@ -337,3 +337,18 @@ func TestNonvoterTakesTheVoteOfANodeThatStaysAway(t *testing.T) {
 		}
 	})
 }
+
+func TestVoterSupportsACandidateWhosePromotionItHasMissed(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		c.b.kill()
+		d, e := c.add("d", "a,b,c,d"), c.add("e", "a,b,c,d,e")
+		up(d, e)
+		c.eventually("five voters", func() bool { return len(d.member.Node.Voters()) == 5 })
+		e.write("/later")
+		c.a.kill()
+		c.c.kill()
+		if up(c.b); !c.b.has("/later") {
+			t.Error("the write is lost")
+		}
+	})
+}

@@ -104,7 +104,7 @@ func Start(c Config) (*Node, error) {
 	n.transport = transport.New(transport.Config{
 		Quorum: n.Quorum(), Self: n.Self(), Address: c.Address, Network: c.Network, Mux: c.Mux,
 		ElectionTimeout: c.ElectionTimeout, Replicates: n.replicates, LogProblem: n.logProblem,
-		Log: transportLog{n}, VoteFloor: c.VoteFloor,
+		Log: transportLog{n}, VoteFloor: c.VoteFloor, AnyVoter: n.anyVoter,
 	})
 	if err := n.startRaft(); err != nil {
 		n.cancel(err)

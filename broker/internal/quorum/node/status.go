@@ -92,6 +92,16 @@ func (n *Node) Voters() (ids []int32) {
 	return ids
 }
 
+// anyVoter is transport.Config.AnyVoter.
+func (n *Node) anyVoter() raft.ServerID {
+	for _, s := range n.Servers() {
+		if s.Voter {
+			return serverID(s.Member)
+		}
+	}
+	return ""
+}
+
 func serverID(m rpc.Member) raft.ServerID { return raft.ServerID(m.String()) }
 
 func (n *Node) isMember(m rpc.Member) bool {

@@ -42,6 +42,7 @@ func (t *Transport) serveVote(ctx context.Context, req *raft.RequestVoteRequest)
 	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
 		return nil, err
 	}
+	t.vouchFor(&req.RPCHeader, rpc.Position{Term: req.LastLogTerm, Index: req.LastLogIndex})
 	return t.deliver(ctx, raft.RPC{Command: req}, nil)
 }
 
@@ -49,6 +50,7 @@ func (t *Transport) servePreVote(ctx context.Context, req *raft.RequestPreVoteRe
 	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
 		return nil, err
 	}
+	t.vouchFor(&req.RPCHeader, rpc.Position{Term: req.LastLogTerm, Index: req.LastLogIndex})
 	return t.deliver(ctx, raft.RPC{Command: req}, nil)
 }
 

@@ -30,6 +30,8 @@ type Config struct {
 	Log        Log
 	// VoteFloor is the last entry that a candidate needs for this node's vote.
 	VoteFloor rpc.Position
+	// AnyVoter, which may be nil, returns a voter of this node's configuration.
+	AnyVoter func() raft.ServerID
 }
 
 // Transport implements raft.Transport.
