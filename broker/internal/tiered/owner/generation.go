@@ -81,6 +81,9 @@ func (g *Guard) compareGeneration(ctx context.Context, r *record, data []byte) e
 	if g.generation.Store(current.Generation); stored <= current.Generation {
 		return nil
 	}
+	if current.suspended() {
+		return current.suspension()
+	}
 	if g.claimedAt.Load() != nil && stored != disputed { // after an error, the next check objects again
 		_ = objectstore.PutBytes(ctx, g.c.Store, r.generationKey(), strconv.AppendInt(nil, disputed, 10))
 	}
@@ -104,6 +107,9 @@ func (g *Guard) raiseGeneration(ctx context.Context) {
 	g.changed.Store(false)
 	r, version, err := g.readRecord(ctx)
 	if err == nil {
+		if r.suspended() {
+			r.Generation = takeOverJump - r.Generation
+		}
 		r.Generation += 1 + rand.Int64N(1<<20) // two copies that start together must not stay level
 		err = g.c.Tree.Multi(ctx, meta.SetOp(Node, r.encode(), version))
 	}

@@ -249,3 +249,29 @@ func TestOlderCopyOnlyReads(t *testing.T) {
 		must(t, put(t, stale, "segment"))
 	})
 }
+
+func TestSuspendedCopyOnlyReadsUntilItIsGivenTheStore(t *testing.T) {
+	store := memstore.New()
+	c := newCluster(t, store)
+	must(t, put(t, start(t, c), "segment"))
+	copied := backUp(t, c)
+	must(t, errors.Join(Suspend(t.Context(), copied.Tree), Suspend(t.Context(), copied.Tree)))
+	if data, _, _ := copied.Tree.Get(t.Context(), Node); !strings.Contains(string(data), `"generation":-`) {
+		t.Errorf("the stored record is %s", data)
+	}
+	g := start(t, copied)
+	refusal := g.Delete(t.Context(), "segment")
+	if _, err := objectstore.ReadAll(t.Context(), g, "segment", 1); err != nil || refusal == nil {
+		t.Fatalf("deleting: %v; reading: %v", refusal, err)
+	}
+	for range 10 {
+		must(t, put(t, start(t, c), "later"))
+	}
+
+	must(t, store.Delete(t.Context(), regexp.MustCompile(markerPrefix+`[\w.]+`).FindString(refusal.Error())))
+	must(t, put(t, g, "segment"))
+	if put(t, start(t, c), "segment") == nil {
+		t.Error("the original still writes")
+	}
+	must(t, put(t, g, "segment"))
+}
