@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/quorum/admin"
 	"gregor/broker/internal/quorum/link"
 	"gregor/broker/internal/quorum/roster"
+	"gregor/broker/internal/tiered/owner"
 	"gregor/internal/problem"
 )
 
@@ -24,6 +25,7 @@ func (b *Broker) newQuorum() *quorum.Node {
 		},
 		FS:           b.fs,
 		Logger:       b.loggers.Logger(logOfController),
+		Separating:   owner.Suspend,
 		Progress:     b.reportProgress,
 		CheckSecrets: checkSecretsEncrypted,
 	})

@@ -29,6 +29,8 @@ type Config struct {
 	Progress func(step string)
 	// CheckSecrets refuses a single broker's metadata if it has secrets in the clear, which a cluster must not store.
 	CheckSecrets func(context.Context, meta.Tree) error
+	// Separating is that of [formation.Config].
+	Separating func(context.Context, meta.Tree) error
 }
 
 // Node is a broker's part of the quorum. The broker calls, in this order: New, Wrap, Start, SetAuthorizer,
@@ -103,6 +105,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 		Listeners:       listeners,
 		ElectionTimeout: conf.Cluster.ElectionTimeout,
 		SessionTimeout:  conf.Cluster.SessionTimeout,
+		Separating:      n.config.Separating,
 		Waiting:         n.config.Progress,
 		Logger:          n.config.Logger,
 	})

@@ -107,7 +107,7 @@ func TestDamagedDirectoryOfAnotherNodeIsRefused(t *testing.T) {
 		c.c.kill()
 		c.c.use(c.b.copyDir())
 		c.c.damage("raft.db", nil)
-		c.c.launch().expectRefusal("this is node 2")
+		c.c.launch().expectRefusal("node id 2 is in use")
 	})
 }
 

@@ -31,6 +31,8 @@ type decision struct {
 	leader rpc.Server
 	// floor is the last entry that a candidate needs for the vote of a copy that resumes.
 	floor rpc.Position
+	// separate says that all voters resume at new addresses, and may have left an original behind.
+	separate bool
 }
 
 func waitf(format string, args ...any) decision {
@@ -129,11 +131,8 @@ func (s situation) decideAsMember(members []answer) decision {
 			return refusef("%s", d.reason)
 		}
 	}
-	if s.needsApproval() && !self.Running && d.leader == (rpc.Server{}) {
-		return s.awaitApproval()
-	}
-	if self.Copied && !self.Running {
-		return s.decideAsCopy(d, own)
+	if s.unproven() && !self.Running && d.leader == (rpc.Server{}) {
+		return s.decideAsUnproven(d, own)
 	}
 	return d
 }
@@ -166,13 +165,18 @@ func conflict(here string, ours rpc.Quorum, there string, theirs rpc.Quorum) str
 		here, ours.Cluster, there, theirs.Cluster)
 }
 
-// leaderAmong prefers a node that says itself that it leads to one that is only said to.
+// leaderAmong returns the leader of the latest term, because a deposed one may not have noticed. Within a term, it
+// prefers a node that says itself that it leads to one that is only said to.
 func leaderAmong(members []answer) (leader rpc.Server) {
+	var term uint64
 	for _, a := range members {
-		if a.leads() {
-			return rpc.Server{Member: a.Member, Address: a.asked}
+		switch {
+		case a.Leader == rpc.Server{} || a.History.Term < term:
+		case a.leads():
+			leader, term = rpc.Server{Member: a.Member, Address: a.asked}, a.History.Term
+		case leader == rpc.Server{} || a.History.Term > term:
+			leader, term = a.Leader, a.History.Term
 		}
-		leader = cmp.Or(leader, a.Leader)
 	}
 	return leader
 }

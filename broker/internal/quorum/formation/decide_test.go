@@ -135,7 +135,7 @@ func TestDecisionsOfANodeThatIsNoMember(t *testing.T) {
 
 func TestDecisionsOfAMember(t *testing.T) {
 	member, refused := memberOf("x", 1), down(rpc.ErrRefused)
-	copyOfB := with(member, func(a *answer) { a.Member = serverAt("b").Member })
+	copyOfB := with(member, func(a *answer) { a.Node, a.Member = 2, serverAt("b").Member })
 	copyOfA := with(member, func(a *answer) { a.Member = serverAt("a").Member })
 	imported := with(single("x", 1), func(a *answer) { a.Ended = 1 })
 	checkDecisions(t, map[string]decisionCase{
@@ -254,4 +254,11 @@ func FuzzHello(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDeposedLeaderDoesNotHideTheCurrentOne(t *testing.T) {
+	current := with(leaderOf("x", 1), func(a *answer) { a.History.Term = 2 })
+	if d := decide(situationOf(empty, leaderOf("x", 1), current)); d.leader.Address != "c" {
+		t.Errorf("the node applies to %+v", d.leader)
+	}
 }

@@ -34,8 +34,8 @@ type claims struct {
 func (c *claims) add(source string, node int32, cluster string) error {
 	switch {
 	case node >= 0 && c.node >= 0 && node != c.node:
-		return fmt.Errorf("%s belongs to node %d, but %s says %d: correct node.id or log.dirs, or use an empty data "+
-			"directory", source, node, c.nodeSource, c.node)
+		return fmt.Errorf("%s belongs to node %d, but %s says %d: correct node.id or log.dirs, or return the disk to "+
+			"node %[2]d; keep its data, which the cluster may need", source, node, c.nodeSource, c.node)
 	case cluster != "" && c.cluster != "" && cluster != c.cluster:
 		return fmt.Errorf("%s belongs to cluster %s, but %s to cluster %s: correct log.dirs, or move away the one "+
 			"that does not belong here", source, cluster, c.clusterSource, c.cluster)

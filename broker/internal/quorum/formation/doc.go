@@ -10,8 +10,9 @@
 //     then. A crash in between leaves a member that never answers, which the next start replaces.
 //   - A member that resumes first asks the leader, if there is one, whether it has been removed, replaced, copied or
 //     restored from a backup.
-//   - A member at a new address waits for a leader to accept it, unless it has evidently left the old one.
-//   - A member whose directory is a copy does not vote until all voters have answered, and then only for the best log.
+//   - A member whose directory is or may be a copy runs only if a leader accepts it, or if all voters answer. It then
+//     votes only for the best of their logs.
+//   - A cluster that was copied to new addresses removes the old ones from its metadata before it serves.
 //   - A node whose directory is damaged neither votes nor founds a quorum. It joins as a new member.
 //   - A member with committed entries that the leader lacks keeps its directory, and waits for a recovery.
 //

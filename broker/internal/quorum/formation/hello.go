@@ -106,7 +106,8 @@ func askAll(ctx context.Context, network rpc.Network, self hello, addresses []st
 	var calls sync.WaitGroup
 	for i, address := range addresses {
 		g := greeting{Sender: self.location()}
-		if slices.ContainsFunc(self.Servers, func(s rpc.Server) bool { return s.Address == address }) {
+		// An empty node at an old address must not be led to the copy of its cluster.
+		if !self.listsOnlyNewAddresses() && slices.ContainsFunc(self.Servers, func(s rpc.Server) bool { return s.Address == address }) {
 			g.Fellow = self.Address
 		}
 		calls.Go(func() {

@@ -107,6 +107,9 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	if err := m.Node.WaitReady(ctx); err != nil {
 		return err
 	}
+	if err := s.separate(ctx, m.Node); err != nil {
+		return err
+	}
 	s.Listeners.CaughtUp()
 	if err := store.MarkOriginal(s.MetadataDir); err != nil {
 		s.Logger.Warn("cannot mark the quorum directory as the original; a restore from a backup may go unnoticed", "error", err)

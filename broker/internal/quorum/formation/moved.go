@@ -1,9 +1,7 @@
 package formation
 
 import (
-	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -38,6 +36,21 @@ func (h *hello) moved() bool {
 	return ok && recorded.Address != h.Address
 }
 
+// contacts returns the addresses that a node asks besides the listed ones. While it catches up, its log can have those
+// of a cluster that this one was copied from.
+func (h *hello) contacts() (addresses []string) {
+	if h.Leader != (rpc.Server{}) && !h.leads() {
+		return []string{h.Leader.Address}
+	}
+	if _, isMember := h.server(h.Member); !isMember {
+		return nil
+	}
+	for _, server := range h.Servers {
+		addresses = append(addresses, server.Address)
+	}
+	return addresses
+}
+
 // locate notes where another member is. One that does not run yet gets no detour, because it may prove to be a copy.
 func (g *greeter) locate(self hello, other location) {
 	recorded, isMember := self.server(other.Member)
@@ -58,46 +71,6 @@ func (g *greeter) learnRoutes(self hello, answers []answer) {
 			g.listeners.Assume(a.Leader.Address, a.LeaderListener)
 		}
 	}
-}
-
-// needsApproval reports whether this node must not run before the leader has accepted its address. It may be a copy of
-// a member that still runs, and the two together would have two votes.
-func (s situation) needsApproval() bool {
-	otherVoter := func(server rpc.Server) bool { return server.Voter && server.Member != s.self.Member }
-	return s.self.moved() && slices.ContainsFunc(s.self.Servers, otherVoter) && !s.hasLeftOldAddress()
-}
-
-// hasLeftOldAddress reports whether this node has its member's original directory, and that member does not run at its
-// recorded address. Silence there proves that only on the same host, where a firewall may have closed the old port.
-func (s situation) hasLeftOldAddress() bool {
-	old, _ := s.self.server(s.self.Member)
-	i := slices.IndexFunc(s.answers, func(a answer) bool { return a.asked == old.Address })
-	if s.self.Copied || i < 0 {
-		return false
-	}
-	a := s.answers[i]
-	if a.err == nil {
-		return a.Member != s.self.Member || a.Process == s.self.Process
-	}
-	return errors.Is(a.err, rpc.ErrRefused) || sameHost(old.Address, s.self.Address)
-}
-
-func sameHost(a, b string) bool {
-	hostA, _, errA := net.SplitHostPort(a)
-	hostB, _, errB := net.SplitHostPort(b)
-	return errA == nil && errB == nil && hostA == hostB
-}
-
-// awaitApproval explains why a node that needs approval waits while there is no leader.
-func (s situation) awaitApproval() decision {
-	old, _ := s.self.server(s.self.Member)
-	doubt := "it may still be running there"
-	if s.self.Copied {
-		doubt = "this data directory is a copy"
-	}
-	return blockedf("node %d was at %s and %s, so a leader must accept the address %s, and none answers: start a "+
-		"majority of the nodes at their old addresses, and change one address at a time; if the old machines are lost "+
-		"for good, run gregor cluster recover on one node", old.Node, old.Address, doubt, s.self.Address)
 }
 
 // noLeaderAfterMove explains why a member that runs at a new address finds no leader.

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/meta"
 	"gregor/log/vfs"
 )
 
@@ -51,6 +52,9 @@ type Config struct {
 	Logger *slog.Logger
 	// Waiting, if not nil, is told why Start has not returned yet.
 	Waiting func(reason string)
+	// Separating, if not nil, makes the metadata of a copied cluster give up what belongs to the original. It is called
+	// at least once, on the leader, before any node's Start returns.
+	Separating func(context.Context, meta.Tree) error
 }
 
 // starter is the state of one Start. Once raft runs, it belongs to the goroutine of the Member.
@@ -58,6 +62,7 @@ type starter struct {
 	Config
 	greeter  greeter
 	progress *progress
+	fence    *route.Fence // is also Network
 
 	answers   []answer     // of the last round
 	directory string       // of the member that it applies as; the same in every attempt
@@ -67,6 +72,7 @@ type starter struct {
 	damaged   *damage
 	diverged  error
 	floor     rpc.Position // see decision
+	former    []rpc.Server // the configuration with which it has resumed
 	discarded bool
 	confirmed bool // the leader has said that it is a member, at this address
 	isNew     bool // its member was created by this Start
@@ -76,7 +82,9 @@ type starter struct {
 // other nodes can still make that possible.
 func Start(ctx context.Context, c Config) (*Member, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	s := &starter{Config: c, progress: newProgress(c.Logger, c.Waiting), directory: newID()}
+	fence := route.NewFence(c.Network, c.Nodes)
+	c.Network = fence
+	s := &starter{Config: c, fence: fence, progress: newProgress(c.Logger, c.Waiting), directory: newID()}
 	s.greeter.listeners, s.greeter.detours = c.Listeners, route.NewDetours(c.Network)
 	defer s.closeStore()
 	if err := s.inspect(ctx); err != nil {
@@ -111,11 +119,19 @@ func (s *starter) form(ctx context.Context) error {
 		if self.inQuorum() && !self.moved() && !self.Copied && !s.discarded && s.frozen == nil {
 			helloLimit = resumeTimeout
 		}
+		if self.Copied && self.listsOnlyNewAddresses() {
+			s.fence.Close()
+		}
 		now := s.look(ctx, helloLimit)
 		if ctx.Err() != nil {
 			return s.interrupted(ctx)
 		}
-		needsAnswer := now.needsApproval() || self.Copied
+		if self.listsOnlyNewAddresses() && now.originalAnswers() {
+			s.diverged = nil // the original's leader is not this node's
+			s.greeter.update(func(h *hello) { h.Copied, h.Diverged = true, "" })
+			continue
+		}
+		needsAnswer := now.unproven()
 		if !needsAnswer {
 			checkInLimit = resumeTimeout
 		}
@@ -142,6 +158,10 @@ func (s *starter) form(ctx context.Context) error {
 			}
 			if err == nil || !errors.Is(err, rpc.ErrRejected) && !needsAnswer {
 				s.floor = d.floor
+				s.former = self.Servers
+				if d.separate {
+					s.fence.Close()
+				}
 				return nil
 			}
 		}
@@ -173,10 +193,7 @@ func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 		self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen,
 		copyMark: s.copyMark, damaged: s.damaged,
 	}
-	addresses := slices.Concat(s.Nodes, s.greeter.fellows())
-	for _, server := range now.self.Servers {
-		addresses = append(addresses, server.Address)
-	}
+	addresses := slices.Concat(s.Nodes, s.greeter.fellows(), now.self.contacts())
 	slices.Sort(addresses)
 	s.answers = askAll(ctx, s.Network, now.self, slices.Compact(addresses))
 	now.answers = s.answers

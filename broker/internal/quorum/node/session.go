@@ -45,6 +45,20 @@ func (n *Node) HasSession(id int32) bool {
 	return alive
 }
 
+// EndSession ends the session of a node, if it has one. A node that runs then begins another.
+func (n *Node) EndSession(ctx context.Context, id int32) error {
+	session, alive := n.machine.SessionOf(id)
+	if !alive {
+		return nil
+	}
+	ctx, cancel := bound(ctx, n.ctx, n.callTimeout())
+	defer cancel()
+	return n.propose(ctx, state.EndSession(session.ID), func() bool {
+		current, _ := n.machine.SessionOf(id)
+		return current.ID != session.ID
+	})
+}
+
 // currentSession returns the id of this node's session according to the local state, or 0.
 func (n *Node) currentSession() uint64 {
 	if s, ok := n.machine.SessionOf(n.Self().Node); ok && s.Incarnation == n.incarnation {

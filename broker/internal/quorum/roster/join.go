@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 )
 
@@ -40,14 +41,19 @@ func (r *Roster) admit(ctx context.Context, a Application) (self rpc.Member, err
 		if v.isRemoved(self.Node) && a.Used {
 			return removedError(self.Node)
 		}
-		if err := checkAddressFree(v, a.Address, self.Node); err != nil {
-			return err
+		if !a.Used {
+			if err := checkAddressFree(v, a.Address, self.Node); err != nil {
+				return err
+			}
 		}
 		old, replaces := v.member(self.Node)
 		if replaces {
 			if err := r.checkGone(ctx, old, a.Address, a.Process); err != nil {
 				return err
 			}
+		}
+		if err := r.vacate(ctx, v, a.Address, self.Node); err != nil {
+			return err
 		}
 		ops := append(v.claim(self.Node, a.Address), r.recordListeners(ctx, v, a.Address)...)
 		if err := writeRecords(ctx, r.node, ops); err != nil {
@@ -102,7 +108,7 @@ func (r *Roster) checkIn(ctx context.Context, c CheckIn) (standing Standing, err
 			return nil
 		}
 		if m.Address != c.Address {
-			if err := r.checkMove(ctx, v, m, c); err != nil {
+			if err := r.checkMove(ctx, m, c); err != nil {
 				return err
 			}
 		}
@@ -114,6 +120,9 @@ func (r *Roster) checkIn(ctx context.Context, c CheckIn) (standing Standing, err
 		if m.Address == c.Address {
 			return nil
 		}
+		if err := r.vacate(ctx, v, c.Address, m.Node); err != nil {
+			return err
+		}
 		if err := writeRecords(ctx, r.node, r.recordListeners(ctx, v, c.Address)); err != nil {
 			return err
 		}
@@ -123,10 +132,7 @@ func (r *Roster) checkIn(ctx context.Context, c CheckIn) (standing Standing, err
 	return standing, err
 }
 
-func (r *Roster) checkMove(ctx context.Context, v view, m member, c CheckIn) error {
-	if err := checkAddressFree(v, c.Address, m.Node); err != nil {
-		return err
-	}
+func (r *Roster) checkMove(ctx context.Context, m member, c CheckIn) error {
 	if err := r.checkReachable(ctx, c.Address, c.Listener, c.Process); err != nil {
 		return err
 	}
@@ -167,6 +173,19 @@ func (r *Roster) checkGone(ctx context.Context, old member, address, process str
 	return nil
 }
 
+// vacate takes an address from the member that had it before node id, which answers there now, as after a swap of
+// disks. That member keeps its vote, and reports its own new address.
+func (r *Roster) vacate(ctx context.Context, v view, address string, id int32) error {
+	m, taken := find(v.members, func(m member) bool { return m.Address == address && m.Node != id })
+	if !taken {
+		return nil
+	}
+	r.logger.Warn("a node runs at the address of another; if that is a surprise, check which disk is mounted there",
+		"node", id, "address", address, "other node", m.Node)
+	return r.node.AddNonvoter(ctx, m.Member, route.Unknown(m.Node))
+}
+
+// checkAddressFree is for a node without data, whose node.id is probably wrong if the address belongs to a member.
 func checkAddressFree(v view, address string, id int32) error {
 	m, taken := find(v.members, func(m member) bool { return m.Address == address && m.Node != id })
 	switch {

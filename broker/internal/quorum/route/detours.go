@@ -73,7 +73,7 @@ func (d *Detours) addresses(member rpc.Member, recorded string) (first, second s
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch known := d.members[member]; {
-	case known == nil || known.recorded != recorded || time.Now().After(known.expires):
+	case known == nil || known.recorded != recorded && !IsUnknown(recorded) || time.Now().After(known.expires):
 		return recorded, ""
 	case known.inUse:
 		return known.actual, recorded
