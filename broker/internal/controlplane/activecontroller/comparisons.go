@@ -21,15 +21,18 @@ const (
 	// cluster starts. lastLeaderWait applies if only the ELR is there: the last leader may have records that it has
 	// acknowledged with acks=1, which an election without it loses.
 	memberWait, lastLeaderWait = 2 * time.Second, 5 * time.Second
+	// secondLogWait is how long a replica that has crashed waits for another log to be compared with.
+	secondLogWait = 10 * time.Second
 	// reconnectDelay separates the attempts at one request, and compareAgainDelay comparisons that elect nobody.
 	reconnectDelay, compareAgainDelay = 100 * time.Millisecond, time.Second
 )
 
-// comparison is what is known about the logs of a partition under one leader epoch without a leader.
+// comparison is what is known about the logs of a partition without a leader.
 type comparison struct {
 	topicID     [16]byte
-	leaderEpoch int32
+	leaderEpoch int32 // of the inquiries
 	began       time.Time
+	repeatAt    time.Time // zero unless the inquiries have elected nobody
 	wakeAt      time.Time
 	inquiries   map[int32]*inquiry // by broker
 }
@@ -45,36 +48,46 @@ type inquiry struct {
 // failover is election.Failover with the logs that it needs. It elects no leader for a partition until it has them.
 func (t *term) failover(d *decision, c election.Conditions) (controller.Partition, string) {
 	id := logdir.TopicPartition{Topic: d.Topic.Name, Partition: d.Number}
+	if d.before.Leader != election.NoLeader {
+		delete(t.comparisons, id) // it may be left from a vacancy that an operator has ended
+	}
 	c.Comparing = true
 	held, reason := election.Failover(d.Next, c)
 	if held.Leader != election.NoLeader {
 		delete(t.comparisons, id)
 		return held, reason
 	}
+	known := t.comparisonOf(id, d.Topic.ID, held.LeaderEpoch)
+	now := time.Now()
+	c.Overdue = now.Sub(known.began) >= secondLogWait
 	needs := election.Compare(held, c)
-	if needs.Ask != nil || needs.Absent != nil {
-		known := t.comparisonOf(id, d.Topic.ID, held.LeaderEpoch)
-		c.Logs, c.Comparing = t.inquire(id, known, needs.Ask)
-		if t.awaitsAbsent(id, known, needs) || c.Comparing {
-			return held, reason
-		}
+	c.Logs, c.Comparing = t.inquire(id, known, needs.Ask)
+	if t.awaitsAbsent(id, known, needs) || c.Comparing {
+		return held, reason
 	}
-	delete(t.comparisons, id)
-	c.Comparing = false
 	next, reason := election.Failover(d.Next, c)
-	if next.Leader == election.NoLeader && needs.Ask != nil {
+	if next.Leader != election.NoLeader || needs.Ask == nil {
+		delete(t.comparisons, id)
+	} else if known.repeatAt.IsZero() {
+		known.repeatAt = now.Add(compareAgainDelay)
 		t.revisitAfter(compareAgainDelay, id)
 	}
 	return next, reason
 }
 
+// comparisonOf returns a partition's comparison without outdated responses. A new leader epoch does not restart its
+// waits, or a member that keeps crashing would put the election off for ever.
 func (t *term) comparisonOf(id logdir.TopicPartition, topicID [16]byte, leaderEpoch int32) *comparison {
-	if c := t.comparisons[id]; c == nil || c.topicID != topicID || c.leaderEpoch != leaderEpoch {
-		t.comparisons[id] = &comparison{
-			topicID: topicID, leaderEpoch: leaderEpoch, began: time.Now(), inquiries: map[int32]*inquiry{},
-		}
+	c := t.comparisons[id]
+	if c == nil || c.topicID != topicID {
+		c = &comparison{topicID: topicID, began: time.Now(), inquiries: map[int32]*inquiry{}}
+		t.comparisons[id] = c
 	}
-	return t.comparisons[id]
+	if c.leaderEpoch != leaderEpoch || !c.repeatAt.IsZero() && time.Until(c.repeatAt) <= 0 {
+		clear(c.inquiries)
+		c.leaderEpoch, c.repeatAt = leaderEpoch, time.Time{}
+	}
+	return c
 }
 
 // inquire returns the logs that the brokers have described, and whether a response is still due. It queues the
@@ -103,6 +116,9 @@ func (t *term) awaitsAbsent(id logdir.TopicPartition, c *comparison, needs elect
 	until := c.began.Add(memberWait)
 	if needs.WithoutISR {
 		until = c.began.Add(lastLeaderWait)
+	}
+	if needs.Alone {
+		until = c.began.Add(secondLogWait)
 	}
 	if needs.Absent == nil || !time.Now().Before(until) {
 		return false

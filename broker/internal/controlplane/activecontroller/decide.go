@@ -199,7 +199,8 @@ func (c *cached) unsettled() bool {
 	}
 	_, reason := election.Failover(c.state, c.conditions)
 	_, completes := election.Complete(c.state, c.conditions)
-	return reason != "" || completes
+	mayHaveELR := len(c.state.ISR) < c.conditions.MinISR
+	return reason != "" || completes || mayHaveELR && c.conditions.MustGiveWay(c.state, c.state.Replicas)
 }
 
 // Recheck makes the controller look for partitions that need another leader or ISR, because the health of a broker or

@@ -48,6 +48,8 @@ type Conditions struct {
 	Logs map[int32]LogEnd
 	// Comparing says that Logs is not complete yet. No election that depends on it takes place.
 	Comparing bool
+	// Overdue says that the election has waited long enough for a second log to compare an unverified one with.
+	Overdue bool
 }
 
 // status returns the status of a partition's replica on a broker.

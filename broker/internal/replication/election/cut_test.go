@@ -15,7 +15,7 @@ func TestLeaderWithoutContactToItsFollowersIsReplacedOnce(t *testing.T) {
 		"both followers":      {map[int32][]int32{1: {2, 3}, 2: {1}, 3: {1}}, []int32{1, 2, 3}, 2},
 		"one follower":        {map[int32][]int32{1: {2}, 2: {1}}, []int32{1, 2, 3}, 1},
 		"all apart":           {map[int32][]int32{1: {2, 3}, 2: {1, 3}, 3: {1, 2}}, []int32{1, 2, 3}, 1},
-		"too few would stay":  {map[int32][]int32{1: {2, 3}, 2: {1}, 3: {1}}, []int32{1, 2}, 1},
+		"one must catch up":   {map[int32][]int32{1: {2, 3}, 2: {1}, 3: {1}}, []int32{1, 2}, 2},
 		"not one of replicas": {map[int32][]int32{1: {4}, 4: {1}}, []int32{1, 2, 3}, 1},
 	} {
 		c := Conditions{

@@ -34,7 +34,7 @@ func TestEligibleReplicas(t *testing.T) {
 	for name, tt := range map[string]struct {
 		before, elr, unverified, brokers, legacy string
 		minISR                                   int
-		unclean                                  bool
+		unclean, overdue                         bool
 		logs                                     logs
 		want                                     string // leader, ISR and ELR
 	}{
@@ -45,7 +45,9 @@ func TestEligibleReplicas(t *testing.T) {
 		"legacy leader":        {before: "123 1 12", brokers: "H--", legacy: "1", minISR: 2, want: "1 [1] []"},
 		"legacy follower":      {before: "123 1 12", brokers: "H--", legacy: "2", minISR: 2, want: "1 [1] []"},
 		"returns as legacy":    {before: "123 x 1", elr: "2", brokers: "-H-", legacy: "2", minISR: 2, want: "-1 [1] []"},
-		"suspected leader":     {before: "123 1 1", elr: "2", brokers: "DHH", minISR: 2, want: "1 [1] [2]"},
+		"silent leader":        {before: "123 1 1", elr: "2", brokers: "QHH", minISR: 2, want: "1 [1] [2]"},
+		"leader is down":       {before: "123 1 1", elr: "2", brokers: "DHH", minISR: 2, want: "2 [2] [1]"},
+		"too few to take over": {before: "123 1 1", elr: "2", brokers: "DH-", minISR: 2, want: "1 [1] [2]"},
 		"clean before unclean": {before: "312 x 1", elr: "2", brokers: "-HH", minISR: 2, unclean: true, want: "2 [2] [1]"},
 		"epoch before length": {
 			before: "123 x 1", brokers: "-HH", unclean: true, want: "3 [3] []",
@@ -61,6 +63,21 @@ func TestEligibleReplicas(t *testing.T) {
 			logs: logs{1: {Offset: 3}, 2: {Offset: 9, HighWatermark: 8}, 3: {Offset: 8}},
 		},
 		"unverified alone": {before: "123 x 12", unverified: "12", brokers: "H-H", logs: logs{1: {}}, want: "-1 [1 2] []"},
+		"unverified and overdue": {
+			before: "123 x 12", unverified: "1", brokers: "H-H", minISR: 2, overdue: true, want: "1 [1] [2]",
+			logs: logs{1: {Offset: 5}, 3: {Offset: 7, HighWatermark: 5}},
+		},
+		"overdue in the ELR": {
+			before: "123 x 2", elr: "1", unverified: "1", brokers: "H-H", minISR: 2, overdue: true, want: "1 [1] [2]",
+			logs: logs{1: {Offset: 5}},
+		},
+		"overdue, but another replica knows of more": {
+			before: "123 x 12", unverified: "1", brokers: "H-H", minISR: 2, overdue: true, want: "-1 [1 2] []",
+			logs: logs{1: {Offset: 5}, 3: {Offset: 7, HighWatermark: 6}},
+		},
+		"overdue, but from an earlier run": {
+			before: "123 x 1", unverified: "1", brokers: "H-H", overdue: true, logs: logs{1: {}}, want: "-1 [1] []",
+		},
 		"unverified with the best log": {
 			before: "123 x 1", elr: "2", unverified: "1", brokers: "HH-", minISR: 2, want: "1 [1] [2]",
 			logs: logs{1: {Offset: 9}, 2: {Offset: 8}},
@@ -69,6 +86,7 @@ func TestEligibleReplicas(t *testing.T) {
 		p, c := parse(tt.before), brokers(tt.brokers)
 		p.ELR, p.Unverified = ids(tt.elr), ids(tt.unverified)
 		c.MinISR, c.Legacy, c.Unclean, c.Logs = tt.minISR, ids(tt.legacy), tt.unclean, tt.logs
+		c.Overdue = tt.overdue
 		next, _ := election.Failover(p, c)
 		if got := fmt.Sprint(next.Leader, next.ISR, next.ELR); got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)

@@ -17,15 +17,17 @@ const UncleanReason = "no in-sync replica is available and unclean.leader.electi
 //     and keeps its ISR and ELR.
 //   - A partition without a leader gets the member of the ISR or ELR with the best log. If there is none, the
 //     election is unclean, provided that this is allowed.
-//   - Any other leader gives way only to a healthy member, so a suspicion never leaves a partition without a leader.
-//   - Silent replicas are left alone unless at least two healthy members, and min.insync.replicas, remain. The fault
-//     may be in the controller's own network.
+//   - A leader that cannot commit counts as offline if a member of the ISR or ELR could.
+//   - Any other leader gives way only to a healthy member of the ISR.
+//   - Silent replicas are left alone unless min.insync.replicas healthy members remain. One is not enough while the
+//     fault may be in the controller's own network.
 //   - A leader that cannot store records gives way to a member whose disks work, and see Conditions.Stalled.
 func Failover(p controller.Partition, c Conditions) (next controller.Partition, reason string) {
 	if p.LeaderEpoch < 0 {
 		return p, ""
 	}
-	next, c = p, c.suspectCutLeader(p)
+	observed := c.suspectCutLeader(p)
+	next, c = p, observed.withoutStranded(p)
 	if p.Leader != NoLeader {
 		next.Leader = c.nextLeader(p, c.dropsSilent(p))
 	}
@@ -39,9 +41,9 @@ func Failover(p controller.Partition, c Conditions) (next controller.Partition, 
 	next.LeaderEpoch++
 	switch {
 	case next.Leader != p.Leader:
-		return next, c.describe(p, p.Leader)
+		return next, observed.describe(p, p.Leader)
 	case len(next.ISR) < len(p.ISR):
-		return next, c.describe(p, without(p.ISR, next.ISR)[0])
+		return next, observed.describe(p, without(p.ISR, next.ISR)[0])
 	case len(next.ELR) < len(p.ELR):
 		return next, fmt.Sprintf("brokers %v are no longer eligible to lead", without(p.ELR, next.ELR))
 	}
@@ -74,7 +76,8 @@ func (c Conditions) dropsSilent(p controller.Partition) bool {
 			healthy++
 		}
 	}
-	return healthy >= max(2, c.MinISR)
+	doubtful := func(id int32) bool { return c.status(p, id) == Silent && !c.cutOff(id) }
+	return healthy >= max(2, c.MinISR) || healthy >= max(1, c.MinISR) && !slices.ContainsFunc(p.ISR, doubtful)
 }
 
 func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
@@ -119,6 +122,9 @@ func (c Conditions) describe(p controller.Partition, id int32) string {
 	}
 	if c.Brokers[id] == Healthy && c.unfit(id) {
 		return c.describeDisk(id)
+	}
+	if c.Brokers[id] == Healthy && c.stranded(p, id) {
+		return fmt.Sprintf("broker %d reaches too few of the other replicas", id)
 	}
 	return fmt.Sprintf("broker %d is %s", id, c.Brokers[id])
 }

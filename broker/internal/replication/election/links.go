@@ -12,8 +12,12 @@ import (
 
 // apart reports whether two brokers are healthy to the controller, but one of them cannot reach the other.
 func (c Conditions) apart(a, b int32) bool {
-	return (slices.Contains(c.Unreached[a], b) || slices.Contains(c.Unreached[b], a)) &&
-		c.Brokers[a] == Healthy && c.Brokers[b] == Healthy
+	return c.cut(a, b) && c.Brokers[a] == Healthy && c.Brokers[b] == Healthy
+}
+
+// cut reports whether one of two brokers says that it cannot reach the other.
+func (c Conditions) cut(a, b int32) bool {
+	return slices.Contains(c.Unreached[a], b) || slices.Contains(c.Unreached[b], a)
 }
 
 // cutFrom returns the brokers that a broker is apart from.

@@ -58,11 +58,14 @@ type Comparison struct {
 	Absent []int32
 	// WithoutISR says that no candidate is in the ISR, so the last leader is not among them.
 	WithoutISR bool
+	// Alone says that the only candidate is unverified, so that nobody is elected before the election is Overdue.
+	Alone bool
 }
 
 // Compare returns the comparison for the next election of a partition without a leader. It is empty if no replica
 // could be elected, whatever its log.
 func Compare(p controller.Partition, c Conditions) Comparison {
+	c = c.withoutStranded(p)
 	candidates, pool := c.cleanCandidates(p), members(p)
 	awaitsMembers := len(candidates) > 0 || c.cleanLeader(p) != NoLeader
 	switch {
@@ -71,12 +74,17 @@ func Compare(p controller.Partition, c Conditions) Comparison {
 	case len(candidates) > 1 || c.cleanLeader(p) != NoLeader:
 	case c.Unclean && len(c.healthy(p, p.Replicas)) > 0:
 		candidates, pool = c.healthy(p, p.Replicas), p.Replicas
+	case len(candidates) == 1 && len(pool) > 1:
+		return Comparison{Ask: c.healthy(p, p.Replicas), Absent: without(pool, candidates), Alone: true}
 	default:
 		return Comparison{}
 	}
 	next := Comparison{WithoutISR: len(within(candidates, p.ISR)) == 0}
 	if len(candidates) > 1 {
 		next.Ask = candidates
+	}
+	if c.Overdue && next.Ask != nil { // perhaps only one of the candidates responds
+		next.Ask = c.healthy(p, p.Replicas)
 	}
 	if len(pool) > 1 {
 		next.Absent = filter(pool, func(id int32) bool {
@@ -90,8 +98,8 @@ func Compare(p controller.Partition, c Conditions) Comparison {
 // cleanLeader returns the member of the ISR or ELR that should lead a partition without a leader, or NoLeader.
 //
 // Every member should have all committed records, but one may have been restored from a backup, and only the last
-// leader has what it acknowledged with acks=1. So the best log wins. An unverified member needs another to compare
-// with.
+// leader has what it acknowledged with acks=1. So the best log wins. An unverified member waits for another to
+// compare with, but only until the election is overdue: a crash is common, and a restore at the same time is not.
 func (c Conditions) cleanLeader(p controller.Partition) int32 {
 	candidates := c.cleanCandidates(p)
 	compared := described(candidates, c.Logs)
@@ -103,10 +111,26 @@ func (c Conditions) cleanLeader(p controller.Partition) int32 {
 	switch {
 	case trusted != NoLeader && len(within(verified, p.ISR)) == 0:
 		return trusted // nothing says that another log is better than its own
+	case len(compared) == 1 && c.Overdue && !c.knownToBeOld(p, compared[0]):
+		return compared[0]
 	case len(verified) == 0 && len(compared) < 2:
 		return NoLeader
 	}
 	return BestLog(union(verified, compared), c.Logs)
+}
+
+// knownToBeOld reports whether something shows that the log of an unverified member lacks committed records.
+func (c Conditions) knownToBeOld(p controller.Partition, id int32) bool {
+	if len(members(p)) == 1 {
+		return true // Restarted marks the last member only if it is Outdated
+	}
+	for _, other := range c.Logs {
+		// What was committed before an unclean election may have been given up.
+		if other.HighWatermark > c.Logs[id].Offset && other.Epoch >= p.UncleanEpoch {
+			return true
+		}
+	}
+	return false
 }
 
 // electCleanly makes a member of the ISR or ELR the leader. Members whose logs end below what it knows to be committed

@@ -37,6 +37,9 @@ func LostRecords(p controller.Partition, id int32) (next controller.Partition, c
 		return p, false
 	}
 	next.Unverified = within(p.Unverified, members(next))
+	if len(members(p)) > 1 && len(members(next)) == 1 {
+		next.Unverified = nil // nobody is left to compare with
+	}
 	next.LeaderEpoch++
 	return next, true
 }

@@ -100,7 +100,7 @@ func failoverViolation(p, next controller.Partition, c election.Conditions) stri
 	})
 	_, again := election.Failover(next, c)
 	switch {
-	case slices.ContainsFunc(p.ISR, online) && !slices.Contains(p.ISR, next.Leader):
+	case slices.ContainsFunc(p.ISR, online) && !election.Electable(p, next.Leader):
 		return "a member of the ISR is online, but none leads"
 	case next.Leader != election.NoLeader && !online(next.Leader):
 		return "the leader is offline"

@@ -36,9 +36,6 @@ func Restarted(p controller.Partition, id int32, e Evidence, registered []int32)
 	switch alone := len(members(p)) == 1; {
 	case e == Lost, e == Outdated && !alone:
 		next, _ = LostRecords(p, id)
-		if !alone && len(members(next)) == 1 {
-			next.Unverified = nil // the fault that the last one was to be checked for has shown here
-		}
 	case e == Outdated, e == Unproven && !alone:
 		next.Unverified = union(p.Unverified, []int32{id})
 	}
