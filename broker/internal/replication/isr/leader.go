@@ -53,6 +53,8 @@ type Conditions struct {
 	// MaxLag is replica.lag.time.max.ms.
 	MaxLag time.Duration
 	Health func(broker int32) Health
+	// Paused, which may be nil, returns for how long the leader's own process has stood still since a time.
+	Paused func(since time.Time) time.Duration
 }
 
 // Fetch is a follower's request for records, and thereby its claim to have all below Offset.

@@ -147,3 +147,15 @@ func TestClaimDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations per fetch", n)
 	}
 }
+
+func TestAPauseOfTheLeaderIsNoLagOfItsFollowers(t *testing.T) {
+	s := newScript(t, 2, 0, 1, 2)
+	s.fetch(1, 10)
+	s.fetch(2, 10)
+	s.End, s.Now = 11, s.Now.Add(time.Hour)
+	s.Paused = func(time.Time) time.Duration { return time.Hour }
+	s.want("after the pause")
+	s.fetch(1, 11)
+	s.Now = s.Now.Add(s.MaxLag + time.Second)
+	s.want("when a follower stays behind", 0, 1)
+}

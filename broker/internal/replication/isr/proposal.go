@@ -135,7 +135,7 @@ func (f *follower) reasonToLeave(c Conditions) Reason {
 		return ""
 	case f.End != Unknown && f.End < c.HighWatermark:
 		return LostRecords
-	case c.Now.Sub(f.CaughtUp) > c.MaxLag:
+	case f.lags(c):
 		return Lagging
 	case f.gone(c) && c.Now.Sub(f.CaughtUp) > fetchGrace:
 		return Unreachable
@@ -145,6 +145,12 @@ func (f *follower) reasonToLeave(c Conditions) Reason {
 		return TooSlow
 	}
 	return ""
+}
+
+// lags reports whether a follower has been behind for too long. It could not fetch while the leader stood still.
+func (f *follower) lags(c Conditions) bool {
+	excess := c.Now.Sub(f.CaughtUp) - c.MaxLag
+	return excess > 0 && (c.Paused == nil || excess > c.Paused(f.CaughtUp))
 }
 
 // aboutToJoin reports whether a follower is caught up and the controller is likely to admit it. One whose disk

@@ -79,7 +79,7 @@ func Start(c Config) *Sender {
 		unsettled:  map[*replica.Partition]struct{}{},
 		excludeNow: make(chan struct{}, 1), excluding: map[*replica.Partition]struct{}{},
 	}
-	peers := replica.Peers{Health: s.health, Propose: s.propose, Check: s.checkSoon}
+	peers := replica.Peers{Health: s.health, Paused: c.Liveness.PausedSince, Propose: s.propose, Check: s.checkSoon}
 	if tree, shared := c.Tree.(syncer); shared {
 		peers.Exclude = s.exclude
 		s.running.Go(func() { s.storeExclusions(ctx, tree) })

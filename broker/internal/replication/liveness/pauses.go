@@ -22,30 +22,53 @@ const (
 	pauseMemory = 2 * time.Minute
 	// standstillMemory is how long a broker tells of its own pause. It may have to register again before anybody asks.
 	standstillMemory = 10 * time.Second
+	standstillsKept  = 16
 )
 
 // standstill notices that this process has not run.
 type standstill struct {
 	mu       sync.Mutex
 	deadline time.Time // of the next tick; zero if none is expected
-	missedAt time.Time
+	missed   []period  // the latest pauses, oldest first
 }
+
+type period struct{ from, to time.Time }
+
+// after returns the length of the part that follows t.
+func (p period) after(t time.Time) time.Duration { return max(0, min(p.to.Sub(p.from), p.to.Sub(t))) }
 
 // expect sets the deadline of the next call.
 func (s *standstill) expect(deadline time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.overdueLocked() {
-		s.missedAt = time.Now()
+		s.missed = append(s.missed, period{s.deadline, time.Now()})
+		s.missed = s.missed[max(0, len(s.missed)-standstillsKept):]
 	}
 	s.deadline = deadline
 }
 
-// recent does not wait for the late tick, because after a pause a heartbeat may be answered first.
-func (s *standstill) recent() bool {
+func (s *standstill) recent() bool { return s.since(time.Now().Add(-standstillMemory)) > 0 }
+
+// since does not wait for the late tick, because after a pause a request may be handled first.
+func (s *standstill) since(t time.Time) (total time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.overdueLocked() || time.Since(s.missedAt) < standstillMemory
+	if s.overdueLocked() {
+		total = period{s.deadline, time.Now()}.after(t)
+	}
+	for _, p := range s.missed {
+		total += p.after(t)
+	}
+	return total
+}
+
+// PausedSince returns for how long this process has stood still since t.
+func (m *Monitor) PausedSince(t time.Time) time.Duration {
+	if m == nil {
+		return 0
+	}
+	return m.standstill.since(t)
 }
 
 func (s *standstill) overdueLocked() bool {

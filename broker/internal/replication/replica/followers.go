@@ -134,6 +134,7 @@ func (p *Partition) conditions() isr.Conditions {
 		MinISR: p.MinISR(),
 		MaxLag: p.manager.settings().Replication.LagTimeMax,
 		Health: p.manager.peers.Health,
+		Paused: p.manager.peers.Paused,
 	}
 }
 

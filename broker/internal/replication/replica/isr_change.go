@@ -13,6 +13,8 @@ import (
 // held, and must not block.
 type Peers struct {
 	Health func(broker int32) isr.Health
+	// Paused is isr.Conditions.Paused.
+	Paused func(since time.Time) time.Duration
 	// Propose reports that a partition has a Proposal for the controller.
 	Propose func(*Partition)
 	// Exclude reports that a partition has a PendingExclusion. It is nil if the metadata has no eligible replicas.
