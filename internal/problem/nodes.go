@@ -48,6 +48,13 @@ var (
 	// Fix: repair the network, or start the other nodes.
 	CutOff = Kind{Name: "cut_off", Impact: ClientsFail, Page: "reference/failures.md#network-faults", Strict: true}
 
+	// LargePacketsLost means that only small packets pass between two brokers, so they cannot replicate.
+	// Symptom: nodes.
+	// Fix: check the MTU of the machines and the network.
+	LargePacketsLost = Kind{
+		Name: "large_packets_lost", Impact: AtRisk, Page: "reference/failures.md#partial-cuts", Strict: true,
+	}
+
 	// DNSOutage means that names of other nodes do not resolve.
 	// Symptom: nodes.
 	// Fix: repair DNS before a node restarts.

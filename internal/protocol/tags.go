@@ -19,6 +19,8 @@ const (
 	PaceTag = 0x6776
 	// PausedTag has the byte 1, and is present if the broker's process has just stood still.
 	PausedTag = 0x6777
+	// PaddingTag makes a heartbeat fill a packet. The response is padded under the same tag, but never to a larger size.
+	PaddingTag = 0x677f
 )
 
 // The tags of OffsetForLeaderEpoch.

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/dialing"
 	"gregor/broker/peers"
 	"gregor/internal/kerberos/initiator"
+	"gregor/internal/protocol"
 )
 
 // connection carries the heartbeats to one broker.
@@ -61,31 +62,34 @@ func (m *Monitor) setUp(ctx context.Context, w *watch, limit time.Duration) (*co
 		m.heardFrom(w, limit)
 		time.AfterFunc(limit, cancel)
 	})
-	c := &connection{request: heartbeatRequest()}
+	c := &connection{request: heartbeatRequest(0)}
 	if c.Conn, c.renewAt, err = m.conf.Security.Secure(login, plain, w.address, clientID); err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if c.first, err = c.exchange(dialing.Timeout); err != nil {
+	if c.first, err = c.exchange(c.request, dialing.Timeout); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
 }
 
-func heartbeatRequest() []byte {
+func heartbeatRequest(padding int) []byte {
 	heartbeat := kmsg.NewPtrApiVersionsRequest()
 	heartbeat.Version = heartbeatVersion
 	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, "1"
+	if padding > 0 {
+		heartbeat.UnknownTags.Set(protocol.PaddingTag, make([]byte, padding))
+	}
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, heartbeat, 0)
 }
 
 // exchange sends one heartbeat. A response that it cannot read, as from Kafka before 2.4, is a sign of life too.
-func (c *connection) exchange(limit time.Duration) (*kmsg.ApiVersionsResponse, error) {
+func (c *connection) exchange(request []byte, limit time.Duration) (*kmsg.ApiVersionsResponse, error) {
 	if err := c.SetDeadline(time.Now().Add(limit)); err != nil {
 		return nil, err
 	}
-	if _, err := c.Write(c.request); err != nil {
+	if _, err := c.Write(request); err != nil {
 		return nil, err
 	}
 	var prefix [4]byte

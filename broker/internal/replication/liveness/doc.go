@@ -8,6 +8,8 @@
 // The response also carries what the broker reports of its disks; see package diskwatch and [Monitor.Storage].
 // And it says which brokers that one cannot reach, so that a cut in one direction is seen from both sides; see [Reach].
 //
+// Some heartbeats are padded, so a broker whose large packets are lost is Silent.
+//
 // A broker that keeps pausing is remembered; see [Monitor.Pausing].
 //
 // On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is

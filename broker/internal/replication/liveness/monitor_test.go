@@ -37,6 +37,7 @@ const (
 	killed
 	atLimit // accepts and closes
 	throttling
+	losingLargePackets
 )
 
 // fixture is a monitor and the one broker that it watches.
@@ -135,6 +136,10 @@ func (f *fixture) serve(conn net.Conn) {
 		switch f.awake() {
 		case atLimit, killed:
 			return
+		case losingLargePackets:
+			if size > 1500 {
+				continue
+			}
 		case throttling:
 			resp.ThrottleMillis = 5000
 		}

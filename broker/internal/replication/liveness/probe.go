@@ -51,6 +51,7 @@ type watch struct {
 	expiry     atomic.Int64                     // of its last valid certificate, in Unix seconds
 	expired    atomic.Bool                      // it is suspected because of its certificate
 	responded  atomic.Bool
+	padding    padding
 
 	// Used only by probe.
 	missed map[int32]int // how many reports in a row have missed each broker
@@ -111,6 +112,9 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	expiry := w.noteCertificate(conn.Conn)
 	for resp := conn.first; ; {
+		if resp, err = m.confirm(w, conn, resp, limit); err != nil {
+			return true, err
+		}
 		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
 		m.notePause(w.id, protocol.Tagged(&resp.UnknownTags, protocol.PausedTag) != nil)
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
@@ -125,7 +129,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 			w.allow(limit) // the time that the next login takes is not the broker's silence
 			return true, nil
 		}
-		if resp, err = conn.exchange(limit); err != nil {
+		if resp, err = conn.exchange(conn.request, limit); err != nil {
 			return true, err
 		}
 	}

@@ -47,6 +47,9 @@ func (m *Monitor) Problems() (problems []problem.Problem) {
 	}
 	s := m.conf.Cluster.Snapshot()
 	for id, w := range *m.watched.Load() {
+		if w.padding.lost() {
+			problems = append(problems, m.largePacketsProblem(id))
+		}
 		if m.Pausing(id) {
 			problems = append(problems, pausingProblem(id))
 		}

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 // rebootstrapRequired is REBOOTSTRAP_REQUIRED (KIP-1102).
@@ -49,6 +50,9 @@ func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsR
 		routes = append(routes, v.Router.PrivateRoutes()...)
 		v.TellTime(resp)
 		v.TellStorage(resp)
+		if size := len(protocol.Tagged(&r.UnknownTags, protocol.PaddingTag)); size > 0 {
+			resp.UnknownTags.Set(protocol.PaddingTag, make([]byte, min(size, protocol.PaddingSize)))
+		}
 	}
 	for _, route := range routes {
 		if !telemetry && (route.Key == kmsg.GetTelemetrySubscriptions || route.Key == kmsg.PushTelemetry) {

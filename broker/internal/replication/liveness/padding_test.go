@@ -1,0 +1,25 @@
+package liveness
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/problem"
+	"gregor/internal/protocol"
+)
+
+func TestBrokerThatLosesLargePacketsIsSilentUntilTheyPass(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.become(losingLargePackets)
+		f.after(protocol.PaddingInterval+2*timeout, Silent, 1)
+		f.after(time.Minute, Silent, 1)
+		if p := f.Problems(); len(p) != 1 || p[0].Kind != problem.LargePacketsLost {
+			f.t.Errorf("the problems are %v", p)
+		}
+		f.become(serving)
+		f.after(time.Minute, Healthy, 2)
+		if p := f.Problems(); p != nil {
+			f.t.Errorf("after the repair, the problems are %v", p)
+		}
+	})
+}
