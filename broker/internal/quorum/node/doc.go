@@ -15,7 +15,8 @@
 //   - finds that the node's port refuses connections or belongs to another member; or
 //   - no longer has the node in its configuration.
 //
-// A leader that a majority cannot call hands over its leadership instead.
+// A leader that a majority cannot call hands over its leadership instead. So does one that misses a node, if another
+// voter has contact with more nodes.
 //
 // # Locks
 //
@@ -27,6 +28,6 @@
 // # Goroutines
 //
 // Beside raft's own there are five, which Close and Abandon wait for. They follow raft's state, keep this node's
-// session, send its heartbeats, and on the leader announce commits and end sessions. A change of the configuration or
-// the leader has one more while it lasts.
+// session, send its heartbeats, and on the leader announce commits and end sessions. A leader has one more that looks for
+// a better connected voter. A change of the configuration or the leader has one while it lasts.
 package node

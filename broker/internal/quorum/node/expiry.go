@@ -24,7 +24,9 @@ type health struct {
 	last    Progress
 	// Ticks without a heartbeat from the server, without a response from it, and without progress of its lagging log.
 	silent, unreached, stuck int
-	ending                   bool // the end of the session has been logged
+	// Ticks in which it responded but sent no heartbeat, and ticks without a response. These outlast a session.
+	unheard, absent int
+	ending          bool // the end of the session has been logged
 }
 
 func (h *health) tick(p Progress, heard bool, commitIndex uint64) {
@@ -36,6 +38,12 @@ func (h *health) tick(p Progress, heard bool, commitIndex uint64) {
 	count(&h.silent, !heard)
 	count(&h.unreached, !p.LastContact.After(h.last.LastContact))
 	count(&h.stuck, p.Match < commitIndex && p.Match <= h.last.Match)
+	count(&h.absent, h.unreached > 0)
+	if heard || h.absent > ticksPerTimeout {
+		h.unheard = 0
+	} else if h.unreached == 0 {
+		h.unheard++
+	}
 	h.last = p
 }
 
@@ -72,6 +80,9 @@ func (n *Node) expireWhile(leadership context.Context) {
 	defer ticker.Stop()
 	servers := map[rpc.Member]*health{}
 	var slowHandover time.Time // the latest attempt
+	missed := make(chan []rpc.Member)
+	n.running.Go(func() { n.findBetterLeaders(leadership, missed) })
+	var offered time.Time
 	for ticked := false; ; {
 		status := n.Status()
 		if n.log.recentProblem() != nil {
@@ -98,6 +109,13 @@ func (n *Node) expireWhile(leadership context.Context) {
 				return
 			}
 		}
+		if members := n.missedMembers(servers); members != nil && time.Since(offered) > n.config.SessionTimeout {
+			select {
+			case missed <- members:
+				offered = time.Now()
+			default:
+			}
+		}
 		if n.takesEntries() {
 			n.endFailedSessions(servers, status)
 		}
@@ -118,8 +136,10 @@ func (n *Node) track(known map[rpc.Member]*health, status Status) map[rpc.Member
 	for _, p := range status.Servers {
 		session, _ := n.machine.SessionOf(p.Node)
 		h := known[p.Member]
-		if h == nil || h.session != session.ID {
+		if h == nil {
 			h = &health{session: session.ID, since: time.Now(), last: p}
+		} else if h.session != session.ID {
+			h = &health{session: session.ID, since: time.Now(), last: p, unheard: h.unheard, absent: h.absent}
 		}
 		servers[p.Member] = h
 	}
@@ -142,11 +162,21 @@ func (n *Node) isUnheard(servers map[rpc.Member]*health, status Status) bool {
 			continue
 		}
 		voters++
-		if h := servers[p.Member]; p.Member != n.Self() && h.silent-h.unreached >= unheardTicks {
+		if h := servers[p.Member]; p.Member != n.Self() && h.unheard >= unheardTicks {
 			unheard++
 		}
 	}
 	return unheard > voters/2
+}
+
+// missedMembers returns the servers that this leader has not reached, or not heard, for over a session timeout.
+func (n *Node) missedMembers(servers map[rpc.Member]*health) (missed []rpc.Member) {
+	for member, h := range servers {
+		if member != n.Self() && max(h.unheard, h.absent) > ticksPerTimeout+1 {
+			missed = append(missed, member)
+		}
+	}
+	return missed
 }
 
 func (n *Node) endFailedSessions(servers map[rpc.Member]*health, status Status) {

@@ -88,6 +88,7 @@ func Start(c Config) (*Node, error) {
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, defaultElectionTimeout)
 	c.SessionTimeout = cmp.Or(c.SessionTimeout, defaultSessionTimeout)
 	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, defaultSnapshotThreshold)
+	c.Network = &paddedNetwork{Network: c.Network}
 	n := &Node{
 		config: c, identity: c.Store.Identity, incarnation: rand.Uint64(), machine: state.New(),
 		logger:  cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
@@ -113,6 +114,8 @@ func Start(c Config) (*Node, error) {
 	n.transport.Listen()
 	c.Mux.Handle(rpc.Propose, n.servePropose)
 	c.Mux.Handle(rpc.Heartbeat, n.serveHeartbeat)
+	c.Mux.Handle(rpc.Ping, n.servePing)
+	c.Mux.Handle(rpc.Contacts, n.serveContacts)
 	for _, run := range []func(){n.followRaft, n.keepSession, n.sendHeartbeats, n.announceCommits, n.expireSessions} {
 		n.running.Go(run)
 	}
@@ -197,8 +200,9 @@ func (n *Node) Fail(err error) {
 }
 
 func (n *Node) disconnect() {
-	n.config.Mux.Handle(rpc.Propose, nil)
-	n.config.Mux.Handle(rpc.Heartbeat, nil)
+	for _, kind := range []rpc.Kind{rpc.Propose, rpc.Heartbeat, rpc.Ping, rpc.Contacts} {
+		n.config.Mux.Handle(kind, nil)
+	}
 	_ = n.transport.Close() // never fails
 }
 

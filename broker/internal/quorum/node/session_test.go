@@ -39,12 +39,16 @@ func TestSessionOfSilentNodeExpires(t *testing.T) {
 					t.Errorf("the session has ended after %v, want about %v", took, sessionTimeout)
 				}
 				pass(5 * sessionTimeout)
-				c.Network.Heal()
+				if name == "both ways" {
+					c.Network.Heal()
+				} else {
+					term++ // the voter that reaches both takes over, once
+				}
 				quorumtest.Await(t, "Expired", func() bool { return isClosed(expired) })
 				must(t, c.Node(victim).Multi(t.Context(), meta.CreateOp(ephemeral(victim), nil, meta.Ephemeral)))
 				requireRegistered(t, c, leader, other, victim)
 				if now := c.Node(leader).Status().Term; now != term {
-					t.Errorf("the term has gone from %d to %d", term, now)
+					t.Errorf("the term is %d, want %d", now, term)
 				}
 			})
 		})

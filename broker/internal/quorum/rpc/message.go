@@ -21,6 +21,8 @@ const (
 	RequestPreVote  Kind = 9
 	InstallSnapshot Kind = 10
 	TimeoutNow      Kind = 11
+	Ping            Kind = 12
+	Contacts        Kind = 13 // with how many nodes do you have contact?
 )
 
 // MaxBody is the size of the largest body of a message or a response.
