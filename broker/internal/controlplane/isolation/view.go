@@ -78,30 +78,25 @@ func (v view) deposes(own Cause) bool {
 	return entitled && v.succeedsController()
 }
 
-// succeedsController reports whether this broker is the first of those that should replace the controller. That is so
-// if a majority has no contact with the controller, or if the controller cannot reach a broker and this one reaches
-// them all. Neither holds against the successor, so the role does not move back and forth.
+// succeedsController reports whether this broker should replace the controller. That is so if a majority has no contact
+// with the controller, or if this broker has contact with more brokers than the controller has. Neither holds against
+// the successor, so the role does not move back and forth. Several brokers may try, and the tree lets one succeed.
 func (v view) succeedsController() bool {
-	controller, silent := v.peer(v.controller), v.silent()
-	if controller.silent || controller.down {
-		agreeing := 1
-		for _, p := range v.peers {
-			if !p.silent && p.reach != nil && (p.misses(v.controller) || controller.misses(p.id)) {
-				if agreeing++; p.id < v.self {
-					return false
-				}
-			}
+	controller := v.peer(v.controller)
+	var cut, shutOut int // the brokers without contact to the controller, and those of them that this one reaches
+	for _, p := range v.peers {
+		if !p.misses(v.controller) && !controller.misses(p.id) {
+			continue
 		}
-		return agreeing > (len(v.peers)+1)/2
+		cut++
+		if !p.silent && p.reach != nil {
+			shutOut++
+		}
 	}
-	if controller.reach == nil || len(silent) > 0 {
-		return false
+	if controller.silent || controller.down {
+		return 1+shutOut > (len(v.peers)+1)/2
 	}
-	responds := func(id int32) bool { return v.peer(id).reach != nil }
-	isEarlier := func(p peer) bool {
-		return p.id < v.self && p.reach != nil && len(p.reach.Silent) == 0 && !controller.misses(p.id)
-	}
-	return slices.ContainsFunc(controller.reach.Silent, responds) && !slices.ContainsFunc(v.peers, isEarlier)
+	return controller.reach != nil && shutOut > 0 && len(v.silent()) < cut
 }
 
 // troubled reports whether any broker misses another. Otherwise no rule can apply, whoever becomes the controller.

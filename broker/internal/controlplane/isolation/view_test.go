@@ -55,16 +55,17 @@ func TestRules(t *testing.T) {
 	}{
 		"no fault":               {scene: scene{size: 3}},
 		"one cut off":            {scene{3, "13 23", nil}, []int32{3}, []int32{3}, nil},
-		"controller cut off":     {scene{3, "12 13", nil}, []int32{1}, []int32{1}, []int32{2}},
+		"controller cut off":     {scene{3, "12 13", nil}, []int32{1}, []int32{1}, []int32{2, 3}},
 		"link of the controller": {scene{3, "12", nil}, nil, nil, []int32{3}},
 		"link of two others":     {scene: scene{3, "23", nil}},
 		"all apart":              {scene{3, "12 13 23", nil}, []int32{1, 2, 3}, []int32{1, 2, 3}, nil},
-		"controller refuses":     {scene{3, "", []int32{1}}, nil, nil, []int32{2}},
+		"controller refuses":     {scene{3, "", []int32{1}}, nil, nil, []int32{2, 3}},
 		"majority dead":          {scene: scene{3, "", []int32{1, 2}}},
 		"one dead and a cut":     {scene{3, "23", []int32{1}}, nil, []int32{2, 3}, nil},
 		"two brokers":            {scene{2, "12", nil}, nil, []int32{1, 2}, nil},
-		"two against three":      {scene{5, "13 14 15 23 24 25", nil}, []int32{1, 2}, []int32{1, 2}, []int32{3}},
-		"controller misses two":  {scene{5, "12 13", nil}, nil, nil, []int32{4}},
+		"two against three":      {scene{5, "13 14 15 23 24 25", nil}, []int32{1, 2}, []int32{1, 2}, []int32{3, 4, 5}},
+		"controller misses two":  {scene{5, "12 13", nil}, nil, nil, []int32{4, 5}},
+		"nobody reaches all":     {scene{5, "12 15 25 35 45", nil}, []int32{5}, []int32{5}, []int32{3, 4}},
 	} {
 		onQuorum := func(v view) bool {
 			v.voters = tc.ids()
@@ -82,8 +83,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// With every possible set of cut links, a broker that has replaced the controller is not replaced in turn.
-func TestControllerMovesOnce(t *testing.T) {
+// With every possible set of cut links, each new controller misses fewer brokers than the last.
+func TestControllerDoesNotMoveBack(t *testing.T) {
 	links := strings.Fields("12 13 14 15 23 24 25 34 35 45")
 	for set := range 1 << len(links) {
 		s := scene{size: 5}
@@ -93,12 +94,8 @@ func TestControllerMovesOnce(t *testing.T) {
 			}
 		}
 		for _, successor := range s.who(view.succeedsController) {
-			next := s.who(func(v view) bool {
-				v.controller = successor
-				return v.succeedsController()
-			})
-			if len(next) > 0 && len(s.viewOf(next[0]).silent()) > 0 {
-				t.Errorf("cut %s: %d replaces the controller, and then %v, which does not reach all", s.cut, successor, next)
+			if len(s.viewOf(successor).silent()) >= len(s.viewOf(1).silent()) {
+				t.Errorf("cut %s: %d replaces the controller, but misses no fewer brokers", s.cut, successor)
 			}
 		}
 	}
@@ -128,8 +125,8 @@ func TestControllerThatCannotConnectIsReplaced(t *testing.T) {
 		own    Cause
 		want   []int32
 	}{
-		{[]int32{1, 3}, Connected, []int32{1}},
-		{[]int32{1, 3}, Replaced, []int32{1}},
+		{[]int32{1, 3}, Connected, []int32{1, 3}},
+		{[]int32{1, 3}, Replaced, []int32{1, 3}},
 		{[]int32{1, 3}, Unregistered, nil},
 		{[]int32{1}, Connected, []int32{3}}, // it still takes broker 3 for down
 		{[]int32{1}, Replaced, nil},
@@ -144,6 +141,7 @@ func TestControllerThatCannotConnectIsReplaced(t *testing.T) {
 				got = append(got, self)
 			}
 		}
+		slices.Sort(got)
 		if !slices.Equal(got, tc.want) {
 			t.Errorf("%+v: the controller is replaced by %v", tc, got)
 		}
