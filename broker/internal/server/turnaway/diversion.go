@@ -127,8 +127,9 @@ func isForCoordinator(body kmsg.Request) bool {
 	switch kmsg.Key(body.Key()) {
 	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch,
 		kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe,
-		kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe,
-		kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn:
+		kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DeleteGroups,
+		kmsg.OffsetDelete, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
+		kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn, kmsg.DescribeTransactions:
 		return true
 	case kmsg.InitProducerID:
 		return twophase.Of(body).TransactionalID != nil
