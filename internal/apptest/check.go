@@ -74,13 +74,20 @@ type check struct {
 
 // Check pauses the sales, and waits until the running application has caught up and every invariant holds. Its error
 // wraps the first violation. The pause shows a consumer that only new records would wake.
-func (a *App) Check(ctx context.Context) error {
+func (a *App) Check(ctx context.Context) error { return a.verify(ctx, invariants()) }
+
+// CheckWork is Check for a cluster with broken nodes, of which health has a right to complain.
+func (a *App) CheckWork(ctx context.Context) error {
+	return a.verify(ctx, slices.DeleteFunc(invariants(), func(i invariant) bool { return i.violation == ErrFalseAlarm }))
+}
+
+func (a *App) verify(ctx context.Context, required []invariant) error {
 	c := &check{process: a.running, logs: map[string][]*kgo.Record{}}
 	if err := a.retry(ctx, c.takeTurn); err != nil {
 		return fmt.Errorf("%w: a write is still in flight: %w", ErrWrites, err)
 	}
 	defer func() { <-c.writing }()
-	for _, i := range invariants() {
+	for _, i := range required {
 		if i.onlyGregor && c.cluster.Kafka {
 			continue
 		}

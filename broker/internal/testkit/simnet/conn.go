@@ -14,6 +14,8 @@ type conn struct {
 	host *Host
 	port uint16
 	peer *conn
+	// dialled is true for the end that has opened the connection.
+	dialled bool
 
 	inbox    []packet
 	closed   bool
@@ -31,7 +33,7 @@ type packet struct {
 
 // connect returns the first end of a new connection.
 func connect(from *Host, fromPort uint16, to *Host, toPort uint16) *conn {
-	a := &conn{host: from, port: fromPort, alarm: time.NewTimer(0)}
+	a := &conn{host: from, port: fromPort, dialled: true, alarm: time.NewTimer(0)}
 	b := &conn{host: to, port: toPort, alarm: time.NewTimer(0), peer: a}
 	a.peer = b
 	from.network.conns[a], from.network.conns[b] = struct{}{}, struct{}{}
@@ -72,10 +74,19 @@ func (c *conn) readyAt(now time.Time) time.Time {
 	return c.deadline
 }
 
-// linked reports whether packets pass between the two ends.
+// linked reports whether the next packet reaches this end.
 func (c *conn) linked() bool {
 	from, to := c.peer.host, c.host
-	return to.state == running && from.state != poweredOff && !to.network.cuts[link{from.ip, to.ip}]
+	client, server := from, to
+	if c.dialled {
+		client, server = to, from
+	}
+	stops := DropAll
+	if len(c.inbox) > 0 && len(c.inbox[0].data) > mtu {
+		stops |= DropLarge
+	}
+	n := to.network
+	return to.state == running && from.state != poweredOff && !n.has(from, to, stops) && !n.has(client, server, Firewall)
 }
 
 func (c *conn) wakeReader() {

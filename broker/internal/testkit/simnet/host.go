@@ -90,7 +90,7 @@ func (h *Host) dial(ctx context.Context, address string) (*conn, error) {
 	n := h.network
 	err = n.await(ctx, func() bool {
 		target := n.hosts[ips[0]]
-		if h.state != running || target == nil || target.state == poweredOff || n.cuts[link{h.ip, target.ip}] {
+		if h.state != running || target == nil || target.state == poweredOff || n.has(h, target, DropAll|Firewall) {
 			return false
 		}
 		if l := target.listeners[port]; l != nil && len(l.waiting) < backlog {

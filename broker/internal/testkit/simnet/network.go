@@ -20,7 +20,7 @@ type Network struct {
 	random    *rand.Rand
 	names     map[string]netip.Addr
 	hosts     map[netip.Addr]*Host // the latest process at each address
-	cuts      map[link]bool
+	faults    map[link]Fault
 	conns     map[*conn]struct{} // the ends that are not closed
 	silentDNS bool
 	changed   chan struct{} // closed and replaced when a dial or a lookup that waits may go on
@@ -29,13 +29,28 @@ type Network struct {
 // link is a direction between two machines.
 type link struct{ from, to netip.Addr }
 
+// Fault is a set of defects of one direction between two machines.
+type Fault uint8
+
+// The faults. What they hold up arrives when they end, as TCP repeats it.
+const (
+	// DropAll stops all packets.
+	DropAll Fault = 1 << iota
+	// DropLarge stops a write of more than 1,400 bytes and all that follows it on its connection, as a wrong MTU does.
+	DropLarge
+	// Firewall stops the connections that were dialled in this direction. Those of the other direction work.
+	Firewall
+)
+
+const mtu = 1400
+
 // New returns a network without hosts. The seed chooses the delays.
 func New(seed uint64) *Network {
 	return &Network{
 		random:  rand.New(rand.NewPCG(seed, 0)),
 		names:   map[string]netip.Addr{},
 		hosts:   map[netip.Addr]*Host{},
-		cuts:    map[link]bool{},
+		faults:  map[link]Fault{},
 		conns:   map[*conn]struct{}{},
 		changed: make(chan struct{}),
 	}
@@ -71,17 +86,33 @@ func (n *Network) address(name string) netip.Addr {
 
 // Cut stops all packets between one machine and the others that are named.
 func (n *Network) Cut(name string, others ...string) {
+	for _, other := range others {
+		n.Break(name, other, DropAll)
+		n.Break(other, name, DropAll)
+	}
+}
+
+// Break adds a fault to the direction from one machine to another.
+func (n *Network) Break(from, to string, f Fault) {
+	if from != to {
+		n.change(func() { n.faults[link{n.address(from), n.address(to)}] |= f })
+	}
+}
+
+// Repair ends the faults between one machine and the others that are named.
+func (n *Network) Repair(name string, others ...string) {
 	n.change(func() {
 		for _, other := range others {
-			if a, b := n.address(name), n.address(other); a != b {
-				n.cuts[link{a, b}], n.cuts[link{b, a}] = true, true
-			}
+			delete(n.faults, link{n.address(name), n.address(other)})
+			delete(n.faults, link{n.address(other), n.address(name)})
 		}
 	})
 }
 
-// Heal ends all cuts.
-func (n *Network) Heal() { n.change(func() { clear(n.cuts) }) }
+// Heal ends the faults between all machines.
+func (n *Network) Heal() { n.change(func() { clear(n.faults) }) }
+
+func (n *Network) has(from, to *Host, f Fault) bool { return n.faults[link{from.ip, to.ip}]&f != 0 }
 
 // SilenceDNS makes the name server stop answering, or answer again.
 func (n *Network) SilenceDNS(silent bool) { n.change(func() { n.silentDNS = silent }) }

@@ -9,15 +9,18 @@ import (
 // maxWait is how long a producer or an administrator may have to wait during a single fault.
 const maxWait = 10 * time.Second
 
-// ErrUnavailable is the violation of a client that had to wait for more than ten seconds during a single fault.
+// promisedWait is the limit during any number of faults, as long as the sound nodes meet the promise of availability.
+const promisedWait = 30 * time.Second
+
+// ErrUnavailable is the violation of a client that had to wait for longer than that.
 var ErrUnavailable = errors.New("unavailable")
 
 // availability measures how long producers wait.
 type availability struct {
 	mu      sync.Mutex
 	timeout time.Duration
-	excused bool      // several faults at once may stop writes
-	from    time.Time // when the last excuse ended
+	limit   time.Duration // zero while too few nodes may be sound
+	from    time.Time     // when the limit was last changed
 	longest time.Duration
 }
 
@@ -25,18 +28,42 @@ type availability struct {
 func (a *availability) begin(f fault) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.timeout, a.excused, a.longest = defaultTimeout, f.multiple, 0
+	a.timeout, a.limit, a.longest = defaultTimeout, maxWait, 0
+	if f.multiple {
+		a.limit = promisedWait
+	}
 	if f.silent || f.multiple {
 		a.timeout = 2 * shortTimeout
 	}
+}
+
+// suspend lifts the limit until resume, for faults that may leave too few sound nodes.
+func (a *availability) suspend() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.limit = 0
+}
+
+// resume gives every producer promisedWait from now on.
+func (a *availability) resume() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.limit, a.from = promisedWait, time.Now()
+}
+
+// patience returns how long a client may have to wait.
+func (a *availability) patience() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return max(a.limit, maxWait)
 }
 
 // end returns the longest wait since begin.
 func (a *availability) end() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.excused {
-		a.excused, a.from = false, time.Now()
+	if a.limit != maxWait {
+		a.limit, a.from = maxWait, time.Now()
 	}
 	return a.longest
 }
@@ -53,9 +80,12 @@ func (a *availability) requestTimeout() time.Duration {
 func (a *availability) waited(since time.Time) (tooLong bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.limit == 0 {
+		return false
+	}
 	wait := min(time.Since(since), time.Since(a.from))
 	a.longest = max(a.longest, wait)
-	return wait > maxWait && !a.excused
+	return wait > a.limit
 }
 
 // watchProducers fails the run as soon as a producer has waited for too long.
@@ -63,7 +93,7 @@ func (r *run) watchProducers() {
 	for r.sleep(time.Second / 2) {
 		for _, p := range r.partitions() {
 			if since, cause := p.waiting(); cause != nil && r.availability.waited(since) {
-				r.failf("%w: %s has taken no write for %v: %v", ErrUnavailable, p, maxWait, cause)
+				r.failf("%w: %s has taken no write for %v: %v", ErrUnavailable, p, r.availability.patience(), cause)
 			}
 		}
 	}

@@ -69,7 +69,7 @@ func (r *run) checkNode(n *node) error {
 func (r *run) checkServed() {
 	for _, p := range r.partitions() {
 		acked := p.acknowledged()
-		r.await(ErrRecords, fmt.Sprint("reading all of ", p), maxWait, func() error {
+		r.await(ErrRecords, fmt.Sprint("reading all of ", p), r.availability.patience(), func() error {
 			log, err := r.consume(p)
 			if err != nil {
 				return err

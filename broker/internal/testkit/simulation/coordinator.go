@@ -9,10 +9,10 @@ import (
 	"gregor/log/batch"
 )
 
-// checkCoordinator requires a new producer epoch within maxWait. The application cannot check that, because its client
+// checkCoordinator requires a new producer epoch in time. The application cannot check that, because its client
 // waits for longer and takes any epoch.
 func (r *run) checkCoordinator() {
-	r.await(ErrUnavailable, "starting a transactional producer", maxWait, func() error {
+	r.await(ErrUnavailable, "starting a transactional producer", r.availability.patience(), func() error {
 		next, err := r.initProducer()
 		if err != nil {
 			return err

@@ -21,7 +21,7 @@ type fault struct {
 	inject func(r *run, victim *node)
 	// silent means that a machine stops responding to clients.
 	silent bool
-	// multiple means that it is several faults at once, so that only the records must be safe.
+	// multiple means that it is several faults at once, so that clients may wait for promisedWait.
 	multiple bool
 }
 
@@ -107,6 +107,8 @@ func (r *run) powerCut(n *node) {
 
 // blackout is the fault that shows whether acknowledged records were synced.
 func (r *run) blackout(*node) {
+	r.availability.suspend()
+	defer r.availability.resume()
 	r.cutPower(r.nodes...)
 	for _, i := range r.random.Perm(len(r.nodes)) {
 		r.sleep(r.between(0, 3*time.Second))
@@ -274,42 +276,4 @@ func (r *run) loseNode(n *node) {
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = n.id
 	administer(r, "removing "+n.name(), req, func(resp *kmsg.UnregisterBrokerResponse) int16 { return resp.ErrorCode })
-}
-
-// storm lets crashes, cuts and failing disks overlap on any number of nodes.
-func (r *run) storm(*node) {
-	for range 12 {
-		n, other := pick(r.random, r.nodes), pick(r.random, r.nodes)
-		switch event := r.random.IntN(6); {
-		case n.process == nil:
-			r.journal.printf("start %s", n.name())
-			r.start(n)
-		case event == 0:
-			r.journal.printf("kill %s", n.name())
-			r.kill(n)
-		case event == 1:
-			r.journal.printf("cut the power of %s", n.name())
-			r.cutPower(n)
-		case event == 2:
-			r.journal.printf("hang the disk of %s", n.name())
-			n.disk.hang(isSync)
-		case event == 3:
-			r.journal.printf("repair the network, and the disk of %s", n.name())
-			n.disk.repair()
-			r.network.Heal()
-		default:
-			r.journal.printf("cut %s from %s", n.name(), other.name())
-			r.network.Cut(n.name(), other.name())
-		}
-		r.sleep(r.between(0, 4*time.Second))
-		r.rush()
-	}
-	r.journal.printf("the storm ends")
-	r.network.Heal()
-	for _, n := range r.nodes {
-		n.disk.repair()
-		if n.process == nil {
-			r.start(n)
-		}
-	}
 }

@@ -102,6 +102,9 @@ func (r *run) settings(n *node) map[string]string {
 	if len(list) > 1 {
 		settings["gregor.cluster"] = strings.Join(list, ",")
 	}
+	if r.racks != "" {
+		settings["broker.rack"] = string(r.racks[n.id])
+	}
 	if r.app != nil {
 		maps.Copy(settings, r.applicationSettings(n))
 	}

@@ -59,7 +59,11 @@ func (w *producer) nextBatch() (b []byte, offset int64) {
 	var builder batch.Builder
 	builder.Reset(batch.Options{LeaderEpoch: -1, Producer: &batch.Producer{ID: w.id, Sequence: int32(offset)}})
 	for range 1 + w.random.IntN(3) {
-		builder.Append(time.Now().UnixMilli(), nil, fmt.Appendf(nil, "%s %d %x", w.partition, w.next, w.random.Uint64()))
+		value := fmt.Appendf(nil, "%s %d %x", w.partition, w.next, w.random.Uint64())
+		if w.random.IntN(16) == 0 {
+			value = append(value, make([]byte, 1500)...) // more than one packet
+		}
+		builder.Append(time.Now().UnixMilli(), nil, value)
 		w.next++
 	}
 	b, err := builder.Finish(nil)

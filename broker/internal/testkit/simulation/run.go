@@ -83,6 +83,7 @@ type world struct {
 	app      *apptest.App // nil without Options.Application
 	clusters []*run
 	nextID   int32
+	racks    string // has a letter for each node id, or is empty
 	watchers sync.WaitGroup
 	result   Result
 }
@@ -107,7 +108,11 @@ type run struct {
 func Run(o Options) Result {
 	w := newWorld(o)
 	schedule := w.schedule(o.Faults)
-	r := w.startCluster(pick(w.random, []int{3, 3, 3, 4, 5}))
+	return w.runFaults(pick(w.random, []int{3, 3, 3, 4, 5}), schedule)
+}
+
+func (w *world) runFaults(nodes int, schedule []fault) Result {
+	r := w.startCluster(nodes)
 	w.watchers.Go(r.watchProducers)
 	r.createTopic("first", int32(len(r.nodes))) // so that every node leads a partition
 	r.createTopic("second", 1+r.random.Int32N(2))
@@ -235,7 +240,7 @@ func (r *run) awaitWrites() {
 	for _, p := range r.partitions() {
 		before[p] = p.acknowledged()
 	}
-	r.await(ErrUnavailable, "writing after the fault", maxWait+maxPause, func() error {
+	r.await(ErrUnavailable, "writing after the fault", r.availability.patience()+maxPause, func() error {
 		for p, acked := range before {
 			if _, cause := p.waiting(); p.acknowledged() == acked {
 				return fmt.Errorf("%s has taken no write: %v", p, cause)

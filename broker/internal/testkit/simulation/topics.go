@@ -37,9 +37,9 @@ func (r *run) partitions() (all []*partition) {
 	return all
 }
 
-// administer sends a request to the nodes in turn until one accepts it, for as long as a single fault may delay that.
+// administer sends a request to the nodes in turn until one accepts it, for as long as the current fault may delay that.
 func administer[R kmsg.Response](r *run, what string, req kmsg.Request, code func(R) int16, done ...error) {
-	r.await(ErrUnavailable, what, maxWait, func() error {
+	r.await(ErrUnavailable, what, r.availability.patience(), func() error {
 		id := r.admin.anyNode()
 		resp, err := ask[R](r.ctx, r.admin, id, maxWait/2, req)
 		if err != nil {

@@ -1,0 +1,31 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/internal/seedtest"
+)
+
+var application = flag.Bool("application", true, "whether TestSoundCoreServes runs the application, which costs the most")
+
+func TestSoundCoreServes(t *testing.T) {
+	for seed := range seedtest.Range(t, 6) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			o := Options{Seed: seed, Application: *application}
+			if *faults != "" {
+				o.Faults = strings.Split(*faults, ",")
+			}
+			result := simulate(t, RunLiveness, o)
+			if result.Violation != nil {
+				report(t, seed, result)
+				return
+			}
+			t.Logf("seed %d: the longest wait of a producer is %v", seed, result.Faults[0].LongestWait)
+		})
+	}
+}
