@@ -43,7 +43,9 @@ func (c Conditions) MustGiveWay(p controller.Partition, candidates []int32) bool
 // withoutStranded returns conditions in which stranded replicas count as offline, if the partition is better off so.
 func (c Conditions) withoutStranded(p controller.Partition) Conditions {
 	if c.MustGiveWay(p, p.ISR) || c.MustGiveWay(p, without(p.ELR, c.Legacy)) {
-		c.Offline = union(c.Offline, filter(members(p), func(id int32) bool { return c.stranded(p, id) }))
+		suspects := filter(members(p), func(id int32) bool { return c.status(p, id) != Offline && c.stranded(p, id) })
+		c.Offline = union(c.Offline, suspects)
+		c.Unclean = c.Unclean && suspects == nil // a suspicion must not cost committed records
 	}
 	return c
 }
