@@ -106,7 +106,7 @@ func (c *Cluster) whyNotLeading(p Partition) string {
 	text := fmt.Sprintf("; broker %d runs but does not lead %s-%d", members[i], p.Topic, p.Index)
 	if len(members) > 1 {
 		return fmt.Sprintf("%s; if it did not stop cleanly, its log must first be compared with that of another of "+
-			"the brokers %v", text, members)
+			"the brokers %v; it leads without that after ten seconds, unless it lacks committed records", text, members)
 	}
 	return text + ", of which it is the only in-sync replica; if it names missing offsets, follow that advice first; if " +
 		"its log says that the replica is damaged or an old copy, run gregor cluster elect --unclean for each offline topic"

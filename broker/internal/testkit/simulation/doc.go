@@ -4,6 +4,8 @@
 //
 // Its tests need a build tag and a flag of the linker; mutex_test.go says why. Run them with `make simulation`.
 //
+// Run heals each fault before its checks. RunLiveness leaves some nodes broken, and requires progress from the others.
+//
 // To add a fault, write a function in faults.go and list it in allFaults. It should draw the same number of random
 // values whatever the cluster does, so that the faults after it stay the same.
 //
