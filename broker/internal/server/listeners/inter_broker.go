@@ -165,6 +165,7 @@ func (s *Set) dialedListeners(ctx context.Context, other *cluster.Broker) (map[s
 func (s *Set) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.Conn, error) {
 	self := controller.BrokerName(s.cluster.Snapshot().Self)
 	dialer := s.Dialer(self)
+	dialer.Shared = nil // this check runs once, so no retry would use a late connection
 	for {
 		conn, err := dialer.Dial(ctx, other.Node.Endpoints)
 		if err == nil || errors.Is(err, peers.ErrAuthentication) {
