@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/broker/config"
@@ -85,7 +87,7 @@ func awaitOwnName(
 		switch {
 		case time.Now().After(deadline):
 			return address, err
-		case err == nil && former != "" && address != former:
+		case err == nil && former != "" && address != former && !hasHostname(address):
 			err = fmt.Errorf("this node was %s, but only %s resolves to this machine; if that is intended, set "+
 				"gregor.cluster.address", former, address)
 		case !errors.Is(err, formation.ErrNoOwnName):
@@ -99,6 +101,13 @@ func awaitOwnName(
 			return "", err
 		}
 	}
+}
+
+// hasHostname reports whether an entry has this machine's own name, which stale DNS cannot bring about.
+func hasHostname(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	name, err := os.Hostname()
+	return err == nil && strings.HasPrefix(strings.ToLower(host)+".", strings.ToLower(name)+".")
 }
 
 // Settings returns what the node has added to the static settings. A reload must keep it.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -72,5 +73,18 @@ func TestWarningOfALoopbackListener(t *testing.T) {
 		if (log.Len() > 0) != c.warns {
 			t.Errorf("%+v: logged %q", c, log.String())
 		}
+	}
+}
+
+func TestSwappedDiskTakesTheEntryWithTheHostnameAtOnce(t *testing.T) {
+	name, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry := name + ".example:9092"
+	waits := func(reason string) { t.Fatalf("the node waits: %s", reason) }
+	find := func() (string, error) { return entry, nil }
+	if got, err := awaitOwnName(t.Context(), slog.New(slog.DiscardHandler), waits, "a:9092", find); got != entry {
+		t.Errorf("got %s, %v", got, err)
 	}
 }
