@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 )
@@ -93,11 +94,25 @@ func (n *Node) checkSession() {
 // keepSession begins a session whenever the node has none.
 func (n *Node) keepSession() {
 	begin := state.BeginSession(n.Self(), n.incarnation)
-	for n.await(n.ctx, func() bool { return n.currentSession() == 0 }) == nil && !n.leaving.Load() {
+	for n.ctx.Err() == nil && !n.leaving.Load() {
 		if n.propose(n.ctx, begin, func() bool { return n.currentSession() != 0 || n.leaving.Load() }) != nil {
 			return
 		}
+		if n.await(n.ctx, func() bool { return n.currentSession() == 0 }) == nil {
+			n.awaitHeard()
+		}
 	}
+}
+
+// awaitHeard waits until a heartbeat reaches the leader. While only small messages pass, each new session would end again.
+func (n *Node) awaitHeard() {
+	for n.sendHeartbeat() != nil && ctxtime.Sleep(n.ctx, n.retryPause()) == nil {
+	}
+}
+
+func (n *Node) sendHeartbeat() error {
+	_, err := n.callLeaderOnce(n.ctx, n.currentLeadership(), n.config.SessionTimeout/3, rpc.Heartbeat, nil)
+	return err
 }
 
 // endOwnSession saves the others from waiting for the session timeout.
@@ -139,7 +154,7 @@ func (n *Node) sendHeartbeats() {
 		case <-ticker.C:
 		}
 		// A failure needs no action here: the leader ends the session, or there is an election.
-		_, _ = n.callLeaderOnce(n.ctx, n.currentLeadership(), n.config.SessionTimeout/3, rpc.Heartbeat, nil)
+		_ = n.sendHeartbeat()
 	}
 }
 

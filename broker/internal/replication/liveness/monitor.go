@@ -248,7 +248,7 @@ func (m *Monitor) countSilence(tick, elapsed time.Duration) {
 }
 
 // follow watches the other brokers of s, or none if s is nil. A broker that has lost its registration is watched on
-// while it reports a fault of its disks.
+// while it reports a fault of its disks or loses large packets, so that health can name the cause.
 func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 	before, after := *m.watched.Load(), map[int32]*watch{}
 	for _, r := range m.registrations(s) {
@@ -265,7 +265,7 @@ func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 		after[r.id] = w
 	}
 	for id, w := range before {
-		if s != nil && after[id] == nil && w.stalled() {
+		if s != nil && after[id] == nil && (w.stalled() || w.padding.unanswered()) {
 			after[id] = w
 		}
 	}
