@@ -10,6 +10,9 @@ import (
 	"gregor/broker/internal/testkit/simnet"
 )
 
+// spreadTime is how long a new cluster may take to spread its voters over the racks.
+const spreadTime = 15 * time.Second
+
 // RunLiveness checks the promise of availability. After overlapping faults it heals only a core that meets the promise,
 // and the clients must make progress while the other nodes stay broken. Options.Faults are names from lastingFaults, of
 // which each broken node gets one. It must be called like Run.
@@ -39,6 +42,9 @@ func (r *run) serveFromCore(victim *node) {
 		} else {
 			core = append(core, n)
 		}
+	}
+	if r.racks != "" {
+		r.sleep(spreadTime)
 	}
 	r.availability.suspend()
 	r.overlapFaults(pick(r.random, []int{0, 3, 6, 12}))
