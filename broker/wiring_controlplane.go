@@ -56,7 +56,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 			Define:     func(name string) controller.NewTopic { return coordinator.Definition(name, b.conf) },
 		},
 	})
-	b.router.Add(admin.Routes()...)
+	b.router.Add(s.server.turnAway.GuardController(admin.Routes())...)
 	b.checks.Add(admin.InternalTopicProblems)
 	s.controlPlane = controlPlaneParts{peers: peers, topics: admin}
 	testhook.Visit(ctx, &admin, &s.controlPlane.member)

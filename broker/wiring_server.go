@@ -75,6 +75,8 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 
 // loadServerState reads the feature levels and the subscriptions to client metrics, and applies the stored settings.
 func (b *Broker) loadServerState(ctx context.Context, s *services) error {
+	s.server.turnAway = turnaway.New(b.server, b.replicas.Catalog(), b.logger)
+	testhook.Visit(ctx, &s.server.turnAway)
 	featureLevels, err := features.Load(ctx, b.store.Controller, b.conf.ZooKeeper.Connect != "", b.logger)
 	if err != nil {
 		return err
@@ -114,8 +116,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 		queue := s.server.admission
 		b.checks.Add(func() []problem.Problem { return queue.Problems(b.store.NodeID) })
 	}
-	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.replicas.Catalog(), b.logger)
-	testhook.Visit(ctx, &s.server.turnAway)
+	s.server.groupConfig = b.newGroupConfig(s)
 	if err := b.serveConfigs(ctx, s); err != nil {
 		return err
 	}

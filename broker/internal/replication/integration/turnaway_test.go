@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/replication/replica"
@@ -52,4 +53,18 @@ func TestBrokerThatIsCutOffShowsClientsTheWay(t *testing.T) {
 
 	turnAway("test", false, nil, false)
 	kafkatest.WaitFor(t, commits)
+}
+
+func TestControllerThatIsCutOffSendsAdministratorsAway(t *testing.T) {
+	b := brokertest.StartCluster(t, 1).Brokers[0]
+	client := b.Dial()
+	client.CreateTopic("before", 1)
+	brokertest.Part[isolation.Config](b).TurnAway("test", true, nil, false)
+	create := kafkatest.CreateTopicsRequest(kafkatest.NewTopic("during", 1, 1))
+	if got := kafkatest.Do[*kmsg.CreateTopicsResponse](client, 7, create).Topics[0].ErrorCode; got != kerr.NotController.Code {
+		t.Errorf("creating a topic has the error %d", got)
+	}
+	if got := kafkatest.Do[*kmsg.MetadataResponse](client, 12, kmsg.NewPtrMetadataRequest()).ControllerID; got != -1 {
+		t.Errorf("the controller is %d", got)
+	}
 }

@@ -38,7 +38,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		resp.Brokers = append(resp.Brokers, broker)
 	}
 	resp.ClusterID = &h.ClusterID
-	resp.ControllerID = h.Cluster.Snapshot().Controller
+	resp.ControllerID = h.controller()
 	resp.AuthorizedOperations = api.OperationsNotRequested
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
@@ -60,6 +60,15 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		resp.Topics = append(resp.Topics, h.metadataTopic(ctx, req, r, in, away))
 	}
 	return resp
+}
+
+// controller returns the controller that clients are told of, or -1.
+func (h *Handlers) controller() int32 {
+	live := h.Cluster.Snapshot()
+	if live.Controller == live.Self && h.Gate.DisownsController() {
+		return -1
+	}
+	return live.Controller
 }
 
 // validate rejects a request that has topic ids before v12, or a topic with neither name nor id.

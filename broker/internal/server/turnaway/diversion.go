@@ -81,6 +81,9 @@ func (d *Diversion) rejects(req *wire.Request) bool {
 	if d.spares(req) || req.Body != nil && isForCoordinator(req.Body) {
 		return false
 	}
+	if !d.except.allButWrites && notController(req.Body) != nil {
+		return false // Gate.GuardController answers it
+	}
 	return req.Body == nil || key != kmsg.Metadata && key != kmsg.FindCoordinator || !d.mayAsk(req.Conn.ID, time.Now())
 }
 
