@@ -9,6 +9,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/automove"
+	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
@@ -31,6 +32,8 @@ type controlPlaneParts struct {
 	topics *topics.Admin
 	member *membership.Member // set by startReplication; nil for a single broker
 	moves  *automove.Mover    // the same
+
+	compared *clustersettings.Comparer // has the longest retention of the cluster
 }
 
 // startControlPlane starts the cluster's clock and serves the requests that change topics. The active controller and
@@ -58,7 +61,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 	})
 	b.router.Add(s.server.turnAway.GuardController(admin.Routes())...)
 	b.checks.Add(admin.InternalTopicProblems)
-	s.controlPlane = controlPlaneParts{peers: peers, topics: admin}
+	s.controlPlane = controlPlaneParts{peers: peers, topics: admin, compared: b.newComparer()}
 	testhook.Visit(ctx, &admin, &s.controlPlane.member)
 	if b.conf.InCluster() {
 		return nil // the active controller resumes deletions
@@ -201,6 +204,7 @@ func (b *Broker) joinCluster(ctx context.Context, s *services) error {
 		member.Start()
 		b.life.handOver = member.HandOver
 	}
+	b.compareSettings(ctx, s)
 	if b.quorum != nil {
 		return b.quorum.AwaitBrokers(ctx)
 	}

@@ -79,12 +79,15 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 		Cluster:             b.cluster,
 		Peers:               s.controlPlane.peers,
 		DiskAlarm:           s.storage.diskAlarm,
+		KeepsID:             s.controlPlane.compared.KeepsTransactionalID,
 		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
 	})
 	var shareState groupcoord.ShareState = s.coordinators.shareState
 	testhook.Visit(ctx, &shareState)
+	groupRuntime := s.coordinators.runtime
+	groupRuntime.Earliest = s.controlPlane.compared.OffsetsTime
 	groups := groupcoord.New(groupcoord.Config{
-		Config:       s.coordinators.runtime,
+		Config:       groupRuntime,
 		Settings:     b.conf,
 		GroupConfig:  s.server.groupConfig,
 		Cluster:      b.cluster,

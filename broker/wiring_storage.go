@@ -30,13 +30,14 @@ type storageParts struct {
 func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
-	s.storage.disks = b.startDiskGuard()
+	s.storage.disks = b.startDiskGuard(s)
+	b.onStop(s.storage.disks.WatchFiles(b.store.NodeID, &b.checks))
 	b.checks.Add(b.store.Problems)
 	b.checks.Add(b.store.LostPartitions)
 	b.checks.Add(b.jobs.Check(b.store.NodeID))
 	b.onStop(b.store.Ledger.Start(&b.checks))
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
-	s.storage.archiver = b.startArchiver(s.tiered.drill)
+	s.storage.archiver = b.startArchiver(s)
 	s.storage.scrubber = scrub.New(scrub.Config{
 		Replicas: b.replicas, Cluster: b.cluster, Peers: b.newPeerPool(), FS: b.fs, Settings: b.settings.Current,
 		Checks: &b.checks, Jobs: b.jobs, Logger: b.logger,
@@ -82,7 +83,7 @@ func (b *Broker) stopMetadataWrites(cause error) {
 }
 
 // startDiskGuard enforces the disk watermarks, and serves the requests about log directories.
-func (b *Broker) startDiskGuard() *diskspace.Guard {
+func (b *Broker) startDiskGuard(s *services) *diskspace.Guard {
 	catalog := b.replicas.Catalog()
 	guard := diskspace.New(diskspace.Config{
 		FS:           b.fs,
@@ -90,7 +91,7 @@ func (b *Broker) startDiskGuard() *diskspace.Guard {
 		Catalog:      catalog,
 		Maintenance:  b.maintenance,
 		LevelChanged: b.fs.SetWatermark,
-		Settings:     b.settings.Current,
+		Settings:     s.controlPlane.compared.WithDeleteWatermark,
 		Jobs:         b.jobs,
 		Logger:       b.logger,
 	})
@@ -122,9 +123,9 @@ func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
 }
 
 // startArchiver must come before the start of retention, which would otherwise delete what is not archived.
-func (b *Broker) startArchiver(disabled bool) *archiver.Archiver {
+func (b *Broker) startArchiver(s *services) *archiver.Archiver {
 	a := archiver.Start(archiver.Config{
-		Disabled:       disabled,
+		Disabled:       s.tiered.drill,
 		Cluster:        b.ClusterID(),
 		Catalog:        b.replicas.Catalog(),
 		Settings:       b.conf,
@@ -134,7 +135,7 @@ func (b *Broker) startArchiver(disabled bool) *archiver.Archiver {
 		Jobs:           b.jobs,
 		Logger:         b.logger,
 		Now:            b.clock.Now,
-		Earliest:       b.clock.Earliest,
+		Earliest:       s.controlPlane.compared.ArchiveTime,
 	})
 	b.onStop(a.Stop)
 	b.maintenance.AddKeeper(a.Keep)

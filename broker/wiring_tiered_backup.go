@@ -22,7 +22,8 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 	c := backup.Config{
 		Store: s.tiered.store, Outage: s.tiered.store.Outage, Tree: b.store.Tree, Catalog: b.replicas.Catalog(),
 		Transactions: s.coordinators.txns, Settings: b.conf, Current: b.settings.Current, ClusterID: b.ClusterID(),
-		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now, Earliest: b.clock.Earliest,
+		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now,
+		Earliest: s.controlPlane.compared.BackupTime, Retention: s.controlPlane.compared.BackupRetention,
 		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket,
 		RefuseWrites: s.server.turnAway.RefuseWrites, CloseHTTP: b.http.Shutdown,
 	}

@@ -22,7 +22,8 @@ type Config struct {
 	// Kafka stops loading a partition at the first newer record, and then serves it as if the rest were not there.
 	PreferVersion0 bool
 	// Clock, if set, limits Instant.Wall where that is compared with a stored time, so that a wall clock that may be
-	// ahead ends no transaction and no id early.
+	// ahead ends no transaction and no id early. If it has a method KeepsID(updatedMs int64) bool, an id does not
+	// expire while that returns true for the time of its last change.
 	Clock interface{ Earliest() time.Time }
 }
 

@@ -281,6 +281,10 @@ func (t *Txn) reschedule(s *step) {
 
 // expire removes the id with a tombstone.
 func (t *Txn) expire(s *step) {
+	if c, ok := t.conf.Clock.(interface{ KeepsID(int64) bool }); ok && c.KeepsID(t.meta.updated) {
+		t.expiry = s.Timer + max(t.conf.ExpireEvery, time.Millisecond)
+		return
+	}
 	t.expiry = never
 	t.seq++
 	t.next = &transition{seq: t.seq, gone: true, stored: func(s *step, err *kerr.Error) {

@@ -6,6 +6,9 @@ import (
 	"syscall"
 )
 
+// ErrNoInodes accompanies an ENOSPC that is not for lack of space. The kernel returns the same error for both.
+var ErrNoInodes = errors.New("no free inodes")
+
 // NoSpaceErrnos returns the errors of a full disk and of an exceeded quota, for libraries that report them only as text.
 func NoSpaceErrnos() [2]syscall.Errno { return [...]syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} }
 

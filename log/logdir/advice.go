@@ -22,6 +22,8 @@ func advise(err error) error {
 		advice = "this user may not: change the owner or mode of the directory or of the one above it, or name another (log.dirs, --data-dir)"
 	case errors.Is(err, syscall.EMFILE):
 		advice = "too many open files: raise the limit (ulimit -n, LimitNOFILE=)"
+	case errors.Is(err, syserr.ErrNoInodes):
+		advice = "remove files (see df -i), or enlarge the file system"
 	case syserr.NoSpace(err):
 		advice = "the disk is full: make room, or name another directory (log.dirs, --data-dir)"
 	}

@@ -10,6 +10,7 @@
 //	automove          replaces brokers that are gone and balances the cluster, through the active controller
 //	controlapi        receives those decisions: LeaderAndIsr, StopReplica and UpdateMetadata
 //	isolation         finds out that this broker, or the controller, is cut off from the others
+//	clustersettings   compares the settings of all brokers, and finds the longest retention
 //	clustertime       the time by which data is stamped and expires, from the clocks of all brokers
 //	zookeeper         opens a session with ZooKeeper, with TLS and a login
 //

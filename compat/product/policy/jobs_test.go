@@ -18,7 +18,7 @@ func unsupervised() map[string][]string {
 	return map[string][]string{
 		"they are health checks, or keep a node in its cluster, whose state is checked": {
 			"core/diskwatch", "core/network", "controlplane/clustertime", "controlplane/isolation", "controlplane/membership",
-			"controlplane/activecontroller:avoid", "quorum", "replication/liveness",
+			"controlplane/activecontroller:avoid", "quorum", "replication/liveness", "core/shortage",
 		},
 		"their result is checked: the ISR, the copied offsets, the damage that remains": {
 			"replication/isrchange:checkFollowers", "mirror/fetcher",

@@ -26,6 +26,8 @@ type Config struct {
 	Cluster   *cluster.Cache
 	Peers     cluster.Client
 	DiskAlarm *replica.DiskAlarm
+	// KeepsID reports whether an expired transactional id must stay, given the time of its last change.
+	KeepsID func(updatedMs int64) bool
 	// AllocateProducerIDs reserves a block of ids that were never used before.
 	AllocateProducerIDs func(context.Context) (first, count int64, err error)
 }
@@ -52,16 +54,18 @@ type Coordinator struct {
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
-	c.limits.Clock = earliestFunc(conf.Earliest)
+	c.limits.Clock = expiryClock{&c.config}
 	c.markers.brokers = make(map[int32]*brokerQueue)
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Transactions, conf.Settings()), c.newShard)
 	return c
 }
 
-// earliestFunc implements txn.Config.Clock.
-type earliestFunc func() time.Time
+// expiryClock implements txn.Config.Clock.
+type expiryClock struct{ config *Config }
 
-func (f earliestFunc) Earliest() time.Time { return f() }
+func (c expiryClock) Earliest() time.Time { return c.config.Earliest() }
+
+func (c expiryClock) KeepsID(updatedMs int64) bool { return c.config.KeepsID(updatedMs) }
 
 func txnConfig(s *config.Server) txn.Config {
 	return txn.Config{

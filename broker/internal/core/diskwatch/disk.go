@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"gregor/broker/internal/core/shortage"
 	"gregor/internal/syserr"
 	"gregor/log/vfs"
 )
@@ -60,6 +61,7 @@ func (op operation) end(err error) error {
 		return err
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) && !errors.Is(err, vfs.ErrUnsupported) {
+		err = shortage.Explain(op.disk.path, err)
 		op.disk.fail(err)
 	}
 	op.running.Add(-1)
@@ -77,16 +79,24 @@ func (d *disk) tick() (faults []fault, suspect bool) {
 	}
 	failure, level := d.failure.Load(), Level(d.watermark.Load())
 	if countWhile(&d.failedFor, failure != nil) {
-		cause := Failing
-		if syserr.NoSpace(*failure) {
-			cause = NoSpace
-		}
-		faults = append(faults, fault{Stalled, cause, (*failure).Error(), d.failedFor})
+		faults = append(faults, fault{Stalled, causeOf(*failure), (*failure).Error(), d.failedFor})
 	}
 	if countWhile(&d.stoppedFor, level != Working) {
 		faults = append(faults, fault{level, Watermark, d.path, d.stoppedFor})
 	}
 	return faults, long >= slowTicks || d.failedFor >= slowTicks-1
+}
+
+func causeOf(failure error) Cause {
+	switch {
+	case syserr.NoFiles(failure):
+		return NoDescriptors
+	case errors.Is(failure, syserr.ErrNoInodes):
+		return NoInodes
+	case syserr.NoSpace(failure):
+		return NoSpace
+	}
+	return Failing
 }
 
 func countWhile(ticks *int, holds bool) bool {
@@ -106,7 +116,7 @@ func (d *disk) probe() {
 		size = largeProbeBytes
 	}
 	if err := d.storeAndRemove(filepath.Join(d.path, probeName), size); err != nil {
-		d.fail(err)
+		d.fail(shortage.Explain(d.path, err))
 	} else {
 		d.failure.Store(d.fence.Load()) // nil, unless it was fenced meanwhile
 	}

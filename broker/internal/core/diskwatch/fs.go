@@ -80,7 +80,7 @@ func (f *FS) open(name string, call func(string) (vfs.File, error)) (vfs.File, e
 	}
 	op := d.begin(short)
 	opened, err := call(name)
-	if op.end(err) != nil || op.disk == nil {
+	if err = op.end(err); err != nil || op.disk == nil {
 		return opened, err
 	}
 	return watchFile(opened, d), nil

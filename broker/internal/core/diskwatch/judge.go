@@ -72,8 +72,11 @@ func (j *judge) tick(faults []fault) (r Report) {
 
 // rank orders causes by how much they tell an operator. The quorum's log usually fails with the disk that it is on.
 func (c Cause) rank() int {
-	if c == QuorumLog {
+	switch c {
+	case QuorumLog:
 		return 0
+	case NoDescriptors, NoInodes:
+		return int(Failing)
 	}
 	return int(c)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/shortage"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 )
@@ -39,21 +40,27 @@ const (
 	// Lagging is a disk that works, but far more slowly than those of the other brokers. Its level is Recovering, so
 	// that brokers which do not know this cause also give it nothing new.
 	Lagging
+	NoDescriptors
+	NoInodes
 )
 
 func (c Cause) String() string {
 	return [...]string{
 		"a disk does not work", "a disk is above gregor.disk.write.stop.percent", "a disk is full",
 		"writes to its disk fail", "a disk does not respond", "it cannot write the quorum's log",
-		"a disk is slow",
+		"a disk is slow", "it is out of file descriptors", "a file system is out of inodes",
 	}[c]
 }
 
 func (c Cause) fix() string {
-	if c == Watermark || c == NoSpace {
+	switch c {
+	case NoDescriptors:
+		return shortage.FixDescriptors
+	case NoInodes:
+		return shortage.FixInodes
+	case Watermark, NoSpace:
 		return "lower the retention of a topic, delete one, or make the disk larger"
-	}
-	if c == Lagging {
+	case Lagging:
 		return "check the disk, its I/O limits and what else uses it, or replace it"
 	}
 	return "check the disk, its free space, its mount options and the kernel's log"
@@ -97,6 +104,10 @@ func (r Report) Problem(broker int32) problem.Problem {
 	switch r.Cause {
 	case Watermark, NoSpace:
 		p.Kind, p.Fails = problem.DiskFull, false
+	case NoInodes:
+		p.Kind, p.Fails = problem.NoInodes, false
+	case NoDescriptors:
+		p.Kind = problem.NoFileDescriptors
 	case Hung:
 		p.Kind = problem.DiskStalled
 	}
@@ -116,7 +127,7 @@ func Told(resp *kmsg.ApiVersionsResponse) (r Report) {
 		if tag != protocol.StorageTag || len(value) < 2 || Level(value[0]) > Stalled {
 			return
 		}
-		if r.Level = Level(value[0]); Cause(value[1]) <= Lagging {
+		if r.Level = Level(value[0]); Cause(value[1]) <= NoInodes {
 			r.Cause = Cause(value[1])
 		}
 	})

@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/shortage"
 	"gregor/internal/backoff"
 	"gregor/internal/problem"
 )
@@ -195,7 +196,7 @@ func (j *Job) failed(err error) {
 		f.logged = f.logged || logs
 	})
 	if logs {
-		j.logger().Log(context.Background(), level, j.spec.Symptom, "error", err, "fix", j.spec.Fix)
+		j.logger().Log(context.Background(), level, j.spec.Symptom, "error", err, "fix", cmp.Or(shortage.Fix(err), j.spec.Fix))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/shortage"
 	"gregor/internal/problem"
 )
 
@@ -58,7 +59,7 @@ func (j *Job) problem(broker int32, others int) problem.Problem {
 		Subject: problem.Broker(broker),
 		Cause:   fmt.Sprintf("on broker %d, %s (%s)", broker, j.spec.Symptom, history),
 		Detail:  detail,
-		Fix:     j.spec.Fix,
+		Fix:     cmp.Or(shortage.Fix(j.failure.err), j.spec.Fix),
 	}
 }
 

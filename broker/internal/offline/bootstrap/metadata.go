@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/knownbrokers"
@@ -121,7 +122,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	capabilities := []string{
 		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
 		topics.TieredLogsCapability, features.StreamsGroups, knownbrokers.CordonCapability, topics.RetentionGroupsCapability,
-		topics.StrategiesCapability, topics.BackupCapability, link.ForksCapability,
+		topics.StrategiesCapability, topics.BackupCapability, link.ForksCapability, clustersettings.Capability,
 	}
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)

@@ -208,10 +208,10 @@ func TestWarningsOfGroups(t *testing.T) {
 func TestClusterWithAStoppedBroker(t *testing.T) {
 	t.Parallel()
 	clock := newClock()
-	brokers := brokertest.NewCluster(t, 3)
+	brokers := brokertest.NewCluster(t, 3, "broker.rack", "east")
 	config := broker.Config{Now: clock.now}
 	brokers.Start(0, config, webtest.Settings()...)
-	brokers.Start(1, config, webtest.Settings("broker.rack", "east")...)
+	brokers.Start(1, config, webtest.Settings()...)
 	brokers.Start(2, config)
 	brokers.CreateTopic("on0", []int32{0})
 	brokers.CreateTopic("on1", []int32{1, 2}, "min.insync.replicas", "2")
@@ -242,7 +242,7 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	for _, b := range list.Items {
 		got = append(got, fmt.Sprintf("%d %s %q %d/%d", b.ID, b.State, b.Rack, b.Leaders, b.Replicas))
 	}
-	if strings.Join(got, ", ") != `0 running "" 1/1, 1 running "east" 1/1, 2 unregistered "" 0/2` {
+	if strings.Join(got, ", ") != `0 running "east" 1/1, 1 running "east" 1/1, 2 unregistered "" 0/2` {
 		t.Errorf("the brokers are %q", got)
 	}
 	c.Get("/brokers").Want(200, "Not registered", "2 of 3 brokers")

@@ -68,12 +68,19 @@ func (m *Manager) configure(t *Topic, overrides map[string]string, fallback conf
 	}
 	t.mu.Lock()
 	t.overrides = overrides
-	t.mu.Unlock()
 	t.config.Store(&effective)
+	t.mu.Unlock()
 	m.configureLogs(t.Partitions())
 	for _, p := range t.Partitions() {
 		p.wakeAll() // it may be closed to readers now, or need fewer replicas
 	}
+}
+
+// ConfigAndOverrides returns the results of Config and Overrides as of one moment.
+func (t *Topic) ConfigAndOverrides() (*config.Topic, map[string]string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.Config(), t.overrides
 }
 
 func (m *Manager) configureLogs(partitions []*Partition) {
@@ -94,7 +101,21 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 	}
 }
 
-func (m *Manager) producerExpiryMs() int64 { return m.settings().ProducerIDExpiration.Milliseconds() }
+// KeepProducers makes the logs remember idle producers for at least ms, whatever producer.id.expiration.ms is.
+func (m *Manager) KeepProducers(ms int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.keepProducersMs.Swap(ms) == ms {
+		return
+	}
+	for _, t := range m.catalog.Unsorted() {
+		m.configureLogs(t.Partitions())
+	}
+}
+
+func (m *Manager) producerExpiryMs() int64 {
+	return max(m.settings().ProducerIDExpiration.Milliseconds(), m.keepProducersMs.Load())
+}
 
 // EffectiveConfig returns the configuration of a topic with the given stored overrides, which may be invalid.
 func EffectiveConfig(settings *config.Server, overrides map[string]string) (config.Topic, error) {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/shortage"
+	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -20,7 +22,7 @@ type DiskAlarm struct {
 
 	full  atomic.Int64 // when an append failed last, in Unix nanoseconds; 0 when there is room
 	space loglimit.Limiter
-	files loglimit.Limiter // the process is out of file descriptors
+	files loglimit.Limiter // the process is out of file descriptors, or the disk out of inodes
 }
 
 // NewDiskAlarm returns an alarm that names dir in its messages.
@@ -48,6 +50,12 @@ func (d *DiskAlarm) NoteAppend(err error) {
 	if (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && d.files.Allow() {
 		d.logger.Error("too many open files: writes that need a new segment are rejected; "+
 			"raise the limit (ulimit -n, LimitNOFILE=) or lower max.connections", "error", err)
+	}
+	if errors.Is(err, syserr.ErrNoInodes) {
+		if d.files.Allow() {
+			d.logger.Error("no free inodes: writes that need a new segment are rejected; "+shortage.FixInodes, "error", err)
+		}
+		return
 	}
 	if !errors.Is(err, log.ErrNoSpace) {
 		return

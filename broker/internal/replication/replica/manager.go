@@ -54,6 +54,8 @@ type Manager struct {
 	catchUp   func(context.Context) error                 // nil without a cluster
 	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
 
+	keepProducersMs atomic.Int64 // see KeepProducers
+
 	electedUncleanly func(*Partition, *log.Follower, int32) // see DelayUncleanLeaders
 
 	remoteReader atomic.Pointer[RemoteReader]

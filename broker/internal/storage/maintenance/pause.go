@@ -16,9 +16,19 @@ func (m *Manager) SetPaused(paused bool) {
 	m.policies.paused = paused
 }
 
+// Longest raises the defaults in a topic's configuration to the longest retention of any broker, if that is known.
+type Longest func(conf *config.Topic, overrides map[string]string) (longest *config.Topic, known bool)
+
+// SetLongest must be called before Start, and before the first forecast. settings has the delete watermark in effect.
+func (m *Manager) SetLongest(longest Longest, settings func() *config.Server) {
+	m.policies.longest = longest
+	m.settings = settings
+}
+
 // policies hands out the configurations that records may be deleted by.
 type policies struct {
 	settings func() *config.Server
+	longest  Longest
 
 	mu     sync.Mutex
 	paused bool
@@ -37,6 +47,7 @@ func (p *policies) of(t *replica.Topic) *config.Topic {
 func (p *policies) state(t *replica.Topic) (conf *config.Topic, paused bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	conf = t.Config()
-	return systemtopic.Protected(p.settings(), t.Name).Restrict(conf), p.paused || t.CleanupHeld(conf)
+	own, overrides := t.ConfigAndOverrides()
+	conf, known := p.longest(own, overrides)
+	return systemtopic.Protected(p.settings(), t.Name).Restrict(conf), p.paused || !known || t.CleanupHeld(own)
 }

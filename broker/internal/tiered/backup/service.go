@@ -48,8 +48,10 @@ type Config struct {
 	Questions, Asking *relay.Registry
 	// Moments expire by Earliest, which says how late it is at least.
 	Now, Earliest func() time.Time
-	Jobs          *jobs.Supervisor
-	Logger        *slog.Logger
+	// Retention returns the longest gregor.backup.retention.ms of the cluster.
+	Retention func() time.Duration
+	Jobs      *jobs.Supervisor
+	Logger    *slog.Logger
 
 	// For Leave.
 	Voters       func() []int32 // nil without a quorum of the cluster's own
@@ -153,7 +155,7 @@ func (s *Service) summary(began time.Time) Summary {
 }
 
 func (s *Service) interval() time.Duration  { return setting.BackupInterval.Of(s.config.Settings) }
-func (s *Service) retention() time.Duration { return setting.BackupRetention.Of(s.config.Current()) }
+func (s *Service) retention() time.Duration { return s.config.Retention() }
 
 func (s *Service) run(ctx context.Context) {
 	s.due = time.Now().Add(min(s.interval(), pollInterval))

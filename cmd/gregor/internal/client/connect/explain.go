@@ -58,7 +58,7 @@ func (o *Options) explainConnect(err error) error {
 	switch {
 	case isTimeout(err) && o.dials.hasWritten.Load():
 		err = errors.New("the port is open, but the request timed out")
-		fix = "the broker may still be starting; " + waitingNode
+		fix = "the broker may still be starting, or be out of file descriptors; " + waitingNode
 	case isTimeout(err):
 		err = errors.New("timed out")
 	case network != nil && network.Op == "dial":

@@ -1,0 +1,35 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/internal/controlplane/clustersettings"
+)
+
+// newComparer makes retention and compaction keep what any broker of the cluster keeps.
+func (b *Broker) newComparer() *clustersettings.Comparer {
+	comparer := clustersettings.New(b.settings.Current, b.clock.Earliest)
+	b.maintenance.SetLongest(comparer.Topic, comparer.WithDeleteWatermark)
+	return comparer
+}
+
+// compareSettings starts to compare the settings with those of the other brokers. Nothing expires before that.
+func (b *Broker) compareSettings(ctx context.Context, s *services) {
+	b.onStop(s.controlPlane.compared.Start(ctx, clustersettings.Config{
+		NodeID:           b.store.NodeID,
+		Tree:             b.store.Tree,
+		Metadata:         b.store.Controller,
+		Cluster:          b.cluster,
+		Peers:            b.newPeerPool(),
+		Members:          b.knownBrokers,
+		OnSettingsChange: b.settings.OnChange,
+		RetentionChanged: func() {
+			b.replicas.KeepProducers(s.controlPlane.compared.ProducerExpiryMs())
+			b.maintenance.ConfigChanged()
+			s.storage.disks.Wake()
+		},
+		Checks: &b.checks,
+		Jobs:   b.jobs,
+		Logger: b.logger,
+	}))
+}

@@ -1,0 +1,14 @@
+package problem
+
+// The comparison of settings. Neither kind is strict, because settings differ during every rolling change.
+var (
+	// SettingsDiffer means that brokers differ in a setting that should be equal, or advertise the same address.
+	// Symptom: nodes.
+	// Fix: finish the rolling change, or correct the broker that the message names.
+	SettingsDiffer = Kind{Name: "settings_differ", Impact: AtRisk, Page: "reference/settings.md#settings-that-differ"}
+
+	// SettingsUnknown means that a broker cannot compare its settings with those of the others.
+	// Symptom: nodes.
+	// Fix: start the other brokers, and allow brokers DescribeConfigs on the cluster.
+	SettingsUnknown = Kind{Name: "settings_unknown", Impact: AtRisk, Page: "reference/settings.md#settings-that-differ"}
+)
