@@ -43,3 +43,13 @@ func (s *streak) count(holds bool) int {
 	}
 	return int(*s)
 }
+
+// weigh is count, except that a round against takes back only one. A third broker that flaps must not reset a finding.
+func (s *streak) weigh(holds bool) int {
+	if holds {
+		*s++
+	} else if *s > 0 {
+		*s--
+	}
+	return int(*s)
+}

@@ -129,7 +129,10 @@ func (d *Detector) round(ctx context.Context) bool {
 	if v.voters != nil {
 		roundsToDepose = roundsOfSession
 	}
-	if d.deposing.count(v.controller == d.controller && v.deposes(found.cause)) >= roundsToDepose {
+	if v.controller != d.controller || !v.troubled() {
+		d.deposing = 0
+	}
+	if d.deposing.weigh(v.deposes(found.cause)) >= roundsToDepose {
 		d.deposing = 0
 		d.config.Depose(v.controller)
 	}
@@ -159,7 +162,7 @@ func (d *Detector) examine(ctx context.Context, v view) Cause {
 	}
 	wasReplaced := d.current.Load().cause == Replaced
 	switch {
-	case d.config.Heartbeats.Storage(v.self).Faulty():
+	case d.config.Heartbeats.Storage(v.self).Faulty() && !v.outnumbered():
 		return Connected // the disk is why its session has ended
 	case v.unregistered():
 		return Unregistered

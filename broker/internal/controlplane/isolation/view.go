@@ -54,12 +54,14 @@ func (v view) unregistered() bool {
 }
 
 // outnumbered reports whether the silent brokers could be running the cluster without this one. Those that refuse
-// connections are dead, and cannot.
+// connections are dead, and cannot. A voter that was not registered may have returned since the cut began.
 func (v view) outnumbered() bool {
 	silent := v.silent()
 	if v.voters != nil {
-		silent = slices.DeleteFunc(silent, func(id int32) bool { return !slices.Contains(v.voters, id) })
-		return len(silent) > len(v.voters)/2
+		unseen := slices.DeleteFunc(slices.Clone(v.voters), func(id int32) bool {
+			return id == v.self || slices.ContainsFunc(v.peers, func(p peer) bool { return p.id == id && !p.silent })
+		})
+		return len(silent) > 0 && len(unseen) > len(v.voters)/2
 	}
 	thisSide := 1
 	for _, p := range v.peers {

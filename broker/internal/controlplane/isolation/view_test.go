@@ -147,3 +147,12 @@ func TestControllerThatCannotConnectIsReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestVoterThatWasAwayMayHaveReturnedBehindTheCut(t *testing.T) {
+	for _, silent := range []bool{true, false} {
+		v := view{self: 1, controller: 2, voters: []int32{1, 2, 3}, peers: []peer{{id: 2, silent: silent, down: !silent}}}
+		if got := v.outnumbered(); got != silent {
+			t.Errorf("with the peer %+v: outnumbered is %v", v.peers[0], got)
+		}
+	}
+}
