@@ -55,6 +55,9 @@ func (m *Monitor) setUp(ctx context.Context, w *watch, limit time.Duration) (*co
 	if err != nil {
 		return nil, err
 	}
+	if w.state() == Down {
+		w.allow(2 * startGrace) // it is starting, and stays Down for as long as new attempts get this far
+	}
 	login, cancel := context.WithCancel(ctx)
 	defer cancel()
 	// The broker has answered the SASL handshake by then, and a KDC that hangs must not make it look silent.

@@ -18,7 +18,7 @@ import (
 // State is what this broker thinks of another.
 type State int32
 
-// The states. Silent and Down end with the next response, or with a new registration.
+// The states. Silent and Down end with the next response, or with a new registration; but see lapses.
 const (
 	Healthy State = iota
 	Silent        // no response for Config.Timeout: paused, cut off either way, or its machine is gone
@@ -94,6 +94,7 @@ type Monitor struct {
 
 	mu          sync.Mutex
 	subscribers []func()
+	lapses      map[int32]lapses // they outlive registrations
 }
 
 // New returns a monitor that has not started, or nil if the timeout is 0.
@@ -108,6 +109,7 @@ func New(c Config) *Monitor {
 	m.watched.Store(new(map[int32]*watch))
 	m.unreached.Store(new(map[int32][]int32))
 	m.troubled.Store(new(map[int32]diskwatch.Report))
+	m.lapses = map[int32]lapses{}
 	m.pauses.silent = map[int32]bool{}
 	m.pauses.holds.Store(&map[int32]pauseHold{})
 	if c.Disks != nil {
@@ -325,16 +327,21 @@ func (m *Monitor) forget(w *watch) {
 func (m *Monitor) setState(w *watch, next State) {
 	m.mu.Lock()
 	subscribers, current := m.subscribers, w.state()
-	// Down says more than Silent. And a response may have arrived since the tick was counted.
-	if w.forgotten || next == current || next == Silent && (current == Down || w.patience.Load() >= 0) {
+	// A response may have arrived since the tick was counted.
+	if w.forgotten || next == Silent && w.patience.Load() >= 0 {
 		m.mu.Unlock()
 		return
 	}
-	w.current.Store(int32(next))
 	if next != Healthy {
 		m.pauses.silent[w.id] = next == Silent
+	} else if m.staysSilentLocked(w.id) {
+		next = Silent
 	}
+	w.current.Store(int32(next))
 	m.mu.Unlock()
+	if next == current {
+		return
+	}
 	notify(subscribers) // first, because the log may be on a slow disk
 
 	logger := m.conf.Logger.With("broker", w.id, "address", w.address)

@@ -88,6 +88,7 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 			retry.Reset()
 		case errors.Is(err, syscall.ECONNREFUSED):
 			if w.responded.Load() || w.state() == Silent {
+				w.allow(m.conf.Timeout) // once the refusals stop, it may be running behind a cut
 				m.setState(w, Down)
 			}
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):

@@ -135,7 +135,12 @@ func (c *conn) Write(p []byte) (int, error) {
 
 func (c *conn) send(data []byte) {
 	if to := c.peer; c.host.state == running && !to.closed {
-		to.inbox = append(to.inbox, packet{data, time.Now().Add(c.host.network.delay())})
+		n := c.host.network
+		delay := n.delay()
+		if n.has(c.host, to.host, Lossy) {
+			delay += n.retransmissions(len(data))
+		}
+		to.inbox = append(to.inbox, packet{data, time.Now().Add(delay)})
 		if len(to.inbox) == 1 {
 			to.wakeReader()
 		}

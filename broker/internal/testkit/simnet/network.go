@@ -40,6 +40,8 @@ const (
 	DropLarge
 	// Firewall stops the connections that were dialled in this direction. Those of the other direction work.
 	Firewall
+	// Lossy loses three packets in ten. TCP repeats one after 200 ms, and doubles that with each further loss.
+	Lossy
 )
 
 const mtu = 1400
@@ -148,4 +150,14 @@ func (n *Network) await(ctx context.Context, ready func() bool) error {
 
 func (n *Network) delay() time.Duration {
 	return minDelay + time.Duration(n.random.Int64N(int64(maxDelay-minDelay)))
+}
+
+// retransmissions returns the time that a write loses on a Lossy link.
+func (n *Network) retransmissions(size int) (total time.Duration) {
+	for range 1 + size/mtu {
+		for timeout := 200 * time.Millisecond; n.random.IntN(10) < 3; timeout *= 2 {
+			total += timeout
+		}
+	}
+	return total
 }

@@ -125,6 +125,7 @@ func lastingFaults() map[string]func(*brokenNode) {
 		"flapping-network": (*brokenNode).keepDisconnecting,
 		"one-way-cut":      func(b *brokenNode) { b.breakOneDirection(simnet.Firewall) },
 		"large-packets":    func(b *brokenNode) { b.breakOneDirection(simnet.DropLarge) },
+		"packet-loss":      func(b *brokenNode) { b.breakOneDirection(simnet.Lossy) },
 		"hung-disk":        (*brokenNode).hangForGood,
 	}
 }
