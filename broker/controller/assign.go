@@ -3,8 +3,6 @@ package controller
 import (
 	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // ring is the brokers that new replicas go to, in an order that alternates between racks. Brokers without a rack count
@@ -34,17 +32,6 @@ func newRing(brokers []int32, rackOf map[int32]string) ring {
 		}
 	}
 	return r
-}
-
-// checkRacks rejects a replicated topic if only some brokers have a rack, as Kafka does: the others may share a rack
-// with any of them. Internal topics are placed anyway, because groups and transactions must not stop for that.
-func (r ring) checkRacks(topic string, replication int) error {
-	rackless := slices.DeleteFunc(slices.Clone(r.brokers), func(id int32) bool { return r.rackOf[id] != "" })
-	if len(rackless) > 0 && r.racks > 1 && replication > 1 && !IsInternal(topic) {
-		return refuse(kerr.InvalidReplicationFactor, "Not all brokers have rack information for replica rack aware "+
-			"assignment. Set broker.rack on broker(s) %v, or assign the replicas manually.", rackless)
-	}
-	return nil
 }
 
 // assign chooses replicas for the partitions first to first+count-1, as Kafka does. Leaders go around the ring from

@@ -97,11 +97,9 @@ func TestBrokerWithoutRackAmongRacks(t *testing.T) {
 	delete(cl.racks, 1)
 	plans := planTopics(cl, []NewTopic{
 		auto("two", 3, 2), auto("one", 3, 1), auto("__consumer_offsets", 3, 3), manual("chosen", "0:0,1")})
-	wantRefusal(t, plans[0].err, kerr.InvalidReplicationFactor, "Not all brokers have rack information for replica "+
-		"rack aware assignment. Set broker.rack on broker(s) [1], or assign the replicas manually.")
-	for i, p := range plans[1:] {
+	for i, p := range plans {
 		if p.err != nil {
-			t.Errorf("topic %d: %v", i+1, p.err)
+			t.Errorf("topic %d: %v", i, p.err)
 		}
 	}
 }

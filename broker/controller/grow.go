@@ -109,9 +109,6 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 			return tooFewBrokers(replication, n, cl.withCordons("New partitions get as many replicas as the topic "+
 				"has, so start more brokers."))
 		}
-		if err := ring.checkRacks(t.Name, replication); err != nil {
-			return err
-		}
 		ring = ring.filled(cl.spares(), replication)
 		start := 0
 		if first > 0 {

@@ -169,9 +169,6 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 		fix := fmt.Sprintf("Use a replication factor of at most %d, or add brokers to the cluster.", brokers)
 		return nil, tooFewBrokers(replication, brokers, cl.withCordons(fix))
 	}
-	if err := ring.checkRacks(n.Name, replication); err != nil {
-		return nil, err
-	}
 	if replication > possible {
 		return nil, refuse(kerr.InvalidReplicationFactor, tooManyReplicas, replication, possible)
 	}
