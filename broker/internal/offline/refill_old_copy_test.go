@@ -87,6 +87,9 @@ func TestInternalTopicOnANewDiskLoadsOnceItsLossIsAccepted(t *testing.T) {
 	s := newContinuousSite(t)
 	q := brokertest.StartQuorum(t, 3, s.settings("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
 	q.CreateTopic("t", []int32{0, 1, 2})
+	for _, b := range q.Running() { // any of them may become the coordinator
+		kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0) != nil })
+	}
 	s.commit(q.Controller(), "g", "t", 7)
 	id := q.Leader(systemtopic.Offsets, 0).NodeID()
 	s.awaitBackup()
