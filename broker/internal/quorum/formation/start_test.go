@@ -91,7 +91,7 @@ func TestSilentLeaderDoesNotDelayTheMemberThatMakesAMajority(t *testing.T) {
 func TestMemberSaysThatTheLeaderCannotReachIt(t *testing.T) {
 	inRunningCluster(t, func(t *testing.T, c *testCluster) {
 		c.b.kill()
-		c.network.Cut("a", "b")
+		c.network.Cut("", "b")
 		c.b.launch().expectWaiting("the leader at a does not reach this node at b")
 	})
 }
