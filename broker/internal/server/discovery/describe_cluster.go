@@ -30,7 +30,7 @@ func (h *Handlers) handleDescribeCluster(_ context.Context, req api.Request, r *
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.ID, s.Host, s.Port, s.Rack
 		resp.Brokers = append(resp.Brokers, broker)
 	}
-	resp.ClusterID, resp.ControllerID = h.ClusterID, h.controller()
+	resp.ClusterID, resp.ControllerID = h.ClusterID, h.controller(req)
 	if r.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/turnaway"
+	"gregor/broker/peers"
 )
 
 // handleMetadata serves Metadata.
@@ -38,7 +39,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		resp.Brokers = append(resp.Brokers, broker)
 	}
 	resp.ClusterID = &h.ClusterID
-	resp.ControllerID = h.controller()
+	resp.ControllerID = h.controller(req)
 	resp.AuthorizedOperations = api.OperationsNotRequested
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
@@ -62,13 +63,19 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	return resp
 }
 
-// controller returns the controller that clients are told of, or -1.
-func (h *Handlers) controller() int32 {
+// controller returns the controller that clients are told of. A controller that turns clients away guesses its successor,
+// because librdkafka would wait for a missing one without asking again. gregor's commands are told of none.
+func (h *Handlers) controller(req api.Request) int32 {
 	live := h.Cluster.Snapshot()
-	if live.Controller == live.Self && h.Gate.DisownsController() {
-		return -1
+	if live.Controller != live.Self || !h.Gate.DisownsController() {
+		return live.Controller
 	}
-	return live.Controller
+	for _, id := range live.IDs() {
+		if id != live.Self && req.Conn != nil && req.Conn.SoftwareName != peers.SoftwareName {
+			return id
+		}
+	}
+	return -1
 }
 
 // validate rejects a request that has topic ids before v12, or a topic with neither name nor id.
