@@ -179,7 +179,7 @@ func (c *Cluster) Absence(id int32) Problem {
 	case n.Registered:
 		p.Kind = SilentBroker
 		p.Cause = fmt.Sprintf("broker %d does not answer %s", id, n.Silence)
-		p.Fix = "check that it runs and its advertised.listeners"
+		p.Fix = "check that it runs and its advertised.listeners, and look in its log for a lack of file descriptors"
 	case n.Replacing: // a drain would be refused
 		p.Cause = fmt.Sprintf("broker %d is down, and its replicas are being rebuilt on the others", id)
 	case n.Replicas == 0:
