@@ -22,6 +22,7 @@ type connection struct {
 	renewAt           time.Time // of the SASL session
 	first             *kmsg.ApiVersionsResponse
 	request, response []byte
+	roundTrip         time.Duration // of the last heartbeat
 }
 
 // open returns a connection on which the broker has just answered a heartbeat. Whenever limit passes without a result,
@@ -74,6 +75,7 @@ func (m *Monitor) setUp(ctx context.Context, w *watch, limit time.Duration) (*co
 		c.Close()
 		return nil, err
 	}
+	c.roundTrip = 0 // it includes the setup
 	return c, nil
 }
 
@@ -89,7 +91,8 @@ func heartbeatRequest(padding int) []byte {
 
 // exchange sends one heartbeat. A response that it cannot read, as from Kafka before 2.4, is a sign of life too.
 func (c *connection) exchange(request []byte, limit time.Duration) (*kmsg.ApiVersionsResponse, error) {
-	if err := c.SetDeadline(time.Now().Add(limit)); err != nil {
+	sent := time.Now()
+	if err := c.SetDeadline(sent.Add(limit)); err != nil {
 		return nil, err
 	}
 	if _, err := c.Write(request); err != nil {
@@ -108,6 +111,7 @@ func (c *connection) exchange(request []byte, limit time.Duration) (*kmsg.ApiVer
 	if _, err := io.ReadFull(c, c.response); err != nil {
 		return nil, err
 	}
+	c.roundTrip = time.Since(sent)
 	resp := &kmsg.ApiVersionsResponse{Version: heartbeatVersion}
 	if resp.ReadFrom(c.response[correlationBytes:]) != nil {
 		return new(kmsg.ApiVersionsResponse), nil

@@ -11,9 +11,11 @@ const (
 	lapsesToHold = 3
 	lapseMemory  = 30 * time.Second
 	lapseHold    = 15 * time.Second
+	// twoRetransmissions is a little less than they take on Linux.
+	twoRetransmissions = 550 * time.Millisecond
 )
 
-// lapses are the silences of a broker that no pause of its process explains.
+// lapses are the silences and late responses of a broker that no pause of a process explains.
 type lapses struct {
 	count int
 	ended time.Time // the latest
@@ -27,6 +29,15 @@ func (l lapses) add(now time.Time) lapses {
 }
 
 func (l lapses) recent() bool { return time.Since(l.ended) < lapseHold }
+
+// noteLapse counts a response that ends a silence, or comes so late that TCP has probably sent it three times.
+func (m *Monitor) noteLapse(id int32, roundTrip time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.pauses.silent[id] || roundTrip > max(m.conf.Timeout/2, twoRetransmissions) {
+		m.lapses[id] = m.lapses[id].add(time.Now())
+	}
+}
 
 // staysSilentLocked reports whether a broker that responds is still suspected.
 func (m *Monitor) staysSilentLocked(id int32) bool {

@@ -106,9 +106,6 @@ func (m *Monitor) notePause(id int32, stoodStill bool) {
 		holds[id] = hold
 		m.pauses.holds.Store(&holds)
 	}
-	if !stoodStill && m.pauses.silent[id] {
-		m.lapses[id] = m.lapses[id].add(time.Now())
-	}
 	delete(m.pauses.silent, id)
 	m.mu.Unlock()
 	if hold.length > 0 {

@@ -117,7 +117,11 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 			return true, err
 		}
 		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
-		m.notePause(w.id, protocol.Tagged(&resp.UnknownTags, protocol.PausedTag) != nil)
+		stoodStill := protocol.Tagged(&resp.UnknownTags, protocol.PausedTag) != nil
+		if !stoodStill && !m.standstill.recent() {
+			m.noteLapse(w.id, conn.roundTrip)
+		}
+		m.notePause(w.id, stoodStill)
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
 		w.replacedUs.Store(namesAsReplaced(resp, m.conf.Cluster.Snapshot().Self))
 		m.noteReach(w, reachIn(resp))
