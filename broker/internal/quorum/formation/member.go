@@ -190,6 +190,7 @@ func (s *starter) watch(ctx, starting context.Context, m *Member) error {
 	n, askedAbsent := m.Node, time.Now()
 	for asked := time.Now(); ctxtime.Sleep(ctx, watchInterval) == nil && n.Err() == nil; {
 		self := s.greeter.current()
+		s.caughtUp = starting.Err() != nil
 		hasLeader := self.Leader != rpc.Server{}
 		settled := hasLeader && s.confirmed && starting.Err() != nil
 		if settled && time.Since(askedAbsent) >= leaderInterval {

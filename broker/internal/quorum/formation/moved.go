@@ -36,13 +36,13 @@ func (h *hello) moved() bool {
 	return ok && recorded.Address != h.Address
 }
 
-// contacts returns the addresses that a node asks besides the listed ones. While it catches up, its log can have those
+// contacts returns the addresses that a node asks besides the listed ones. While it is starting, its log can have those
 // of a cluster that this one was copied from.
-func (h *hello) contacts() (addresses []string) {
+func (h *hello) contacts(starting bool) (addresses []string) {
 	if h.Leader != (rpc.Server{}) && !h.leads() {
 		return []string{h.Leader.Address}
 	}
-	if _, isMember := h.server(h.Member); !isMember {
+	if _, isMember := h.server(h.Member); starting && !isMember {
 		return nil
 	}
 	for _, server := range h.Servers {

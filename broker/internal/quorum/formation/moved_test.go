@@ -92,3 +92,17 @@ func TestOnlyRunningMembersGetADetour(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedNodeAsksMembersThatItDoesNotList(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		c.a.kill()
+		moved := c.add("a2", "a2,b,c")
+		moved.use(c.a.MetadataDir)
+		up(moved)
+		c.eventually("the new address", func() bool { return c.b.member.Node.Servers()[0].Address == "a2" })
+		must(t, moved.member.Roster.Remove(t.Context(), 3))
+		c.c.expectFailure("node 3 was removed")
+		must(t, moved.member.Roster.Remove(t.Context(), 2))
+		c.b.expectFailure("node 2 was removed")
+	})
+}

@@ -76,6 +76,7 @@ type starter struct {
 	discarded bool
 	confirmed bool // the leader has said that it is a member, at this address
 	isNew     bool // its member was created by this Start
+	caughtUp  bool // its start has ended
 }
 
 // Start returns once this node is a member of a quorum, has a session and has caught up. It waits for as long as
@@ -193,7 +194,7 @@ func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 		self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen,
 		copyMark: s.copyMark, damaged: s.damaged,
 	}
-	addresses := slices.Concat(s.Nodes, s.greeter.fellows(), now.self.contacts())
+	addresses := slices.Concat(s.Nodes, s.greeter.fellows(), now.self.contacts(!s.caughtUp))
 	slices.Sort(addresses)
 	s.answers = askAll(ctx, s.Network, now.self, slices.Compact(addresses))
 	now.answers = s.answers
