@@ -92,7 +92,11 @@ func (d *Dir) CheckpointStarts() error {
 		return err
 	}
 	defer d.end()
-	return d.checkpointOne(logStarts)
+	err := d.checkpointOne(logStarts)
+	if err != nil {
+		d.Touch() // the periodic checkpoint tries again, and reports a failure that stays
+	}
+	return err
 }
 
 // checkpointOne brings one of the files up to date.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -188,6 +190,31 @@ func TestFailedSyncIsNotForgotten(t *testing.T) {
 	if got := fake(t, cut, "a", 0).opts.LogStart; got != 7 {
 		t.Fatalf("after a power cut the log starts at %d", got)
 	}
+}
+
+func TestFailedCheckpointOfStartsIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := faultfs.New(crashfs.New())
+		opts := serial(fsys)
+		opts.CheckpointInterval = time.Second
+		d := mustOpen(t, opts)
+		defer d.Abandon()
+		mustCreate(t, d, spec("a", 0))
+		time.Sleep(time.Hour) // no other checkpoint is due
+		l := fake(t, d, "a", 0)
+		l.mu.Lock()
+		l.start = 7
+		l.mu.Unlock()
+		repair := fsys.Add(faultfs.Rule{Kind: faultfs.Rename, Err: syscall.EACCES})
+		if err := d.CheckpointStarts(); !errors.Is(err, syscall.EACCES) {
+			t.Fatalf("CheckpointStarts returned %v", err)
+		}
+		repair()
+		time.Sleep(time.Hour)
+		if got := readFile(t, fsys, filepath.Join(testDir, checkpointNames()[logStarts])); got != "0\n1\na 0 7\n" {
+			t.Errorf("the checkpoint is %q", got)
+		}
+	})
 }
 
 // TestEmptyCleanerCheckpoint: Kafka makes the cleaner's file empty and fills it after the first compaction, so empty is nothing to warn of. Another
