@@ -151,8 +151,8 @@ func (a *Admin) AnnounceDeletions() {
 	for name := range a.deletions {
 		if d := a.deletion(name); d != nil && len(d.waiting) > 0 {
 			a.announcer.Deleting(name, d.id)
-			a.announcer.RetryDeletions()
 		}
+		a.announcer.RetryDeletions()
 	}
 }
 
@@ -182,7 +182,8 @@ func (a *Admin) FinishDeletions(ctx context.Context, retry func(job string)) err
 }
 
 // finishLocked deletes the local logs of topics, with one sync for all, and removes the topics without replicas from
-// the metadata. A directory that cannot be removed is tried again by the next creation, deletion or start.
+// the metadata. A directory that cannot be removed is tried again when the disk has room, and by the next creation,
+// deletion or start.
 func (a *Admin) finishLocked(ctx context.Context, names []string) error {
 	var all []logdir.TopicPartition
 	for _, name := range names {
@@ -191,6 +192,7 @@ func (a *Admin) finishLocked(ctx context.Context, names []string) error {
 	}
 	if err := a.replicas.DeleteLogs(all); err != nil {
 		a.logger.Error("partitions of deleted topics cannot be removed yet", "error", err)
+		a.replicas.DeleteLater(all, err)
 	}
 	var finished []string
 	for _, name := range names {

@@ -182,7 +182,7 @@ func TestDeletionIsFinishedAfterAFullDisk(t *testing.T) {
 		c.CreateTopic(topic, c.replicas)
 		makeRoom := c.fill(faultfs.Rename)
 		c.deleteTopic()
-		c.awaitLine(syscall.ENOSPC.Error())
+		c.awaitLine("deleted topics are not cleaned up yet") // the attempts that the request causes are over
 		makeRoom()
 		c.awaitDeleted()
 	})

@@ -142,8 +142,11 @@ func (m *Manager) mayResume(p *Partition) bool {
 	return dir.Log() != nil && dir.Log().Err() == nil && SameID(dir.TopicID(), p.Topic.ID)
 }
 
-// deleteLater remembers the logs that a passing error has kept from being deleted.
-func (m *Manager) deleteLater(logs []logdir.TopicPartition) {
+// DeleteLater has RetryFailures delete the logs for which DeleteLogs has failed with err, if that error can pass.
+func (m *Manager) DeleteLater(logs []logdir.TopicPartition, err error) {
+	if !syserr.Passes(err) {
+		return
+	}
 	for _, tp := range logs {
 		if dir, ok := m.dirs.Get(tp); ok {
 			m.undeleted.Store(tp, dir.TopicID())
@@ -152,7 +155,7 @@ func (m *Manager) deleteLater(logs []logdir.TopicPartition) {
 	m.LogsChanged()
 }
 
-// repeatDeletions reports whether any log of deleteLater is gone now, and why any is left.
+// repeatDeletions reports whether any log of DeleteLater is gone now, and why any is left.
 func (m *Manager) repeatDeletions() (deleted bool, failure error) {
 	m.undeleted.Range(func(key, topicID any) bool {
 		tp := key.(logdir.TopicPartition)

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/openfile"
-	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
 
@@ -51,9 +50,7 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 	if err := m.DeleteLogs(logs); err != nil {
 		// Any of the deletions may not be durable, so all of them fail.
 		m.logger.Error("partitions cannot be removed", "partitions", len(logs), "error", err)
-		if syserr.Passes(err) {
-			m.deleteLater(logs)
-		}
+		m.DeleteLater(logs, err)
 		for i, s := range stops {
 			if s.Delete && errs[i] == nil {
 				errs[i] = fmt.Errorf("removing partition %s: %w: %w", s.TopicPartition, kerr.KafkaStorageError, err)
