@@ -199,6 +199,9 @@ func (m *Manager) changesOnlyISRs(t *Topic, u *Update) bool {
 func (m *Manager) mergeLeadership(p *Partition, l *Leadership) bool {
 	before := p.Leadership()
 	l.IsLeader, l.follow, l.Adding = false, l.follow && before.Follower != nil, before.Adding
+	if !slices.Contains(l.Replicas, m.nodeID) {
+		l.Adding = nil // only replicas get the LeaderAndIsr that ends a move
+	}
 	if !p.IsLocal() {
 		return true
 	}

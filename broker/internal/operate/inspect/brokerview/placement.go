@@ -3,6 +3,7 @@ package brokerview
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
@@ -65,7 +66,7 @@ func (a *Reporter) placement(req api.Request) placement {
 				described.ISR, described.Factor, described.MinISR = l.ISR, len(l.Replicas)-len(l.Adding), p.MinISR()
 			}
 			c.Add(described)
-			if len(l.Adding) == 0 { // a move lists both the old and the new replicas
+			if !isCopying(m) {
 				out.nextFailure.Add(described, int(t.Config().MinInsyncReplicas))
 			}
 			if err := failure(p); err != nil && self.Failed.Add(t.Name, p.Index, hidden) && self.Failure == "" {
@@ -78,6 +79,14 @@ func (a *Reporter) placement(req api.Request) placement {
 		}
 	}
 	return out
+}
+
+// isCopying reports whether a replica that runs is outside the ISR, as in a move, which lists both the old and the new
+// replicas. Only those replicas know of the move itself, and all brokers must come to the same result.
+func isCopying(m replica.PartitionMetadata) bool {
+	return slices.ContainsFunc(m.Replicas, func(id int32) bool {
+		return !slices.Contains(m.ISR, id) && !slices.Contains(m.Offline, id)
+	})
 }
 
 func failure(p *replica.Partition) error {
