@@ -14,7 +14,8 @@ import (
 	"gregor/internal/problem"
 )
 
-// withOldRecord returns two brokers that keep records for 30 days. Topic t has one of eight days, and broker 0 leads it.
+// withOldRecord returns two brokers that keep records for 30 days. Broker 0 leads topic t, which has a record that
+// is eight days old.
 func withOldRecord(t *testing.T) *fixture {
 	f := &fixture{Cluster: brokertest.NewCluster(t, 2, "log.retention.check.interval.ms", "20")}
 	for id := range int32(2) {

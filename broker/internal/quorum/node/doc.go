@@ -28,6 +28,6 @@
 // # Goroutines
 //
 // Beside raft's own there are five, which Close and Abandon wait for. They follow raft's state, keep this node's
-// session, send its heartbeats, and on the leader announce commits and end sessions. A leader has one more that looks for
-// a better connected voter. A change of the configuration or the leader has one while it lasts.
+// session, send its heartbeats, and on the leader announce commits and end sessions. A leader has one more that looks
+// for a better connected voter. A change of the configuration or the leader has one while it lasts.
 package node

@@ -104,7 +104,7 @@ func (n *Node) keepSession() {
 	}
 }
 
-// awaitHeard waits until a heartbeat reaches the leader. While only small messages pass, each new session would end again.
+// awaitHeard waits until a heartbeat reaches the leader. While only small messages pass, a new session would end again.
 func (n *Node) awaitHeard() {
 	for n.sendHeartbeat() != nil && ctxtime.Sleep(n.ctx, n.retryPause()) == nil {
 	}

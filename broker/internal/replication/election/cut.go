@@ -16,7 +16,7 @@ func (c Conditions) suspectCutLeader(p controller.Partition) Conditions {
 	return c
 }
 
-// cutOff reports whether other brokers confirm a broker's silence, so that the fault is not in the controller's network.
+// cutOff reports whether other brokers confirm a broker's silence, which rules out the controller's own network.
 func (c Conditions) cutOff(id int32) bool {
 	return len(c.Unreached) > 0 && (c.majorityMisses(id) || c.missesMajority(id))
 }

@@ -63,8 +63,8 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	return resp
 }
 
-// controller returns the controller that clients are told of. A controller that turns clients away guesses its successor,
-// because librdkafka would wait for a missing one without asking again. gregor's commands are told of none.
+// controller returns the controller that clients are told of. A controller that turns clients away guesses its
+// successor, because librdkafka would wait for a missing one without asking again. gregor's commands are told of none.
 func (h *Handlers) controller(req api.Request) int32 {
 	live := h.Cluster.Snapshot()
 	if live.Controller != live.Self || !h.Gate.DisownsController() {

@@ -37,7 +37,7 @@ func (r *run) partitions() (all []*partition) {
 	return all
 }
 
-// administer sends a request to the nodes in turn until one accepts it, for as long as the current fault may delay that.
+// administer sends a request to the nodes in turn until one accepts it, for as long as the fault may delay that.
 func administer[R kmsg.Response](r *run, what string, req kmsg.Request, code func(R) int16, done ...error) {
 	r.await(ErrUnavailable, what, r.availability.patience(), func() error {
 		id := r.admin.anyNode()
