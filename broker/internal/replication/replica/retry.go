@@ -142,7 +142,7 @@ func (m *Manager) mayResume(p *Partition) bool {
 	return dir.Log() != nil && dir.Log().Err() == nil && SameID(dir.TopicID(), p.Topic.ID)
 }
 
-// DeleteLater has RetryFailures delete the logs for which DeleteLogs has failed with err, if that error can pass.
+// DeleteLater schedules another attempt to delete logs if DeleteLogs failed with a temporary error, such as ENOSPC.
 func (m *Manager) DeleteLater(logs []logdir.TopicPartition, err error) {
 	if !syserr.Passes(err) {
 		return

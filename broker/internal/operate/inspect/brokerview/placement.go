@@ -81,8 +81,8 @@ func (a *Reporter) placement(req api.Request) placement {
 	return out
 }
 
-// isCopying reports whether a replica that runs is outside the ISR, as in a move, which lists both the old and the new
-// replicas. Only those replicas know of the move itself, and all brokers must come to the same result.
+// isCopying reports whether a live replica is outside the ISR, as during a reassignment. It does not use
+// Leadership.Adding, which only the replicas know, because all brokers must report the same warnings.
 func isCopying(m replica.PartitionMetadata) bool {
 	return slices.ContainsFunc(m.Replicas, func(id int32) bool {
 		return !slices.Contains(m.ISR, id) && !slices.Contains(m.Offline, id)
