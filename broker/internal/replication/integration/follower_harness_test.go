@@ -237,19 +237,27 @@ func (h *harness) wantLogged(text string, times int) {
 	}
 }
 
-// disturbSyncs applies a rule to all syncs on the disk of a topic.
-func (h *harness) disturbSyncs(topic string, rule faultfs.Rule) {
+// disturbSyncs applies a rule to all syncs on the disk of a topic, until the returned function is called.
+func (h *harness) disturbSyncs(topic string, rule faultfs.Rule) (remove func()) {
 	rule.Path = path.Dir(h.log(topic).Dir())
-	for _, rule.Kind = range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		h.faults.Add(rule)
+	rule.Kind = faultfs.Sync
+	removeSync := h.faults.Add(rule)
+	rule.Kind = faultfs.SyncAll
+	removeSyncAll := h.faults.Add(rule)
+	return func() {
+		removeSync()
+		removeSyncAll()
 	}
 }
 
 // stallSyncs blocks them until the returned function is called.
 func (h *harness) stallSyncs(topic string) (release func()) {
 	block := make(chan struct{})
-	h.disturbSyncs(topic, faultfs.Rule{Block: block})
-	release = sync.OnceFunc(func() { close(block) })
+	remove := h.disturbSyncs(topic, faultfs.Rule{Block: block})
+	release = sync.OnceFunc(func() {
+		remove() // the first matching rule decides, so this one would hide a later stall
+		close(block)
+	})
 	h.t.Cleanup(release)
 	return release
 }
