@@ -23,5 +23,5 @@ VOLUME /var/lib/kafka/data
 EXPOSE 9092
 # The broker leaves its address here for the health check. /dev/shm is writable even in a read-only container.
 ENV ADDRESS_FILE=/dev/shm/gregor-address
-HEALTHCHECK --interval=10s --start-period=1m CMD address=$(cat "$ADDRESS_FILE") && gregor health -b "$address"
+HEALTHCHECK --interval=10s --start-period=1m CMD address=$(cat "$ADDRESS_FILE") && gregor health --ready -b "$address"
 ENTRYPOINT ["entrypoint.sh"]

@@ -70,6 +70,12 @@ type Problem struct {
 	Imminent bool
 }
 
+// FailsReadiness reports whether a problem that a broker reports takes that broker out of service. It leaves out the
+// failures that concern partitions or another node, because all brokers can report those at once while they serve.
+func (p Problem) FailsReadiness() bool {
+	return p.Fails && p.Kind != DisputedRecords && p.Kind != MetadataDiverged && p.Kind != UnderMinISR
+}
+
 // String returns the problem as "cause: detail; fix: command". It omits a command that the fix already contains.
 func (p Problem) String() string {
 	text := p.Cause

@@ -234,17 +234,11 @@ func (st *state) notReady() string {
 	}
 	st.loaded.Store(true)
 	for _, p := range st.sources.Checks() {
-		if failsReadiness(p) {
+		if p.FailsReadiness() {
 			return p.Public().String()
 		}
 	}
 	return ""
-}
-
-// failsReadiness leaves out the failures of gregor health that concern one partition or another node. Several brokers
-// can report those at once, while they serve their clients.
-func failsReadiness(p problem.Problem) bool {
-	return p.Fails && p.Kind != problem.DisputedRecords && p.Kind != problem.MetadataDiverged
 }
 
 func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {

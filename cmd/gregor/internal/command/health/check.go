@@ -23,6 +23,12 @@ import (
 
 var errUnhealthy = errors.New("unhealthy")
 
+// criteria select the problems that fail the check.
+type criteria struct {
+	strict bool // also the warnings that should hold up a restart
+	ready  bool // only the faults of the broker that is asked
+}
+
 type report struct {
 	Healthy         bool     `json:"healthy"`
 	DataMissing     bool     `json:"data_missing,omitempty"`
@@ -68,7 +74,7 @@ func (r report) show(p *terminal.Page) {
 
 // check asks the first bootstrap server that responds. It avoids advertised addresses, which are often unreachable
 // from inside the broker's own container.
-func check(ctx context.Context, connection *connect.Options, strict bool) (report, error) {
+func check(ctx context.Context, connection *connect.Options, c criteria) (report, error) {
 	client, err := connection.Client(ctx, question.ClientOptions()...)
 	if err != nil {
 		return report{}, err
@@ -82,7 +88,7 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
 			continue
 		}
-		r, err = examine(ctx, seed, metadata, strict, connection.Timeout/3)
+		r, err = examine(ctx, seed, metadata, c, connection.Timeout/3)
 		var status protocol.BackupStatus
 		_ = question.AskBroker(ctx, seed, protocol.DescribeBackup, struct{}{}, &status) // not every broker or user has it
 		r.BackupAgeMs = status.AgeMs
@@ -96,13 +102,13 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 
 // examine judges the cluster by its metadata and by further requests to the broker that has sent it.
 func examine(
-	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, strict bool, quorumLimit time.Duration,
+	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, c criteria, quorumLimit time.Duration,
 ) (r report, err error) {
 	r, view := assess(metadata)
 	loading := checkGroupsLoaded(ctx, seed)
 	reported := question.ClusterProblems(ctx, seed)
 	view.Quorum = askQuorum(ctx, seed, quorumLimit).State(false)
-	err = r.judge(merge(reported, view.Problems()), strict)
+	err = r.judge(merge(reported, view.Problems(), c), c.strict)
 	if r.Brokers == 0 && (err == nil || r.failure.Kind == problem.NoController) {
 		err = errors.New("the broker has not joined its cluster yet")
 	}
@@ -152,10 +158,15 @@ func assess(metadata *kmsg.MetadataResponse) (report, *problem.Cluster) {
 
 // merge joins what the broker reports with what its metadata shows, which is all that Apache Kafka tells. The broker's
 // own problems come first, because they may be the cause of the others.
-func merge(reported, derived problem.List) problem.List {
+func merge(reported, derived problem.List, c criteria) problem.List {
+	if c.ready {
+		for i, p := range reported {
+			reported[i].Fails = p.FailsReadiness()
+		}
+	}
 	for i := range derived {
 		d := &derived[i]
-		d.Fails = d.Kind.Impact == problem.ClientsFail
+		d.Fails = d.Kind.Impact == problem.ClientsFail && !c.ready
 		same := func(p problem.Problem) bool {
 			return p.Kind.Name == d.Kind.Name && (p.Subject.Type != problem.BrokerType || p.Subject == d.Subject)
 		}

@@ -33,7 +33,10 @@ controller, the quorum (if any) has a leader, and every partition has a leader
 and enough in-sync replicas. Other problems, such as a full disk, missing data
 or stalled work, are warnings: the first line then says "ready, but ..." unless
 they are only risks. It also says so if the loss of one node or rack would stop
-writes. It connects only to the bootstrap address.`,
+writes. It connects only to the bootstrap address.
+
+With --ready, only the faults of that broker fail the check, as for the route
+/health/ready. Use it where a failed check restarts the broker.`,
 		Example: `  gregor health
   gregor health --wait 30s && gregor topic create orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -41,8 +44,11 @@ writes. It connects only to the bootstrap address.`,
 	s := admin.NewSession(c, streams)
 	wait := c.Flags().Duration("wait", 0, "keep trying for this long")
 	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
-	strict := c.Flags().Bool("strict", false,
+	var failing criteria
+	c.Flags().BoolVar(&failing.strict, "strict", false,
 		"also fail for an under-replicated partition, a node that is away, or a warning that should hold up a restart")
+	c.Flags().BoolVar(&failing.ready, "ready", false, "fail only for a fault of the broker that is asked")
+	c.MarkFlagsMutuallyExclusive("strict", "ready")
 	c.Args = func(c *cobra.Command, args []string) error {
 		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
 		if len(args) == 1 && c.Flags().Changed("wait") {
@@ -52,7 +58,7 @@ writes. It connects only to the bootstrap address.`,
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		s.ConnectionFlags = connect.GivenFlags(c)
-		r, problem := await(c.Context(), &s.Connection, *wait, *strict)
+		r, problem := await(c.Context(), &s.Connection, *wait, failing)
 		if r.Healthy = problem == nil; !r.Healthy {
 			r.Problem = problem.Error()
 		}
@@ -62,13 +68,13 @@ writes. It connects only to the bootstrap address.`,
 }
 
 // await checks until the broker is healthy, the wait is over, or the problem is one that waiting does not cure.
-func await(ctx context.Context, connection *connect.Options, wait time.Duration, strict bool) (report, error) {
+func await(ctx context.Context, connection *connect.Options, wait time.Duration, c criteria) (report, error) {
 	if wait <= 0 {
-		return check(ctx, connection, strict)
+		return check(ctx, connection, c)
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	r, problem := check(ctx, connection, strict)
+	r, problem := check(ctx, connection, c)
 	for errors.Is(problem, connect.ErrNoBroker) || errors.Is(problem, errUnhealthy) {
 		select {
 		case <-ctx.Done():
@@ -76,7 +82,7 @@ func await(ctx context.Context, connection *connect.Options, wait time.Duration,
 		case <-time.After(pollInterval):
 		}
 		// A check that the deadline cuts short says less than the one before it.
-		if next, err := check(ctx, connection, strict); err == nil || ctx.Err() == nil {
+		if next, err := check(ctx, connection, c); err == nil || ctx.Err() == nil {
 			r, problem = next, err
 		}
 	}

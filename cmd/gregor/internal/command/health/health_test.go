@@ -47,7 +47,7 @@ func TestWait(t *testing.T) {
 
 func judgeMetadata(metadata *kmsg.MetadataResponse, strict bool) error {
 	r, view := assess(metadata)
-	return r.judge(merge(nil, view.Problems()), strict)
+	return r.judge(merge(nil, view.Problems(), criteria{}), strict)
 }
 
 func TestAssessUnderReplicatedCluster(t *testing.T) {
@@ -101,7 +101,7 @@ func TestCheckThatIsCutShortDoesNotPass(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	stale := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
-	if _, err := examine(ctx, expiring{cancel}, stale, true, time.Hour); err == nil {
+	if _, err := examine(ctx, expiring{cancel}, stale, criteria{strict: true}, time.Hour); err == nil {
 		t.Error("the check passed without having asked the quorum")
 	}
 }
@@ -122,7 +122,7 @@ func (b reporting) Request(_ context.Context, req kmsg.Request) (kmsg.Response, 
 
 func (b reporting) check(t *testing.T, strict bool) (output string, passed bool) {
 	metadata := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
-	r, err := examine(t.Context(), b, metadata, strict, time.Hour)
+	r, err := examine(t.Context(), b, metadata, criteria{strict: strict}, time.Hour)
 	r.Healthy = err == nil
 	var page strings.Builder
 	clitest.Check(t, terminal.WritePage(&page, r.show))
@@ -153,5 +153,26 @@ func TestRisksArePrintedBesideAFailure(t *testing.T) {
 	b := reporting{{Kind: problem.CutOff, Cause: "cut off", Fails: true}, {Kind: problem.CPUOverloaded, Cause: "no CPU"}}
 	if output, passed := b.check(t, false); passed || !strings.Contains(output, "warning: no CPU") {
 		t.Errorf("passed %t with %s", passed, output)
+	}
+}
+
+// An orchestrator restarts every container whose check fails, so a fault that all brokers see must not fail it.
+func TestReadyFailsOnlyForOwnFaults(t *testing.T) {
+	metadata := &kmsg.MetadataResponse{
+		Version: 1, ControllerID: -1, Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}},
+		Topics: []kmsg.MetadataResponseTopic{{
+			Topic:      new("orders"),
+			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: -1, Replicas: []int32{2}}},
+		}},
+	}
+	for kind, want := range map[problem.Kind]bool{
+		problem.UnderMinISR: true, problem.DisputedRecords: true, problem.MetadataDiverged: true,
+		problem.DiskFailing: false, problem.CutOff: false, problem.FilesVanished: false,
+	} {
+		broker := reporting{{Kind: kind, Fails: true, Cause: "a fault"}}
+		r, err := examine(t.Context(), broker, metadata, criteria{ready: true}, time.Hour)
+		if passed := err == nil; passed != want || r.Impairment == "" || !r.List.Has(problem.OfflinePartitions) {
+			t.Errorf("%s: error %v, with the report %+v", kind.Name, err, r)
+		}
 	}
 }
