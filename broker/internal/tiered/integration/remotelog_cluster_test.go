@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/bucket"
+	"gregor/internal/problem"
 	"gregor/log/vfs"
 )
 
@@ -74,4 +75,33 @@ func TestMetadataWithTooFewReplicasIsReported(t *testing.T) {
 	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir(), "offsets.topic.replication.factor", "1")...)
 	c.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
 	awaitProblem(c.Leader(topic, 0), "gregor replicas 2 __remote_log_metadata")
+}
+
+func TestLongestRetentionOfTheBrokersAppliesToTheStore(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3, tieredtest.Settings(t.TempDir())...)
+	c.CreateTopic(topic, []int32{0, 1, 2}, tieredtest.TopicConfig()...)
+	leader := c.WaitForISR(topic, 0, 0, 1, 2)
+	tieredtest.Fill(leader, topic, 3)
+	tieredtest.AwaitLocalStart(leader, topic, 20)
+	leader.MustReload("log.retention.bytes", "1")
+	leader.AwaitStuck(problem.SettingsDiffer, "log.retention.bytes")
+
+	// A topic with a limit of its own shows that retention has run since.
+	c.CreateTopic("probe", []int32{leader.NodeID()}, tieredtest.TopicConfig("retention.bytes", "1")...)
+	probe := c.Leader("probe", 0).Partition("probe", 0).Log
+	for range 2 {
+		end := probe.EndOffset()
+		tieredtest.Fill(leader, "probe", 2)
+		kafkatest.WaitFor(t, func() bool { return probe.StartOffset() > end })
+	}
+	stored := leader.Partition(topic, 0).Log
+	if start := stored.StartOffset(); start != 0 {
+		t.Fatalf("the log starts at %d while two brokers keep everything", start)
+	}
+
+	for _, b := range c.Brokers {
+		b.MustReload("log.retention.bytes", "1")
+	}
+	kafkatest.WaitFor(t, func() bool { return stored.StartOffset() >= 20 })
 }
