@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // maxWait is how long a producer or an administrator may have to wait during a single fault.
@@ -93,8 +95,17 @@ func (r *run) watchProducers() {
 	for r.sleep(time.Second / 2) {
 		for _, p := range r.partitions() {
 			if since, cause := p.waiting(); cause != nil && r.availability.waited(since) {
-				r.failf("%w: %s has taken no write for %v: %v", ErrUnavailable, p, r.availability.patience(), cause)
+				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), p, r.availability.patience(), cause)
 			}
 		}
 	}
+}
+
+// kindOfWait returns the violation of a producer that has waited for too long. A leader that keeps rejecting the next
+// sequence number has lost the batch before it.
+func kindOfWait(cause error) error {
+	if errors.Is(cause, kerr.OutOfOrderSequenceNumber) {
+		return ErrRecords
+	}
+	return ErrUnavailable
 }
