@@ -130,6 +130,7 @@ func TestPromoteFromKafkaAndCopyBack(t *testing.T) {
 	app.resume(ours)
 
 	app.must(app.Stop())
+	ours.command("partitions", "close", apptest.Reminders) // a delivery during the copy would fail it
 	app.moved(inventory.CopyBack, ours.command("mirror", "copy-back", "--source", l.source, "--yes"))
 	app.resume(kafka)
 }
