@@ -46,6 +46,9 @@ consumer = KafkaConsumer(
     bootstrap_servers=broker, group_id=group, enable_auto_commit=False, auto_offset_reset="earliest",
     heartbeat_interval_ms=500, fetch_max_wait_ms=200, **options)
 consumer.subscribe([topic], listener=Listener())
+# Metadata that arrives after the first join causes a second one. If a poll times out during that, kafka-python 3.0.12
+# never completes it, and sends no more heartbeats.
+consumer.topics()
 threading.Thread(target=wait_for_end, daemon=True).start()
 while not stopped.is_set():
     try:
