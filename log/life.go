@@ -12,6 +12,7 @@ import (
 func (l *Log) Close() error {
 	l.files.Lock()
 	defer l.files.Unlock()
+	l.stopRebuild()
 	l.exclude()
 	defer l.ready()
 	if !l.shut() {
@@ -40,6 +41,7 @@ func (l *Log) Close() error {
 func (l *Log) Abandon() {
 	l.files.Lock()
 	defer l.files.Unlock()
+	l.stopRebuild()
 	l.exclude()
 	defer l.ready()
 	if l.shut() {
@@ -79,6 +81,7 @@ func (l *Log) Delete() error {
 func (l *Log) Rename(newDir string) error {
 	l.files.Lock()
 	defer l.files.Unlock()
+	l.stopRebuild()
 	l.exclude()
 	defer l.ready()
 	l.mu.Lock()

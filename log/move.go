@@ -270,6 +270,7 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 	defer l.keepFileLimit()
 	l.files.Lock()
 	defer l.files.Unlock()
+	l.stopRebuild()
 	l.exclude()
 	defer l.ready()
 	if err := l.writable(); err != nil {

@@ -61,7 +61,7 @@ func (r *Rebuild) Discard() {
 	l := r.owner.log
 	l.files.Lock()
 	defer l.files.Unlock()
-	if l.rebuild.Load() != r || l.closed.Load() { // the directory of a closed log may belong to another by now
+	if l.rebuild.Load() != r { // its directory may belong to another log or copy by now
 		return
 	}
 	if err := l.discardRebuild(); err != nil {
@@ -69,11 +69,17 @@ func (r *Rebuild) Discard() {
 	}
 }
 
-// discardRebuild removes an incomplete copy. Log.files must be held.
-func (l *Log) discardRebuild() error {
+// stopRebuild closes an incomplete copy before the log gives up its directory. The copy would otherwise create that
+// path again, or write to the next log that has it. Log.files must be held.
+func (l *Log) stopRebuild() {
 	if r := l.rebuild.Swap(nil); r != nil {
 		r.Log.Abandon()
 	}
+}
+
+// discardRebuild removes an incomplete copy. Log.files must be held.
+func (l *Log) discardRebuild() error {
+	l.stopRebuild()
 	return l.fs.RemoveAll(filepath.Join(l.Dir(), rebuildDir))
 }
 
@@ -87,7 +93,7 @@ func (r *Rebuild) Install() error {
 	}
 	return l.change(r.owner.check, func() error {
 		switch {
-		case l.rebuild.Load() != r || filepath.Dir(r.Log.Dir()) != l.Dir():
+		case l.rebuild.Load() != r:
 			return fmt.Errorf("the log was moved to %s while it was rebuilt in %s", l.Dir(), r.Log.Dir())
 		case r.Log.EndOffset() < l.EndOffset():
 			return fmt.Errorf("%w: the copy ends at %d, the log at %d", ErrOffsetOutOfRange, r.Log.EndOffset(), l.EndOffset())

@@ -165,3 +165,31 @@ func TestAMoveKeepsTheNeedForARebuild(t *testing.T) {
 		t.Error("after a power cut, the moved log no longer knows that it may lack records")
 	}
 }
+
+// The copy has the log's old path, which must stay free for a new partition of the same name.
+func TestARebuildEndsWhenItsLogLeavesTheDirectory(t *testing.T) {
+	for name, leave := range map[string]func(*Log, *crashfs.FS) error{
+		"rename": func(l *Log, _ *crashfs.FS) error { return l.Rename(l.Dir() + "-delete") },
+		"delete": func(l *Log, _ *crashfs.FS) error { return l.Delete() },
+		"close":  func(l *Log, _ *crashfs.FS) error { return l.Close() },
+		"move": func(l *Log, mem *crashfs.FS) error {
+			return l.NewMove(futureDir).Finish(t.Context(), nil, promotion(mem))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem := newFS(t)
+			_, l, _ := movable(t, mem)
+			defer l.Abandon()
+			r, err := l.Follow(math.MaxInt32).Rebuild(0)
+			must(t, err)
+			defer r.Discard()
+			must(t, leave(l, mem))
+			if _, err := r.Follower.Append(leaders(t, 1, 0)); !errors.Is(err, ErrClosed) {
+				t.Errorf("appending to the copy: %v, want %v", err, ErrClosed)
+			}
+			if err := r.Install(); err == nil {
+				t.Error("the copy was installed")
+			}
+		})
+	}
+}
