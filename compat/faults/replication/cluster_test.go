@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -248,10 +250,33 @@ func (c *cluster) seeds() (addrs []string) {
 	return addrs
 }
 
+// seedHost is the host of bootstrap addresses whose port is a position among the members. Like names in DNS, they stay
+// valid while a long campaign replaces every machine. A client that has lost its brokers could otherwise find no other.
+const seedHost = "member:"
+
+func (c *cluster) seedNames() (names []string) {
+	for i := range c.members() {
+		names = append(names, seedHost+strconv.Itoa(i+1))
+	}
+	return names
+}
+
+// dial connects a client to a broker, or to the member that a bootstrap address stands for.
+func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if port, isSeed := strings.CutPrefix(address, seedHost); isSeed {
+		position, _ := strconv.Atoi(port) // from seedNames
+		addrs := c.seeds()
+		address = addrs[position%len(addrs)]
+	}
+	dialer := net.Dialer{Timeout: 10 * time.Second} // the client's default
+	return dialer.DialContext(ctx, network, address)
+}
+
 // newClient returns a client that notices changes quickly. It may be called from any goroutine.
 func (c *cluster) newClient(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(c.seeds()...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(5 * time.Second),
+		kgo.SeedBrokers(c.seedNames()...), kgo.Dialer(c.dial),
+		kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(5 * time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 		kgo.RequestRetries(int(patience / (100 * time.Millisecond))), kgo.RetryTimeout(patience),
 		kgo.RequestTimeoutOverhead(requestTimeout), kgo.ProduceRequestTimeout(requestTimeout),
