@@ -250,13 +250,12 @@ func (c *campaign) highestUsage() (highest usage) {
 	return highest
 }
 
-// awaitNoLeaks waits until no idle broker uses more than the busiest did under load before the first fault.
+// awaitNoLeaks waits until no idle broker uses much more than the busiest did under load before the first fault.
 func (c *campaign) awaitNoLeaks(before usage) {
 	c.t.Helper()
-	if len(c.nodes) > replicationFactor {
-		// A broker may by now share partitions with more brokers than any did at the start.
-		before.goroutines, before.sockets = before.goroutines*3/2, before.sockets*3/2
-	}
+	// Each part of a broker keeps its connection to a peer once it has needed one, and some need none before a fault.
+	// A broker may also share partitions with more brokers by now.
+	before.goroutines, before.sockets = before.goroutines*3/2, before.sockets*3/2
 	for _, n := range c.nodes {
 		var u usage
 		c.await(fmt.Sprint(n, " to release what it no longer needs"), func(ctx context.Context) (err error) {
