@@ -18,17 +18,23 @@ const wideGap = 1 << 30
 //
 // After an error, the bytes taken are whole batches and nothing else is in the log. Errors: batch.ErrCorrupt for a
 // wrong checksum or header, ErrOverlap, ErrNewerEpoch, ErrNotFollower, ErrNoSpace, ErrOffline and ErrClosed.
-func (f *Follower) Append(records []byte) (int, error) {
+func (f *Follower) Append(records []byte) (int, error) { return f.append(records, false) }
+
+// AppendDeferred is Append for a caller that has more to append, to any log, and then calls Log.Commit of each, even
+// after an error. The batches may not become durable before that.
+func (f *Follower) AppendDeferred(records []byte) (int, error) { return f.append(records, true) }
+
+func (f *Follower) append(records []byte, deferred bool) (int, error) {
 	l := f.log
 	defer l.keepFileLimit()
 	valid, rejected := f.verify(records) // without the lock, since it reads every byte
 	for taken := 0; ; {
-		n, err := f.appendRun(records[taken:valid])
+		n, err := f.appendRun(records[taken:valid], deferred)
 		if err != nil {
 			return taken, err
 		}
 		if n > 0 {
-			l.appended(l.EndOffset(), false)
+			l.appended(l.EndOffset(), deferred)
 		}
 		if taken += n; taken == valid {
 			return taken, rejected
@@ -71,7 +77,7 @@ func entryAt(b []byte, pos int) batch.Entry {
 }
 
 // appendRun writes, in one call, as many of the verified batches in b as go into one segment, and returns their size.
-func (f *Follower) appendRun(b []byte) (int, error) {
+func (f *Follower) appendRun(b []byte, deferred bool) (int, error) {
 	l := f.log
 	var first batch.Entry
 	if len(b) > 0 {
@@ -111,7 +117,7 @@ func (f *Follower) appendRun(b []byte) (int, error) {
 	if err := l.setEpochs(epochs); err != nil {
 		return 0, l.takeBack(s, err)
 	}
-	l.accountRun(s, b[:size], now)
+	l.accountRun(s, b[:size], now, deferred)
 	return size, nil
 }
 
@@ -142,7 +148,7 @@ func (s *segment) planRun(b []byte, epochs epochList, now int64) (size int, _ ep
 
 // accountRun adds the batches in b, which are written at the end of s, to the indexes and the producer state, and
 // publishes the new end. Log.mu must be held.
-func (l *Log) accountRun(s *segment, b []byte, now int64) {
+func (l *Log) accountRun(s *segment, b []byte, now int64, deferred bool) {
 	end := mark{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
@@ -156,7 +162,7 @@ func (l *Log) accountRun(s *segment, b []byte, now int64) {
 	}
 	l.changed = true
 	l.snapshots.since += int64(len(b))
-	l.publishEnd(s, end, b, false)
+	l.publishEnd(s, end, b, deferred)
 }
 
 // rememberFollowed updates the producer state and the transaction index with a batch. Log.mu must be held.
