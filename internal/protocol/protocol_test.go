@@ -16,8 +16,8 @@ var update = flag.Bool("update", false, "rewrite testdata/messages.txt; only add
 func TestTags(t *testing.T) {
 	for want, tags := range map[uint32][]uint32{
 		0x6770: {PurgeTag},
-		0x6772: {ClockTag, PrepareTag, ExplainACLTag, LogEndTag, LeaderTag, OriginTag, AbortConditionTag},
-		0x6773: {StorageTag, DenialsTag},
+		0x6772: {ClockTag, PrepareTag, ExplainACLTag, LogEndTag, LeaderTag, OriginTag, AbortConditionTag, BacklogTag},
+		0x6773: {StorageTag, DenialsTag, ReadOffsetTag},
 		0x6774: {ReplacedTag, SeedTag},
 		0x6775: {ReachTag},
 		0x6776: {PaceTag},

@@ -35,6 +35,16 @@ const (
 	SeedTag = 0x6774
 )
 
+// The tags of Fetch, with which a follower fetches while it syncs.
+const (
+	// BacklogTag has the byte 1. In a follower's full request, it asks for the same tag in each response of the session
+	// whose records were there before the request. A leader that sends it understands ReadOffsetTag.
+	BacklogTag = 0x6772
+	// ReadOffsetTag has, in a partition of the request, the int64 offset to read from. The fetch offset is then only
+	// the follower's claim.
+	ReadOffsetTag = 0x6773
+)
+
 // The tags of DescribeAcls. They need the same right as listing the ACLs, and the response has JSON under the same tag.
 const (
 	// ExplainACLTag turns the filter into a question. Its name, principal and operation are required; its host is not.

@@ -2,10 +2,13 @@ package sessioncache
 
 import (
 	"container/list"
+	"encoding/binary"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol"
 )
 
 // Partition is one partition to read.
@@ -34,6 +37,10 @@ type key struct {
 // Entry is a partition and what the client was last told of it.
 type Entry struct {
 	Partition
+	// ReadOffset is where a follower wants to read. It is FetchOffset unless the follower fetches ahead of its sync,
+	// and -1 if the request has a malformed one.
+	ReadOffset int64
+
 	highWatermark int64
 	lastStable    int64
 	logStart      int64
@@ -126,6 +133,17 @@ func (e *Entry) request(r *kmsg.FetchRequestTopicPartition) {
 	e.LogStartOffset = r.LogStartOffset
 	e.MaxBytes = r.PartitionMaxBytes
 	e.HighWatermark = r.HighWatermark
+	e.ReadOffset = readOffset(r)
+}
+
+func readOffset(r *kmsg.FetchRequestTopicPartition) int64 {
+	switch value := protocol.Tagged(&r.UnknownTags, protocol.ReadOffsetTag); len(value) {
+	case 0:
+		return r.FetchOffset
+	case 8:
+		return int64(binary.BigEndian.Uint64(value))
+	}
+	return -1
 }
 
 // forget removes partitions. Unknown ones are passed over.

@@ -93,7 +93,7 @@ func (f *fetch) noteConsumed(p *partitionFetch) {
 
 // noteRefetch has the records of p checked in the background if they are sent again and again.
 func (f *fetch) noteRefetch(p *partitionFetch) {
-	if !p.remote.read && f.handler.refetches.note(p.partition.Log, p.FetchOffset, f.arrived) {
-		f.handler.refetched(p.partition.Log, p.FetchOffset, p.size())
+	if !p.remote.read && f.handler.refetches.note(p.partition.Log, p.readOffset(), f.arrived) {
+		f.handler.refetched(p.partition.Log, p.readOffset(), p.size())
 	}
 }

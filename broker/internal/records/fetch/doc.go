@@ -8,6 +8,8 @@
 //     to one in its rack (KIP-392).
 //   - A follower reads up to the log end. Its fetch offset is its claim to have all records below, which moves the high
 //     watermark. A claim counts once per request, and only if the follower's log agrees with the leader's.
+//   - A gregor follower that is still syncing names a separate offset to read from (protocol.ReadOffsetTag). Its wait
+//     ends when the leader's log is durable beyond the claim, because the high watermark then needs the next claim.
 //   - With too few bytes, the request watches its partitions until min_bytes are available, an error occurs, a
 //     partition reaches its own limit or the end of an older segment, or max_wait passes.
 //   - Below the local log start, a consumer gets cached parts of remote segments, and a follower gets

@@ -42,6 +42,10 @@ type fetch struct {
 	limit    log.ReadLimit        // for consumers
 	metered  bool                 // client quotas apply
 
+	// tellsBacklog is set while a response with records gets protocol.BacklogTag: the follower has asked for it, and
+	// the request has not waited.
+	tellsBacklog bool
+
 	// urgent ends the wait: a partition has an error, news other than records, or all that it can return at once.
 	urgent    bool
 	bytesRead int // by the last read
@@ -118,18 +122,19 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	l := wholelog.ForConsumer(p.partition)
 	// This is read before the slice, so that a watch from this offset misses no record.
 	p.readable = l.Readable(p.limit)
-	optional := f.bytesRead > 0 && l.LocalStart() <= p.FetchOffset && p.FetchOffset < p.readable
+	from := p.readOffset()
+	optional := f.bytesRead > 0 && l.LocalStart() <= from && from < p.readable
 	short := optional && l.ShortOfFiles()
 	if short && f.outOfFiles || optional && f.misfits >= maxMisfits && f.satisfied() {
 		return nil
 	}
-	if f.bytesRead > 0 && l.Crowded(p.FetchOffset) {
+	if f.bytesRead > 0 && l.Crowded(from) {
 		f.urgent = true
 		return nil
 	}
 	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
 	p.slice = slice
-	if p.FetchOffset < l.LocalStart() {
+	if from < l.LocalStart() {
 		return f.settleRemote(p, l, err)
 	}
 	if short && err == nil {
@@ -158,7 +163,7 @@ func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, e
 		return f.legacySlice(p, l, left)
 	}
 	first := f.bytesRead == 0
-	slice, err := l.Read(p.FetchOffset, left, p.limit, first)
+	slice, err := l.Read(p.readOffset(), left, p.limit, first)
 	if err == nil && !first && slice.Size < slice.FirstBatch {
 		if slice.FirstBatch > f.maxBytes-f.bytesRead && !p.forFollower() {
 			f.misfits++
@@ -181,6 +186,7 @@ func (f *fetch) finish() *response {
 	body := &response{
 		sessionID: f.session.SessionID(),
 		committed: f.limit == log.ToLastStable,
+		backlog:   f.tellsBacklog && f.bytesRead > 0,
 		parts:     make([]*partitionFetch, 0, len(f.parts)),
 	}
 	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/wholelog"
+	"gregor/internal/protocol"
 	"gregor/log"
 )
 
@@ -21,6 +23,32 @@ type followerState struct {
 	knownHigh  int64    // math.MaxInt64 unless the follower wants to hear of a new one at once
 	highWatch  logWatch // for a high watermark above knownHigh
 	seenStart  int64    // the log start before the last read
+	// readOffset is above the fetch offset if the follower has records that it has not synced yet.
+	readOffset int64
+	syncWatch  logWatch // for a durable end above the fetch offset of such a follower
+}
+
+// readOffset returns the offset that the records of p are read from.
+func (p *partitionFetch) readOffset() int64 {
+	if p.isAhead() {
+		return p.followed.readOffset
+	}
+	return p.FetchOffset
+}
+
+// isAhead reports whether p is read for a follower that fetches ahead of its sync.
+func (p *partitionFetch) isAhead() bool {
+	return p.forFollower() && p.followed.readOffset > max(p.FetchOffset, 0)
+}
+
+// wantsBacklog reports whether a follower has asked for protocol.BacklogTag, in r or earlier in its session.
+func (f *fetch) wantsBacklog(r *kmsg.FetchRequest) bool {
+	asks := f.sender.replicaID >= 0 && protocol.Tagged(&r.UnknownTags, protocol.BacklogTag) != nil
+	if f.idle == nil {
+		return asks
+	}
+	f.idle.wantsBacklog = f.idle.wantsBacklog || asks
+	return f.idle.wantsBacklog
 }
 
 // readForFollower reads the i-th partition up to the log end, for another of its replicas.
@@ -53,6 +81,9 @@ func (f *fetch) readForFollower(i int) error {
 	}
 	if p.highWatermark > state.knownHigh || p.logStart > state.knownStart {
 		f.urgent = true
+	}
+	if p.isAhead() && l.DurableEnd() > p.FetchOffset {
+		f.urgent = true // the high watermark may now wait for this follower, which needs a new request to confirm more
 	}
 	// Once leadership has ended the log may be truncated and filled by another leader, whose records and high
 	// watermark must not be passed on under the old epoch.
@@ -110,7 +141,7 @@ func (f *fetch) followerState(i int) *followerState {
 	if state.highWatch.fetch != nil {
 		return state
 	}
-	state.highWatch.fetch = f
+	state.highWatch.fetch, state.syncWatch.fetch = f, f
 	toldHigh, toldStart := f.session.Told(i)
 	if toldStart < 0 {
 		toldStart = p.partition.Log.StartOffset()
@@ -123,13 +154,14 @@ func (f *fetch) followerState(i int) *followerState {
 }
 
 // replicate takes the fetch offset of a follower whose log agrees with ours as its claim to have everything below, and
-// reads what follows.
+// reads from its read offset.
 func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	l := p.partition.Log
-	end := l.EndOffset()
-	if p.FetchOffset < state.seenStart || p.FetchOffset > end {
+	from, end := p.entry.ReadOffset, l.EndOffset()
+	if p.FetchOffset < state.seenStart || from < p.FetchOffset || from > end {
 		return kerr.OffsetOutOfRange
 	}
+	state.readOffset = from
 	if wholelog.ForConsumer(p.partition).IsRemote(p.FetchOffset) {
 		return kerr.OffsetMovedToTieredStorage
 	}
@@ -140,7 +172,7 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 			return err
 		}
 	}
-	if p.FetchOffset < end && f.heldBack(p) {
+	if from < end && f.heldBack(p) {
 		p.readable = end
 		nothing, err := l.Read(end, 0, log.ToHighWatermark, false) // finds a closed log, which cannot be watched
 		nothing.Release()
@@ -176,8 +208,8 @@ func (f *fetch) noteReplicated(p *partitionFetch) {
 	}
 	// Sendfile does not look at the records. A follower that finds them damaged can only ask again.
 	to := destination{p.partition.ID(), f.sender.replicaID}
-	if f.handler.repeats.count(to, p.FetchOffset, now) == suspiciousRepeats {
-		p.partition.Log.Verify(p.FetchOffset, p.size()) //nolint:errcheck // the log reports damage for repair itself
+	if f.handler.repeats.count(to, p.readOffset(), now) == suspiciousRepeats {
+		p.partition.Log.Verify(p.readOffset(), p.size()) //nolint:errcheck // the log reports damage for repair itself
 	}
 	// A follower that is rebuilt starts again from the beginning after a damaged batch.
 	if !slices.Contains(p.leadership.ISR, f.sender.replicaID) {
@@ -192,9 +224,12 @@ func (p *partitionFetch) idleForFollower() bool {
 		p.FetchOffset == p.readable && p.highWatermark == p.readable
 }
 
-// changedForFollower reports whether the i-th partition may have a log start or a high watermark that ends the wait.
+// changedForFollower reports whether the i-th partition may have a log start, a high watermark or a durable end that
+// ends the wait.
 func (f *fetch) changedForFollower(i int) bool {
-	l, state := f.parts[i].partition.Log, &f.parts[i].followed
+	p := f.parts[i]
+	l, state := p.partition.Log, &p.followed
 	return state.knownHigh != math.MaxInt64 && state.highWatch.fires(l, state.knownHigh+1, log.ToHighWatermark) ||
+		p.isAhead() && state.syncWatch.fires(l, p.FetchOffset+1, log.ToDurableEnd) ||
 		l.StartOffset() != state.seenStart
 }

@@ -133,6 +133,7 @@ func (f *fetch) start(ctx context.Context) wire.Reply {
 		}
 		f.releaseAll()
 	}
+	f.tellsBacklog = false
 	f.done = ctx.Done()
 	if reply, ready := f.Poll(time.Now()); ready { // registers the watches
 		return reply
@@ -172,6 +173,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		f.limit = log.ToLastStable
 	}
 	f.resumeSession()
+	f.tellsBacklog = f.wantsBacklog(r)
 	f.listPartitions(false)
 	f.authorize()
 	return f, nil

@@ -20,6 +20,8 @@ type idlePartitions struct {
 	spare   []*idleWatch   // memory for changed
 	entries []*sessioncache.Entry
 
+	wantsBacklog bool // see protocol.BacklogTag; it also belongs to that request
+
 	mu          sync.Mutex
 	changed     []*idleWatch
 	wake        func() // of the request that waits, or nil

@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/server/listeners"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -21,6 +22,8 @@ type response struct {
 	parts []*partitionFetch
 	// leaders are the brokers that the hints of parts name; v16+.
 	leaders []listeners.Node
+	// backlog adds protocol.BacklogTag; v12+.
+	backlog bool
 }
 
 // SetThrottle sets the throttle time of the response.
@@ -67,11 +70,7 @@ func (r *response) Encode(p *wire.Payload, version int16) {
 		e.topic(r.parts[i : i+n])
 		i += n
 	}
-	if version >= endpointsVersion && len(r.leaders) > 0 {
-		e.endpoints(r.leaders)
-	} else {
-		e.tags()
-	}
+	e.responseTags(r)
 }
 
 // encoder writes the parts of a FetchResponse at one version.
@@ -195,10 +194,27 @@ func (e *encoder) partTags(f *partitionFetch) {
 	e.p.Buf = append(b, 0) // no tags, in the field or else in the partition
 }
 
-// endpoints ends the response with its only tagged field, NodeEndpoints.
-func (e *encoder) endpoints(nodes []listeners.Node) {
-	field := leaderhint.AppendEndpoints(nil, nodes)
-	const tag = 0
-	b := kbin.AppendUvarint(append(e.p.Buf, 1, tag), uint32(len(field)))
-	e.p.Buf = append(b, field...)
+// responseTags ends the response with its tagged fields.
+func (e *encoder) responseTags(r *response) {
+	if !e.flexible {
+		return
+	}
+	count := len(e.p.Buf)
+	b := append(e.p.Buf, 0)
+	if e.version >= endpointsVersion && len(r.leaders) > 0 {
+		const endpointsTag = 0
+		b[count]++
+		b = appendTag(b, endpointsTag, leaderhint.AppendEndpoints(nil, r.leaders))
+	}
+	if r.backlog {
+		b[count]++
+		b = appendTag(b, protocol.BacklogTag, []byte{1})
+	}
+	e.p.Buf = b
+}
+
+func appendTag(b []byte, tag uint32, value []byte) []byte {
+	b = kbin.AppendUvarint(b, tag)
+	b = kbin.AppendUvarint(b, uint32(len(value)))
+	return append(b, value...)
 }

@@ -97,6 +97,7 @@ func (f *fetch) unwatchPart(i int) {
 	p.remote.unwatch()
 	p.watch.cancel(p.partition.Log)
 	p.followed.highWatch.cancel(p.partition.Log)
+	p.followed.syncWatch.cancel(p.partition.Log)
 }
 
 // logWatch is woken by a partition's log and wakes the connection of the fetch.
