@@ -2,12 +2,15 @@ package fetchclient
 
 import (
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"maps"
 	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol"
 )
 
 // The first versions of Fetch that have a feature.
@@ -29,6 +32,8 @@ type Position struct {
 	LastEpoch     int32
 	LogStart      int64
 	HighWatermark int64
+	// ReadOffset is where to read instead of at Offset, or 0. Only a leader that has sent protocol.BacklogTag knows it.
+	ReadOffset int64
 }
 
 // Partition is a pointer to a struct that embeds an Entry.
@@ -227,6 +232,9 @@ func (e *Entry) AddTo(req *kmsg.FetchRequest, maxBytes int32) {
 	}
 	if req.Version >= highWatermarkVersion { // kmsg would also write it at older versions, which Kafka rejects
 		entry.HighWatermark = e.At.HighWatermark
+	}
+	if e.At.ReadOffset > 0 {
+		entry.UnknownTags.Set(protocol.ReadOffsetTag, binary.BigEndian.AppendUint64(nil, uint64(e.At.ReadOffset)))
 	}
 	t := &req.Topics[len(req.Topics)-1]
 	t.Partitions = append(t.Partitions, entry)

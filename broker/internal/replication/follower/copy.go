@@ -48,7 +48,7 @@ type copier struct {
 // compressed set of magic 0 or 1 does not show its first offset, so it is suspect wherever the cleaner can have been.
 func (p *partition) hasGap(records []byte, leaderHigh int64) bool {
 	compact := p.Topic.Config().CleanupPolicy.Compact
-	for next := p.At.Offset; len(records) > 0; {
+	for next := p.readOffset(); len(records) > 0; {
 		e, err := batch.ReadEntry(records)
 		if err != nil || e.Size > len(records) {
 			break
@@ -282,6 +282,7 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 		if err := c.p.follower.ExpectCompacted(end, epochs); err != nil {
 			return err
 		}
+		defer c.p.Log.Commit(false)
 		return c.apply(write{partition: c.p, records: records, high: high, first: true})
 	}
 	if err := c.AdmitCopy(c.p.Partition, len(records)); err != nil {

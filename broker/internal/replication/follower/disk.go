@@ -18,14 +18,24 @@ func (p *partition) disk() string { return filepath.Dir(p.Log.Dir()) }
 func (f *fetcher) awaitDisk(p *partition) {
 	f.pause(p)
 	now := time.Now()
-	if p.waitsSince.IsZero() { // a write and its sync count as one wait
-		p.waitsSince = now
-	}
-	if p.slowDisk || now.Sub(p.waitsSince) > diskPatience {
+	p.beginWait(now)
+	if p.isLate(now) {
 		f.late[p] = struct{}{}
 	} else {
 		f.awaited[p] = struct{}{}
 	}
+}
+
+// beginWait starts the clock, unless it is running: a write and its sync count as one wait.
+func (p *partition) beginWait(now time.Time) {
+	if p.waitsSince.IsZero() {
+		p.waitsSince = now
+	}
+}
+
+// isLate reports whether the partition's disk was slow last time, or is now.
+func (p *partition) isLate(now time.Time) bool {
+	return p.slowDisk || !p.waitsSince.IsZero() && now.Sub(p.waitsSince) > diskPatience
 }
 
 // endWait notes how long the disk took, if the partition has waited for it.

@@ -2,13 +2,18 @@
 // The leader may be a gregor or an Apache Kafka.
 //
 // A Manager observes the replica.Manager and keeps up to num.replica.fetchers fetchers per leader. A fetcher has one
-// connection with one fetch session. In each round it sends a Fetch, appends the records of all partitions, and waits
-// for their sync.
+// connection with one fetch session. In each round it sends a Fetch, appends the records of all partitions, commits
+// them together, and waits for their sync. Under load it fetches ahead instead of waiting, if the leader is a gregor
+// that supports it: the fetch offset stays at the durable end, and a tagged field has the log end to read from.
 //
 // # Guarantees
 //
 //   - The leader takes a fetch offset as the acknowledgement of everything below it, so the offset is never above
 //     Log.DurableEnd.
+//   - A partition fetches ahead only if the leader has confirmed its log on this connection, and its unsynced records
+//     continue the leader epoch of its durable end. It is truncated or given to a copier only when its log is durable.
+//   - A fetcher with 4 MiB of unsynced records stops fetching ahead. After a response without records, one that is
+//     ahead waits until it has more to acknowledge.
 //   - A high watermark is only taken from a response that confirms that the log agrees with the leader's.
 //   - Records below the high watermark are truncated only if the Arbiter knows of an unclean election, or the topic
 //     does not sync them. Otherwise the partition keeps them and stops following, and Manager.Problem says so.
@@ -22,7 +27,7 @@
 //     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
 //   - A partition whose disk takes more than 100 ms leaves the session until the disk is done.
 //   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
-//     that a partition will return, and closes the connection when a new one is added.
+//     that a partition will return or finish a sync, and closes the connection when a new one is added.
 //   - A round visits only the partitions that the response names or that have changed. A partition that changes its
 //     leader epoch or is truncated rejoins the session, which is replaced only if many do so at once.
 //

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -48,6 +49,7 @@ type fetcher struct {
 
 	// The rest belongs to the goroutine of run.
 	conn        *peers.Conn // nil while there is none
+	connection  int64       // counts the connections that have ended
 	leaderTiers *bool       // nil until the leader has been asked on conn
 	reconnect   fetchclient.Backoff
 	session     fetchclient.Session[*partition]
@@ -57,6 +59,11 @@ type fetcher struct {
 	rounds      int64
 	// hurry says that the next fetch must not be parked, because a partition has not heard from the leader yet.
 	hurry bool
+	// drained says that the last response had no records, and no partition has had a new fetch offset since.
+	drained bool
+
+	gate          gate
+	unsyncedBytes int // the sum of partition.unsynced
 
 	awaited set // wait for their disk, and the next fetch waits for them
 	late    set // wait for a disk that has been slow
@@ -66,6 +73,7 @@ type fetcher struct {
 	// Subsets of the session.
 	unverified set // not known to agree with the leader's log
 	limited    set // held back when the throttle is exceeded
+	ahead      set // read beyond their durable end
 
 	movingStarts int
 	diskSlots    map[string]chan struct{} // by log directory
@@ -85,6 +93,7 @@ func newFetcher(s *shared, id fetcherID) *fetcher {
 		delayed:    set{},
 		unverified: set{},
 		limited:    set{},
+		ahead:      set{},
 		diskSlots:  map[string]chan struct{}{},
 
 		copierSlots: make(chan struct{}, copiersPerLeader),
@@ -121,8 +130,9 @@ func (f *fetcher) handleEvents(ctx context.Context) {
 		case removed:
 			f.drop(p)
 		case written:
-			f.written(ctx, p, e.err)
+			f.written(ctx, p, e.bytes, e.err)
 		case woken:
+			f.noteWake(p, e.at)
 			if p.watching { // a log may also wake a waiter that has stopped waiting
 				f.diskDone(ctx, p, nil)
 			}
@@ -134,26 +144,38 @@ func (f *fetcher) handleEvents(ctx context.Context) {
 	}
 }
 
-// awaitDisks waits until the awaited partitions can be fetched again, so that one request acknowledges them all.
+// awaitDisks waits until the awaited partitions can be fetched again, so that one request acknowledges them all. If
+// the leader has no more records for those that are ahead, it also waits until there is something to acknowledge.
 func (f *fetcher) awaitDisks(ctx context.Context) {
-	if len(f.awaited) == 0 {
+	if len(f.awaited) == 0 && !f.mustAwaitProgress() {
 		return
 	}
 	patience := time.NewTimer(diskPatience)
 	defer patience.Stop()
-	for len(f.awaited) > 0 {
+	for len(f.awaited) > 0 || f.mustAwaitProgress() {
 		select {
 		case <-f.inbox.ready:
 			f.handleEvents(ctx)
 		case <-patience.C:
-			for p := range f.awaited {
-				f.late[p] = struct{}{}
-			}
-			clear(f.awaited)
+			f.losePatience()
+			return
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// losePatience makes the partitions late that the next fetch waits for.
+func (f *fetcher) losePatience() {
+	if f.mustAwaitProgress() {
+		for p := range f.ahead {
+			f.awaitSync(p)
+		}
+	}
+	for p := range f.awaited {
+		f.late[p] = struct{}{}
+	}
+	clear(f.awaited)
 }
 
 // idle waits until there may be something to fetch again.
@@ -221,12 +243,15 @@ func (f *fetcher) describe(req *kmsg.FetchRequest) {
 		req.ReplicaState.ID, req.ReplicaState.Epoch = f.NodeID, f.BrokerEpoch()
 	}
 	req.MinBytes, req.MaxBytes = conf.FetchMinBytes, conf.FetchResponseMaxBytes
+	if req.SessionEpoch == 0 {
+		req.UnknownTags.Set(protocol.BacklogTag, []byte{1})
+	}
 
 	wait := conf.FetchWaitMax
 	if len(f.delayed) > 0 {
 		wait = min(wait, time.Until(f.nextDue)+time.Millisecond)
 	}
-	if len(f.awaited)+len(f.late)+f.movingStarts > 0 {
+	if len(f.awaited)+len(f.late)+len(f.ahead)+f.movingStarts > 0 {
 		wait = min(wait, diskPoll)
 	}
 	if !f.hurry {
@@ -246,11 +271,17 @@ func (f *fetcher) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// disconnect also gives up the session, because a response that has changed it may be lost.
+// disconnect also gives up the session, because a response that has changed it may be lost. The next connection
+// may reach another process, so nothing is fetched ahead until that has responded.
 func (f *fetcher) disconnect() {
 	if f.conn != nil {
 		_ = f.conn.Close() // nothing of it is needed any more
 		f.conn, f.leaderTiers = nil, nil
+	}
+	f.connection++
+	f.gate.shut()
+	for p := range f.ahead {
+		f.awaitSync(p)
 	}
 	f.session.Restart()
 	f.hurry = true

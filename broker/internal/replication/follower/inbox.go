@@ -35,6 +35,8 @@ type event struct {
 	kind      eventKind
 	partition *partition
 	err       error
+	bytes     int       // of the records, if written
+	at        time.Time // if woken
 }
 
 // inbox passes events to a fetcher in order, and never blocks the sender.

@@ -3,6 +3,7 @@ package follower
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -48,6 +49,10 @@ type partition struct {
 	waitsSince  time.Time
 	retry       fetchclient.Backoff
 	due         time.Time
+
+	answeredOn int64           // the fetcher's connection when the leader last sent records or a high watermark
+	unsynced   []unsyncedWrite // oldest first
+	syncBegan  time.Time       // zero unless a sync is being timed
 }
 
 func newPartition(r *replica.Partition, l *replica.Leadership, f *fetcher) *partition {
@@ -58,7 +63,7 @@ func newPartition(r *replica.Partition, l *replica.Leadership, f *fetcher) *part
 }
 
 // Wake implements log.Waiter.
-func (p *partition) Wake() { p.fetcher.inbox.post(event{kind: woken, partition: p}) }
+func (p *partition) Wake() { p.fetcher.inbox.post(event{kind: woken, partition: p, at: time.Now()}) }
 
 // lastEpoch returns the newest leader epoch of the log, or NoEpoch.
 func (p *partition) lastEpoch() int32 {
@@ -68,18 +73,19 @@ func (p *partition) lastEpoch() int32 {
 	return replica.NoEpoch
 }
 
-// resume puts a partition into the session at its log end, or has it wait until that end is durable.
+// resume puts a partition into the session at its log end. Until that is durable, it fetches ahead or waits.
 func (f *fetcher) resume(ctx context.Context, p *partition) {
 	f.pause(p)
 	end := p.Log.EndOffset()
-	if p.Log.DurableEnd() < end && !p.Log.Watch(p, end, log.ToDurableEnd) {
-		f.awaitDisk(p)
-		p.watching = true
+	claim := f.watchSync(p, end)
+	if claim == end {
+		p.endWait()
+	} else if !f.mayFetchAhead(p) {
+		f.awaitSync(p)
 		return
 	}
-	p.endWait()
 	lastEpoch := p.lastEpoch()
-	if err := p.checkClaim(end); err != nil {
+	if err := p.checkClaim(claim); err != nil {
 		f.fail(p, err)
 		return
 	}
@@ -98,7 +104,7 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 			return
 		}
 	}
-	if p.agrees && p.awaitsRebuild() {
+	if p.agrees && claim == end && p.awaitsRebuild() {
 		f.startCopier(ctx, p)
 		return
 	}
@@ -110,9 +116,22 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 		f.Keeper.Agrees(p.Partition)
 	}
 	f.followStart(ctx, p)
+	f.join(p, claim, end, lastEpoch)
+}
 
-	at := fetchclient.Position{Offset: end, LastEpoch: lastEpoch, LogStart: p.storedStart,
+// join puts a partition into the session. Its log is durable up to claim, and ends at end.
+func (f *fetcher) join(p *partition, claim, end int64, lastEpoch int32) {
+	at := fetchclient.Position{Offset: claim, LastEpoch: lastEpoch, LogStart: p.storedStart,
 		HighWatermark: fetchclient.NoHighWatermark}
+	if claim < end {
+		at.ReadOffset = end
+		f.ahead[p] = struct{}{}
+		p.watching = true
+		p.beginWait(time.Now())
+	}
+	if claim != p.At.Offset {
+		f.drained = false
+	}
 	if s := f.Settings(); s.Replication.RackAwareFetch && s.Rack != "" && !p.Topic.Internal {
 		// The leader then responds as soon as its high watermark is higher, which costs another round per write and
 		// only helps consumers that read from this replica.
@@ -149,13 +168,14 @@ func (p *partition) checkClaim(end int64) error {
 func (f *fetcher) pause(p *partition) {
 	f.session.Remove(p)
 	p.watching = false
-	for _, s := range [...]set{f.awaited, f.late, f.delayed, f.unverified, f.limited} {
+	for _, s := range [...]set{f.awaited, f.late, f.delayed, f.unverified, f.limited, f.ahead} {
 		delete(s, p)
 	}
 }
 
 func (f *fetcher) drop(p *partition) {
 	f.pause(p)
+	f.forgetWrites(p, math.MaxInt64)
 	p.dropped = true
 	p.Log.Unwatch(p)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/isr"
+	"gregor/internal/protocol"
 )
 
 // handleResponse applies a Fetch response to its partitions. An error concerns the whole connection.
@@ -15,13 +16,16 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 	f.rounds++
 	var outOfRange, unknownID []*partition
 	var writes []write
-	first := true // no partition before this one had records
+	bytes := 0 // of the records so far
+	backlog := protocol.Tagged(&resp.UnknownTags, protocol.BacklogTag) != nil
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			r := &t.Partitions[j]
 			switch p, err := f.session.Find(t, r.Partition), kerr.ErrorForCode(r.ErrorCode); {
 			case p == nil:
+			case p.isAhead() && !p.continuesLog(r):
+				f.askAgainWhenDurable(ctx, p)
 			case errors.Is(err, kerr.OffsetOutOfRange):
 				outOfRange = append(outOfRange, p)
 			case errors.Is(err, kerr.UnknownTopicID):
@@ -46,10 +50,18 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 					return err
 				}
 				p.leaderHigh.Store(r.HighWatermark)
-				writes = append(writes, write{p, r.RecordBatches, r.HighWatermark, first})
+				p.answeredOn = f.connection
+				backlog = backlog || p.isAhead() && len(r.RecordBatches) > 0
+				writes = append(writes, write{
+					partition: p, records: r.RecordBatches, high: r.HighWatermark, first: bytes == 0,
+				})
 			}
-			first = first && len(r.RecordBatches) == 0
+			bytes += len(r.RecordBatches)
 		}
+	}
+	f.drained = bytes == 0
+	if bytes > 0 {
+		f.gate.noteResponse(backlog, bytes)
 	}
 	f.writeAll(ctx, writes)
 	if err := f.checkTopicIDs(ctx, unknownID); err != nil {

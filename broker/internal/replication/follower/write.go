@@ -20,6 +20,7 @@ type write struct {
 	records   []byte // in the fetcher's buffer
 	high      int64
 	first     bool // no earlier partition of the response has records
+	err       error
 }
 
 // writeAll applies the writes of a response. Even a write to the page cache can block on a stuck disk, so a broker with
@@ -27,6 +28,7 @@ type write struct {
 func (f *fetcher) writeAll(ctx context.Context, writes []write) {
 	severalDisks := len(f.Settings().LogDirs) > 1
 	byDisk := map[string][]write{}
+	here := writes[:0]
 	for _, w := range writes {
 		p := w.partition
 		if len(w.records) > 0 {
@@ -40,22 +42,39 @@ func (f *fetcher) writeAll(ctx context.Context, writes []write) {
 				continue
 			}
 		}
-		f.written(ctx, p, f.apply(w))
+		here = append(here, w)
 	}
 	for _, writes := range byDisk {
-		readers := f.buffer.Lend(len(writes))
+		readers := f.buffer.Lend(1)
 		f.goroutines.Go(func() {
+			f.applyAll(writes)
+			readers.Add(-1)
 			for _, w := range writes {
-				err := f.apply(w)
-				readers.Add(-1)
-				f.inbox.post(event{kind: written, partition: w.partition, err: err})
+				f.inbox.post(event{kind: written, partition: w.partition, bytes: len(w.records), err: w.err})
 			}
 		})
 	}
+	f.applyAll(here)
+	for _, w := range here {
+		f.written(ctx, w.partition, len(w.records), w.err)
+	}
 }
 
-// written continues after a write.
-func (f *fetcher) written(ctx context.Context, p *partition, err error) {
+// applyAll applies writes to one log directory and sets their errors. The commits come last, so that one write of the
+// commit log has all the records. They do not wait, because the fetcher must outlast a disk that hangs.
+func (s *shared) applyAll(writes []write) {
+	for i := range writes {
+		writes[i].err = s.apply(writes[i])
+	}
+	for _, w := range writes {
+		if len(w.records) > 0 {
+			w.partition.Log.Commit(false)
+		}
+	}
+}
+
+// written continues after a write of records with the given size.
+func (f *fetcher) written(ctx context.Context, p *partition, bytes int, err error) {
 	switch {
 	case p.dropped:
 	case errors.Is(err, log.ErrNoSpace):
@@ -68,11 +87,14 @@ func (f *fetcher) written(ctx context.Context, p *partition, err error) {
 		p.agrees, p.confirmed, p.retry = true, true, fetchclient.Backoff{}
 		p.failed.Store(false)
 		p.dispute.Store(nil)
+		if bytes > 0 {
+			f.noteWrite(p, bytes)
+		}
 		f.resume(ctx, p)
 	}
 }
 
-// apply changes the log. It may run on any goroutine.
+// apply changes the log, which the caller must then commit. It may run on any goroutine.
 func (s *shared) apply(w write) error {
 	p := w.partition
 	if len(w.records) == 0 {
@@ -91,7 +113,7 @@ func (s *shared) apply(w write) error {
 			}
 		}
 	}
-	taken, err := p.follower.Append(w.records)
+	taken, err := p.follower.AppendDeferred(w.records)
 	s.DiskAlarm.NoteAppend(err)
 	s.fetchedBytes.Add(int64(taken))
 	switch {

@@ -16,6 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol"
 )
 
 // scriptedLeader is a broker whose responses are scripted by the test. It only answers ApiVersions by itself.
@@ -136,7 +138,8 @@ func (c *call) fetch() *kmsg.FetchRequest { return c.req.(*kmsg.FetchRequest) }
 
 func topicName(name string, id [16]byte) string { return name + string(bytes.TrimRight(id[:], "\x00")) }
 
-// String describes a request. A partition of a Fetch is "topic-index@offset/last fetched epoch".
+// String describes a request. A partition of a Fetch is "topic-index@offset/last fetched epoch", and its read
+// offset follows as "from offset".
 func (c *call) String() string {
 	var words []string
 	add := func(format string, args ...any) { words = append(words, fmt.Sprintf(format, args...)) }
@@ -149,6 +152,9 @@ func (c *call) String() string {
 		for _, t := range req.Topics {
 			for _, p := range t.Partitions {
 				add("%s-%d@%d/%d", topicName(t.Topic, t.TopicID), p.Partition, p.FetchOffset, p.LastFetchedEpoch)
+				if from := protocol.Tagged(&p.UnknownTags, protocol.ReadOffsetTag); from != nil {
+					add("from %d", binary.BigEndian.Uint64(from))
+				}
 			}
 		}
 		for _, t := range req.ForgottenTopics {
@@ -191,7 +197,16 @@ func diverging(epoch int32, end int64) *kmsg.FetchResponseTopicPartitionDivergin
 	return &kmsg.FetchResponseTopicPartitionDivergingEpoch{Epoch: epoch, EndOffset: end}
 }
 
-func (c *call) reply(parts ...part) {
+func (c *call) reply(parts ...part) { c.send(c.response(parts)) }
+
+// replyBacklog responds as a gregor does whose records were there before the request.
+func (c *call) replyBacklog(parts ...part) {
+	resp := c.response(parts)
+	resp.UnknownTags.Set(protocol.BacklogTag, []byte{1})
+	c.send(resp)
+}
+
+func (c *call) response(parts []part) *kmsg.FetchResponse {
 	resp := &kmsg.FetchResponse{SessionID: c.leader.sessionID}
 	for _, p := range parts {
 		r := kmsg.NewFetchResponseTopicPartition()
@@ -206,7 +221,7 @@ func (c *call) reply(parts ...part) {
 			Topic: p.topic, TopicID: idOf(p.topic), Partitions: []kmsg.FetchResponseTopicPartition{r},
 		})
 	}
-	c.send(resp)
+	return resp
 }
 
 // confirm responds that the leader has nothing beyond what the request asks for.
