@@ -7,6 +7,7 @@ replace gregor => ../..
 replace gregor/compat => ../
 
 require (
+	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3

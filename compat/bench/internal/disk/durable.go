@@ -62,10 +62,14 @@ func (p *Probe) Write(size int) error {
 
 // Writes times durable writes of one block, one after the other, for about the given time.
 func (p *Probe) Writes(length time.Duration) (*stats.Samples, error) {
+	return p.writesOf(blockSize, length)
+}
+
+func (p *Probe) writesOf(size int, length time.Duration) (*stats.Samples, error) {
 	took := stats.NewSamples(probeBlocks)
 	for start := time.Now(); time.Since(start) < length; {
 		began := time.Now()
-		if err := p.Write(blockSize); err != nil {
+		if err := p.Write(size); err != nil {
 			return nil, err
 		}
 		took.Add(time.Since(began))
@@ -74,12 +78,15 @@ func (p *Probe) Writes(length time.Duration) (*stats.Samples, error) {
 }
 
 // DurableWrite returns the median time of a Probe's write in dir.
-func DurableWrite(dir string) (time.Duration, error) {
+func DurableWrite(dir string) (time.Duration, error) { return DurableWriteOf(dir, blockSize) }
+
+// DurableWriteOf is DurableWrite for writes of size bytes.
+func DurableWriteOf(dir string, size int) (time.Duration, error) {
 	p, err := NewProbe(dir)
 	if err != nil {
 		return 0, err
 	}
-	took, err := p.Writes(time.Second / 2)
+	took, err := p.writesOf(size, time.Second/2)
 	if err = errors.Join(err, p.Close()); err != nil {
 		return 0, err
 	}

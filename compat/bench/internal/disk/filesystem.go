@@ -2,7 +2,6 @@ package disk
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -59,14 +58,24 @@ type Loop struct {
 // Mount makes a sparse image of 4 GiB in parent, formats it with the command mkfs and mounts it. The error says why
 // this machine or user cannot.
 func Mount(parent string, mkfs ...string) (*Loop, error) {
+	return MountImage(parent, func(image string) error { return os.Truncate(image, 4<<30) }, mkfs...)
+}
+
+// MountImage is Mount with an image that prepare makes of an empty file. It may mount something over that file.
+func MountImage(parent string, prepare func(image string) error, mkfs ...string) (*Loop, error) {
 	dir, err := os.MkdirTemp(parent, "loop-")
 	if err != nil {
 		return nil, err
 	}
 	// The loop device keeps the image open, and the unmount then frees both.
 	image := dir + ".image"
-	defer os.Remove(image)
-	err = errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, 4<<30))
+	defer func() {
+		_ = unix.Unmount(image, unix.MNT_DETACH) // fails unless prepare has mounted something
+		_ = os.Remove(image)
+	}()
+	if err = os.WriteFile(image, nil, 0o600); err == nil {
+		err = prepare(image)
+	}
 	if err == nil {
 		err = run(mkfs[0], append(mkfs[1:len(mkfs):len(mkfs)], image)...)
 	}
@@ -78,6 +87,24 @@ func Mount(parent string, mkfs ...string) (*Loop, error) {
 		return nil, fmt.Errorf("needs root, loop devices and %s: %w", mkfs[0], err)
 	}
 	return &Loop{Dir: dir}, nil
+}
+
+// UseDirectIO makes the device pass its requests to the image without waiting for earlier ones, and without a cache.
+func (l *Loop) UseDirectIO() error {
+	number, err := l.device()
+	if err != nil {
+		return err
+	}
+	name, err := os.Readlink("/sys/dev/block/" + number)
+	if err != nil {
+		return err
+	}
+	device, err := os.Open("/dev/" + filepath.Base(name))
+	if err != nil {
+		return err
+	}
+	defer device.Close()
+	return os.NewSyscallError("LOOP_SET_DIRECT_IO", unix.IoctlSetInt(int(device.Fd()), unix.LOOP_SET_DIRECT_IO, 1))
 }
 
 // Remove unmounts the file system, which frees its device and its image.
