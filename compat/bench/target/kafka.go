@@ -42,6 +42,11 @@ func FetchKafka(ctx context.Context, cache, version string) (string, error) {
 	return fetchJars(ctx, filepath.Join(cache, "kafka-"+version), version, kafkaPOM(version, "kafka_2.13"))
 }
 
+// FetchTools is FetchKafka for Kafka's command line tools.
+func FetchTools(ctx context.Context, cache, version string) (string, error) {
+	return fetchJars(ctx, filepath.Join(cache, "tools-"+version), version, kafkaPOM(version, "kafka-tools"))
+}
+
 func fetchJars(ctx context.Context, dir, version, pom string) (string, error) {
 	complete := filepath.Join(dir, "complete") // holds the pom that the folder was made from
 	if was, err := os.ReadFile(complete); err == nil && string(was) == pom {
