@@ -23,7 +23,7 @@ func (s *sitting) clusterStage(ctx context.Context) {
 	for _, w := range s.options.workloads(work.Cluster) {
 		for round := range s.options.clusterRounds {
 			for _, k := range s.kinds {
-				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name, round) {
 					continue
 				}
 				t := s.newTrial(w, round, k)
@@ -51,6 +51,12 @@ func (s *sitting) clusterConfig() target.ClusterConfig {
 // runOnCluster runs the workload on the paused cluster of its Env, or on a new one that it leaves there.
 func (t *trial) runOnCluster() (_ work.Values, err error) {
 	e, fresh := t.env, t.env.Cluster == nil
+	if t.workload.OwnCluster && !e.Kind.JVM() {
+		if err := e.Settle(); err != nil {
+			return nil, err
+		}
+		return t.workload.Run(e)
+	}
 	if fresh {
 		conf := e.ClusterConfig
 		conf.Metrics = t.workload.Name == work.FullLoad

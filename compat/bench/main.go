@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
@@ -14,15 +15,21 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/compat/bench/internal/volume"
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
 )
 
 func main() {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, os.Args[1:])
-	cancel()
+	var err error
+	if len(os.Args) > 1 && os.Args[1] == volume.Command {
+		err = volume.Serve(os.Args[2:])
+	} else {
+		ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		err = run(ctx, os.Args[1:])
+		cancel()
+	}
 	if errors.Is(err, flag.ErrHelp) {
 		os.Exit(2)
 	}
@@ -43,6 +50,7 @@ type options struct {
 	cache   string
 	repo    string
 	binary  string
+	base    string // binary of report.GregorBase
 	out     string
 	perf    string
 	set     []string
@@ -59,6 +67,7 @@ type options struct {
 	settle  time.Duration // bound of the wait for a quiet disk
 	brief   bool          // the suite is summary
 	long    time.Duration // window of a workload that is Long
+	volume  volume.Limits
 
 	clusterRounds int
 	zooKeeper     bool          // three gregors use ZooKeeper, and not the built-in quorum
@@ -66,7 +75,7 @@ type options struct {
 }
 
 func parse(args []string) (*options, error) {
-	o := &options{}
+	o := &options{volume: volume.Limits{Latency: time.Millisecond, MB: 250}}
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	targets := fs.String("target", strings.Join([]string{report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld}, ","), "brokers to measure, in this order in each round")
 	pattern := fs.String("run", ".", "only workloads that match this regular expression; see README.md for their names")
@@ -79,10 +88,13 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.cache, "cache", "", "folder for Kafka's jars and the built broker (default: gregor-bench in the user's cache folder)")
 	fs.StringVar(&o.repo, "repo", "../..", "the repository whose gregor is built")
 	fs.StringVar(&o.binary, "gregor", "", "measure this binary; do not build")
+	fs.StringVar(&o.base, "base", "", "also measure this binary of gregor in each round, as "+report.GregorBase)
+	fs.Func("volume", "latency, MB/s and operations/s of the emulated volume (default 1ms,250)", o.setVolume)
 	fs.StringVar(&o.out, "out", "", "also write the table as Markdown to this file")
 	fs.StringVar(&o.perf, "perf", "", "write a `perf record -g` profile of the broker for each run into this folder")
 	fs.DurationVar(&o.warm, "warm", 0, "longest warm-up of a JVM with small requests, and half of that with large ones (default 40s; 10s with -quick; 100s in the summary)")
-	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick; 3s or 10s in the summary)")
+	fs.DurationVar(&o.window, "window", 0,
+		"how long each load is measured (default 5s; 2s with -quick; 2s to 5s in the summary)")
 	fs.DurationVar(&o.settle, "settle", 0, "longest wait for a quiet disk before a load (default 5s; none with -quick)")
 	fs.StringVar(&o.save, "save", "", "write the results to this JSON file after each run")
 	fs.BoolVar(&o.merge, "merge", false, "keep the results in the file of -save, except those that this run measures again")
@@ -113,6 +125,9 @@ func parse(args []string) (*options, error) {
 	}
 	o.targets = strings.Split(*targets, ",")
 	o.fillDefaults(fs)
+	if o.base == "" && slices.Contains(o.targets, report.GregorBase) && o.from == "" {
+		return nil, fmt.Errorf("-target %s has no binary. Name it with -base", report.GregorBase)
+	}
 	if o.merge && o.save == "" {
 		return nil, errors.New("-merge needs the file of results: name it with -save")
 	}
@@ -127,6 +142,11 @@ func parse(args []string) (*options, error) {
 	return o, o.folders()
 }
 
+func (o *options) setVolume(text string) (err error) {
+	o.volume, err = volume.ParseLimits(text)
+	return err
+}
+
 // fillDefaults sets the defaults that depend on other flags.
 func (o *options) fillDefaults(fs *flag.FlagSet) {
 	given := map[string]bool{}
@@ -137,12 +157,15 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 			o.targets = append(o.targets, report.KafkaSynced)
 		}
 	}
+	if o.base != "" && !slices.Contains(o.targets, report.GregorBase) {
+		o.targets = slices.Insert(o.targets, slices.Index(o.targets, report.Gregor)+1, report.GregorBase)
+	}
 	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, 3
 	switch {
 	case o.quick:
 		warm, window, settle, rounds = 10*time.Second, 2*time.Second, 0, 1
 	case o.brief:
-		warm, window, o.long = 100*time.Second, 3*time.Second, 10*time.Second
+		warm, window, o.long = 100*time.Second, 2*time.Second, 5*time.Second
 	case o.suite != nil:
 		rounds = 1
 	}
@@ -175,9 +198,10 @@ func suite(name string) ([]string, error) {
 	case "headline":
 		return headline, nil
 	case "summary":
-		return strings.Fields(`ack-6 end-to-end producers-2000 tail-10 raw-produce-1x1k transactions share-workers
-			produce-1k produce-wide produce-lz4 produce-snappy produce-zstd produce-gzip raw-fetch start-empty
-			tls-produce tls-fetch replication-ack replication-ack-500 replication-kill-controller`), nil
+		return strings.Fields(`ack-6 end-to-end raw-produce-1x1k transactions produce-1k produce-wide
+			produce-lz4 produce-zstd raw-fetch start-empty tls-produce tls-fetch
+			replication-produce replication-ack-500 replication-kill-controller
+			volume-ack volume-java-1 volume-java-6 volume-replication`), nil
 	}
 	return nil, errors.New("want headline or summary")
 }
@@ -202,7 +226,7 @@ func (o *options) folders() error {
 	if o.dir == "" {
 		o.dir = filepath.Join(o.cache, "data")
 	}
-	for _, p := range []*string{&o.cache, &o.dir, &o.perf, &o.binary} {
+	for _, p := range []*string{&o.cache, &o.dir, &o.perf, &o.binary, &o.base} {
 		if *p == "" {
 			continue
 		}
@@ -245,6 +269,11 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 			}
 			o.binary = bin
 			kinds = append(kinds, target.Gregor(name, bin, append([]string{deleteSoon}, o.set...)).Until(ctx))
+		case report.GregorBase:
+			if _, err := exec.LookPath(o.base); err != nil {
+				return nil, fmt.Errorf("-base: %w", err)
+			}
+			kinds = append(kinds, target.Gregor(name, o.base, append([]string{deleteSoon}, o.set...)).Until(ctx))
 		case report.KafkaDefault, report.KafkaSynced, report.KafkaOld:
 			version := target.KafkaNewest
 			if name == report.KafkaOld {
@@ -263,7 +292,8 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 			}
 			kinds = append(kinds, target.Kafka(name, lib, set).Until(ctx))
 		default:
-			return nil, fmt.Errorf("-target %s: want %s, %s, %s or %s", name, report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld)
+			return nil, fmt.Errorf("-target %s: want %s, %s, %s, %s or %s", name,
+				report.Gregor, report.GregorBase, report.KafkaSynced, report.KafkaDefault, report.KafkaOld)
 		}
 	}
 	return kinds, nil

@@ -32,6 +32,25 @@ func TestSuitesNameWorkloads(t *testing.T) {
 	}
 }
 
+func TestBaseRunsBesideGregor(t *testing.T) {
+	o, err := parse([]string{"-from", "saved.json", "-suite", "summary", "-base", "old"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{report.Gregor, report.GregorBase, report.KafkaDefault, report.KafkaSynced}
+	if !slices.Equal(o.targets, want) {
+		t.Errorf("targets %q, want %q", o.targets, want)
+	}
+	for _, w := range work.All() {
+		if !o.runsOn(w, report.GregorBase, 2) || o.runsOn(w, report.KafkaSynced, 1) {
+			t.Errorf("%s: the base must have all rounds, and %s only one", w.Name, report.KafkaSynced)
+		}
+	}
+	if _, err := parse([]string{"-target", report.GregorBase}); err == nil {
+		t.Error("a base without a binary was accepted")
+	}
+}
+
 func TestSavedResults(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "results.json")
 	want := &record{

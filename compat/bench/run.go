@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/compat/bench/internal/disk"
+	"gregor/compat/bench/internal/producerperf"
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
@@ -30,6 +31,7 @@ type sitting struct {
 	dir     string // below options.dir, so that two sittings never touch each other's files
 	build   string // identifies gregor's binary
 	settler *disk.Settler
+	java    *producerperf.Client
 	renewed map[[2]string]bool // workload and broker that this sitting has run
 	record
 }
@@ -52,6 +54,10 @@ func run(ctx context.Context, args []string) (err error) {
 		r, err := load(o.save)
 		if err != nil {
 			return err
+		}
+		if strings.Contains(r.About, volumeIntro) && !strings.Contains(r.About, o.aboutVolume()) {
+			return fmt.Errorf("%s was measured with another -volume than %v. Use the same one, or another file",
+				o.save, o.volume)
 		}
 		s.record = *r
 	}
@@ -93,6 +99,10 @@ func untilInterrupted(ctx context.Context, limit time.Duration, f func() error) 
 
 func (s *sitting) measureAll(ctx context.Context) (err error) {
 	o, began := s.options, time.Now()
+	s.java = &producerperf.Client{Dir: filepath.Join(s.dir, "java"), Fetch: func(ctx context.Context) (string, error) {
+		return target.FetchTools(ctx, o.cache, target.KafkaNewest)
+	}}
+	defer s.java.Close()
 	if o.settle > 0 {
 		if err := target.Settle(s.dir); err != nil {
 			return err
@@ -161,6 +171,10 @@ func (s *sitting) describe() error {
 		about += fmt.Sprintf(", %v on average for a durable write of 4 KiB", s.settler.Quiet.Round(time.Microsecond))
 	}
 	about += fmt.Sprintf(".\nMedians of %d round(s) on one broker and %d on three.", o.rounds, o.clusterRounds)
+	if o.brief {
+		about += " The local disk's baselines and Kafka with `flush.messages=1` have one round."
+	}
+	about += o.aboutVolume()
 	if o.zooKeeper {
 		about += "\nThree gregors keep their metadata in ZooKeeper."
 	}
@@ -168,6 +182,11 @@ func (s *sitting) describe() error {
 	s.About = cmp.Or(s.About, about)
 	return nil
 }
+
+// volumeIntro starts the line of a description that gives the limits of the emulated volume.
+const volumeIntro = "\nThe emulated volume is XFS on a device in memory: "
+
+func (o *options) aboutVolume() string { return volumeIntro + o.volume.Describe() + "." }
 
 // identify names a binary by the start of its hash.
 func identify(binary string) (string, error) {
@@ -191,7 +210,7 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	for _, w := range s.options.workloads(stage) {
 		for round := range s.options.rounds {
 			for i, k := range s.kinds {
-				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) || w.AllRounds && round > 0 {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name, round) || w.AllRounds && round > 0 {
 					continue
 				}
 				t := s.newTrial(w, round, k)
@@ -210,13 +229,18 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	}
 }
 
-// runsOn reports if a workload is for a broker: one about old clients is for the Kafka that serves them, and the others are for the newest.
-func (o *options) runsOn(w work.Workload, broker string) bool {
-	if o.brief && w.NoSyncs && broker == report.KafkaSynced {
+// runsOn reports whether a round of a workload is for a broker. One about old clients is for the Kafka that serves
+// them, and the others are for the newest.
+func (o *options) runsOn(w work.Workload, broker string, round int) bool {
+	if o.glances(broker) && (w.NoSyncs || w.Stage != work.Stream || round > 0) {
 		return false
 	}
-	return broker == report.Gregor || !w.Alone && w.Old == (broker == report.KafkaOld)
+	return broker == report.Gregor || broker == report.GregorBase || !w.Alone && w.Old == (broker == report.KafkaOld)
 }
+
+// glances reports whether the summary saves time on a broker, which then has one round, one JVM and a short warm-up.
+// A Kafka that syncs is far behind the others and waits for the disk, so more of these would change little.
+func (o *options) glances(broker string) bool { return o.brief && broker == report.KafkaSynced }
 
 // start brings up a broker that lives through a stage, warm and paused.
 func (s *sitting) start(t *trial, stage work.Stage) (*target.Broker, error) {

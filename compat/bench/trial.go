@@ -29,6 +29,10 @@ func (s *sitting) newTrial(w work.Workload, round int, k *target.Kind) *trial {
 		Kind: k, Dir: s.dir, Warm: min(o.window/2, 2*time.Second), Window: o.window, WarmLimit: o.warm, Duration: o.duration,
 		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
 		ClusterConfig: s.clusterConfig(), Brief: o.brief, Rounds: o.rounds, Recorder: t, Settler: s.settler,
+		Round: round, Unsynced: k.JVM() && k.Name != report.KafkaSynced, Volume: o.volume, Java: s.java,
+	}
+	if o.glances(k.Name) {
+		t.env.WarmLimit /= 5
 	}
 	if o.brief {
 		t.env.Warm = min(t.env.Warm, time.Second)
@@ -129,7 +133,7 @@ func progress(name string, round int, broker string, values work.Values, u work.
 		keys = append(keys, k)
 	}
 	slices.Sort(keys)
-	line := fmt.Sprintf("%-27s %d %-10s", name, round+1, broker)
+	line := fmt.Sprintf("%-27s %d %-11s", name, round+1, broker)
 	for _, k := range keys {
 		figure := strings.TrimLeft(strings.TrimPrefix(k, name), "/-")
 		line += fmt.Sprintf(" %s=%.4g", figure, values[k])

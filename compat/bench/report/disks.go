@@ -66,6 +66,9 @@ func loadMetrics() []Metric {
 		)
 	}
 	m = append(m,
+		Metric{"produce-lz4-40/mb", "produce JSON with lz4, 40 requests in flight", "MB/s", least(0.9)},
+		Metric{"produce-lz4-40/cpu", "… broker CPU", "s/GB", nil},
+		Metric{"produce-lz4-40/bare", "… bare write+fdatasync loops, in the same bytes", "MB/s", nil},
 		Metric{"tail-10/mb", "10 consumers at the tail, all together", "MB/s", nil},
 		Metric{"tail-10/cpu", "… broker CPU", "s/GB", most(0.2)},
 		Metric{"tail-10/bare-cpu", "… CPU of a bare server", "s/GB", nil},

@@ -8,6 +8,7 @@ import (
 // Names of the brokers that the table compares.
 const (
 	Gregor       = "gregor"
+	GregorBase   = "gregor-base" // another build of gregor
 	KafkaDefault = "kafka"
 	KafkaSynced  = "kafka-sync"
 	KafkaOld     = "kafka-3.9" // the last that serves old clients
@@ -58,7 +59,7 @@ func (g *Goal) String() string {
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
 	return slices.Concat(produceMetrics(), singleMetrics(), groupMetrics(), besideMetrics(), loadMetrics(),
-		securityMetrics(), clusterMetrics(), clusterSizeMetrics(), scaleMetrics())
+		securityMetrics(), volumeMetrics(), clusterMetrics(), clusterSizeMetrics(), scaleMetrics())
 }
 
 func produceMetrics() []Metric {
@@ -166,6 +167,7 @@ func singleMetrics() []Metric {
 		Metric{"zookeeper-create-1000/single", "… one by one", "ms", mostOf39(1)},
 		Metric{"zookeeper-create-1000/p99", "… p99 of one", "ms", nil},
 		Metric{"idle/rss", "idle memory (RSS)", "MB", lessThan(15)},
+		Metric{"idle/rss-anonymous", "… without pages of files", "MB", nil},
 		Metric{"idle/cpu", "idle CPU", "% of a core", lessThan(0.1)},
 		Metric{"idle/connection", "memory of an idle connection, of 2,000", "kB", lessThan(20)},
 	)

@@ -14,9 +14,15 @@ type headline struct {
 	baseline, of string // key and name of a figure without a broker, or without the load
 	cpu          string // key of the broker's CPU, if it has no row of its own
 	goal         string // key of the metric whose goal is judged with this row
+	also, as     string // key of a further figure of each broker, and the words before it
 }
 
-func headlines() []headline {
+// emulated starts the label of each row that is not measured on the local disk.
+const emulated = "Emulated volume: "
+
+func headlines() []headline { return append(localHeadlines(), volumeHeadlines()...) }
+
+func localHeadlines() []headline {
 	const write, bulk, sendfile = "one durable write", "the disk syncs", "bare sendfile"
 	judged := func(key, label string) headline { return headline{key: key, label: label, goal: key} }
 	rate := func(name, figure, label string) headline {
@@ -32,31 +38,49 @@ func headlines() []headline {
 		bare(headline{key: "ack-6/p99", label: "Ack p99"}),
 		bare(judged("end-to-end/p50", "End to end p50")),
 		bare(headline{key: "end-to-end/p99", label: "End to end p99"}),
-		judged("producers-2000/cpu", "CPU for a record of 2,000 producers"),
 		bare(judged("raw-produce-1x1k/mb", "Produce one 1 KiB record per request")),
 		judged("produce-wide/rate", "Produce 200 B records to 1,000 partitions"),
 		beside(rate("produce-1k", "/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
 	}
-	for _, codec := range codecs() {
+	for _, codec := range []string{"lz4", "zstd"} {
 		name := "produce-" + codec
 		h = append(h, beside(rate(name, "/mb", "Produce with "+codec), name+"/bare", bulk))
 	}
-	const light, heavy = "replication-ack-500", "replication-ack"
+	const light = "replication-ack-500"
 	return append(h,
 		rate("tls-produce", "/mb", "Produce over TLS"),
 		rate("tls-fetch", "/mb", "Fetch over TLS"),
-		beside(judged("raw-fetch-1/gb", "Fetch from the page cache, 1 connection"), "raw-fetch-1/bare", sendfile),
 		beside(judged("raw-fetch-8/gb", "Fetch from the page cache, 8 connections"), "raw-fetch-8/bare", sendfile),
-		bare(judged("tail-10/cpu", "CPU for 10 consumers at the tail")),
 		rate("transactions/10", "", "Transactions of 10 producers"),
-		rate("share-workers/10", "", "Jobs of 10 workers"),
 		headline{key: light + "/p50", label: "Three nodes at 500 records/s: ack p50", cpu: light + "/cores"},
 		headline{key: light + "/p99", label: "Three nodes at 500 records/s: ack p99", goal: light + "/tail"},
-		headline{heavy + "/p99", "Three nodes at 2,000 records/s: ack p99", heavy + "/p50", "gregor's p50", heavy + "/cores", heavy + "/tail"},
+		rate("replication-produce", "/mb", "Three nodes: produce 1 KiB records in bulk"),
 		headline{key: "replication-kill-controller/ms", label: "Three nodes: pause after kill -9 of the controller"},
 		headline{key: "start-empty/ms", label: "Start"},
-		headline{key: "idle/rss", label: "Idle memory"},
+		headline{key: "idle/rss", label: "Idle memory, resident"},
+		headline{key: "idle/rss-anonymous", label: "Idle memory, anonymous"},
 	)
+}
+
+func volumeHeadlines() []headline {
+	rate := func(name, label string) headline {
+		return headline{key: name + "/mb", label: emulated + label, also: name + "/burst", as: "in a burst "}
+	}
+	java := func(name, label, bound string) headline {
+		h := rate(name, "ProducerPerformance, "+label)
+		h.baseline, h.of, h.goal = name+"/bound", bound, name+"/share"
+		return h
+	}
+	return []headline{
+		{
+			key: "volume-ack/p50", label: emulated + "ack p50", baseline: "volume-ack/sync", of: "one durable write",
+			goal: "volume-ack/writes", also: "volume-ack/operations",
+		},
+		{key: "volume-ack/p99", label: emulated + "ack p99"},
+		java("volume-java-1", "1 partition", "80 KiB for each durable write"),
+		java("volume-java-6", "6 partitions", "the bandwidth"),
+		rate("volume-replication", "three nodes, 1 partition"),
+	}
 }
 
 func metric(key string) Metric {
@@ -136,6 +160,18 @@ func (r Results) standing(key string) string {
 	return s
 }
 
+// cell is all that a row shows of one broker.
+func (r Results) cell(h headline, broker string) string {
+	text := r.spread(h.key, broker)
+	if cpu := r.figure(h.cpu, broker); cpu != "" {
+		text += " at " + cpu
+	}
+	if also := r.figure(h.also, broker); also != "" {
+		text += "; " + h.as + also
+	}
+	return text
+}
+
 // Summary is a Markdown table of the headline figures of gregor and Kafka, with their spread and their baselines.
 func Summary(r Results) string {
 	var b strings.Builder
@@ -149,14 +185,8 @@ func Summary(r Results) string {
 		if figure := r.spread(h.baseline, Gregor); figure != "" {
 			baseline = h.of + ": " + figure
 		}
-		cell := func(broker string) string {
-			if cpu := r.figure(h.cpu, broker); cpu != "" {
-				return r.spread(h.key, broker) + " at " + cpu
-			}
-			return r.spread(h.key, broker)
-		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
-			h.label, cell(Gregor), cell(KafkaDefault), r.standing(h.key), cell(KafkaSynced), baseline)
+			h.label, r.cell(h, Gregor), r.cell(h, KafkaDefault), r.standing(h.key), r.cell(h, KafkaSynced), baseline)
 	}
 	return b.String()
 }
@@ -187,11 +217,11 @@ func Goals(r Results) [][]string {
 
 // The chart's measures, in pixels.
 const (
-	chartWidth = 920
+	chartWidth = 960
 	chartTop   = 56
 	rowHeight  = 20
-	labelEnd   = 320
-	axis       = 530 // where gregor equals Kafka
+	labelEnd   = 360
+	axis       = 570 // where gregor equals Kafka
 	doubling   = 28
 	longestBar = 5 * doubling
 )
@@ -207,11 +237,16 @@ func Chart(r Results) string {
 	text(axis-8, 44, "end", "← gregor is behind")
 	text(axis+8, 44, "start", "gregor is ahead →")
 	text(chartWidth-12, 44, "end", "gregor / Kafka")
-	y := chartTop
+	y, note := chartTop, "Logarithmic scale; bars end at 32×"
+	onVolume := false
 	for _, h := range headlines() {
 		times, ok := r.advantage(h.key)
 		if !ok {
 			continue
+		}
+		if !onVolume && strings.HasPrefix(h.label, emulated) {
+			onVolume, y = true, y+rowHeight/2
+			note += ". On the emulated volume, Kafka's rates are those that it sustains."
 		}
 		length := min(math.Abs(math.Log2(times))*doubling, longestBar)
 		left, class, end, anchor := float64(axis), "ahead", axis+length+5, "start"
@@ -224,7 +259,7 @@ func Chart(r Results) string {
 		text(chartWidth-12, y+11, "end", grouped(r.median(h.key, Gregor))+" / "+r.figure(h.key, KafkaDefault))
 		y += rowHeight
 	}
-	text(axis, y+16, "middle", "Logarithmic scale; bars end at 32×")
+	text(chartWidth/2, y+16, "middle", note)
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" role="img">
 <title>How many times gregor is ahead of Apache Kafka or behind it</title>
 <style>

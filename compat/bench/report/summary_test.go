@@ -8,11 +8,11 @@ import (
 )
 
 func TestHeadlinesNameMetrics(t *testing.T) {
-	if n := len(headlines()); n > 25 {
-		t.Errorf("%d rows; the page has room for 25", n)
+	if n := len(headlines()); n != 25 {
+		t.Errorf("%d rows, want 25", n)
 	}
 	for _, h := range headlines() {
-		for _, key := range []string{h.key, h.baseline, h.cpu, h.goal} {
+		for _, key := range []string{h.key, h.baseline, h.cpu, h.goal, h.also} {
 			if key != "" && !slices.ContainsFunc(Metrics(), func(m Metric) bool { return m.Key == key }) {
 				t.Errorf("%s: no metric %s", h.label, key)
 			}
@@ -31,6 +31,11 @@ func summaryResults() Results {
 		"produce-lz4/share": {Gregor: {0.925}},
 		"start-empty/ms":    {Gregor: {104}, KafkaDefault: {100}},
 		"idle/rss":          {Gregor: {12}},
+
+		"volume-java-6/mb":    {Gregor: {175}, KafkaDefault: {250}},
+		"volume-java-6/burst": {KafkaDefault: {400}},
+		"volume-java-6/bound": {Gregor: {250}},
+		"volume-java-6/share": {Gregor: {0.7}},
 	}
 }
 
@@ -41,7 +46,9 @@ func TestSummary(t *testing.T) {
 | Produce 200 B records to 1,000 partitions | 1,200,000/s | 400,000/s | 3.0× ahead |  |  |
 | Produce with lz4 | 925 MB/s (900–950) at 2 s/GB | 1,070 MB/s (940–1,200) at 1 s/GB | **1.2× behind**, within the spread |  | the disk syncs: 1,000 MB/s |
 | Start | 104 ms | 100 ms | equal |  |  |
-| Idle memory | 12 MB |  |  |  |  |
+| Idle memory, resident | 12 MB |  |  |  |  |
+| Emulated volume: ProducerPerformance, 6 partitions | 175 MB/s | 250 MB/s; in a burst 400 MB/s | ` +
+		`**1.4× behind** |  | the bandwidth: 250 MB/s |
 `
 	if got := Summary(summaryResults()); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
@@ -58,6 +65,7 @@ func TestGoals(t *testing.T) {
 		"Produce 200 B records to 1,000 partitions ≥ 2×: met",
 		"Produce with lz4 ≥ 1.20× or 0.900 of bare: met",
 		"… CPU ≤ 1×: missed",
+		"Emulated volume: ProducerPerformance, 6 partitions … share of that bound ≥ 0.650: met",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
@@ -77,7 +85,7 @@ func TestChartHasTheRowsThatAreBehind(t *testing.T) {
 	for _, r := range svg.Rects {
 		classes = append(classes, r.Class)
 	}
-	if got, want := strings.Join(classes, " "), "page behind ahead behind behind"; got != want {
+	if got, want := strings.Join(classes, " "), "page behind ahead behind behind behind"; got != want {
 		t.Errorf("rectangles %q, want %q", got, want)
 	}
 }

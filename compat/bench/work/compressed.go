@@ -11,7 +11,7 @@ import (
 
 // compressedWorkload floods the broker with prebuilt batches, so that the client's compression takes no CPU from it.
 // Bytes are counted before compression.
-func compressedWorkload(name string, codec kgo.CompressionCodec) Workload {
+func compressedWorkload(name string, codec kgo.CompressionCodec, conns int) Workload {
 	const distinct = 32 // so that the processor cannot learn one batch's branches
 	return Workload{Name: name, Stage: Stream, Long: true, Run: func(e *Env) (Values, error) {
 		var requests [][]byte
@@ -27,7 +27,7 @@ func compressedWorkload(name string, codec kgo.CompressionCodec) Workload {
 		}
 		v, err := e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
 			cycle := raw.NewCycle(inFlight, requests...)
-			u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, largeConns), producePartitions)
+			u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, conns), producePartitions)
 			return throughput(name, u, int(producePartitions*uncompressed/distinct)), err
 		})
 		if err != nil {

@@ -45,7 +45,11 @@ func rawFetch(e *Env) (Values, error) {
 		if err := e.Settle(); err != nil {
 			return nil, err
 		}
-		for _, conns := range []int{1, 8} {
+		counts := []int{1, 8}
+		if e.Brief {
+			counts = counts[1:]
+		}
+		for _, conns := range counts {
 			if err := e.fetchWith(conns, ends[0], v); err != nil {
 				return nil, err
 			}

@@ -58,7 +58,7 @@ func (e *Env) withTopicIn(dir string, partitions int, f func() (Values, error)) 
 		return e.withTopic(e.topic(), partitions, func(*raw.Conn) (Values, error) { return f() })
 	}
 	if e.Kind.JVM() {
-		if err := e.linkPartitions(dir, partitions); err != nil {
+		if err := e.linkPartitions(e.Broker, dir, partitions); err != nil {
 			return nil, err
 		}
 		defer e.AwaitDeletion() // before the file system goes away
@@ -77,11 +77,11 @@ func (e *Env) withTopicIn(dir string, partitions int, f func() (Values, error)) 
 	return measure()
 }
 
-func (e *Env) linkPartitions(to string, partitions int) error {
+func (e *Env) linkPartitions(b *target.Broker, to string, partitions int) error {
 	for p := range partitions {
 		name := fmt.Sprint(e.topic(), "-", p)
 		dir := filepath.Join(to, name)
-		if err := errors.Join(os.Mkdir(dir, 0o755), os.Symlink(dir, filepath.Join(e.Broker.LogDirs()[0], name))); err != nil {
+		if err := errors.Join(os.Mkdir(dir, 0o755), os.Symlink(dir, filepath.Join(b.LogDirs()[0], name))); err != nil {
 			return err
 		}
 	}

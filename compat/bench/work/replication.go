@@ -72,6 +72,11 @@ func (e *Env) withReplicatedTopic(name string, configs map[string]string, f func
 	for n := range int32(producePartitions) {
 		replicas = append(replicas, rotated(n+1))
 	}
+	return e.withAssignedTopic(name, replicas, configs, f)
+}
+
+// withAssignedTopic runs f with a fresh topic that has the given replicas, and then deletes it.
+func (e *Env) withAssignedTopic(name string, replicas [][]int32, configs map[string]string, f func() error) error {
 	if err := e.createReplicated(name, replicas, configs); err != nil {
 		return err
 	}
@@ -80,18 +85,10 @@ func (e *Env) withReplicatedTopic(name string, configs map[string]string, f func
 
 // replicationProduce is produce-1k on three replicas, and the memory of the brokers right after it.
 func replicationProduce(e *Env) (v Values, err error) {
-	warm := *e
-	warm.Warm, warm.Window, warm.Perf = 0, warmUps*e.Warm, ""
-	if !e.Quick {
-		name := e.topic() + "-warm"
-		err := e.withReplicatedTopic(name, boundedTopic(), func() error {
-			_, err := warm.saturate(name, ackRecord)
-			return err
-		})
-		if err = errors.Join(err, e.Settle()); err != nil {
-			return nil, err
-		}
+	if err := e.warmReplicatedBulk(); err != nil {
+		return nil, err
 	}
+	defer e.AwaitDeletion() // or the next run would wait until a paused Kafka's files are written
 	e.Window *= 2
 	err = e.withReplicatedTopic(e.topic(), nil, func() error {
 		u, err := e.saturate(e.topic(), ackRecord)
@@ -102,6 +99,27 @@ func replicationProduce(e *Env) (v Values, err error) {
 		return e.clusterMemory(v)
 	})
 	return v, err
+}
+
+// warmReplicatedBulk runs the load on another topic first. The summary does so only for a JVM, and only once.
+func (e *Env) warmReplicatedBulk() error {
+	load := func(on *Env) (u Usage, err error) {
+		err = on.withReplicatedTopic(on.topic(), boundedTopic(), func() (err error) {
+			u, err = on.saturate(on.topic(), ackRecord)
+			return err
+		})
+		return u, err
+	}
+	switch {
+	case e.Quick:
+		return nil
+	case e.Brief:
+		return e.warmOnce("replicated large", load)
+	}
+	warm := e.sub("warm")
+	warm.Warm, warm.Window, warm.Perf = 0, warmUps*e.Warm, ""
+	_, err := load(warm)
+	return errors.Join(err, e.Settle())
 }
 
 func (e *Env) clusterMemory(v Values) error {

@@ -56,11 +56,12 @@ func timedStart(b *target.Broker, check func(*raw.Conn) error) (time.Duration, e
 
 func (e *Env) idle(b *target.Broker, v Values) error {
 	time.Sleep(idleSettle)
-	rss, err := target.RSS(b.PID())
-	if err != nil {
+	rss, errRSS := target.RSS(b.PID())
+	anonymous, err := target.AnonymousRSS(b.PID())
+	if err := errors.Join(errRSS, err); err != nil {
 		return err
 	}
-	v["idle/rss"] = float64(rss) / 1e6
+	v["idle/rss"], v["idle/rss-anonymous"] = float64(rss)/1e6, float64(anonymous)/1e6
 	from, err := e.snapshot()
 	if err != nil || e.Brief {
 		return err

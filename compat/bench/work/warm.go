@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,18 @@ func (e *Env) Rehearse(w Workload) error {
 	return e.Settle()
 }
 
+// warmOnce repeats a load on a JVM before a workload's first round until it is steady, for at most half of WarmLimit.
+func (e *Env) warmOnce(name string, load func(*Env) (Usage, error)) error {
+	if !e.Kind.JVM() || e.WarmLimit <= 0 || e.Round > 0 {
+		return nil
+	}
+	if err := e.warmWith(name, e.WarmLimit/2, load); err != nil {
+		return err
+	}
+	e.AwaitDeletion()
+	return e.Settle()
+}
+
 // onNewTopic keeps a repeated load from filling the disk.
 func onNewTopic(load func(*Env) (Usage, error)) func(*Env) (Usage, error) {
 	return func(e *Env) (u Usage, err error) {
@@ -87,7 +100,7 @@ func (e *Env) warmWith(name string, limit time.Duration, load func(*Env) (Usage,
 	var compiling float64
 	start := time.Now()
 	for !steady && time.Since(start) < limit {
-		slice := e.sub(fmt.Sprint("warm-", name, len(rates)))
+		slice := e.sub(fmt.Sprint("warm-", strings.ReplaceAll(name, " ", "-"), len(rates)))
 		slice.Warm, slice.Window, slice.WarmLimit, slice.Perf = 0, warmSlice, 0, ""
 		compiled := e.compilerCPU()
 		u, err := load(slice)
@@ -110,6 +123,9 @@ func (e *Env) compilerCPU() (sum time.Duration) {
 	for _, b := range e.brokers() {
 		sum += target.CompilerCPU(b.PID())
 	}
+	if pid := e.Java.PID(); pid != 0 {
+		sum += target.CompilerCPU(pid)
+	}
 	return sum
 }
 
@@ -131,7 +147,7 @@ func (e *Env) smallRequests() (Usage, error) {
 
 // warmLonger extends the warm-up of a running load on a JVM while its rate still rises, since each workload uses code
 // of its own. The bound is short because a bulk load fills the disk meanwhile.
-func (e *Env) warmLonger(count *atomic.Int64) {
+func (e *Env) warmLonger(count counter) {
 	if !e.Kind.JVM() || e.WarmLimit <= 0 {
 		return
 	}

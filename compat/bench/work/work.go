@@ -2,20 +2,17 @@ package work
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/bench/internal/bare"
 	"gregor/compat/bench/internal/disk"
+	"gregor/compat/bench/internal/producerperf"
+	"gregor/compat/bench/internal/volume"
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
 )
@@ -61,6 +58,8 @@ type Workload struct {
 	NoSyncs bool
 	// AllRounds is set if one run takes all of Env.Rounds and gives their figures to Env.Recorder.
 	AllRounds bool
+	// OwnCluster is set if a workload of stage Cluster starts its gregors itself. Kafka's warm cluster is still given.
+	OwnCluster bool
 }
 
 // All returns the workloads in the order in which they run within their stages.
@@ -77,10 +76,11 @@ func All() []Workload {
 		{Name: "produce-1k", Stage: Stream, Run: produce1k},
 		{Name: "produce-100b", Stage: Stream, Run: produce100b},
 		{Name: "produce-wide", Stage: Stream, Run: produceWide},
-		compressedWorkload("produce-lz4", kgo.Lz4Compression()),
-		compressedWorkload("produce-snappy", kgo.SnappyCompression()),
-		compressedWorkload("produce-zstd", kgo.ZstdCompression()),
-		compressedWorkload("produce-gzip", kgo.GzipCompression()),
+		compressedWorkload("produce-lz4", kgo.Lz4Compression(), largeConns),
+		compressedWorkload("produce-lz4-40", kgo.Lz4Compression(), 40/inFlight),
+		compressedWorkload("produce-snappy", kgo.SnappyCompression(), largeConns),
+		compressedWorkload("produce-zstd", kgo.ZstdCompression(), largeConns),
+		compressedWorkload("produce-gzip", kgo.GzipCompression(), largeConns),
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
 		{Name: "raw-fetch", Stage: Stream, Run: rawFetch, NoSyncs: true},
 		{Name: "backlog", Stage: Stream, Run: coldBacklog},
@@ -98,7 +98,7 @@ func All() []Workload {
 		{Name: "zookeeper-start-2000", Stage: Start, Run: zookeeperStart, Old: true},
 		{Name: "zookeeper-create-1000", Stage: Start, Run: zookeeperCreate, Old: true},
 	}
-	return slices.Concat(small, filesystemWorkloads(), single, besideWorkloads(), []Workload{
+	return slices.Concat(small, filesystemWorkloads(), single, volumeWorkloads(), besideWorkloads(), []Workload{
 		{Name: "tls-produce", Stage: Secure, Run: tlsProduce},
 		{Name: "tls-fetch", Stage: Secure, Run: tlsFetch, Cold: true, NoSyncs: true},
 		{Name: "tls-idle", Stage: Start, Run: tlsIdle},
@@ -107,6 +107,7 @@ func All() []Workload {
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		replicationAck("replication-ack", ackRate),
 		replicationAck("replication-ack-500", 500),
+		{Name: "volume-replication", Stage: Cluster, Run: volumeReplication, OwnCluster: true},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
 	}, failoverWorkloads(), clusterWorkloads(), crowdedWorkloads(), scaleWorkloads())
 }
@@ -133,6 +134,11 @@ type Env struct {
 	Rounds   int           // for a workload with AllRounds
 	Recorder Recorder      // may be nil, except for such a workload
 	Settler  *disk.Settler // nil: Settle only syncs
+
+	Round    int                  // counts from 0
+	Unsynced bool                 // the broker acknowledges from the page cache
+	Volume   volume.Limits        // of the emulated volumes
+	Java     *producerperf.Client // nil: the workloads that need it are skipped
 
 	used    Usage
 	standIn *bare.Server // is measured instead of the broker, unless it is nil
@@ -199,151 +205,15 @@ func (e *Env) sub(name string) *Env {
 }
 
 // baseline runs a measurement that needs no broker, with the broker paused and nothing dirty. Only gregor's goals refer
-// to baselines, so Kafka's runs leave them out.
+// to baselines, so Kafka's runs leave them out. The summary measures them only in its first round.
 func (e *Env) baseline(measure func() error) error {
-	if e.Kind.JVM() || e.standIn != nil {
+	if e.Kind.JVM() || e.standIn != nil || e.Brief && e.Round > 0 {
 		return nil
 	}
 	if err := errors.Join(e.Broker.Pause(), e.Settle()); err != nil {
 		return err
 	}
 	return errors.Join(measure(), e.Broker.Resume())
-}
-
-// Usage is what a measured window cost.
-type Usage struct {
-	Wall   time.Duration
-	Broker time.Duration // CPU of the processes of all brokers
-	Client time.Duration // CPU of this process
-	Other  time.Duration // CPU of everything else on the machine, the kernel's own threads included
-	Count  int64
-}
-
-func (u *Usage) add(v Usage) {
-	u.Wall += v.Wall
-	u.Broker += v.Broker
-	u.Client += v.Client
-	u.Other += v.Other
-	u.Count += v.Count
-}
-
-// Used is the usage of the last window, for progress lines.
-func (e *Env) Used() Usage { return e.used }
-
-type snapshot struct {
-	at                   time.Time
-	broker, client, busy time.Duration
-}
-
-// brokers returns the brokers that are measured.
-func (e *Env) brokers() []*target.Broker {
-	if e.Cluster != nil {
-		return e.Cluster.Brokers
-	}
-	return []*target.Broker{e.Broker}
-}
-
-func (e *Env) brokerCPU() (sum time.Duration, err error) {
-	if e.standIn != nil {
-		return e.standIn.CPU()
-	}
-	for _, b := range e.brokers() {
-		cpu, err := target.CPU(b.PID())
-		if err != nil {
-			return 0, err
-		}
-		sum += cpu
-	}
-	return sum, nil
-}
-
-func (e *Env) snapshot() (s snapshot, err error) {
-	if s.broker, err = e.brokerCPU(); err != nil {
-		return s, err
-	}
-	if s.client, err = target.CPU(os.Getpid()); err != nil {
-		return s, err
-	}
-	s.busy, err = target.BusyCPU()
-	s.at = time.Now()
-	return s, err
-}
-
-func (e *Env) usage(from snapshot, count int64) (Usage, error) {
-	to, err := e.snapshot()
-	if err != nil {
-		return Usage{}, err
-	}
-	u := Usage{Wall: to.at.Sub(from.at), Broker: to.broker - from.broker, Client: to.client - from.client, Count: count}
-	u.Other = max(to.busy-from.busy-u.Broker-u.Client, 0)
-	e.used = u
-	return u, nil
-}
-
-// steady runs the loads at once, lets them warm up, measures how far count gets during the window, and ends them.
-func (e *Env) steady(count *atomic.Int64, loads ...func(stop *atomic.Bool) error) (Usage, error) {
-	var stop atomic.Bool
-	ended := make(chan error, len(loads))
-	for _, load := range loads {
-		go func() { ended <- load(&stop) }()
-	}
-	u, running, err := e.window(count, ended, len(loads))
-	stop.Store(true)
-	for range running {
-		if e := <-ended; err == nil {
-			err = e
-		}
-	}
-	return u, err
-}
-
-func (e *Env) window(count *atomic.Int64, ended <-chan error, running int) (Usage, int, error) {
-	early := func(err error) (Usage, int, error) {
-		return Usage{}, running - 1, fmt.Errorf("the load ended early: %w", err)
-	}
-	select {
-	case err := <-ended:
-		return early(err)
-	case <-time.After(e.Warm):
-	}
-	e.warmLonger(count)
-	from, err := e.snapshot()
-	if err != nil {
-		return Usage{}, running, err
-	}
-	before := count.Load()
-	endPerf := e.perf()
-	select {
-	case err := <-ended:
-		endPerf()
-		return early(err)
-	case <-time.After(e.Window):
-	}
-	n := count.Load() - before
-	u, err := e.usage(from, n)
-	endPerf()
-	return u, running, err
-}
-
-// perf starts perf on the broker when asked to and returns what ends it.
-func (e *Env) perf() (end func()) {
-	if e.Perf == "" {
-		return func() {}
-	}
-	file := filepath.Join(e.Perf, e.Name+".perf")
-	var pids []string
-	for _, b := range e.brokers() {
-		pids = append(pids, fmt.Sprint(b.PID()))
-	}
-	cmd := exec.Command("perf", "record", "-q", "-g", "-F", "499", "-o", file, "-p", strings.Join(pids, ","))
-	if err := cmd.Start(); err != nil {
-		fmt.Fprintf(os.Stderr, "no profile %s: %v\n", file, err)
-		return func() {}
-	}
-	return func() {
-		_ = cmd.Process.Signal(syscall.SIGINT)
-		_ = cmd.Wait() // perf ends with an error when it is interrupted
-	}
 }
 
 // withTopic runs f with a fresh topic and deletes it afterwards.
