@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
@@ -45,6 +46,7 @@ type process struct {
 	kill    testhook.Kill
 	checks  *health.Checks
 	backups *backup.Service
+	catalog *replica.Catalog
 }
 
 func hostName(id int32) string { return fmt.Sprint("node", id) }
@@ -132,7 +134,8 @@ func (r *run) start(n *node) {
 	}
 	go func() {
 		defer close(p.startEnded)
-		err := b.Start(testhook.With(network.With(ctx, p.host), hook))
+		host := &watchedHost{Host: p.host, run: r, node: n, process: p}
+		err := b.Start(testhook.With(network.With(ctx, host), hook))
 		if err != nil && ctx.Err() == nil {
 			r.failf("%s does not start: %w", n.name(), err)
 		}
@@ -148,6 +151,8 @@ func (p *process) visit(pointer any) {
 		p.checks = *part
 	case **backup.Service:
 		p.backups = *part
+	case **replica.Manager:
+		p.catalog = (*part).Catalog()
 	}
 }
 

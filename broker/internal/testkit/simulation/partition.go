@@ -14,7 +14,7 @@ import (
 var ErrRecords = errors.New("wrong records")
 
 // partition is what the log of a partition must hold. Its only producer repeats each batch until it is acknowledged, so
-// the log is exactly the batches that were sent, of which only the last may be missing.
+// the log is exactly the batches that were sent, of which only the last few may be missing.
 type partition struct {
 	topic string
 	index int32
@@ -36,7 +36,7 @@ func (p *partition) add(b []byte) {
 	p.batches, p.sent, p.lastErr = append(p.batches, b), time.Now(), errors.New("no response")
 }
 
-// attempted notes the result of sending the last batch.
+// attempted notes the result of sending the last batches.
 func (p *partition) attempted(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

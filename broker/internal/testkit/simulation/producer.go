@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,9 +18,17 @@ const (
 	maxPause = 4 * time.Second
 	// rushTime is how long producers write without a pause when a fault begins, so that it meets writes in flight.
 	rushTime = 50 * time.Millisecond
+	// maxBurst limits the batches that wait for one acknowledgement. A broker recognizes repetitions of the last five.
+	maxBurst = 3
 )
 
-// producer is an idempotent producer with acks=all and one batch in flight.
+// unsent is a batch and the offset that it must get.
+type unsent struct {
+	data   []byte
+	offset int64
+}
+
+// producer is an idempotent producer that waits for acks=all after every few batches.
 type producer struct {
 	run       *run
 	partition *partition
@@ -33,7 +42,7 @@ type producer struct {
 // produce writes until stop ends and the last batch is acknowledged, or until the run fails.
 func (w *producer) produce(stop context.Context) {
 	defer w.session.close()
-	repeat(stop, w.random, w.partition.rush, func() { w.deliver(w.nextBatch()) })
+	repeat(stop, w.random, w.partition.rush, w.deliver)
 }
 
 // repeat calls write until stop ends. It pauses between the calls, except for a moment after a signal on rush.
@@ -71,17 +80,19 @@ func (w *producer) nextBatch() (b []byte, offset int64) {
 	return b, offset
 }
 
-// deliver repeats a batch until it is acknowledged, after any error. Even OUT_OF_ORDER_SEQUENCE_NUMBER does not prove a
-// loss, because it may come from a deposed leader.
-func (w *producer) deliver(b []byte, offset int64) {
-	stored := append([]byte(nil), b...)
-	batch.Stamp(stored, offset, -1)
-	w.partition.add(stored)
+// deliver repeats the next few batches until the last is acknowledged, after any error. Even
+// OUT_OF_ORDER_SEQUENCE_NUMBER does not prove a loss, because it may come from a deposed leader.
+func (w *producer) deliver() {
+	burst := make([]unsent, 1+w.random.IntN(maxBurst))
+	for i := range burst {
+		b, offset := w.nextBatch()
+		burst[i] = unsent{b, offset}
+		stored := slices.Clone(b)
+		batch.Stamp(stored, offset, -1)
+		w.partition.add(stored)
+	}
 	for began := time.Now(); w.run.ctx.Err() == nil; w.run.sleep(retryBackoff) {
-		got, err := w.send(b)
-		if err == nil && got != offset {
-			w.run.failf("%w: %s acknowledged the batch for offset %d at offset %d", ErrRecords, w.partition, offset, got)
-		}
+		err := w.sendBurst(burst)
 		w.partition.attempted(err)
 		if err == nil {
 			w.run.availability.waited(began)
@@ -91,14 +102,34 @@ func (w *producer) deliver(b []byte, offset int64) {
 	}
 }
 
-func (w *producer) send(b []byte) (offset int64, err error) {
+// sendBurst sends all batches but the last with acks=1, so that records reach the leader while its followers sync. The
+// sequence numbers make the acknowledgement of the last cover them all.
+func (w *producer) sendBurst(burst []unsent) error {
+	for i, b := range burst {
+		acks := int16(1)
+		if i == len(burst)-1 {
+			acks = -1
+		}
+		got, err := w.send(b.data, acks)
+		if err != nil {
+			return err
+		}
+		if got != b.offset {
+			w.run.failf("%w: %s acknowledged the batch for offset %d at offset %d", ErrRecords, w.partition,
+				b.offset, got)
+		}
+	}
+	return nil
+}
+
+func (w *producer) send(b []byte, acks int16) (offset int64, err error) {
 	if w.leader < 0 {
 		if w.leader, err = w.session.findLeader(w.run.ctx, w.partition); err != nil {
 			return -1, err
 		}
 	}
 	timeout := w.run.availability.requestTimeout()
-	req := kafkatest.ProduceRequest(w.partition.topic, w.partition.index, -1, b)
+	req := kafkatest.ProduceRequest(w.partition.topic, w.partition.index, acks, b)
 	req.TimeoutMillis = int32(timeout.Milliseconds())
 	resp, err := ask[*kmsg.ProduceResponse](w.run.ctx, w.session, w.leader, timeout, req)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,6 +58,8 @@ type Result struct {
 	apptest.Totals
 	// Offloaded reports whether the first records of the tiered topic are only in the remote store.
 	Offloaded bool
+	// FetchesAhead counts the partitions in requests that followers have sent while they were syncing them.
+	FetchesAhead int64
 	// Log has the faults and the logs of all brokers, up to the violation.
 	Log string
 }
@@ -86,6 +89,8 @@ type world struct {
 	racks    string // has a letter for each node id, or is empty
 	watchers sync.WaitGroup
 	result   Result
+
+	fetchesAhead atomic.Int64 // for all goroutines
 }
 
 // run is the life of one cluster.
@@ -147,6 +152,7 @@ func newWorld(o Options) *world {
 func (w *world) end() Result {
 	result := w.result
 	result.Violation, result.Lifetime, result.Log = context.Cause(w.ctx), time.Since(w.journal.began), w.journal.String()
+	result.FetchesAhead = w.fetchesAhead.Load()
 	w.fail(nil)
 	w.watchers.Wait()
 	if w.app != nil {

@@ -73,7 +73,10 @@ func TestClusterSurvivesFaults(t *testing.T) {
 			} else if *faults == "" && (result.Compacted == 0 || !result.Offloaded) {
 				t.Error("the run has not exercised both compaction and the remote store")
 			}
-			t.Logf("%+v", result.Totals)
+			if result.Violation == nil && *faults == "" && result.FetchesAhead == 0 {
+				t.Error("no follower has fetched ahead of its sync")
+			}
+			t.Logf("%+v, %d fetches ahead", result.Totals, result.FetchesAhead)
 			lifetime += result.Lifetime
 			count += len(result.Faults)
 			for _, f := range result.Faults {
