@@ -17,15 +17,15 @@ func exitsyscall()
 // once. After an ordinary call they get it only when the runtime's monitor notices, which takes up to 20 ms in a busy
 // process. Until then, as many syncs as there are cores would stop all requests, and all further syncs.
 //
-// The stack must not grow between entering and leaving, and no argument may be a pointer.
+// The stack must not grow between entering and leaving, and an argument may point only to pinned memory.
 //
 //go:nosplit
 //go:norace
-func blockingCall(trap, a1, a2, a3, a4 uintptr) syscall.Errno {
+func blockingCall(trap, a1, a2, a3, a4 uintptr) (uintptr, syscall.Errno) {
 	entersyscallblock()
-	_, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
+	result, _, errno := syscall.RawSyscall6(trap, a1, a2, a3, a4, 0, 0)
 	exitsyscall()
-	return errno
+	return result, errno
 }
 
 func fdatasync(fd int) error {
@@ -34,7 +34,7 @@ func fdatasync(fd int) error {
 
 func fsync(fd int) error { return asError(blockingCall(syscall.SYS_FSYNC, uintptr(fd), 0, 0, 0)) }
 
-func asError(errno syscall.Errno) error {
+func asError(_ uintptr, errno syscall.Errno) error {
 	if errno != 0 {
 		return errno
 	}

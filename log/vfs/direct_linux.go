@@ -2,13 +2,17 @@ package vfs
 
 import (
 	"errors"
+	"io"
+	"io/fs"
 	"os"
+	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // OpenSync implements SyncOpener. Other systems lack it, since O_DSYNC does not flush the disk's cache on all of them.
-func (*osFS) OpenSync(name string) (File, error) {
+func (o *osFS) OpenSync(name string) (File, error) {
 	file, err := openFile(name, os.O_RDWR|unix.O_DSYNC|unix.O_DIRECT)
 	if errors.Is(err, unix.EINVAL) { // the file system has no direct I/O
 		file, err = openFile(name, os.O_RDWR|unix.O_DSYNC)
@@ -16,18 +20,51 @@ func (*osFS) OpenSync(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return directFile{file.(*osFile)}, nil
+	return &directFile{osFile: file.(*osFile), running: &o.syncedWrites}, nil
 }
 
-// directFile goes on through the page cache if a direct write is refused, as on a disk with sectors above 4 KiB.
-type directFile struct{ *osFile }
+// quickWrite is the time up to which a lone write keeps its processor. Giving that up wakes another thread.
+const quickWrite = 400 * time.Microsecond
 
-func (f directFile) WriteAt(p []byte, off int64) (int, error) {
-	n, err := f.osFile.WriteAt(p, off)
-	if errors.Is(err, unix.EINVAL) && controlRaw(f.raw, clearDirect) == nil {
-		return f.osFile.WriteAt(p, off)
+// directFile goes on through the page cache if a direct write is refused, as on a disk with sectors above 4 KiB.
+type directFile struct {
+	*osFile
+	running *atomic.Int32 // the writes to all such files
+	slow    atomic.Bool   // the last write was not quick
+}
+
+func (f *directFile) WriteAt(p []byte, off int64) (int, error) {
+	write := f.osFile.WriteAt
+	if f.running.Add(1) > 1 || f.slow.Load() {
+		write = f.blockingWriteAt
 	}
+	defer f.running.Add(-1)
+	start := time.Now()
+	n, err := write(p, off)
+	if errors.Is(err, unix.EINVAL) && controlRaw(f.raw, clearDirect) == nil {
+		n, err = write(p, off)
+	}
+	f.slow.Store(time.Since(start) > quickWrite)
 	return n, err
+}
+
+// blockingWriteAt is WriteAt for a write that must not keep its processor. Otherwise as many writes as there are cores
+// would stop all requests.
+func (f *directFile) blockingWriteAt(p []byte, off int64) (n int, err error) {
+	for n < len(p) && err == nil {
+		err = controlRaw(f.raw, func(fd int) error {
+			written, err := blockingPwrite(fd, p[n:], off+int64(n))
+			if err == nil && written == 0 {
+				return io.ErrShortWrite
+			}
+			n += max(written, 0)
+			return err
+		})
+	}
+	if err != nil {
+		return n, &fs.PathError{Op: "write", Path: f.f.Name(), Err: err}
+	}
+	return n, nil
 }
 
 func clearDirect(fd int) error {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -30,6 +31,7 @@ type osFS struct {
 	// syncfsReports answers once whether syncfs(2) of this kernel can be trusted.
 	syncfsReports sync.Once
 	syncfsOK      bool
+	syncedWrites  atomic.Int32 // in progress, to files from OpenSync
 
 	mu struct {
 		sync.Mutex

@@ -8,3 +8,6 @@ import "golang.org/x/sys/unix"
 func awaitFileRange(fd int, off, length int64, flags int) error {
 	return unix.SyncFileRange(fd, off, length, flags)
 }
+
+// blockingPwrite is an ordinary call for the same reason.
+func blockingPwrite(fd int, p []byte, off int64) (int, error) { return unix.Pwrite(fd, p, off) }
