@@ -6,21 +6,12 @@ import (
 	"gregor/log/producer"
 )
 
-// A small append is durable as soon as the directory's commit log has it, provided that everything before it is durable
-// too. Whatever the commit log does not have is a gap: a large append, a new segment, a new leader epoch. Only a sync
-// of the log's own files closes a gap, and later appends count when both have happened.
+// An append is durable as soon as the directory's commit log has it, provided that everything before it is durable too.
+// Whatever the commit log does not have is a gap: a bulk append, a new segment, a new leader epoch. Only a sync of the
+// log's own files closes a gap, and later appends count when both have happened.
 
-const (
-	// largeAppend is the size from which writing the bytes twice costs more than a sync of the segment.
-	largeAppend = 32 << 10
-	// largeBacklog is the same for all appends that wait to become durable. A sync covers about half of them.
-	largeBacklog = 128 << 10
-	// bulkSyncs is how long a large backlog is remembered. That of a busy log is small after each sync, and if the next
-	// appends went to the commit log, they would be written twice and still wait for the sync of those before them.
-	bulkSyncs = 3
-	// fullSync is the size from which a sync gains too little by waiting for further deferred appends.
-	fullSync = 256 << 10
-)
+// fullSync is the size from which a sync gains too little by waiting for further deferred appends.
+const fullSync = 256 << 10
 
 // gaps numbers the gaps of a log. Guarded by flushState.Mutex.
 type gaps struct {
@@ -33,8 +24,6 @@ type gaps struct {
 	waiting commitlog.Receipt
 	// bytes were appended without the commit log since the last sync began.
 	bytes int64
-	// bulk counts the syncs that have yet to begin before appends go to the commit log again.
-	bulk int
 	// deferred says that a sync has been left to Commit.
 	deferred bool
 	// bypass keeps appends out of the commit log until ready is called.
@@ -42,6 +31,12 @@ type gaps struct {
 	// inDoubt does the same until a sync includes the active segment. After a kill or a failed sync, a truncation of
 	// that segment may be only in the page cache, and a replay would not overwrite the batches that come back.
 	inDoubt bool
+}
+
+// add notes bytes that the commit log does not have.
+func (g *gaps) add(size int) {
+	g.last++
+	g.bytes += int64(size)
 }
 
 // discardReceipts makes everything written so far depend on the next sync.
@@ -92,7 +87,7 @@ func (l *Log) AppendDeferred(b []byte, h batch.Header, leaderEpoch int32) (Appen
 }
 
 // Commit makes the deferred appends durable. It writes the commit log for all logs of the directory. With wait, the
-// caller's goroutine does that unless another is at it, which saves waking a thread. Either way the high watermark
+// caller's goroutine does that if the disk is idle and fast, which saves waking a thread. Either way the high watermark
 // tells the result.
 func (l *Log) Commit(wait bool) {
 	l.flush.Lock()
@@ -114,14 +109,36 @@ func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
 	f.Lock()
 	defer f.Unlock()
 	l.end.store(end)
-	if f.backlog(end) >= largeBacklog {
-		f.gaps.bulk = bulkSyncs
+	c := l.commitLog.Load()
+	if c == nil || !l.mayUseCommitLog() || !c.Admit(len(b), f.backlog(end)) {
+		f.gaps.add(len(b))
+		return
 	}
-	at := commitlog.Place{Segment: end.segment, Position: end.pos - int64(len(b)), End: end.offset}
-	if c := l.commitLog.Load(); c == nil || !l.isSmall(len(b)) || !c.Add(at, b, f.gaps.last, !deferred) {
-		f.gaps.last++
-		f.gaps.bytes += int64(len(b))
+	at := commitlog.Place{Segment: end.segment, Position: end.pos - int64(len(b))}
+	for len(b) > 0 {
+		var size int
+		size, at.End = firstEntry(b, end.offset)
+		if !c.Add(at, b[:size], f.gaps.last, !deferred) {
+			f.gaps.add(size)
+		}
+		b, at.Position = b[size:], at.Position+int64(size)
 	}
+}
+
+// firstEntry returns how many bytes of the batches b, which end at the offset end, make the next entry of the commit log,
+// and the offset after them. An entry has whole batches, and at least one.
+func firstEntry(b []byte, end int64) (size int, next int64) {
+	if len(b) <= commitlog.MaxAppend {
+		return len(b), end
+	}
+	for size < len(b) {
+		e := entryAt(b, size)
+		if size > 0 && size+e.Size > commitlog.MaxAppend {
+			break
+		}
+		size, next = size+e.Size, e.LastOffset+1
+	}
+	return size, next
 }
 
 // backlog returns how many bytes of the active segment, which ends at end, are not durable. f must be locked.
@@ -132,10 +149,10 @@ func (f *flushState) backlog(end mark) int64 {
 	return end.pos - f.durable.pos
 }
 
-// isSmall reports whether an append is one for the commit log. flush must be locked.
-func (l *Log) isSmall(size int) bool {
+// mayUseCommitLog reports whether the commit log may acknowledge an append. flush must be locked.
+func (l *Log) mayUseCommitLog() bool {
 	g := &l.flush.gaps
-	return size < largeAppend && g.bulk == 0 && !g.bypass && !g.inDoubt && l.cfg.Load().FlushMessages == 1
+	return !g.bypass && !g.inDoubt && l.cfg.Load().FlushMessages == 1
 }
 
 // needsOwnSync reports whether a gap waits for a sync to begin. With mayDefer, a small sync is left to Commit instead.
@@ -155,7 +172,6 @@ func (l *Log) needsOwnSync(mayDefer bool) bool {
 func (l *Log) beginClosingGaps() {
 	g := &l.flush.gaps
 	g.syncing, g.bytes, g.deferred = g.last, 0, false
-	g.bulk = max(g.bulk-1, 0)
 	if c := l.commitLog.Load(); c != nil {
 		c.BeginSync()
 	}

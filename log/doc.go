@@ -20,7 +20,7 @@
 // Open files. Logs that share a HandleCache with limits close each other's active segments once those are synced
 // (writers.go). The evicting goroutine only tries Log.mu, and waits for syncs with no lock of a log held.
 //
-// Commit log. In a directory of package logdir, small appends become durable through one write that all logs share
+// Commit log. In a directory of package logdir, most appends become durable through writes that all logs share
 // (commitlog.go), and the segments are synced later. Open replays what they have lost.
 //
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that

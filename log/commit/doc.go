@@ -5,7 +5,7 @@
 // beside the rounds. EndSync(nil) means that everything that BeginSync named is durable. It is called at once, but
 // the source then waits briefly for the others of its round, so that they share the next one too.
 //
-// Small appends seldom wait for these syncs: the commit log of their directory acknowledges them (package logdir).
+// Mostly bulk appends wait for these syncs. The commit log of their directory acknowledges the others (package logdir).
 //
 // Goroutines. A Committer owns one, which calls BeginSync. Each round has up to 32 more, and each large sync one. They
 // end with their work, so nothing runs when nothing is dirty.

@@ -265,6 +265,7 @@ func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 		err = nil
 	}
 	if err == nil && p.store != nil {
+		d.commitLog.Partition(tp.String()).MarkDeleted()
 		p.store.Abandon()
 	}
 	if err == nil {

@@ -1,6 +1,8 @@
 package logdir
 
 import (
+	"bytes"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -10,6 +12,9 @@ import (
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
+
+// bulkBytes is more than the commit log is preferred for on any disk.
+const bulkBytes = 7 << 20
 
 // startCommitLog appends to all partitions until their small appends go to the commit log. It runs in a bubble.
 func startCommitLog(t *testing.T, d *Dir) {
@@ -104,13 +109,13 @@ func TestDeferredAppendsShareTheSyncOfTheirSegment(t *testing.T) {
 				t.Fatalf("%d syncs have acknowledged %d of %d, want %d syncs", syncs, l.HighWatermark(), l.EndOffset(), want)
 			}
 		}
+		appendDeferred(t, p, bulkBytes) // worth a sync by itself
+		wantSyncs(1)
 		for range 4 {
 			appendDeferred(t, p, 40<<10)
 			synctest.Wait()
 		}
 		p.Log().Commit(false)
-		wantSyncs(1)
-		appendDeferred(t, p, 300<<10) // worth a sync by itself
 		wantSyncs(2)
 	})
 }
@@ -118,12 +123,10 @@ func TestDeferredAppendsShareTheSyncOfTheirSegment(t *testing.T) {
 func TestBusyPartitionWritesSmallAppendsOnce(t *testing.T) {
 	withCommitLog(t, 1, func(t *testing.T, d *Dir, fsys *faultfs.FS) {
 		p := d.Partitions()[0]
-		// round appends so many batches, and returns the number of writes to the commit log.
-		round := func(batches int) uint64 {
+		// round appends a batch, and returns the number of writes to the commit log.
+		round := func(size int) uint64 {
 			before := d.CommitStats().CommitLog.Writes
-			for range batches {
-				appendDeferred(t, p, 20<<10)
-			}
+			appendDeferred(t, p, size)
 			p.Log().Commit(false)
 			synctest.Wait()
 			if l := p.Log(); l.HighWatermark() != l.EndOffset() {
@@ -131,20 +134,46 @@ func TestBusyPartitionWritesSmallAppendsOnce(t *testing.T) {
 			}
 			return d.CommitStats().CommitLog.Writes - before
 		}
-		round(7)
-		early := countCalls(fsys, faultfs.StartWriteback)
-		for range 4 {
-			if writes := round(1) + round(7); writes != 0 {
+		for range 2 {
+			round(bulkBytes)
+			early := countCalls(fsys, faultfs.StartWriteback)
+			if writes := round(140<<10) + round(140<<10); writes != 0 {
 				t.Fatalf("%d writes to the commit log between large backlogs", writes)
 			}
+			if n := countCalls(fsys, faultfs.StartWriteback) - early; n != 0 {
+				t.Errorf("%d small syncs were split by an early writeback", n)
+			}
 		}
-		if n := countCalls(fsys, faultfs.StartWriteback) - early; n != 0 {
-			t.Errorf("%d small syncs were split by an early writeback", n)
-		}
-		round(1)
-		round(1)
-		if writes := round(1); writes != 1 {
+		if writes := round(140 << 10); writes != 1 {
 			t.Errorf("%d writes to the commit log after the load has fallen, want 1", writes)
+		}
+	})
+}
+
+// A pass may find a partition between the end of its log and the end of its deletion.
+func TestDeletedPartitionIsNotReportedAsOffline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		fsys := faultfs.New(crashfs.New())
+		opts := onDisk(fsys)
+		opts.Logger = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		d := mustOpen(t, opts)
+		defer d.Abandon()
+		mustCreate(t, d, spec("a", 0))
+		startCommitLog(t, d)
+		p := d.Partitions()[0]
+		appendOne(t, p.Log())
+		synctest.Wait()
+		passes := 0
+		fsys.Observe(func(op faultfs.Op) {
+			if op.Kind == faultfs.SyncDir && op.Name == testDir && len(d.commitLog.Unsynced()) > 0 {
+				<-d.commitLog.Drain(true)
+				passes++
+			}
+		})
+		must(t, d.Delete(p.ID()))
+		if passes == 0 || logged.Len() > 0 {
+			t.Errorf("%d passes during the deletion have logged %q", passes, &logged)
 		}
 	})
 }

@@ -12,7 +12,7 @@
 // ignored as a whole, and an entry never outlives the partition that it was written for. A follower truncates through
 // the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
-// Commit log. Small appends to all logs are acknowledged by one synced write to `gregor-commitlog`, and their segments
+// Commit log. Most appends to all logs are acknowledged by synced writes to `gregor-commitlog`, and their segments
 // are synced later. Open replays it after a crash, and a clean stop removes it. Replay does both for directories
 // that are not opened.
 //
@@ -21,7 +21,7 @@
 // are written again and checked instead. The old log is closed, and Get returns a new Partition. A directory that is
 // offline at the start is opened when that becomes possible. Options.Offline is called after both.
 //
-// Goroutines. Besides the two of its commit log, a Dir owns two: one writes checkpoints a while after something moved,
+// Goroutines. Besides those of its commit log, a Dir owns two: one writes checkpoints a while after something moved,
 // one removes deleted directories. Both sleep without a timer while there is nothing to do, and end with Close or
 // Abandon. Create, Open and Close use up to Options.Parallel more while they run.
 //

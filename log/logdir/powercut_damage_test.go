@@ -162,7 +162,7 @@ func TestReplayWithoutCheckpoints(t *testing.T) {
 	})
 }
 
-func TestOnlyTheLastFrameCanBeTorn(t *testing.T) {
+func TestTornFrameProvesThatTheOneBeforeWasDurable(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		file, last, _ := h.writeFrames()
 		c := h.cut(crashfs.LoseAll())

@@ -26,6 +26,10 @@ const (
 	block          = 4 << 10
 	// smallCommitLog is the least size. It has room for 256 rounds of one block.
 	smallCommitLog = 1 << 20
+	// On a slow disk, a write to the commit log takes at least minWriteTime, and a frame that comes overlapPause after
+	// another does not wait for it.
+	minWriteTime = 500 * time.Microsecond
+	overlapPause = 450 * time.Microsecond
 )
 
 // replica is a partition of a history.
@@ -70,6 +74,7 @@ type history struct {
 	replayCuts int  // every so many starts are themselves cut at every call; 0: none
 	starts     int
 	unchecked  atomic.Bool // the power is not cut after steps that other runs have checked already
+	slow       bool        // writes to the commit logs take random times, so that they overlap and end in any order
 
 	mu        sync.Mutex // guards the promises and what follows, since calls come from several goroutines
 	everyCall bool       // cut at every call, and not only after each step
@@ -80,8 +85,14 @@ type history struct {
 // runHistory calls test with four empty partitions. change may alter the options.
 func runHistory(t *testing.T, seed uint64, change func(*logdir.Options), test func(*history)) {
 	t.Helper()
+	runHistoryOn(t, false, seed, change, test)
+}
+
+// runHistoryOn is runHistory with the choice of a slow disk.
+func runHistoryOn(t *testing.T, slow bool, seed uint64, change func(*logdir.Options), test func(*history)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		h := &history{t: t, random: rand.New(rand.NewPCG(seed, 1)), dice: rand.New(rand.NewPCG(seed, 2))}
+		h := &history{t: t, slow: slow, random: rand.New(rand.NewPCG(seed, 1)), dice: rand.New(rand.NewPCG(seed, 2))}
 		add := func(topic string) *replica {
 			h.all = append(h.all, &replica{tp: logdir.TopicPartition{Topic: topic}})
 			return h.all[len(h.all)-1]
@@ -125,12 +136,24 @@ func (r *replica) config() log.Config {
 func (h *history) useDisk(disk *crashfs.FS) {
 	h.disk, h.fsys = disk, faultfs.New(disk)
 	h.fsys.Observe(func(op faultfs.Op) {
+		h.delay(op)
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if h.everyCall {
 			h.cuts = append(h.cuts, h.cutsBefore(op, disk, h.promises())...)
 		}
 	})
+}
+
+// delay lets a slow disk take its time. Frames then reach the file, and are synced, in another order than they began.
+func (h *history) delay(op faultfs.Op) {
+	if !h.slow || !strings.Contains(op.Name, commitLogName) || op.Kind != faultfs.Write && op.Kind != faultfs.Sync {
+		return
+	}
+	h.mu.Lock()
+	d := minWriteTime/2 + time.Duration(h.dice.Int64N(int64(4*minWriteTime)))
+	h.mu.Unlock()
+	time.Sleep(d)
 }
 
 // cutsBefore returns the disks after power cuts before a call. h.mu must be held. The disk that loses everything
@@ -198,6 +221,9 @@ func (h *history) step(name string, do func()) {
 // settle waits for the work in the background, which pauses between the syncs of segments.
 func (h *history) settle() {
 	time.Sleep(50 * time.Millisecond)
+	if h.slow {
+		time.Sleep(200 * time.Millisecond)
+	}
 	synctest.Wait()
 }
 

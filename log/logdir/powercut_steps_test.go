@@ -20,8 +20,8 @@ import (
 // Sizes of values. Batches of one size have the same length, so a stale one fits exactly where it must not return.
 const (
 	small  = 100
-	medium = 9 << 10  // takes several blocks of the commit log
-	large  = 40 << 10 // bypasses it
+	medium = 9 << 10   // takes several blocks of the commit log
+	large  = 253 << 10 // bypasses it
 )
 
 // abortsAll is the remainder of the ids, divided by two, of the producers that abort their transactions.
@@ -119,6 +119,22 @@ func (h *history) appendTogether(replicas []*replica, sizes ...int) {
 			}
 		}
 	})
+}
+
+// appendApart appends with pauses, so that on a slow disk each batch is a frame that overlaps with the earlier ones.
+func (h *history) appendApart(replicas []*replica, sizes ...int) {
+	h.t.Helper()
+	h.appendStep(fmt.Sprint("append apart ", sizes), func() { h.produceApart(replicas, sizes...) })
+}
+
+func (h *history) produceApart(replicas []*replica, sizes ...int) {
+	h.t.Helper()
+	for _, size := range sizes {
+		for _, r := range replicas {
+			h.produce(r, size, batch.Options{})
+		}
+		time.Sleep(overlapPause)
+	}
 }
 
 func (h *history) appendToAll(size int) {
@@ -431,9 +447,7 @@ func (h *history) goOnAfter(c powerCut) {
 func (h *history) cutWhileAppending() {
 	h.t.Helper()
 	h.verify(h.takeCuts()...)
-	for _, r := range h.all {
-		h.produce(r, medium, batch.Options{})
-	}
+	h.produceApart(h.all, medium, small, small, small)
 	h.settle()
 	cuts := append(h.takeCuts(), h.cut(crashfs.Random()))
 	h.goOnAfter(cuts[h.random.IntN(len(cuts))])

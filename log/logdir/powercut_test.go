@@ -165,7 +165,7 @@ func TestPowerCutsInRandomHistories(t *testing.T) {
 				}
 				o.CommitLogBytes *= 1 + int64(seed/2%2)
 			}
-			runHistory(t, seed, options, func(h *history) {
+			runHistoryOn(t, seed%4 != 0, seed, options, func(h *history) {
 				h.cutAtEveryCall()
 				h.replayCuts = 200
 				for range 3 {
@@ -184,7 +184,7 @@ func TestPowerCutsInRandomHistories(t *testing.T) {
 func (h *history) randomStep() {
 	r := h.all[h.random.IntN(len(h.all))]
 	h.hurried = h.random.IntN(3) == 0
-	size := func() int { return []int{small, small, small, medium, large}[h.random.IntN(5)] }
+	size := func() int { return []int{small, small, small, small, small, medium, medium, large}[h.random.IntN(8)] }
 	switch n := h.random.IntN(36); {
 	case !r.mustExist:
 		h.create(r, byte(1+n%2))
@@ -226,7 +226,9 @@ func (h *history) randomStep() {
 		h.replicate(r, 1+h.random.Int64N(3))
 	case n == 22:
 		h.churn(r, 60)
-	case n < 28:
+	case n < 26:
+		h.appendApart(h.all, small, small, medium, small)
+	case n < 30:
 		h.appendToAll(small)
 		h.appendTogether(h.all, small, medium)
 	default:

@@ -6,12 +6,12 @@ import "gregor/internal/openfile"
 // all its records and are synced at once.
 func (l *Log) CheckFile() {
 	l.mu.Lock()
-	path, file, id := l.path, l.file.File, l.id
+	path, handles, id := l.path, l.handles, l.id
 	l.mu.Unlock()
-	if path == "" {
+	if len(handles) == 0 {
 		return
 	}
-	err := openfile.Check(l.opts.FS.Stat, path, openfile.Describe(file))
+	err := openfile.Check(l.opts.FS.Stat, path, openfile.Describe(handles[0].File))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	stillInUse := l.path == path && l.id == id && !l.retiring && !l.closed

@@ -41,7 +41,7 @@ type Write struct {
 // Stats are the counters since Open, and the present size.
 type Stats struct {
 	Writes, Bytes uint64
-	// Bypassed counts the appends that were declined, or the rounds of a partition that were not written.
+	// Bypassed counts the appends that were declined, or the frames of a partition that were not written.
 	Bypassed   uint64
 	Size, Used int64
 }
@@ -58,17 +58,21 @@ type Log struct {
 	running    sync.WaitGroup
 
 	mu      sync.Mutex
-	changed sync.Cond // a segment was synced, a log has gone, or a round that somebody waits for has ended
+	changed sync.Cond // a segment was synced, a log has gone, or a frame that somebody waits for is reported
 	closed  bool
 	stats   Stats
 	loss    *Loss // what Open has found
 
 	partitions map[string]*Partition
-	// present are the partitions that may have entries which a replay would find, now or after the next round.
+	// present are the partitions that may have entries which a replay would find, now or after the next write.
 	present map[*Partition]struct{}
 
+	disk diskModel
+	// bypassing counts the bytes that wait for the syncs of their segments instead of a frame.
+	bypassing int64
+
 	space
-	rounds
+	writes
 }
 
 // Open continues the commit log that Read has found. Its partitions keep their entries until their logs have been
@@ -97,7 +101,9 @@ func Open(opts Options, found *Contents) *Log {
 
 // Start begins the work in the background.
 func (l *Log) Start() {
-	l.running.Go(l.runWriter)
+	for range maxInFlight {
+		l.running.Go(l.runWriter)
+	}
 	l.running.Go(l.runKeeper)
 }
 
@@ -164,7 +170,7 @@ func (l *Log) Abandon() {
 	}
 	l.closed = true
 	l.changed.Broadcast()
-	l.await(func() bool { return !l.writing })
+	l.await(func() bool { return l.noneInFlight() && !l.reading })
 	l.mu.Unlock()
 	close(l.stop)
 	l.running.Wait()

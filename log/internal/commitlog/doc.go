@@ -1,4 +1,4 @@
-// Package commitlog makes small appends to all logs of a directory durable with one write.
+// Package commitlog makes appends to all logs of a directory durable with one write.
 //
 // An append goes to its segment as always. Its bytes are also copied into a frame of the directory's commit log, and
 // count as durable once that frame is. The segments are synced later, which frees the frames. After a crash, package
@@ -11,13 +11,17 @@
 //
 //	format     the header, frames and entries on the disk
 //	read       what a file holds after a crash
+//	replay     reading a partition's appends back
 //	loss       what a damaged, outdated or missing one means for the logs
 //	syncpoints the evidence that is kept outside the file
 //	commitlog  opening and closing
 //	partition  the calls of one log
-//	write      rounds
+//	frame      filling frames
+//	write      writing several at a time, and reporting them in order
+//	disk       the measured latency and bandwidth, and the decisions that follow from them
 //	space      which chunks are in use, and when to grow or free them
 //	file       creating and growing the file
+//	handle     durable writes to it
 //	pass       syncing segments to free it
 //
 // # Locks
@@ -26,5 +30,5 @@
 //
 // # Goroutines
 //
-// One writes the rounds that no caller of Commit writes itself, and one manages the space. Both sleep while idle.
+// There is one writer for each frame that can be in flight, and one goroutine manages the space. All sleep while idle.
 package commitlog

@@ -3,9 +3,9 @@ package commitlog
 import (
 	"crypto/rand"
 	"errors"
-	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"gregor/log/internal/syncpoint"
@@ -33,7 +33,7 @@ func (l *Log) create() {
 	}
 	_, _ = rand.Read(h.id[:]) // never fails
 	path := filepath.Join(l.opts.Dir, FileName)
-	file, err := l.createFile(h, path)
+	handles, err := l.createFile(h, path)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.littered = true; err != nil {
@@ -41,18 +41,19 @@ func (l *Log) create() {
 			"file", path, "error", err)
 		return
 	}
-	l.header, l.path, l.file, l.head = h, path, file, noChunk
+	l.header, l.path, l.head, l.holed = h, path, noChunk, false
+	l.handles, l.idle = handles, slices.Clone(handles)
 	l.addChunks(h.chunks)
 }
 
-func (l *Log) createFile(h header, path string) (syncedFile, error) {
+func (l *Log) createFile(h header, path string) ([]syncedFile, error) {
 	fsys, temporary := l.opts.FS, filepath.Join(l.opts.Dir, newName)
 	if err := fsys.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return syncedFile{}, err
+		return nil, err
 	}
 	empty, err := fsys.Create(temporary)
 	if err != nil {
-		return syncedFile{}, err
+		return nil, err
 	}
 	err = errors.Join(empty.Close(), l.update(temporary, 0, h))
 	if err == nil {
@@ -60,19 +61,41 @@ func (l *Log) createFile(h header, path string) (syncedFile, error) {
 	}
 	if err != nil {
 		_ = fsys.Remove(temporary) // the next attempt or Close tries again
-		return syncedFile{}, err
+		return nil, err
 	}
-	if err := fsys.SyncDir(l.opts.Dir); err != nil {
-		return syncedFile{}, err
+	// The first writes of the headers have also allocated their blocks. Only these show the disk's latency.
+	if err := errors.Join(fsys.SyncDir(l.opts.Dir), l.update(path, h.chunks, h)); err != nil {
+		return nil, err
 	}
 	if err := l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: h.tail}); err != nil {
-		return syncedFile{}, err
+		return nil, err
 	}
-	return openSynced(fsys, path)
+	return openHandles(fsys, path)
+}
+
+// reopen prepares the file of an earlier process for new frames. It erases the frames at the given positions, which
+// would count as soon as a new frame had filled the hole before them.
+func (l *Log) reopen(unacknowledged []int64) error {
+	handles, err := openHandles(l.opts.FS, l.path)
+	if err != nil {
+		return err
+	}
+	l.handles, l.idle = handles, slices.Clone(handles)
+	file := handles[0]
+	// The last frames or header of a killed process may be only in the page cache, and later frames depend on both.
+	if err := errors.Join(file.Sync(), l.opts.FS.SyncDir(l.opts.Dir), l.writeHeaders(file, l.header)); err != nil {
+		return err
+	}
+	for _, at := range unacknowledged {
+		if err := file.write(aligned(blockSize), at); err != nil {
+			return err
+		}
+	}
+	return l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: l.next})
 }
 
 // update fills the chunks from the given one on with zeros, and then writes h. It has a handle of its own, so that it
-// cannot take the report of a failed write from a round.
+// cannot take the report of a failed write from a frame.
 func (l *Log) update(path string, from int, h header) error {
 	file, err := openSynced(l.opts.FS, path)
 	if err != nil {
@@ -90,10 +113,10 @@ func (l *Log) update(path string, from int, h header) error {
 			return err
 		}
 	}
-	return writeHeaders(file, h)
+	return l.writeHeaders(file, h)
 }
 
-// yieldDisk pauses unless space is short. Without pauses, every round during a growth waits behind a chunk of zeros.
+// yieldDisk pauses unless space is short. Without pauses, every frame during a growth waits behind a chunk of zeros.
 func (l *Log) yieldDisk() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,12 +126,17 @@ func (l *Log) yieldDisk() {
 }
 
 // writeHeaders writes one copy after the other, so that a power cut can tear only one.
-func writeHeaders(file syncedFile, h header) error {
+func (l *Log) writeHeaders(file syncedFile, h header) error {
 	block := h.encode()
 	for i := range int64(headerCount) {
+		start := time.Now()
 		if err := file.write(block, i*blockSize); err != nil {
 			return err
 		}
+		took := time.Since(start)
+		l.mu.Lock()
+		l.disk.noteHeaderWrite(took)
+		l.mu.Unlock()
 	}
 	return nil
 }
@@ -165,38 +193,4 @@ func (l *Log) grow() bool {
 	l.chunks = h.chunks
 	l.addChunks(h.chunks)
 	return true
-}
-
-func (l *Log) closeFile() {
-	if l.file.File != nil {
-		_ = l.file.Close() // every write was durable or has been reported
-		l.file = syncedFile{}
-	}
-}
-
-// syncedFile is a handle whose writes are durable when they return.
-type syncedFile struct {
-	vfs.File
-	needsSync bool
-}
-
-func openSynced(fsys vfs.FS, path string) (syncedFile, error) {
-	if opener, ok := fsys.(vfs.SyncOpener); ok {
-		if file, err := opener.OpenSync(path); err != vfs.ErrUnsupported {
-			return syncedFile{File: file}, err
-		}
-	}
-	file, err := fsys.Open(path)
-	return syncedFile{file, true}, err
-}
-
-func (f syncedFile) write(b []byte, at int64) error {
-	n, err := f.WriteAt(b, at)
-	if err == nil && n < len(b) {
-		err = io.ErrShortWrite
-	}
-	if err == nil && f.needsSync {
-		err = f.Sync()
-	}
-	return err
 }

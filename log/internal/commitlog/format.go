@@ -13,15 +13,19 @@ import (
 // its start, and is used again as a whole. Numbers are big-endian.
 //
 //	header   magic[8] version:32 id[16] tail:64 chunks:32 crc:32
-//	frame    id[16] crc:32 sequence:64 length:32 entry...
+//	frame    id[16] crc:32 sequence:64 unsettled:8 length:24 entry...
 //	entry    kindAppend:8 nameLength:16 name topicID[16] end:64 segment:64 position:32 length:32 bytes
 //	         kindVoid:8 nameLength:16 name
 //
 // Every frame begins a block, so that a torn write cannot harm an earlier one. The id is random and never leaves the
 // file, so that no record can pass for a frame.
+//
+// When a frame was begun, all earlier ones were durable except possibly the last few, whose number is unsettled. In
+// version 1 that byte is always zero, which is true there, so both versions are read alike.
 const (
-	magic   = "gregorCL"
-	version = 1
+	magic         = "gregorCL"
+	version       = 2
+	oldestVersion = 1
 
 	blockSize   = 4 << 10
 	chunkSize   = 256 << 10
@@ -75,18 +79,26 @@ func decodeHeader(b []byte) (header, error) {
 		binary.BigEndian.Uint32(b[crcAt:]) != checksum(b[:crcAt]) {
 		return header{}, errNoHeader
 	}
-	if v := binary.BigEndian.Uint32(b[8:]); v != version {
+	if v := binary.BigEndian.Uint32(b[8:]); v < oldestVersion || v > version {
 		return header{}, fmt.Errorf("it has version %d; start and stop the release of gregor that wrote it", v)
 	}
 	tail, chunks := binary.BigEndian.Uint64(b[28:]), binary.BigEndian.Uint32(b[36:])
 	return header{id: fileID(b[12:]), tail: tail, chunks: int(chunks)}, nil
 }
 
+// framePosition is the place of a frame in the order of writes.
+type framePosition struct {
+	sequence uint64
+	// durableBelow says that all frames with lower sequence numbers were durable when this one was begun.
+	durableBelow uint64
+}
+
 // sealFrame fills in the header of the frame b, whose capacity is whole blocks, and returns those that it takes.
-func sealFrame(b []byte, id fileID, sequence uint64) []byte {
+func sealFrame(b []byte, id fileID, at framePosition) []byte {
 	copy(b, id[:])
-	binary.BigEndian.PutUint64(b[20:], sequence)
+	binary.BigEndian.PutUint64(b[20:], at.sequence)
 	binary.BigEndian.PutUint32(b[28:], uint32(len(b)-frameHeaderSize))
+	b[28] = byte(at.sequence - at.durableBelow)
 	binary.BigEndian.PutUint32(b[16:], checksum(b[20:]))
 	blocks := b[:wholeBlocks(len(b))]
 	clear(blocks[len(b):])
@@ -94,16 +106,18 @@ func sealFrame(b []byte, id fileID, sequence uint64) []byte {
 }
 
 // openFrame looks at the start of b. found says that a frame began there once, and intact that it is still whole.
-func openFrame(b []byte, id fileID) (sequence uint64, entries []byte, found, intact bool) {
+func openFrame(b []byte, id fileID) (at framePosition, entries []byte, found, intact bool) {
 	if len(b) < frameHeaderSize || fileID(b) != id {
-		return 0, nil, false, false
+		return at, nil, false, false
 	}
-	sequence, length := binary.BigEndian.Uint64(b[20:]), binary.BigEndian.Uint32(b[28:])
-	if uint64(length) > uint64(len(b)-frameHeaderSize) {
-		return sequence, nil, true, false
+	at.sequence = binary.BigEndian.Uint64(b[20:])
+	at.durableBelow = at.sequence - min(uint64(b[28]), at.sequence)
+	length := int(binary.BigEndian.Uint32(b[28:]) & (1<<24 - 1))
+	if length > len(b)-frameHeaderSize {
+		return at, nil, true, false
 	}
-	b = b[:frameHeaderSize+int(length)]
-	return sequence, b[frameHeaderSize:], true, binary.BigEndian.Uint32(b[16:]) == checksum(b[20:])
+	b = b[:frameHeaderSize+length]
+	return at, b[frameHeaderSize:], true, binary.BigEndian.Uint32(b[16:]) == checksum(b[20:])
 }
 
 func appendPrefix(b []byte, kind byte, name string) []byte {

@@ -22,7 +22,9 @@ func FuzzRead(f *testing.F) {
 		content := append(h.encode(), h.encode()...)
 		for i, entries := range [][]byte{first, second} {
 			frame := make([]byte, frameHeaderSize, wholeBlocks(frameHeaderSize+len(entries)))
-			content = append(content, sealFrame(append(frame, entries...), h.id, 1+uint64(i)*gap)...)
+			sequence := 1 + uint64(i)*gap
+			position := framePosition{sequence: sequence, durableBelow: sequence - min(gap>>1, sequence)%maxInFlight}
+			content = append(content, sealFrame(append(frame, entries...), h.id, position)...)
 		}
 		copy(content[int(at)%len(content):], patch)
 		disk, name := crashfs.New(), map[bool]string{false: FileName, true: DamagedName}[accepted]

@@ -4,15 +4,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
-// MaxAppend is the size of the largest append that Add takes.
-const MaxAppend = 64 << 10
+const (
+	// MaxAppend is the size of the largest append that Add takes. It leaves room in a frame for the longest name.
+	MaxAppend = chunkSize - blockSize
+	// bulkSyncs is for how many syncs a partition stays with its own files. Its backlog is small after each, and if the
+	// next appends went to the commit log, they would be written twice and still wait for the sync of those before them.
+	bulkSyncs = 3
+)
 
 // Owner is the open log of a partition.
 type Owner interface {
 	// Committed reports that the appends up to r are in the commit log, or that some since the last call are not. Calls
-	// come in order, and delay the next round.
+	// come in order, and delay those for later frames.
 	Committed(r Receipt, durable bool)
 	// Announce follows when all owners in the frame have been told, so that a request for many logs is woken once.
 	Announce()
@@ -51,9 +57,16 @@ type Partition struct {
 	stale bool
 	// forgotten says that nobody has asked for the name since Forget, so that it can go with its last entry.
 	forgotten bool
+	deleted   bool // see MarkDeleted
+
+	// bulk counts the syncs that have yet to begin before appends go to the commit log again.
+	bulk int
+	// bypassing is the partition's part of Log.bypassing, and syncing the part of that which the running sync covers.
+	bypassing, syncing int64
 
 	begun, ended uint64 // counts of the syncs of the segments
 	syncingBelow uint64 // the frames below it are covered by the sync that has begun last
+	syncBegan    time.Time
 }
 
 func (p *Partition) unsynced() bool { return p.first != 0 }
@@ -111,7 +124,7 @@ func (p *Partition) Attach(owner Owner, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.owner, p.inherited, p.loss, p.end = owner, nil, nil, min(p.end, end)
-	p.forgotten, l.partitions[p.name] = false, p
+	p.forgotten, p.deleted, l.partitions[p.name] = false, false, p
 	l.unstick()
 }
 
@@ -142,25 +155,61 @@ func (p *Partition) Detach(owner Owner) {
 	defer l.mu.Unlock()
 	if p.owner == owner {
 		p.owner = nil
+		p.endBypass(p.bypassing)
 		l.changed.Broadcast()
 	}
 }
 
-// Add puts an append into the next frame, or reports that it cannot. With start, a round begins as soon as possible.
-// Otherwise the caller must call Commit.
+// Admit reports whether the next size bytes should be added. If not, the log must sync its segment. backlog is how many
+// bytes of the log are not durable, with these.
+func (p *Partition) Admit(size int, backlog int64) bool {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.disk.prefersSync(backlog, l.queued+l.bypassing+int64(size)) {
+		p.bulk = bulkSyncs
+	}
+	if p.bulk > 0 {
+		p.bypass(size)
+	}
+	return p.bulk == 0
+}
+
+// bypass counts bytes that wait for a sync of the segment. Log.mu must be held.
+func (p *Partition) bypass(size int) {
+	if p.owner != nil {
+		p.bypassing += int64(size)
+		p.log.bypassing += int64(size)
+	}
+}
+
+// endBypass is called when that many of those bytes no longer wait. Log.mu must be held.
+func (p *Partition) endBypass(size int64) {
+	p.bypassing -= size
+	p.log.bypassing -= size
+	p.syncing = 0
+}
+
+// Add puts an append into the next frame, or reports that it cannot. With start, the frame is written as soon as
+// possible. Otherwise the caller must call Commit.
 func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 	l := p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if len(data) > MaxAppend {
+		p.bypass(len(data))
+		return false
+	}
 	var f *frame
-	if p.owner != nil && len(data) <= MaxAppend && l.accepting() {
+	if p.owner != nil && l.accepting() {
 		f = l.frameWithRoom(entryPrefixSize + len(p.name) + appendFixedSize + len(data))
 	}
 	if f == nil {
+		p.bypass(len(data))
 		l.declined()
 		return false
 	}
-	f.data = appendEntry(f.data, p.name, p.topicID, at, data)
+	l.extend(f, appendEntry(f.data, p.name, p.topicID, at, data))
 	l.entries++
 	if p.frame != f {
 		p.frame, p.receipt = f, len(f.receipts)
@@ -172,24 +221,22 @@ func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 		l.present[p] = struct{}{}
 		l.opts.InUse()
 	}
-	if full := len(l.pending) > 1; (start || full) && !l.writing {
-		signal(l.wakeWriter)
+	if full := len(l.pending) > 1; start || full {
+		l.startWriter()
 	}
 	return true
 }
 
-// Commit starts a round for what has been added to any partition. With wait, that runs on the caller's goroutine, which
-// holds no lock. If a round is running, Commit returns at once and the next follows by itself.
+// Commit has what was added to any partition written as soon as possible. With wait, the caller offers its goroutine for
+// that, and holds no lock. The offer is taken only if the disk is idle and fast, since the caller may get more to do.
 func (p *Partition) Commit(wait bool) {
 	l := p.log
-	if wait && !l.round() {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.writing && l.hasWork() {
-		signal(l.wakeWriter)
+	if wait && l.noneInFlight() && !l.disk.isSlow() && l.mayStart() {
+		l.writeNext()
 	}
+	l.startWriter()
 }
 
 // BeginSync says that a sync of the segments starts, which covers everything that has been added.
@@ -197,7 +244,8 @@ func (p *Partition) BeginSync() {
 	p.log.mu.Lock()
 	defer p.log.mu.Unlock()
 	p.begun++
-	p.syncingBelow = p.log.next
+	p.syncingBelow, p.syncing = p.log.next, p.bypassing
+	p.bulk, p.syncBegan = max(p.bulk-1, 0), time.Now()
 }
 
 // EndSync says that this sync has succeeded, and that the segments are durable up to offset.
@@ -206,6 +254,10 @@ func (p *Partition) EndSync(offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.ended = p.begun
+	if p.syncing > 0 { // the syncs of a pass wait behind frames, and so say little
+		l.disk.noteSync(time.Since(p.syncBegan))
+	}
+	p.endBypass(p.syncing)
 	if !p.unsynced() {
 		return
 	}
@@ -213,6 +265,13 @@ func (p *Partition) EndSync(offset int64) {
 		p.first = 0
 	}
 	l.changed.Broadcast()
+}
+
+// MarkDeleted says that the partition's log is about to be detached for good, and that Forget will follow.
+func (p *Partition) MarkDeleted() {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	p.deleted = true
 }
 
 // Forget gives up the records of a partition whose directory is durably gone. Void must be called before another
@@ -224,7 +283,7 @@ func (p *Partition) Forget() {
 	if p.owner != nil { // the name has a new log already
 		return
 	}
-	p.first, p.inherited, p.loss = 0, nil, nil
+	p.first, p.inherited, p.loss, p.deleted = 0, nil, nil, false
 	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
 		delete(l.partitions, p.name)
 	}
@@ -255,11 +314,14 @@ func (p *Partition) void() error {
 		if p.unsynced() {
 			return errUnsynced
 		}
-		// The next round to begin takes the request.
-		l.voidWanted = true
-		until := l.roundsBegun + 1
-		signal(l.wakeWriter)
-		l.await(func() bool { return l.roundsEnded >= until || l.closed })
+		// The void entries that another caller has added may include one for p.
+		l.await(func() bool { return l.reported >= l.lastVoid || !p.inFile() || l.closed })
+		if p.inFile() && !l.closed {
+			l.addVoids()
+			until := l.lastVoid
+			l.startWriter()
+			l.await(func() bool { return l.reported >= until || l.closed })
+		}
 		switch {
 		case !p.inFile():
 			return nil

@@ -2,12 +2,13 @@ package commitlog
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 )
 
-// A pass syncs one log at a time and pauses in between, so that rounds neither wait behind many syncs nor find the
+// A pass syncs one log at a time and pauses in between, so that frames neither wait behind many syncs nor find the
 // disk's allowance of operations spent. It does without pauses as far as the file fills faster. When three quarters
 // are in use, or somebody waits, it runs hurriedSyncs at a time.
 const (
@@ -72,23 +73,33 @@ func (l *Log) pass() {
 	h, obstacle := l.header, error(nil)
 	h.tail, l.snapshot = l.next, nil
 	for _, p := range l.unsynced() {
-		if h.tail = min(h.tail, p.first); p.owner == nil {
+		h.tail = min(h.tail, p.first)
+		switch {
+		case p.owner != nil:
+		case p.deleted:
+			obstacle = cmp.Or(obstacle, errDeletionRuns)
+		default:
 			obstacle = fmt.Errorf("it has the only copy of the last records of %s, which is offline; "+
 				"repair or delete that partition", p.name)
 		}
 	}
-	reported := l.obstacle != nil
+	reported := l.needsAttention()
 	l.obstacle = obstacle // from here on, a partition that comes back asks for a pass
 	if l.retiring && obstacle == nil {
 		l.obstacle = l.retire()
 	} else if !l.retiring && h.tail > l.tail {
 		l.advance(h)
 	}
-	if l.obstacle != nil && !reported {
+	if l.needsAttention() && !reported {
 		l.opts.Logger.Warn("the commit log cannot be freed, so partitions sync their own segments, which is slower",
 			"file", l.path, "reason", l.obstacle)
 	}
 }
+
+var errDeletionRuns = errors.New("it keeps the last records of a deleted partition until the deletion is durable")
+
+// needsAttention reports whether the file has an obstacle that does not go away by itself. l.mu must be held.
+func (l *Log) needsAttention() bool { return l.obstacle != nil && l.obstacle != errDeletionRuns }
 
 // awaitedSync is a sync that a pass has asked for.
 type awaitedSync struct {
@@ -159,6 +170,8 @@ func (l *Log) advance(h header) {
 		return
 	}
 	l.tail = h.tail
+	// A write that is still in flight would overwrite the next frame in its chunk.
+	l.await(func() bool { return !slices.ContainsFunc(l.inFlight, l.isBelowTail) })
 	for chunk, newest := range l.newest {
 		if newest != 0 && newest < l.tail && chunk != l.head {
 			l.newest[chunk], l.free = 0, append(l.free, chunk)
@@ -168,13 +181,15 @@ func (l *Log) advance(h header) {
 	l.prune()
 }
 
+func (l *Log) isBelowTail(f *frame) bool { return f.sequence != 0 && f.sequence < l.tail }
+
 // retire removes the file once nothing in it is needed. l.mu is held, and released for the I/O.
 func (l *Log) retire() error {
 	if len(l.unsynced()) > 0 {
 		l.passDue = true // they took their last appends while this pass ran
 		return nil
 	}
-	l.await(func() bool { return !l.writing })
+	l.await(func() bool { return l.noneInFlight() && !l.reading })
 	l.closeFile()
 	l.mu.Unlock()
 	err := l.removeFile()

@@ -60,12 +60,14 @@ type Contents struct {
 	header
 	next   uint64   // the sequence number after the last frame
 	newest []uint64 // for each chunk, the sequence number of its last frame that counts, or 0
+	// unacknowledged are the positions of the intact frames behind a hole, which do not count.
+	unacknowledged []int64
 }
 
 // NeedsStart reports whether frames are missing, and no operator has allowed a replay without them.
 func (c *Contents) NeedsStart() bool { return c.Loss != nil && filepath.Base(c.Path) != DamagedName }
 
-// Read examines the commit log of dir, and changes nothing. The last frame may be torn: it was never acknowledged.
+// Read examines the commit log of dir, and changes nothing. It ends at a frame that was in flight and is torn or missing.
 func Read(fsys vfs.FS, dir string) (*Contents, error) {
 	c, err := read(fsys, dir, readOptions{})
 	if err == nil && c.NeedsStart() {
@@ -101,13 +103,20 @@ type reader struct {
 	file    vfs.File
 	failure error // of a read
 	frames  []readFrame
-	broken  map[uint64][]string // the names that can be read in frames with a wrong checksum
-	names   map[string]string   // so that each name is allocated once
+	broken  map[uint64]brokenFrame // by sequence number
+	names   map[string]string      // so that each name is allocated once
 }
 
 type readFrame struct {
-	sequence uint64
-	entries  []namedEntry
+	framePosition
+	start   int64 // in the file
+	entries []namedEntry
+}
+
+// brokenFrame is what can be read of a frame with a wrong checksum.
+type brokenFrame struct {
+	durableBelow uint64
+	names        []string
 }
 
 type namedEntry struct {
@@ -125,7 +134,7 @@ func readFile(fsys vfs.FS, path string, o readOptions) (*Contents, error) {
 	r := &reader{
 		Contents: Contents{Path: path, Entries: map[string][]Entry{}},
 		file:     file, readOptions: o,
-		broken: map[uint64][]string{}, names: map[string]string{},
+		broken: map[uint64]brokenFrame{}, names: map[string]string{},
 	}
 	if err := r.read(); err != nil && !errors.As(err, &r.Loss) {
 		return nil, err
@@ -159,6 +168,10 @@ func (r *reader) read() error {
 	if size < chunkStart(r.chunks) {
 		damage = fmt.Errorf("it has %d bytes instead of %d", size, chunkStart(r.chunks))
 	}
+	slices.SortFunc(r.frames, func(a, b readFrame) int { return cmp.Compare(a.sequence, b.sequence) })
+	if damage == nil {
+		r.dropUnacknowledged(r.durableBelow())
+	}
 	missing, before, suspects := r.apply()
 	switch {
 	case damage != nil:
@@ -166,7 +179,7 @@ func (r *reader) read() error {
 	case r.recorded.InUse && r.next < r.recorded.Next:
 		return r.lost(errors.New("its last writes are damaged, or it is an old copy"), 0, suspects)
 	case missing > 0:
-		cause := fmt.Errorf("%d of its writes cannot be read, and only the last can be torn by a crash", missing)
+		cause := fmt.Errorf("%d of its writes cannot be read, although they were durable", missing)
 		return r.lost(cause, before, suspects)
 	}
 	return nil
@@ -202,11 +215,11 @@ func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
 	}
 	r.newest = append(r.newest, 0)
 	for at := 0; at < n; at += blockSize {
-		sequence, entries, found, intact := openFrame(buf[at:n], r.id)
-		if !found || sequence < r.tail {
+		position, entries, found, intact := openFrame(buf[at:n], r.id)
+		if !found || position.sequence < r.tail {
 			continue
 		}
-		decoded, whole := r.decode(entries, sequence, start+int64(at+frameHeaderSize))
+		decoded, whole := r.decode(entries, position.sequence, start+int64(at+frameHeaderSize))
 		if !intact && whole && r.segments != nil && r.inSegments(buf[at:n]) {
 			intact, r.damaged = true, true
 			for i := range decoded {
@@ -214,16 +227,16 @@ func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
 			}
 		}
 		if intact && whole {
-			r.frames = append(r.frames, readFrame{sequence, decoded})
-			r.newest[chunk] = max(r.newest[chunk], sequence)
+			r.frames = append(r.frames, readFrame{position, start + int64(at), decoded})
 			at += wholeBlocks(frameHeaderSize+len(entries)) - blockSize
 			continue
 		}
-		names := r.broken[sequence]
+		broken := r.broken[position.sequence]
+		broken.durableBelow = max(broken.durableBelow, position.durableBelow)
 		for _, e := range decoded {
-			names = append(names, e.name)
+			broken.names = append(broken.names, e.name)
 		}
-		r.broken[sequence] = names
+		r.broken[position.sequence] = broken
 	}
 	return damage
 }
@@ -248,10 +261,43 @@ func (r *reader) decode(b []byte, sequence uint64, at int64) (entries []namedEnt
 	return entries, true
 }
 
+// durableBelow returns the sequence number below which all frames are known to have been durable.
+func (r *reader) durableBelow() (proven uint64) {
+	if r.recorded.InUse {
+		proven = r.recorded.Next
+	}
+	next := max(r.tail, 1)
+	for _, f := range r.frames {
+		proven, next = max(proven, f.durableBelow), f.sequence+1
+	}
+	for sequence, f := range r.broken {
+		if sequence <= next+maxBrokenRun {
+			proven = max(proven, f.durableBelow)
+		}
+	}
+	return proven
+}
+
+// dropUnacknowledged leaves out the frames behind the first hole, unless the missing frame is known to have been durable.
+// Frames are acknowledged in order, so none of them was.
+func (r *reader) dropUnacknowledged(durableBelow uint64) {
+	next, whole := max(r.tail, 1), 0
+	for whole < len(r.frames) && r.frames[whole].sequence <= next {
+		next = r.frames[whole].sequence + 1
+		whole++
+	}
+	if next < durableBelow {
+		return
+	}
+	for _, f := range r.frames[whole:] {
+		r.unacknowledged = append(r.unacknowledged, f.start)
+	}
+	r.frames = r.frames[:whole]
+}
+
 // apply fills Entries. It returns the number of missing frames, the sequence number after the last of them, and their
 // partitions if those can all be read.
 func (r *reader) apply() (missing, before uint64, suspects []string) {
-	slices.SortFunc(r.frames, func(a, b readFrame) int { return cmp.Compare(a.sequence, b.sequence) })
 	r.next = max(r.tail, 1)
 	known := true
 	skipTo := func(sequence uint64) {
@@ -259,13 +305,14 @@ func (r *reader) apply() (missing, before uint64, suspects []string) {
 			missing, before = missing+sequence-r.next, sequence
 		}
 		for s := r.next; known && s < sequence; s++ {
-			suspects, known = append(suspects, r.broken[s]...), len(r.broken[s]) > 0
+			suspects, known = append(suspects, r.broken[s].names...), len(r.broken[s].names) > 0
 		}
 	}
 	for i, f := range r.frames {
 		r.frames[i].entries = nil // so that they are not all in memory twice
 		skipTo(f.sequence)
 		r.next = f.sequence + 1
+		r.newest[(f.start-chunkStart(0))/chunkSize] = f.sequence
 		for _, e := range f.entries {
 			if e.void {
 				delete(r.Entries, e.name)
@@ -274,9 +321,9 @@ func (r *reader) apply() (missing, before uint64, suspects []string) {
 			}
 		}
 	}
-	// A frame is begun only when the one before is durable, so even a broken one proves that.
+	// Even a broken frame shows which earlier ones were durable.
 	for s := r.next + maxBrokenRun; s > r.next; s-- {
-		if _, found := r.broken[s]; found {
+		if r.broken[s].durableBelow > r.next {
 			skipTo(s + 1)
 			break
 		}
@@ -311,37 +358,4 @@ func listNames(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
 	}
 	return strings.Join(quoted, ", ")
-}
-
-// Replay is the entries of one partition, with the means to read them.
-type Replay struct {
-	Entries []Entry
-	// End is the log end offset after the last append that the commit log was given.
-	End int64
-	// Incomplete says that the file has other entries too, such as those of an earlier topic with the same name.
-	Incomplete bool
-	// Loss is set if frames are missing that may have had entries of the partition.
-	Loss *Loss
-
-	file vfs.File
-	buf  []byte
-}
-
-// Bytes returns the appended bytes of e, which are valid until the next call.
-func (r *Replay) Bytes(e *Entry) ([]byte, error) {
-	r.buf = slices.Grow(r.buf[:0], e.Size)[:e.Size]
-	if n, err := r.file.ReadAt(r.buf, e.at); n < e.Size {
-		return nil, fmt.Errorf("reading the commit log: %w", err)
-	}
-	if checksum(r.buf) != e.crc {
-		return nil, fmt.Errorf("%w: byte %d reads differently each time; check the disk", ErrDamaged, e.at)
-	}
-	return r.buf, nil
-}
-
-// Close ends the reading.
-func (r *Replay) Close() {
-	if r.file != nil {
-		_ = r.file.Close() // only read
-	}
 }

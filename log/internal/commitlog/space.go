@@ -1,11 +1,8 @@
 package commitlog
 
 import (
-	"errors"
 	"path/filepath"
 	"time"
-
-	"gregor/log/internal/syncpoint"
 )
 
 // The file starts small and grows under load, since most directories never need its full size.
@@ -40,7 +37,9 @@ const (
 type space struct {
 	header        // as both copies have it
 	path   string // empty while there is no file
-	file   syncedFile
+	// Each write in flight has a handle to itself, because a handle reports a failed writeback only once. handles are
+	// all of them, and idle those that are not in use.
+	handles, idle []syncedFile
 	// littered says that an attempt to create the file may have left something.
 	littered bool
 	wanted   bool // an append was declined for lack of a file
@@ -49,6 +48,7 @@ type space struct {
 	// retiring says that the file takes no more frames, and is removed when the segments are synced.
 	retiring bool
 	damaged  bool // it is renamed instead
+	holed    bool // the write of a frame has failed, so the later ones do not count
 
 	next       uint64   // sequence number
 	newest     []uint64 // for each chunk, the sequence number of its last frame, or 0 if it is free
@@ -90,16 +90,7 @@ func (l *Log) resume(found *Contents) {
 	if l.retiring = l.damaged || l.maxChunks < max(minChunks, len(l.newest)); l.retiring {
 		return
 	}
-	// The last frame or header of a killed process may be only in the page cache, and later frames depend on both.
-	file, err := openSynced(l.opts.FS, l.path)
-	if err == nil {
-		l.file = file
-		err = errors.Join(file.Sync(), l.opts.FS.SyncDir(l.opts.Dir), writeHeaders(file, l.header))
-	}
-	if err == nil {
-		err = l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: l.next})
-	}
-	if err != nil {
+	if err := l.reopen(found.unacknowledged); err != nil {
 		l.fail(err)
 	}
 }

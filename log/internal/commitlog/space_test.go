@@ -49,7 +49,10 @@ func (f *fakeLog) SyncSegments() {
 
 func (f *fakeLog) add(data []byte) bool { return f.Add(Place{End: f.end.Add(1)}, data, 0, false) }
 
-const memory = 64 << 20
+const (
+	memory       = 64 << 20
+	quarterChunk = chunkSize / 4
+)
 
 // startOnSink returns a commit log that has been asked for its file. It runs in a bubble.
 func startOnSink(t *testing.T, free int64, partitions int) (*Log, []*fakeLog) {
@@ -125,7 +128,7 @@ func TestAppendsAreBoundedWhileAPassHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, logs := startOnSink(t, 1<<40, 1)
 		for l.Stats().Size < 32<<20 {
-			logs[0].add(make([]byte, MaxAppend))
+			logs[0].add(make([]byte, quarterChunk))
 			logs[0].Commit(true)
 			time.Sleep(time.Millisecond)
 		}
@@ -162,7 +165,7 @@ func TestFileAboveALoweredLimitIsRemoved(t *testing.T) {
 			f.Attach(f, 0)
 			l.Start()
 			for range 50 {
-				f.add(make([]byte, MaxAppend))
+				f.add(make([]byte, quarterChunk))
 				f.Commit(true)
 				time.Sleep(time.Second)
 			}
@@ -179,11 +182,11 @@ func TestFileAboveALoweredLimitIsRemoved(t *testing.T) {
 func TestFullFrameDoesNotWaitForTheCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, logs := startOnSink(t, 1<<40, 1)
-		for range chunkSize / MaxAppend {
+		for range chunkSize / quarterChunk {
 			if l.Stats().Writes > 0 {
 				t.Fatal("a frame with room was written without a commit")
 			}
-			logs[0].add(make([]byte, MaxAppend))
+			logs[0].add(make([]byte, quarterChunk))
 			synctest.Wait()
 		}
 		if l.Stats().Writes == 0 {

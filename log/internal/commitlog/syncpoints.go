@@ -6,15 +6,15 @@ import (
 	"gregor/log/internal/syncpoint"
 )
 
-// progressDelay is how long after a frame its sequence number reaches the sync points, so that no round pays for it.
+// progressDelay is how long after a frame its sequence number reaches the sync points, so that no write pays for it.
 const progressDelay = 100 * time.Millisecond
 
-// noteProgress has it recorded soon that the frames so far are durable. l.mu must be held.
-func (l *Log) noteProgress() {
+// noteProgress has it recorded soon that the frames below next are durable. l.mu must be held.
+func (l *Log) noteProgress(next uint64) {
 	if l.progress == 0 {
 		time.AfterFunc(progressDelay, l.recordProgress)
 	}
-	l.progress = l.next
+	l.progress = next
 }
 
 func (l *Log) recordProgress() {

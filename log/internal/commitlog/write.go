@@ -1,22 +1,29 @@
 package commitlog
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
 
-// maxPending bounds the frames that wait for a round, and so the memory.
-const maxPending = 64
+// maxInFlight bounds the frames that are being written, or wait for an earlier one to be written.
+const maxInFlight = 8
 
-// rounds is the state of the writes. One round runs at a time, so only the last frame can be torn.
-type rounds struct {
-	pending    []*frame
-	spare      []*frame // memory for pending
-	voidWanted bool
-	writing    bool
-	waiters    int // in Log.await
+// writes is the state of the frames in memory. Their writes may end in any order, but results are reported in the order
+// of the frames. So a crash can leave holes only among frames that were not acknowledged.
+type writes struct {
+	pending  []*frame
+	inFlight []*frame
+	queued   int64 // the bytes of both
 
-	roundsBegun, roundsEnded uint64
+	// added and reported count the frames. lastVoid is the count after the newest frame with void entries.
+	added, reported, lastVoid uint64
+
+	lastStart time.Time
+	reporting bool // a goroutine is reporting results
+	reading   bool // reread keeps writes from starting
+	waiters   int  // in Log.await
+
 	// progress is the sequence number that recordProgress is about to record, or 0.
 	progress uint64
 
@@ -25,168 +32,174 @@ type rounds struct {
 	snapshot *Contents
 }
 
-// frame is one write.
-type frame struct {
-	data     []byte
-	receipts []receipt
-	voided   []*Partition
-}
-
-type receipt struct {
-	partition *Partition
-	owner     Owner
-	Receipt
-}
-
-// frameWithRoom returns the frame for an entry of the given size, or nil if too many are waiting. l.mu must be held.
-func (l *Log) frameWithRoom(size int) *frame {
-	n := len(l.pending)
-	if n > 0 && len(l.pending[n-1].data)+size <= chunkSize {
-		return l.pending[n-1]
-	}
-	if n >= maxPending {
-		return nil
-	}
-	return l.addFrame()
-}
-
-func (l *Log) addFrame() *frame {
-	f, _ := l.frames.Get().(*frame)
-	if f == nil {
-		f = &frame{data: aligned(chunkSize)}
-	}
-	f.data = f.data[:frameHeaderSize]
-	l.pending = append(l.pending, f)
-	return f
-}
-
-// addVoids cancels the entries of all partitions whose segments are synced, since a second request often follows the
-// first. They get frames of their own, which may use the reserve. l.mu must be held.
-func (l *Log) addVoids() {
-	var f *frame
-	for p := range l.present {
-		if p.unsynced() || !p.inFile() {
-			continue
-		}
-		if f == nil || len(f.data)+entryPrefixSize+len(p.name) > chunkSize {
-			f = l.addFrame()
-		}
-		f.data, f.voided = appendPrefix(f.data, kindVoid, p.name), append(f.voided, p)
-	}
-}
-
 func (l *Log) runWriter() {
 	for {
 		select {
 		case <-l.stop:
 			return
 		case <-l.wakeWriter:
-			for l.round() {
+			l.mu.Lock()
+			for l.mayStart() {
+				l.writeNext()
 			}
+			l.mu.Unlock()
 		}
 	}
 }
 
-// round writes the pending frames, unless another goroutine is writing. It reports whether more have come meanwhile.
-func (l *Log) round() (more bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.writing || !l.hasWork() {
+// mayStart reports whether the oldest pending frame is to be written now. If not, the next append or the end of a
+// write asks again. l.mu must be held.
+func (l *Log) mayStart() bool {
+	switch {
+	case len(l.pending) == 0 || len(l.inFlight) == maxInFlight || l.reading || l.closed:
 		return false
+	case len(l.inFlight) == 0 || len(l.pending) > 1:
+		return true
 	}
-	if l.voidWanted {
-		l.addVoids()
-	}
-	frames := l.pending
-	l.pending, l.voidWanted, l.writing = l.spare[:0], false, true
-	l.roundsBegun++
-	for i, f := range frames {
-		l.commit(f)
-		clear(f.receipts)
-		f.receipts, f.voided, frames[i] = f.receipts[:0], nil, nil
-		l.frames.Put(f)
-	}
-	l.spare = frames
-	l.roundsEnded++
-	l.endWriting()
-	return l.hasWork()
+	return l.disk.worthOverlapping(len(l.pending[0].data), l.lastStart)
 }
 
-func (l *Log) hasWork() bool { return !l.closed && (len(l.pending) > 0 || l.voidWanted) }
-
-func (l *Log) endWriting() {
-	if l.writing = false; l.waiters > 0 {
-		l.changed.Broadcast()
+// startWriter wakes a writer if a frame may start. l.mu must be held.
+func (l *Log) startWriter() {
+	if l.mayStart() {
+		signal(l.wakeWriter)
 	}
 }
 
-// commit writes a frame and tells its logs. l.mu is held, and released for both.
-func (l *Log) commit(f *frame) {
-	file, id, sequence := l.file, l.id, l.next
-	at, placed := l.place(wholeBlocks(len(f.data)), len(f.voided) > 0)
+// writeNext writes the oldest pending frame, and reports the results that are due. l.mu is held, and released for both.
+func (l *Log) writeNext() {
+	f := l.pending[0]
+	l.pending = slices.Delete(l.pending, 0, 1)
+	position := framePosition{sequence: l.next, durableBelow: l.durableBelow()}
+	ahead := l.bytesInFlight()
+	at, placed := l.placeFrame(f)
+	l.inFlight = append(l.inFlight, f)
+	if placed {
+		file, id, start := l.takeHandle(), l.id, time.Now()
+		l.lastStart = start
+		l.startWriter()
+		l.mu.Unlock()
+		err := file.write(sealFrame(f.data, id, position), at)
+		took := time.Since(start)
+		l.opts.Wrote(Write{Partitions: len(f.receipts), Took: took, Err: err})
+		l.mu.Lock()
+		l.idle = append(l.idle, file)
+		if f.durable = err == nil; f.durable {
+			l.disk.noteWrite(len(f.data), ahead, took)
+		} else {
+			l.fail(err)
+		}
+	}
+	f.done = true
+	l.report()
+}
+
+// placeFrame gives a frame its sequence number and its position in the file, if there is room. l.mu must be held.
+func (l *Log) placeFrame(f *frame) (at int64, placed bool) {
+	size := wholeBlocks(len(f.data))
+	if at, placed = l.place(size, len(f.voided) > 0); placed {
+		f.sequence = l.next
+		l.next++
+		l.stats.Writes++
+		l.stats.Bytes += uint64(size)
+	} else {
+		l.stats.Bypassed += uint64(len(f.receipts))
+	}
 	for i := range f.receipts {
 		p := f.receipts[i].partition
-		if placed {
-			p.newest = sequence // even a write that fails may reach the disk
-		}
+		p.newest = max(p.newest, f.sequence) // even a write that fails may reach the disk
 		if p.frame == f {
 			p.frame = nil
 		}
 	}
-	if placed {
-		l.next++
-		l.stats.Writes++
-		l.stats.Bytes += uint64(wholeBlocks(len(f.data)))
-	} else {
-		l.stats.Bypassed += uint64(len(f.receipts))
+	return at, placed
+}
+
+// durableBelow returns the sequence number of the oldest frame that is not known to be durable. l.mu must be held.
+func (l *Log) durableBelow() uint64 {
+	for _, f := range l.inFlight {
+		if f.sequence != 0 && !f.durable {
+			return f.sequence
+		}
 	}
-	l.mu.Unlock()
-	var err error
-	if placed {
-		blocks, start := sealFrame(f.data, id, sequence), time.Now()
-		err = file.write(blocks, at)
-		l.opts.Wrote(Write{Partitions: len(f.receipts), Took: time.Since(start), Err: err})
+	return l.next
+}
+
+// bytesInFlight returns the size of the writes that are running. l.mu must be held.
+func (l *Log) bytesInFlight() (n int) {
+	for _, f := range l.inFlight {
+		if !f.done {
+			n += len(f.data)
+		}
 	}
-	for i := range f.receipts {
-		f.receipts[i].owner.Committed(f.receipts[i].Receipt, placed && err == nil)
+	return n
+}
+
+// report tells the owners the results of the oldest frames in flight, as far as those are done. If another goroutine is
+// at it, that one goes on to them. l.mu is held, and released for the calls.
+func (l *Log) report() {
+	if l.reporting {
+		return
 	}
-	for i := range f.receipts {
-		f.receipts[i].owner.Announce()
+	l.reporting = true
+	for len(l.inFlight) > 0 && l.inFlight[0].done {
+		f := l.inFlight[0]
+		if f.sequence != 0 && !f.durable {
+			l.holed = true
+		}
+		durable := f.durable && !l.holed // a replay ends at the first hole
+		l.mu.Unlock()
+		for i := range f.receipts {
+			f.receipts[i].owner.Committed(f.receipts[i].Receipt, durable)
+		}
+		for i := range f.receipts {
+			f.receipts[i].owner.Announce()
+		}
+		l.mu.Lock()
+		if durable {
+			l.noteDurable(f)
+		}
+		l.inFlight = slices.Delete(l.inFlight, 0, 1)
+		l.releaseFrame(f)
 	}
-	l.mu.Lock()
-	if err != nil {
-		l.fail(err)
-	} else if placed {
-		l.noteProgress()
-		for _, p := range f.voided {
+	l.reporting = false
+	if l.waiters > 0 {
+		l.changed.Broadcast()
+	}
+}
+
+// noteDurable takes note of a frame that a replay will find. l.mu must be held.
+func (l *Log) noteDurable(f *frame) {
+	l.noteProgress(f.sequence + 1)
+	for _, p := range f.voided {
+		if p.newest < f.sequence { // otherwise it has a new entry in flight
 			p.newest = 0
 		}
 	}
 }
 
-// reread returns the entries of one partition from the file. No round runs meanwhile, which would look like damage.
+func (l *Log) noneInFlight() bool { return len(l.inFlight) == 0 }
+
+// reread returns the entries of one partition from the file. No write runs meanwhile, which would look like damage.
 func (l *Log) reread(p *Partition) ([]Entry, error) {
 	l.mu.Lock()
-	if p.frame != nil {
-		signal(l.wakeWriter)
-	}
-	l.await(func() bool { return l.closed || !l.writing && p.frame == nil })
+	defer l.mu.Unlock()
+	l.startWriter()
+	l.await(func() bool { return l.closed || !l.reading && p.frame == nil })
 	if l.closed {
-		l.mu.Unlock()
 		return nil, errClosed
 	}
-	found := l.snapshot
-	var err error
-	if found == nil || p.newest >= found.next {
-		l.writing = true
-		l.mu.Unlock()
-		found, err = Read(l.opts.FS, l.opts.Dir)
-		l.mu.Lock()
-		l.snapshot = found
-		l.endWriting()
-		signal(l.wakeWriter)
+	if l.snapshot != nil && p.newest < l.snapshot.next {
+		return l.snapshot.Entries[p.name], nil
 	}
+	l.reading = true
+	l.await(l.noneInFlight)
 	l.mu.Unlock()
+	found, err := Read(l.opts.FS, l.opts.Dir)
+	l.mu.Lock()
+	l.snapshot, l.reading = found, false
+	l.changed.Broadcast()
+	l.startWriter()
 	if err != nil {
 		return nil, err
 	}
