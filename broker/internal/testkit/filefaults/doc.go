@@ -1,6 +1,6 @@
 // Package filefaults has the test that damages every kind of file in a data directory, on a single broker and on one
 // node of three, after a stop and after a kill. The cluster must lose nothing and need nobody. The single broker must
-// be whole, or say exactly what is missing.
+// be whole, or say exactly what is missing. A kill also leaves a part of the commit log's writes in flight.
 //
 // The cases are generated from the files that a broker leaves, so a new kind of file fails until rules_test.go has a
 // rule for it. So does one in the list of docs/design/storage.md; rare_files_test.go adds those that an ordinary run

@@ -80,6 +80,7 @@ func prepare(t *testing.T, v variant) *scene {
 func (s *scene) endRun() {
 	if s.killed {
 		s.Brokers[victim].Kill()
+		s.addFramesInFlight()
 	} else {
 		s.Brokers[victim].Stop()
 	}

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"math/rand/v2"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,8 +31,11 @@ type disk struct {
 func newDisk(stored *crashfs.FS, seed uint64) *disk {
 	d := &disk{FS: faultfs.New(stored), stored: stored, random: rand.New(rand.NewPCG(seed, 0))}
 	d.Observe(func(op faultfs.Op) {
-		if isSync(op) {
+		switch {
+		case isSync(op):
 			time.Sleep(d.syncTime())
+		case isCommitLogWrite(op) && !d.slow.Load():
+			time.Sleep(d.syncTime() / 2) // so that frames in flight reach the file in any order
 		}
 	})
 	return d
@@ -48,6 +52,10 @@ func (d *disk) syncTime() time.Duration {
 
 func isSync(op faultfs.Op) bool {
 	return op.Kind == faultfs.Sync || op.Kind == faultfs.SyncDir || op.Kind == faultfs.SyncAll
+}
+
+func isCommitLogWrite(op faultfs.Op) bool {
+	return op.Kind == faultfs.Write && filepath.Base(op.Name) == "gregor-commitlog"
 }
 
 func isChange(op faultfs.Op) bool { return op.Kind.Changes() }

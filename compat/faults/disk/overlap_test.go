@@ -1,0 +1,120 @@
+package disk
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/long"
+	"gregor/compat/internal/volume"
+)
+
+// TestPowerCutsWithWritesInFlight cuts the power while several producers keep frames of the commit log in flight. The
+// disk's cache is flushed in no order, so any part of them is left.
+func TestPowerCutsWithWritesInFlight(t *testing.T) {
+	if harness.Foreign(t, "a power cut: Apache Kafka acknowledges before it syncs") {
+		return
+	}
+	cuts := 2
+	if long.Enabled() {
+		cuts = 25
+	}
+	for name, format := range map[string]volume.Format{"xfs": volume.FormatXFS, "ext4": volume.FormatExt4} {
+		t.Run(name, func(t *testing.T) {
+			disk := volume.New(t, format, 1024)
+			b := harness.Start(t, harness.Config{Dir: filepath.Join(disk.Dir, "data")})
+			for cut := range cuts {
+				topic := fmt.Sprint("load", cut)
+				b.Create(t, loadPartitions, nil, topic)
+				acked := produceUntilCut(t, b, topic, 100+rand.IntN(200), func() { disk.Fail(t) })
+				b.Kill(t)
+				disk.Remount(t)
+				b.Up(t)
+				requireRecords(t, b, topic, acked)
+				health := []string{"health", "--strict", "--wait", "-b", b.Addr()}
+				if code, output := harness.RunArgs(t, harness.Binary(t), health, time.Minute); code != 0 {
+					t.Fatalf("after cut %d:\n%s", cut, output)
+				}
+			}
+		})
+	}
+}
+
+const loadPartitions = 6
+
+type position struct {
+	partition int32
+	offset    int64
+}
+
+// produceUntilCut runs a producer for each partition, calls cut after the given number of acknowledgements, and returns
+// the values that were acknowledged.
+func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int, cut func()) map[position][]byte {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var mu sync.Mutex
+	var producers sync.WaitGroup
+	var clients []*kgo.Client
+	acked, enough := map[position][]byte{}, make(chan struct{})
+	for partition := range int32(loadPartitions) {
+		client := b.Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+			kgo.ProducerBatchCompression(kgo.NoCompression()))
+		clients = append(clients, client)
+		producers.Go(func() {
+			for n := 0; ; n++ {
+				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(7500))
+				record := &kgo.Record{Topic: topic, Partition: partition, Value: value}
+				if client.ProduceSync(ctx, record).FirstErr() != nil {
+					return
+				}
+				mu.Lock()
+				if acked[position{partition, record.Offset}] = value; len(acked) == records {
+					close(enough)
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	select {
+	case <-enough:
+		cut()
+	case <-ctx.Done():
+		t.Error("too few records were acknowledged")
+	}
+	cancel()
+	for _, client := range clients {
+		client.Close()
+	}
+	producers.Wait()
+	return acked
+}
+
+func requireRecords(t *testing.T, b *harness.Broker, topic string, acked map[position][]byte) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	client := b.Client(t, kgo.ConsumeTopics(topic))
+	defer client.Close()
+	for missing := maps.Clone(acked); len(missing) > 0; {
+		fetches := client.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			t.Fatalf("%d acknowledged records are missing: %v", len(missing), err)
+		}
+		for r := range fetches.RecordsAll() {
+			at := position{r.Partition, r.Offset}
+			if want, found := missing[at]; found && !bytes.Equal(r.Value, want) {
+				t.Fatalf("%v has %.20q, want %.20q", at, r.Value, want)
+			}
+			delete(missing, at)
+		}
+	}
+}
