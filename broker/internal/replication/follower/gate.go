@@ -7,8 +7,8 @@ const (
 	largeResponse = 16 << 10
 	// slowSync is the duration from which a sync is long compared with a round.
 	slowSync = 700 * time.Microsecond
-	// syncSmoothing is the inverse of the weight that one sync has in the average.
-	syncSmoothing = 8
+	// syncSmoothing is the inverse of the weight that one slow sync has in the estimate.
+	syncSmoothing = 32
 	// aheadResponses is for how many responses with records a fetcher stays ahead after the last for which that paid.
 	aheadResponses = 4
 )
@@ -22,7 +22,7 @@ func fetchingAheadPays(backlog bool, responseBytes int, syncTime time.Duration) 
 // gate decides whether a fetcher fetches ahead. The first evidence of a backlog on a connection is always the leader's
 // protocol.BacklogTag, so the gate never opens for a leader that does not know read offsets.
 type gate struct {
-	syncTime time.Duration // a moving average
+	syncTime time.Duration // an estimate for the faster syncs
 	credit   int           // the responses for which it stays open
 }
 
@@ -39,7 +39,12 @@ func (g *gate) noteResponse(backlog bool, bytes int) {
 	}
 }
 
-// noteSync takes the duration of a sync into account. It is capped, so that one outlier does not open the gate.
+// noteSync takes the duration of a sync into account. The estimate falls faster than it rises, because a sync that has
+// only waited for the CPU must not open the gate: further rounds would take more of it.
 func (g *gate) noteSync(took time.Duration) {
+	if took < g.syncTime {
+		g.syncTime = (g.syncTime + took) / 2
+		return
+	}
 	g.syncTime += (min(took, 2*slowSync) - g.syncTime) / syncSmoothing
 }
