@@ -46,6 +46,7 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 	c := wire.Config{
 		Listen:          b.bind,
 		Handler:         b.router,
+		Precheck:        b.router.Precheck,
 		Logger:          b.loggers.Logger(logOfWire),
 		Supports:        b.router.Supports,
 		NewBody:         listeners.NewBody,

@@ -61,7 +61,9 @@ type conn struct {
 
 	quietUntil time.Time // nothing is taken from the connection before (Reply.Mute); zero when it may be
 
-	deferral deferral
+	deferral   deferral
+	prechecked *prechecked // nil if there is none
+	rivals     rivals
 
 	answers queue
 	out     Payload
@@ -174,6 +176,10 @@ func (c *conn) run() *ending {
 		}
 		if c.last == nil {
 			c.inspect()
+		}
+		if c.prechecked != nil && !c.expectsOverlap() {
+			c.finishPrecheck()
+			continue
 		}
 		if c.last != nil && c.answers.len() == 0 {
 			if e := c.flush(); e != nil {
@@ -353,8 +359,10 @@ func (c *conn) handle() {
 	if c.srv.cfg.Observe != nil {
 		s.began = time.Now()
 	}
-	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
-	c.deferral.noteHandled(len(frame))
+	if c.overlap(s) {
+		return
+	}
+	reply := c.dispatch(s)
 	c.consume()
 	if reply.Prioritize {
 		c.prioritize()
@@ -362,12 +370,18 @@ func (c *conn) handle() {
 	c.place(s, reply)
 }
 
+// dispatch calls the Handler.
+func (c *conn) dispatch(s *slot) Reply {
+	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
+	c.deferral.noteHandled(s.req.Size)
+	return reply
+}
+
 // consume drops the frame at the front of in. A large buffer stays, charged, for the next frame whose start is in it, unless others wait or nothing
 // more is taken for now.
 func (c *conn) consume() {
 	in := &c.in
 	in.r += 4 + c.frame.size
-	c.earned = max(c.earned, min(4+c.frame.size+4+minFrame, largestClass))
 	switch {
 	case in.r == in.w:
 		in.r, in.w = 0, 0
@@ -378,6 +392,12 @@ func (c *conn) consume() {
 	case len(in.buf.b) > chunkSize && (c.budget.Waiting() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.Favored():
 		c.vacate()
 	}
+	c.endFrame()
+}
+
+// endFrame forgets the frame that has left in.
+func (c *conn) endFrame() {
+	c.earned = max(c.earned, min(4+c.frame.size+4+minFrame, largestClass))
 	c.lower()
 	c.leaveBudget()
 	c.frame = frameState{waiter: budget.Waiter{Wake: c.wakeFn}}

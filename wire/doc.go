@@ -10,6 +10,8 @@
 // The broker's Produce handler may leave the sync of its appends to the connection, which then commits once for all
 // requests that it has received. It does so on its own goroutine if it has nothing else to do; see commit.go.
 //
+// A large Produce request may have a [Precheck], which runs beside the handling of the previous one; see precheck.go.
+//
 // Answers that are ready go out in one write. All whole frames that a peer sent before it closed are handled, and answered as
 // long as no answer that is not ready stands before.
 // A frame that is not a supported, parsable request ends the connection without an answer, after the earlier answers, with a log line that
@@ -33,7 +35,7 @@
 // [Server.ServeOnly], and calls [Server.Restrict] before Shutdown. See also Reply.Prioritize and
 // [Server.TurnAway].
 //
-// Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
+// Goroutines: Server owns one per listener, one per connection, and one per TLS handshake or Precheck in progress;
 // Shutdown ends and awaits all. TurnAway has one for each connection that it closes. A goroutine that is stuck in a
 // commit is replaced, and ends when the commit does.
 //

@@ -12,6 +12,7 @@ func (c *conn) finish(e *ending) {
 	c.startCommit()
 	c.cancel()
 	c.short.stop()
+	c.dropPrechecked()
 	c.abandon()
 	// After a panic the handler may still hold the frame: its buffer is left to the garbage collector.
 	if e.reason == reasonPanic {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -51,6 +52,9 @@ type Server struct {
 	takeover takeover
 	plain    bool // no raw sides, as on systems without; for tests
 
+	cores         int
+	largeProduces atomic.Uint64 // see rivals
+
 	loginBudget                    budget.Budget // for clients that have not logged in
 	handshakeTimeout, loginTimeout time.Duration // the constants; tests shorten them
 
@@ -92,6 +96,7 @@ func New(cfg Config) (*Server, error) {
 		quit: make(chan struct{}), conns: map[*conn]listener{}, perIP: map[netip.Addr]int{}, openOn: map[string]int{},
 	}
 	s.quiet.log = cfg.Logger
+	s.cores = runtime.GOMAXPROCS(0)
 	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes
 	s.bursts.Limit, s.buffers.keep = cfg.QueuedBytes/2, max(cfg.QueuedBytes/4, 2*provenBytes)
 	s.base, s.cancel = context.WithCancelCause(context.Background())

@@ -37,6 +37,8 @@ type Route struct {
 	Handle     Handler
 	// Exempt, which may be nil, reports whether a request is free of the request quota.
 	Exempt func(Request) bool
+	// Precheck, which may be nil, follows the rules of wire.Config.Precheck.
+	Precheck func(Request) wire.Precheck
 }
 
 // Router dispatches requests by API key and applies the request and produce quotas. The ApiVersions response and the
@@ -100,6 +102,16 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 		began = time.Now()
 	}
 	return r.throttle(req, route.Handle(ctx, req), began)
+}
+
+// Precheck implements wire.Config.Precheck. It declines while there is a request quota, which counts only the time in
+// Handle.
+func (r *Router) Precheck(parsed *wire.Request) wire.Precheck {
+	route := r.route(parsed.Key)
+	if route.Precheck == nil || r.quotas.Any(quota.Request) {
+		return nil
+	}
+	return route.Precheck(r.Identify(parsed))
 }
 
 // HandleOwn handles a request of this broker itself, to which neither ACLs nor the request quota apply.

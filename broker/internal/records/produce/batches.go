@@ -21,6 +21,13 @@ func (h *Handler) appendBatch(
 	if err != nil {
 		return log.Appended{}, err
 	}
+	return h.appendChecked(p, conf, records, header, t, deferred)
+}
+
+// appendChecked is appendBatch for a batch that has passed the rules of conf.
+func (h *Handler) appendChecked(
+	p *replica.Partition, conf *config.Topic, records []byte, header batch.Header, t *transaction, deferred bool,
+) (_ log.Appended, err error) {
 	if header.Transactional() {
 		if err := t.enter(p, &header); err != nil {
 			return log.Appended{}, err

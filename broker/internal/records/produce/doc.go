@@ -6,9 +6,9 @@
 // after the write, unless leadership is about to move. With acks=0 there is none, and a failure closes the connection,
 // as clients expect.
 //
-// An acks=all batch for a partition without followers is appended without waking the committer. The connection commits
-// once for all requests that it has received; see package deferred.
+// An acks=all batch is appended without waking the committer. The connection commits once for all requests that it has
+// received; see package deferred.
 //
-// The package has no locks or goroutines. Everything runs on the connection's goroutine, and transactional batches are
-// appended under a txncoord.Guard.
+// The package has no locks or goroutines. Everything but a wire.Precheck runs on the connection's goroutine, and
+// transactional batches are appended under a txncoord.Guard.
 package produce

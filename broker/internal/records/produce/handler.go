@@ -79,7 +79,7 @@ func New(c Config) *Handler {
 
 // Routes returns the route of Produce.
 func (h *Handler) Routes() []api.Route {
-	return []api.Route{{Key: kmsg.Produce, MaxVersion: 13, Handle: h.handle}}
+	return []api.Route{{Key: kmsg.Produce, MaxVersion: 13, Handle: h.handle, Precheck: h.precheck}}
 }
 
 // request is a Produce request in progress.
@@ -136,6 +136,7 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 		defer guard.End()
 	}
 	r := req.body
+	prechecks, _ := req.Prechecked.(*precheck)
 	for i := range r.Topics {
 		in, out := &r.Topics[i], &resp.Topics[i]
 		out.Topic, out.TopicID = in.Topic, in.TopicID
@@ -144,9 +145,10 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 			res := &out.Partitions[j]
 			res.Default()
 			res.Partition = in.Partitions[j].Partition
+			prechecked := prechecks.take(&in.Partitions[j])
 			appendErr := err
 			if err == nil {
-				appendErr = h.appendPartition(req, t, &in.Partitions[j], res)
+				appendErr = h.appendPartition(req, t, &in.Partitions[j], prechecked, res)
 			}
 			if appendErr != nil {
 				setError(res, appendErr)
@@ -202,9 +204,9 @@ func (h *Handler) lookup(version int16, name string, id [16]byte) (*replica.Topi
 	return h.config.Catalog.ByName(name), kerr.UnknownTopicOrPartition
 }
 
-// appendPartition appends the records for one partition, and fills in res on success.
+// appendPartition appends the records for one partition, and fills in res on success. prechecked may be nil.
 func (h *Handler) appendPartition(
-	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *result,
+	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, prechecked *precheckedBatch, res *result,
 ) error {
 	r := req.body
 	part := t.Partition(in.Partition)
@@ -224,8 +226,12 @@ func (h *Handler) appendPartition(
 		appended, err = h.appendRestored(part, in.Records, r.Version < zstdVersion)
 	case r.Version < batchVersion:
 		appended, err = h.appendSet(part, in.Records, &req.txn)
-	default:
+	case prechecked == nil || prechecked.conf != t.Config():
 		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn, req.defers(part))
+	case prechecked.err != nil:
+		err = prechecked.err
+	default:
+		appended, err = h.appendChecked(part, prechecked.conf, in.Records, prechecked.header, &req.txn, req.defers(part))
 	}
 	if err != nil {
 		if reportsLogStart(err) {
@@ -245,15 +251,23 @@ func (h *Handler) appendPartition(
 	return req.acknowledge(part, appended, res)
 }
 
-// defers reports whether the connection will commit an append to p. It is not asked where there are followers, which
-// should get the next requests while this one is synced.
+// defers reports whether the connection will commit an append to p.
 func (req *request) defers(p *replica.Partition) bool {
-	if req.body.Acks != -1 || p.Leadership().Replicated() {
+	if req.body.Acks != -1 {
 		return false
 	}
 	logDir, _ := filepath.Split(p.Log.Dir())
+	if p.Leadership().Replicated() {
+		return req.slot.Offer(logDir, replicatedLog{p.Log})
+	}
 	return req.slot.Offer(logDir, p.Log)
 }
+
+// replicatedLog is never synced on the connection's goroutine, because its followers should get the next requests
+// meanwhile.
+type replicatedLog struct{ log *log.Log }
+
+func (r replicatedLog) Commit(bool) { r.log.Commit(false) }
 
 // checkWritable returns why size bytes cannot be appended to p now. The sender, which is nil for the broker's own
 // batches, decides which topics the error for a full disk may name.
