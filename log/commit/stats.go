@@ -22,7 +22,7 @@ type Stats struct {
 // CommitLogStats describes the commit logs of log directories.
 type CommitLogStats struct {
 	Writes, Bytes uint64
-	// Bypassed counts small appends that had to sync their own segment, because the commit log was missing or full.
+	// Bypassed counts appends that had to sync their own segment, because the commit log was missing or full.
 	Bypassed uint64
 	// Size is that of the files, and Used the part that is not free, in bytes.
 	Size, Used int64

@@ -265,7 +265,7 @@ func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 		err = nil
 	}
 	if err == nil && p.store != nil {
-		d.commitLog.Partition(tp.String()).MarkDeleted()
+		d.commitLog.Partition(tp.String()).SetDeleting(true)
 		p.store.Abandon()
 	}
 	if err == nil {

@@ -191,6 +191,9 @@ func (c partitionCommitter) CommitLog() *commitlog.Partition { return c.shared }
 // syncDeletion makes the deletion of partitions durable, and only then gives up their records in the commit log.
 func (d *Dir) syncDeletion(deleted []*commitlog.Partition) error {
 	if err := d.opts.FS.SyncDir(d.Path()); err != nil {
+		for _, p := range deleted {
+			p.SetDeleting(false)
+		}
 		return err
 	}
 	for _, p := range deleted {

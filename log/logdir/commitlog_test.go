@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -174,6 +175,29 @@ func TestDeletedPartitionIsNotReportedAsOffline(t *testing.T) {
 		must(t, d.Delete(p.ID()))
 		if passes == 0 || logged.Len() > 0 {
 			t.Errorf("%d passes during the deletion have logged %q", passes, &logged)
+		}
+	})
+}
+
+func TestDeletionThatIsNotDurableIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		fsys := faultfs.New(crashfs.New())
+		opts := onDisk(fsys)
+		opts.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		d := mustOpen(t, opts)
+		defer d.Abandon()
+		mustCreate(t, d, spec("a", 0))
+		startCommitLog(t, d)
+		p := d.Partitions()[0]
+		appendOne(t, p.Log())
+		fsys.Add(faultfs.Rule{Kind: faultfs.SyncDir, Err: syscall.EIO})
+		if d.Delete(p.ID()) == nil {
+			t.Fatal("the deletion has succeeded")
+		}
+		<-d.commitLog.Drain(true)
+		if !bytes.Contains(logged.Bytes(), []byte("the commit log cannot be freed")) {
+			t.Errorf("the log has only %q", &logged)
 		}
 	})
 }

@@ -76,6 +76,7 @@ func (s *Set) SetAside(tp TopicPartition) (path string, err error) {
 	if err := d.retire(tp, path); err != nil {
 		return "", err
 	}
+	defer d.commitLog.Partition(tp.String()).SetDeleting(false) // it keeps its records until the name is used again
 	d.Touch()
 	return path, d.opts.FS.SyncDir(d.Path())
 }

@@ -138,6 +138,7 @@ func TestChunkOfAHangingWriteIsNotUsedAgain(t *testing.T) {
 			h.append(h.plain, 200<<10)
 			time.Sleep(time.Second)
 		}
+		h.must(h.set.Sync(h.t.Context())) // passes go on
 		h.hold(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log"})
 		h.append(h.plain, 200<<10)
 		h.settle()

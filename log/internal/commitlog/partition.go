@@ -57,7 +57,7 @@ type Partition struct {
 	stale bool
 	// forgotten says that nobody has asked for the name since Forget, so that it can go with its last entry.
 	forgotten bool
-	deleted   bool // see MarkDeleted
+	deleting  bool // see SetDeleting
 
 	// bulk counts the syncs that have yet to begin before appends go to the commit log again.
 	bulk int
@@ -124,7 +124,7 @@ func (p *Partition) Attach(owner Owner, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.owner, p.inherited, p.loss, p.end = owner, nil, nil, min(p.end, end)
-	p.forgotten, p.deleted, l.partitions[p.name] = false, false, p
+	p.forgotten, p.deleting, l.partitions[p.name] = false, false, p
 	l.unstick()
 }
 
@@ -267,11 +267,12 @@ func (p *Partition) EndSync(offset int64) {
 	l.changed.Broadcast()
 }
 
-// MarkDeleted says that the partition's log is about to be detached for good, and that Forget will follow.
-func (p *Partition) MarkDeleted() {
+// SetDeleting says whether the partition's log is detached only because Forget is about to follow.
+func (p *Partition) SetDeleting(deleting bool) {
 	p.log.mu.Lock()
 	defer p.log.mu.Unlock()
-	p.deleted = true
+	p.deleting = deleting
+	p.log.unstick()
 }
 
 // Forget gives up the records of a partition whose directory is durably gone. Void must be called before another
@@ -283,7 +284,7 @@ func (p *Partition) Forget() {
 	if p.owner != nil { // the name has a new log already
 		return
 	}
-	p.first, p.inherited, p.loss, p.deleted = 0, nil, nil, false
+	p.first, p.inherited, p.loss, p.deleting = 0, nil, nil, false
 	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
 		delete(l.partitions, p.name)
 	}

@@ -76,7 +76,7 @@ func (l *Log) pass() {
 		h.tail = min(h.tail, p.first)
 		switch {
 		case p.owner != nil:
-		case p.deleted:
+		case p.deleting:
 			obstacle = cmp.Or(obstacle, errDeletionRuns)
 		default:
 			obstacle = fmt.Errorf("it has the only copy of the last records of %s, which is offline; "+
@@ -170,16 +170,25 @@ func (l *Log) advance(h header) {
 		return
 	}
 	l.tail = h.tail
-	// A write that is still in flight would overwrite the next frame in its chunk.
-	l.await(func() bool { return !slices.ContainsFunc(l.inFlight, l.isBelowTail) })
+	l.freeChunks()
+	l.prune()
+}
+
+// freeChunks frees the chunks below the tail, unless a frame from there is still in flight. Its write would land on the
+// next frame in its chunk, so its end frees them. l.mu must be held.
+func (l *Log) freeChunks() {
+	if l.awaitsWriteBelowTail() {
+		return
+	}
 	for chunk, newest := range l.newest {
 		if newest != 0 && newest < l.tail && chunk != l.head {
 			l.newest[chunk], l.free = 0, append(l.free, chunk)
 		}
 	}
 	slices.Sort(l.free) // the first chunks have been written before, and the last may only be allocated
-	l.prune()
 }
+
+func (l *Log) awaitsWriteBelowTail() bool { return slices.ContainsFunc(l.inFlight, l.isBelowTail) }
 
 func (l *Log) isBelowTail(f *frame) bool { return f.sequence != 0 && f.sequence < l.tail }
 

@@ -190,7 +190,7 @@ const (
 func (l *Log) nextChore() chore {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	crowded := l.path != "" && !l.retiring && l.obstacle == nil && l.crowded(0)
+	crowded := l.path != "" && !l.retiring && l.obstacle == nil && l.crowded(0) && !l.awaitsWriteBelowTail()
 	switch {
 	case l.closed:
 		return choreNone

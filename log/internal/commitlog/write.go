@@ -160,6 +160,10 @@ func (l *Log) report() {
 			l.noteDurable(f)
 		}
 		l.inFlight = slices.Delete(l.inFlight, 0, 1)
+		if l.isBelowTail(f) {
+			l.freeChunks()
+			signal(l.wakeKeeper)
+		}
 		l.releaseFrame(f)
 	}
 	l.reporting = false

@@ -37,7 +37,7 @@ func writeSyncs(p *page, st commit.Stats, durations *metrics.Set) {
 	c := st.CommitLog
 	p.counter("gregor_commit_log_writes_total", "Synced writes to the commit logs.").set(int64(c.Writes))
 	p.counter("gregor_commit_log_written_bytes_total", "Bytes written to the commit logs.").set(int64(c.Bytes))
-	p.counter("gregor_commit_log_bypassed_total", "Small appends that synced their own segment instead.").
+	p.counter("gregor_commit_log_bypassed_total", "Appends that synced their own segment for lack of room in the commit log.").
 		set(int64(c.Bypassed))
 	p.gauge("gregor_commit_log_size_bytes", "Disk space that the commit logs take.").set(c.Size)
 	p.gauge("gregor_commit_log_used_bytes", "The part of the commit logs that waits for syncs of segments.").set(c.Used)
