@@ -198,7 +198,7 @@ func (c *conn) run() *ending {
 			}
 			continue
 		}
-		if c.answers.len() == 0 && len(c.out.sections) == 0 {
+		if c.answers.len() == 0 && len(c.out.sections) == 0 && c.prechecked == nil {
 			c.usage.unanswered.Store(false)
 		}
 		if c.unsent == 0 && !c.moreToRead() && c.mayCommitHere() {

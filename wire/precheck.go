@@ -11,7 +11,7 @@ type Precheck interface {
 }
 
 // prechecked is a request that has left the connection's buffer and is not handled yet. A connection handles it before
-// any other request, and before it blocks.
+// any other request, and before it waits for more.
 type prechecked struct {
 	slot *slot
 	buf  *buffer

@@ -263,7 +263,7 @@ func (req *request) defers(p *replica.Partition) bool {
 	return req.slot.Offer(logDir, p.Log)
 }
 
-// replicatedLog is never synced on the connection's goroutine, because its followers should get the next requests
+// replicatedLog declines the connection's goroutine for its commit, because its followers should get the next requests
 // meanwhile.
 type replicatedLog struct{ log *log.Log }
 
