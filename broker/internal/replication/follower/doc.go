@@ -25,7 +25,7 @@
 //   - Records that the leader has only in the remote store are not fetched. The log keeps the leader's log start.
 //   - No error stops another partition, or stops a partition for good. It leaves the session and returns after a
 //     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
-//   - A partition whose disk takes more than 100 ms leaves the session until the disk is done.
+//   - A partition whose disk takes more than 100 ms gets no more records until the disk is done.
 //   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
 //     that a partition will return or finish a sync, and closes the connection when a new one is added.
 //   - A round visits only the partitions that the response names or that have changed. A partition that changes its

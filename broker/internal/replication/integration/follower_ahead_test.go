@@ -160,7 +160,7 @@ func TestSmallResponsesAreFetchedAheadOnlyOnASlowDisk(t *testing.T) {
 				}
 			})
 			c, ahead := h.start("a"), false
-			for offset := int64(0); offset < 30 && !ahead; offset++ {
+			for offset := int64(0); offset < 60 && !ahead; offset++ {
 				c.replyBacklog(part{topic: "a", records: records(5, offset, offset+1)})
 				c = h.next()
 				ahead = strings.Contains(c.String(), "from")
