@@ -2,15 +2,20 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-const pageSize = 4096
+const (
+	pageSize  = 4096
+	slowFlush = 2 * time.Millisecond
+)
 
 type page [pageSize]byte
 
@@ -25,6 +30,7 @@ type disk struct {
 	fs.Inode
 	image *os.File
 	size  int64
+	slow  bool
 
 	mu    sync.Mutex
 	cache map[int64]*page // by position: written since the last flush
@@ -82,11 +88,19 @@ func (d *disk) Write(_ context.Context, _ fs.FileHandle, b []byte, off int64) (u
 		}
 		copy(p[max(off-at, 0):], b[max(at-off, 0):])
 	}
+	if d.slow && rand.IntN(2) == 0 {
+		if _, err := d.image.WriteAt(b, off); err != nil {
+			return 0, syscall.EIO
+		}
+	}
 	return uint32(len(b)), 0
 }
 
 // Fsync writes the cache to the image in no particular order, so a power cut during a flush leaves any part of it.
 func (d *disk) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
+	if d.slow {
+		time.Sleep(slowFlush)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for at, p := range d.cache {

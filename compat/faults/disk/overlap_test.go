@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ import (
 	"gregor/compat/internal/volume"
 )
 
-// TestPowerCutsWithWritesInFlight cuts the power while several producers keep frames of the commit log in flight. The
-// disk's cache is flushed in no order, so any part of them is left.
+// TestPowerCutsWithWritesInFlight cuts the power while several producers keep frames of the commit log in flight, of
+// which the disk keeps any.
 func TestPowerCutsWithWritesInFlight(t *testing.T) {
 	if harness.Foreign(t, "a power cut: Apache Kafka acknowledges before it syncs") {
 		return
@@ -30,7 +31,7 @@ func TestPowerCutsWithWritesInFlight(t *testing.T) {
 	}
 	for name, format := range map[string]volume.Format{"xfs": volume.FormatXFS, "ext4": volume.FormatExt4} {
 		t.Run(name, func(t *testing.T) {
-			disk := volume.New(t, format, 1024)
+			disk := volume.NewSlow(t, format, 1024)
 			b := harness.Start(t, harness.Config{Dir: filepath.Join(disk.Dir, "data")})
 			for cut := range cuts {
 				topic := fmt.Sprint("load", cut)
@@ -45,6 +46,7 @@ func TestPowerCutsWithWritesInFlight(t *testing.T) {
 					t.Fatalf("after cut %d:\n%s", cut, output)
 				}
 			}
+			t.Logf("%d of %d cuts left a hole", strings.Count(b.Log(), "are dropped from the commit log"), cuts)
 		})
 	}
 }
@@ -71,7 +73,7 @@ func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int,
 		clients = append(clients, client)
 		producers.Go(func() {
 			for n := 0; ; n++ {
-				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(7500))
+				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(4000))
 				record := &kgo.Record{Topic: topic, Partition: partition, Value: value}
 				if client.ProduceSync(ctx, record).FirstErr() != nil {
 					return

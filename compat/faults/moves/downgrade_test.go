@@ -63,7 +63,9 @@ func TestCrashesBetweenTheLastReleaseAndThisOne(t *testing.T) {
 	b.Create(t, 1, nil, topic)
 	crash(b)
 	crash(startWhole(current))
-	if code, output := harness.Run(t, released, hangLimit); code == 0 || !strings.Contains(output, "it has version 2") {
+	serve := []string{"serve", "--data-dir", current.Dir, "--listen", b.Addr()}
+	code, output := harness.RunArgs(t, released.Binary, serve, hangLimit)
+	if code == 0 || !strings.Contains(output, "it has version 2") {
 		t.Fatalf("the release has not refused the commit log; exit code %d:\n%s", code, output)
 	}
 	run("log", "replay", current.Dir)

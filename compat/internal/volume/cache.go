@@ -19,6 +19,7 @@ import (
 // served its own disk could not be killed while it waits for that disk.
 type cache struct {
 	program, image, dir string
+	slow                bool
 
 	server *exec.Cmd // nil while the power is off
 }
@@ -46,7 +47,7 @@ func (c *cache) start() error {
 		return nil
 	}
 	var stderr bytes.Buffer
-	server := exec.Command(c.program, c.image, c.dir)
+	server := exec.Command(c.program, fmt.Sprint("-slow=", c.slow), c.image, c.dir)
 	server.Stderr = &stderr
 	_, inErr := server.StdinPipe() // closed when this process ends, which ends the server
 	stdout, outErr := server.StdoutPipe()

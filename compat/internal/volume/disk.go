@@ -49,6 +49,15 @@ func New(tb testing.TB, format Format, mib int) *Disk {
 	return d
 }
 
+// NewSlow is New for a disk whose flushes take long, and which stores some writes without waiting for one.
+func NewSlow(tb testing.TB, format Format, mib int) *Disk {
+	tb.Helper()
+	d := New(tb, format, mib)
+	d.cache.slow = true
+	d.PowerCut(tb) // restarts the cache
+	return d
+}
+
 // NewDisk formats and mounts an ext4. The error says why this machine or user cannot.
 func NewDisk(tb testing.TB, mib int) (*Disk, error) {
 	tb.Helper()

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/compat/harness"
 )
 
@@ -14,9 +16,9 @@ func TestFormat10(t *testing.T) {
 	want := strings.Fields("synced logged1 logged2 logged3")
 	// The frames of the new records fill the hole.
 	for _, value := range []string{"new1", "new2", "new3"} {
-		c := connect(t, b)
-		requireEqual(t, "the records", c.values("acked"), want)
-		c.produce(c.newProducer(nil), "acked", 0, value)
+		requireEqual(t, "the records", connect(t, b).values("acked"), want)
+		record := &kgo.Record{Topic: "acked", Value: []byte(value)}
+		check(t, b.Client(t).ProduceSync(t.Context(), record).FirstErr())
 		want = append(want, value)
 		b.Kill(t)
 		b.Up(t)

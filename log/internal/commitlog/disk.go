@@ -5,12 +5,14 @@ import "time"
 const (
 	// minLatency is about the CPU time of a durable write. A disk that is faster gains nothing from other decisions.
 	minLatency = 100 * time.Microsecond
-	// overlapSpacing is the least time between the starts of small writes that overlap. It keeps them below the 3,000
+	// overlapSpacing is the least average time between the starts of small writes that overlap. It keeps them below the 3,000
 	// operations a second of a basic cloud volume. On a disk with a lower latency they never overlap.
 	overlapSpacing = 400 * time.Microsecond
 	// overlapBytes is the size from which a frame does not wait for that, at a latency of one millisecond. The faster
 	// the disk, the less is gained by not waiting, and so the more bytes it takes.
 	overlapBytes = 12 << 10
+	// A frame of bulkBytes is worth an operation of its own even if the disk queues them.
+	bulkBytes = 64 << 10
 
 	// minSyncBacklog is the backlog below which a partition never syncs its segment by choice. A sync covers about
 	// half of the backlog, and on a cloud volume an operation costs about as much as those bytes.
@@ -26,7 +28,7 @@ const (
 	outlier   = 4
 	// Nothing measures the way that bulk appends do not take. So both estimates fall by a step in each ageInterval,
 	// until that way is tried again.
-	ageInterval = 100 * time.Millisecond
+	ageInterval = 400 * time.Millisecond
 )
 
 // diskModel is what the writes of the commit log and the syncs of segments have shown of the disk. Times are in seconds.
@@ -36,9 +38,13 @@ type diskModel struct {
 	// byteTime is what each byte in flight adds to that. It is the inverse of the bandwidth that the commit log gets
 	// while the segments are written too.
 	byteTime float64
-	// syncTime is the duration of a sync of appends that have bypassed the commit log.
-	syncTime float64
+	// syncWait is how long an append that has bypassed the commit log waits for the end of its segment's sync.
+	syncWait float64
+	// queueing is by how many the writes in flight are held below maxInFlight, because the disk has queued them.
+	queueing float64
 	agedAt   time.Time
+	// nextSmall is when the next small write may overlap.
+	nextSmall time.Time
 }
 
 func follow(estimate, measured float64) float64 {
@@ -52,22 +58,51 @@ func (d *diskModel) noteHeaderWrite(took time.Duration) {
 	}
 }
 
-// noteWrite takes the time of a frame that was started when ahead bytes were in flight.
-func (d *diskModel) noteWrite(size, ahead int, took time.Duration) {
+// load is the writes that are running.
+type load struct{ writes, bytes int }
+
+// noteStart spaces the writes. One that starts late lets the next start early, by up to one spacing.
+func (d *diskModel) noteStart(now time.Time) {
+	late := min(max(now.Sub(d.nextSmall), 0), overlapSpacing)
+	d.nextSmall = now.Add(overlapSpacing - late)
+}
+
+// noteWrite takes the time of a frame that was started beside the writes ahead.
+func (d *diskModel) noteWrite(size int, ahead load, took time.Duration) {
+	d.noteQueueing(ahead.writes, took)
 	switch t := max(took, minLatency).Seconds(); {
 	case t < d.latency:
 		d.latency = (d.latency + t) / 2
-	case ahead == 0 && size <= latencyBytes:
+	case ahead.writes == 0 && size <= latencyBytes:
 		d.latency = min(t, d.latency*(1+1.0/smoothing))
 	}
-	if bytes := float64(ahead + size); bytes >= bandwidthBytes {
+	if bytes := float64(ahead.bytes + size); bytes >= bandwidthBytes {
 		d.byteTime = follow(d.currentByteTime(), (took.Seconds()-d.latency)/bytes)
 	}
 }
 
-// noteSync takes the time of a sync of a partition's files.
-func (d *diskModel) noteSync(took time.Duration) {
-	d.syncTime = follow(d.currentSyncTime(), took.Seconds())
+// noteQueueing narrows the overlap if a write has waited for those ahead, as it does on a volume whose operations are
+// used up. Otherwise it widens it, but slowly if no write has overlapped, since the next one is then only a trial.
+func (d *diskModel) noteQueueing(ahead int, took time.Duration) {
+	switch {
+	case ahead == 0:
+		d.queueing -= 1.0 / smoothing
+	case took.Seconds() > d.latency*(1+float64(ahead)/2):
+		d.queueing += 0.5
+	default:
+		d.queueing -= 0.25
+	}
+	d.queueing = min(max(d.queueing, 0), maxInFlight-1)
+}
+
+// noteSync takes the time from the oldest append that a sync covers to the end of that sync. Short waits count less,
+// because a request waits for the slowest of its partitions.
+func (d *diskModel) noteSync(waited time.Duration) {
+	estimate, measured := d.currentSyncWait(), waited.Seconds()
+	if measured < estimate {
+		measured = estimate - (estimate-measured)/4
+	}
+	d.syncWait = follow(estimate, measured)
 }
 
 // currentByteTime is the estimate, but at least what the limit of frames in flight makes it.
@@ -75,29 +110,32 @@ func (d *diskModel) currentByteTime() float64 {
 	return max(d.byteTime, d.latency/(maxInFlight*chunkSize))
 }
 
-// currentSyncTime is the estimate, but at least two serial writes: the data, and then the size of the file.
-func (d *diskModel) currentSyncTime() float64 { return max(d.syncTime, 2*d.latency) }
+// currentSyncWait is the estimate, but at least what a busy segment takes: the sync that is running and the next, each
+// with a write of the data and then one of the file's size.
+func (d *diskModel) currentSyncWait() float64 { return max(d.syncWait, 4*d.latency) }
 
 // isSlow reports whether a write takes so long that small ones overlap.
 func (d *diskModel) isSlow() bool { return d.latency > overlapSpacing.Seconds() }
 
 // worthOverlapping reports whether a frame of the given size should start beside those in flight.
-func (d *diskModel) worthOverlapping(size int, lastStart time.Time) bool {
+func (d *diskModel) worthOverlapping(size, inFlight int) bool {
+	if size < bulkBytes && float64(inFlight+1)+d.queueing > maxInFlight {
+		return false
+	}
 	return float64(size)*d.latency >= overlapBytes*time.Millisecond.Seconds() ||
-		d.isSlow() && time.Since(lastStart) >= overlapSpacing
+		d.isSlow() && !time.Now().Before(d.nextSmall)
 }
 
 // prefersSync reports whether a partition gets its appends acknowledged sooner by syncing its segment. backlog is its
 // own share of the bytes that are waiting to become durable in the directory.
 //
-// In the commit log an append waits for one write, behind all those bytes. In a busy segment it waits for the sync that
-// is running, and then for its own.
+// In the commit log an append waits for one write, behind all those bytes.
 func (d *diskModel) prefersSync(backlog, waiting int64) bool {
 	if backlog < minSyncBacklog {
 		return false
 	}
 	if now := time.Now(); now.Sub(d.agedAt) >= ageInterval {
-		d.byteTime, d.syncTime, d.agedAt = follow(d.byteTime, 0), follow(d.syncTime, 0), now
+		d.byteTime, d.syncWait, d.agedAt = follow(d.byteTime, 0), follow(d.syncWait, 0), now
 	}
-	return d.latency+float64(waiting)*d.currentByteTime() > 2*d.currentSyncTime()
+	return d.latency+float64(waiting)*d.currentByteTime() > d.currentSyncWait()
 }

@@ -24,13 +24,13 @@ func (v volume) run(d *diskModel, window int, duration time.Duration) (share flo
 	for end := time.Now().Add(duration); time.Now().Before(end); {
 		if d.prefersSync(int64(window), int64(window)) {
 			took := max(2*v.latency+v.transfer(window/8), v.transfer(window/2))
-			d.noteSync(took)
+			d.noteSync(2 * took)
 			time.Sleep(took)
 			continue
 		}
 		took := max(v.latency, v.transfer(2*window))
 		for range frames {
-			d.noteWrite(window/frames, window-window/frames, took)
+			d.noteWrite(window/frames, load{frames - 1, window - window/frames}, took)
 		}
 		time.Sleep(took)
 		inCommitLog += took
@@ -74,7 +74,7 @@ func TestChoiceFollowsADiskThatChanges(t *testing.T) {
 		d := newModel(normal)
 		normal.run(d, window, time.Second)
 		for range maxInFlight {
-			d.noteWrite(window/4, window/2, 10*time.Second)
+			d.noteWrite(window/4, load{2, window / 2}, 10*time.Second)
 		}
 		if share := normal.run(d, window, time.Second); share < 0.5 {
 			t.Errorf("after one stall the commit log is used for %.2f of the time", share)
@@ -83,7 +83,7 @@ func TestChoiceFollowsADiskThatChanges(t *testing.T) {
 		if share := throttled.run(d, window, time.Second); share > 0.1 {
 			t.Errorf("on the throttled disk the commit log is used for %.2f of the time", share)
 		}
-		normal.run(d, window, 10*time.Second)
+		normal.run(d, window, time.Minute)
 		if share := normal.run(d, window, time.Second); share < 0.95 {
 			t.Errorf("after the throttle the commit log is used for %.2f of the time", share)
 		}
@@ -104,9 +104,41 @@ func TestSmallWritesOverlapOnlyOnASlowDisk(t *testing.T) {
 			{200 * time.Microsecond, 0, 64 << 10, true},
 		} {
 			d := newModel(volume{latency: c.latency})
-			if got := d.worthOverlapping(c.size, time.Now().Add(-c.sinceLast)); got != c.want {
+			d.noteStart(time.Now())
+			d.noteStart(time.Now())
+			time.Sleep(c.sinceLast)
+			if got := d.worthOverlapping(c.size, 1); got != c.want {
 				t.Errorf("%+v: %v", c, got)
 			}
 		}
 	})
+}
+
+// A volume whose operations are used up ends one write after the other, so that an overlap only adds to each wait.
+func TestOverlapFollowsTheDisksQueue(t *testing.T) {
+	const latency, throttled = time.Millisecond, 3 * time.Millisecond
+	d := newModel(volume{latency: latency})
+	// averageAhead writes as many small frames at a time as the model allows.
+	averageAhead := func(took func(ahead int) time.Duration) float64 {
+		const writes = 1000
+		sum := 0
+		for range writes {
+			ahead := 0
+			for ahead+1 < maxInFlight && d.worthOverlapping(16<<10, ahead+1) {
+				ahead++
+			}
+			d.noteWrite(16<<10, load{ahead, ahead * 16 << 10}, took(ahead))
+			sum += ahead
+		}
+		return float64(sum) / writes
+	}
+	if n := averageAhead(func(ahead int) time.Duration { return throttled * time.Duration(ahead+1) }); n > 0.25 {
+		t.Errorf("on the throttled volume a write has %.2f others ahead", n)
+	}
+	if !d.worthOverlapping(bulkBytes, 1) {
+		t.Error("a large frame has to wait")
+	}
+	if n := averageAhead(func(int) time.Duration { return latency }); n < maxInFlight-2 {
+		t.Errorf("after the throttle a write has %.2f others ahead", n)
+	}
 }

@@ -91,6 +91,10 @@ func (l *Log) reopen(unacknowledged []int64) error {
 			return err
 		}
 	}
+	if len(unacknowledged) > 0 {
+		l.opts.Logger.Info("writes that were in flight and not acknowledged are dropped from the commit log",
+			"file", l.path, "writes", len(unacknowledged))
+	}
 	return l.opts.SyncPoints.SetCommitLog(syncpoint.CommitLog{InUse: true, Next: l.next})
 }
 

@@ -13,6 +13,9 @@ const (
 	// bulkSyncs is for how many syncs a partition stays with its own files. Its backlog is small after each, and if the
 	// next appends went to the commit log, they would be written twice and still wait for the sync of those before them.
 	bulkSyncs = 3
+	// settlingSyncs is how many syncs after an entry are not measured. They also pay for what the commit log has left
+	// unwritten, and would make every change to the segment look like a mistake.
+	settlingSyncs = 2
 )
 
 // Owner is the open log of a partition.
@@ -63,10 +66,12 @@ type Partition struct {
 	bulk int
 	// bypassing is the partition's part of Log.bypassing, and syncing the part of that which the running sync covers.
 	bypassing, syncing int64
+	// bypassedAt is the time of the oldest such append that no sync covers yet, and syncingSince that of the running sync.
+	bypassedAt, syncingSince time.Time
 
-	begun, ended uint64 // counts of the syncs of the segments
-	syncingBelow uint64 // the frames below it are covered by the sync that has begun last
-	syncBegan    time.Time
+	begun, ended  uint64 // counts of the syncs of the segments
+	lastEntrySync uint64 // begun, when the newest entry was added
+	syncingBelow  uint64 // the frames below it are covered by the sync that has begun last
 }
 
 func (p *Partition) unsynced() bool { return p.first != 0 }
@@ -177,10 +182,14 @@ func (p *Partition) Admit(size int, backlog int64) bool {
 
 // bypass counts bytes that wait for a sync of the segment. Log.mu must be held.
 func (p *Partition) bypass(size int) {
-	if p.owner != nil {
-		p.bypassing += int64(size)
-		p.log.bypassing += int64(size)
+	if p.owner == nil {
+		return
 	}
+	if p.bypassing == p.syncing {
+		p.bypassedAt = time.Now()
+	}
+	p.bypassing += int64(size)
+	p.log.bypassing += int64(size)
 }
 
 // endBypass is called when that many of those bytes no longer wait. Log.mu must be held.
@@ -211,6 +220,7 @@ func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 	}
 	l.extend(f, appendEntry(f.data, p.name, p.topicID, at, data))
 	l.entries++
+	p.lastEntrySync = p.begun
 	if p.frame != f {
 		p.frame, p.receipt = f, len(f.receipts)
 		f.receipts = append(f.receipts, receipt{})
@@ -245,7 +255,7 @@ func (p *Partition) BeginSync() {
 	defer p.log.mu.Unlock()
 	p.begun++
 	p.syncingBelow, p.syncing = p.log.next, p.bypassing
-	p.bulk, p.syncBegan = max(p.bulk-1, 0), time.Now()
+	p.bulk, p.syncingSince = max(p.bulk-1, 0), p.bypassedAt
 }
 
 // EndSync says that this sync has succeeded, and that the segments are durable up to offset.
@@ -254,8 +264,8 @@ func (p *Partition) EndSync(offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.ended = p.begun
-	if p.syncing > 0 { // the syncs of a pass wait behind frames, and so say little
-		l.disk.noteSync(time.Since(p.syncBegan))
+	if p.syncing > 0 && p.ended > p.lastEntrySync+settlingSyncs {
+		l.disk.noteSync(time.Since(p.syncingSince))
 	}
 	p.endBypass(p.syncing)
 	if !p.unsynced() {

@@ -179,7 +179,7 @@ func (r *reader) read() error {
 	case r.recorded.InUse && r.next < r.recorded.Next:
 		return r.lost(errors.New("its last writes are damaged, or it is an old copy"), 0, suspects)
 	case missing > 0:
-		cause := fmt.Errorf("%d of its writes cannot be read, although they were durable", missing)
+		cause := fmt.Errorf("%d of its writes cannot be read, and the first of them was durable", missing)
 		return r.lost(cause, before, suspects)
 	}
 	return nil

@@ -19,7 +19,6 @@ type writes struct {
 	// added and reported count the frames. lastVoid is the count after the newest frame with void entries.
 	added, reported, lastVoid uint64
 
-	lastStart time.Time
 	reporting bool // a goroutine is reporting results
 	reading   bool // reread keeps writes from starting
 	waiters   int  // in Log.await
@@ -56,7 +55,7 @@ func (l *Log) mayStart() bool {
 	case len(l.inFlight) == 0 || len(l.pending) > 1:
 		return true
 	}
-	return l.disk.worthOverlapping(len(l.pending[0].data), l.lastStart)
+	return l.disk.worthOverlapping(len(l.pending[0].data), len(l.inFlight))
 }
 
 // startWriter wakes a writer if a frame may start. l.mu must be held.
@@ -71,12 +70,12 @@ func (l *Log) writeNext() {
 	f := l.pending[0]
 	l.pending = slices.Delete(l.pending, 0, 1)
 	position := framePosition{sequence: l.next, durableBelow: l.durableBelow()}
-	ahead := l.bytesInFlight()
+	ahead := l.runningWrites()
 	at, placed := l.placeFrame(f)
 	l.inFlight = append(l.inFlight, f)
 	if placed {
 		file, id, start := l.takeHandle(), l.id, time.Now()
-		l.lastStart = start
+		l.disk.noteStart(start)
 		l.startWriter()
 		l.mu.Unlock()
 		err := file.write(sealFrame(f.data, id, position), at)
@@ -125,11 +124,12 @@ func (l *Log) durableBelow() uint64 {
 	return l.next
 }
 
-// bytesInFlight returns the size of the writes that are running. l.mu must be held.
-func (l *Log) bytesInFlight() (n int) {
+// runningWrites returns the frames in flight whose writes have not ended. l.mu must be held.
+func (l *Log) runningWrites() (n load) {
 	for _, f := range l.inFlight {
 		if !f.done {
-			n += len(f.data)
+			n.writes++
+			n.bytes += len(f.data)
 		}
 	}
 	return n

@@ -76,7 +76,8 @@ func TestClusterSurvivesFaults(t *testing.T) {
 			if result.Violation == nil && *faults == "" && result.FetchesAhead == 0 {
 				t.Error("no follower has fetched ahead of its sync")
 			}
-			t.Logf("%+v, %d fetches ahead", result.Totals, result.FetchesAhead)
+			holes := strings.Count(result.Log, "are dropped from the commit log")
+			t.Logf("%+v, %d fetches ahead, %d commit logs with a hole", result.Totals, result.FetchesAhead, holes)
 			lifetime += result.Lifetime
 			count += len(result.Faults)
 			for _, f := range result.Faults {
