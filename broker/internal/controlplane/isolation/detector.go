@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -186,11 +187,15 @@ func (d *Detector) publish(found finding) {
 		return
 	}
 	d.config.TurnAway("it is cut off from its cluster", found.cause != Connected, d.keeps, found.cause == Outnumbered)
-	switch Connected {
-	case before:
+	recovering := d.config.Heartbeats.Storage(d.config.Replicas.NodeID()).Level == diskwatch.Recovering
+	switch {
+	case before == Connected && found.cause == Unregistered && recovering:
+		d.config.Logger.Warn("this broker's session has ended during a fault of its disk; it sends clients to the other " +
+			"brokers until it has caught up")
+	case before == Connected:
 		d.config.Logger.Error("this broker is cut off from its cluster; repair the network between the nodes, "+
 			"or start those that have stopped", "cause", found.String())
-	case found.cause:
+	case found.cause == Connected:
 		d.config.Logger.Info("this broker has contact with its cluster again")
 	}
 }
