@@ -177,7 +177,9 @@ func (r *recovery) loadAll(logStart int64) error {
 	if r.lostUpTo(r.point) && r.salvagesCheckpointed() {
 		r.point = min(r.point, r.end)
 	}
-	if err == nil && r.end < logStart && r.end >= r.point && !(r.replicated && r.doubtsStart()) {
+	// A power cut during an earlier startOver may have left any of the segments.
+	complete := r.end >= r.point || logStart >= r.point && r.contents != ""
+	if err == nil && r.end < logStart && complete && !(r.replicated && r.doubtsStart()) {
 		err = r.startOver(logStart)
 	}
 	return err

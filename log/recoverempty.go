@@ -33,6 +33,6 @@ func (r *recovery) startOver(logStart int64) error {
 	if err := r.removeSynced(r.list); err != nil {
 		return err
 	}
-	r.epoch = nil
+	r.epoch, r.flush.pending = nil, nil // the sync of a removed segment would fail
 	return r.startEmpty(logStart)
 }

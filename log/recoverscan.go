@@ -96,7 +96,10 @@ func (r *recovery) acceptsGap(base int64) bool {
 	}
 	compacted := r.cfg.Load().Compacted
 	if !r.replicated {
-		return r.keepGaps || compacted || base-r.end >= wideGap
+		// gregor compacts only below the checkpointed recovery point. In its own log, the gap is thus from a power cut,
+		// and a producer's retry of the lost records would pass for a duplicate.
+		foreign := r.contents == "" && r.syncPoint.Offset == 0
+		return r.keepGaps || compacted && foreign || base-r.end >= wideGap
 	}
 	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
 	// have been durable cannot have such a gap.

@@ -60,6 +60,8 @@ func (p *promise) check(set *logdir.Set, tp logdir.TopicPartition) ([]*stored, e
 		return nil, errors.New("the deleted partition is back")
 	case part.Err() != nil:
 		return nil, part.Err()
+	case part.Log().Err() != nil:
+		return nil, part.Log().Err()
 	case part.TopicID() != p.topicID && part.TopicID() != [16]byte{}: // the broker writes a missing one again
 		return nil, fmt.Errorf("the topic id is %x, want %x", part.TopicID(), p.topicID)
 	case len(part.Log().Losses()) > 0 && !p.mayReportLoss:

@@ -1,12 +1,14 @@
 package logdir_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 
 	"gregor/internal/seedtest"
 	"gregor/log/logdir"
+	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -100,6 +102,47 @@ func TestPowerCutWithGapsInALogThatIsNotCompacted(t *testing.T) {
 			})
 		}
 	}
+}
+
+// cutsWhileSyncsHang runs write while nothing becomes durable, and returns power cuts after it.
+func (h *history) cutsWhileSyncsHang(write func()) (cuts []powerCut) {
+	h.hold(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log"})
+	h.hold(faultfs.Rule{Kind: faultfs.Write, Path: commitLogName})
+	h.hurried = true
+	write()
+	for range 40 {
+		cuts = append(cuts, h.cut(crashfs.Random()))
+	}
+	return cuts
+}
+
+// The retry of a producer would be acknowledged as a duplicate of the records in the hole.
+func TestPowerCutAtARollLeavesNoHoleInACompactedLog(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.append(h.compacted, small)
+		h.verify(h.cutsWhileSyncsHang(func() {
+			h.append(h.compacted, small)
+			h.roll(h.compacted)
+		})...)
+	})
+}
+
+// A topic that does not sync can have a durable log start above all that is left of its segments.
+func TestPowerCutBelowTheLogStartOfAnUnsyncedTopic(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		r := h.plain
+		h.append(r, small)
+		h.wait(logdir.DefaultCheckpointInterval)
+		h.setLazy(r, true)
+		h.replayCuts = 10
+		h.verify(h.cutsWhileSyncsHang(func() {
+			h.append(r, small)
+			h.roll(r)
+			h.append(r, medium, medium)
+			h.locked(func() { r.remove(everything) })
+			h.must(errors.Join(r.log.MoveStart(r.log.EndOffset()), h.set.CheckpointStarts()))
+		})...)
+	})
 }
 
 // The power is cut around each of the rounds that begin another 64 blocks, which is when the file is freed or grows.
