@@ -73,7 +73,7 @@ func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int,
 		clients = append(clients, client)
 		producers.Go(func() {
 			for n := 0; ; n++ {
-				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(4000))
+				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(7500))
 				record := &kgo.Record{Topic: topic, Partition: partition, Value: value}
 				if client.ProduceSync(ctx, record).FirstErr() != nil {
 					return
@@ -88,6 +88,7 @@ func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int,
 	}
 	select {
 	case <-enough:
+		time.Sleep(rand.N(10 * time.Millisecond)) // or it would always follow a flush
 		cut()
 	case <-ctx.Done():
 		t.Error("too few records were acknowledged")
