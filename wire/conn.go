@@ -376,29 +376,3 @@ func (c *conn) dispatch(s *slot) Reply {
 	c.deferral.noteHandled(s.req.Size)
 	return reply
 }
-
-// consume drops the frame at the front of in. A large buffer stays, charged, for the next frame whose start is in it, unless others wait or nothing
-// more is taken for now.
-func (c *conn) consume() {
-	in := &c.in
-	in.r += 4 + c.frame.size
-	switch {
-	case in.r == in.w:
-		in.r, in.w = 0, 0
-		if len(in.buf.b) > chunkSize {
-			c.srv.buffers.put(in.buf)
-			in.buf = nil
-		}
-	case len(in.buf.b) > chunkSize && (c.budget.Waiting() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.Favored():
-		c.vacate()
-	}
-	c.endFrame()
-}
-
-// endFrame forgets the frame that has left in.
-func (c *conn) endFrame() {
-	c.earned = max(c.earned, min(4+c.frame.size+4+minFrame, largestClass))
-	c.lower()
-	c.leaveBudget()
-	c.frame = frameState{waiter: budget.Waiter{Wake: c.wakeFn}}
-}

@@ -3,6 +3,8 @@ package wire
 import (
 	"os"
 	"time"
+
+	"gregor/internal/budget"
 )
 
 // room returns where the next bytes go. As long as frames are small a whole chunk is read at once. Of a large frame exactly the rest and the
@@ -82,6 +84,32 @@ func (c *conn) vacate() {
 	case have <= len(in.buf.b)/16 && len(in.buf.b) > 1<<10:
 		c.rebuffer(have)
 	}
+}
+
+// consume drops the frame at the front of in. A large buffer stays, charged, for the next frame whose start is in it, unless others wait or nothing
+// more is taken for now.
+func (c *conn) consume() {
+	in := &c.in
+	in.r += 4 + c.frame.size
+	switch {
+	case in.r == in.w:
+		in.r, in.w = 0, 0
+		if len(in.buf.b) > chunkSize {
+			c.srv.buffers.put(in.buf)
+			in.buf = nil
+		}
+	case len(in.buf.b) > chunkSize && (c.budget.Waiting() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.Favored():
+		c.vacate()
+	}
+	c.endFrame()
+}
+
+// endFrame forgets the frame that has left in.
+func (c *conn) endFrame() {
+	c.earned = max(c.earned, min(4+c.frame.size+4+minFrame, largestClass))
+	c.lower()
+	c.leaveBudget()
+	c.frame = frameState{waiter: budget.Waiter{Wake: c.wakeFn}}
 }
 
 // read blocks until there are bytes of requests.
