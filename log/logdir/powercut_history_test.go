@@ -227,6 +227,9 @@ func (h *history) settle() {
 	synctest.Wait()
 }
 
+// pause lets virtual time pass within a step.
+func (*history) pause(d time.Duration) { time.Sleep(d) }
+
 // wait lets the periodic work run.
 func (h *history) wait(d time.Duration) {
 	h.t.Helper()

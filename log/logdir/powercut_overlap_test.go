@@ -136,7 +136,7 @@ func TestChunkOfAHangingWriteIsNotUsedAgain(t *testing.T) {
 		h.hurried = true
 		for range 2 {
 			h.append(h.plain, 200<<10)
-			time.Sleep(time.Second)
+			h.pause(time.Second)
 		}
 		h.must(h.set.Sync(h.t.Context())) // passes go on
 		h.hold(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log"})

@@ -133,7 +133,7 @@ func (h *history) produceApart(replicas []*replica, sizes ...int) {
 		for _, r := range replicas {
 			h.produce(r, size, batch.Options{})
 		}
-		time.Sleep(overlapPause)
+		h.pause(overlapPause)
 	}
 }
 
