@@ -23,19 +23,23 @@ func (o *osFS) OpenSync(name string) (File, error) {
 	return &directFile{osFile: file.(*osFile), running: &o.syncedWrites}, nil
 }
 
-// quickWrite is the time up to which a lone write keeps its processor. Giving that up wakes another thread.
-const quickWrite = 400 * time.Microsecond
+// A lone write keeps its processor if one of the last recentWrites took at most quickWrite, because giving it up wakes
+// another thread. On a busy machine, single writes to a fast disk often take longer.
+const (
+	quickWrite   = 400 * time.Microsecond
+	recentWrites = 16
+)
 
 // directFile goes on through the page cache if a direct write is refused, as on a disk with sectors above 4 KiB.
 type directFile struct {
 	*osFile
 	running *atomic.Int32 // the writes to all such files
-	slow    atomic.Bool   // the last write was not quick
+	slow    atomic.Int64  // the writes since the last quick one
 }
 
 func (f *directFile) WriteAt(p []byte, off int64) (int, error) {
 	write := f.osFile.WriteAt
-	if f.running.Add(1) > 1 || f.slow.Load() {
+	if f.running.Add(1) > 1 || f.slow.Load() >= recentWrites {
 		write = f.blockingWriteAt
 	}
 	defer f.running.Add(-1)
@@ -44,7 +48,11 @@ func (f *directFile) WriteAt(p []byte, off int64) (int, error) {
 	if errors.Is(err, unix.EINVAL) && controlRaw(f.raw, clearDirect) == nil {
 		n, err = write(p, off)
 	}
-	f.slow.Store(time.Since(start) > quickWrite)
+	if time.Since(start) > quickWrite {
+		f.slow.Add(1)
+	} else {
+		f.slow.Store(0)
+	}
 	return n, err
 }
 
