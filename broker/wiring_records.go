@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/records/delivery"
@@ -70,6 +71,7 @@ func (b *Broker) serveFetch(s *services) {
 		Settings:     b.settings.Current,
 		CountTraffic: b.countsTraffic(),
 		Gate:         s.server.turnAway,
+		PausedSince:  func(t time.Time) time.Duration { return s.replication.heartbeats.PausedSince(t) },
 		Refetched:    s.storage.scrubber.Refetched,
 	})
 	b.router.Add(handler.Routes()...)

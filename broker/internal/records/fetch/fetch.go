@@ -22,6 +22,9 @@ import (
 // full. Each try opens a file, and a consumer can be behind in thousands of partitions.
 const maxMisfits = 16
 
+// pauseDoubt is how long after a pause of its process a broker may still have to learn that it was replaced.
+const pauseDoubt = 10 * time.Second
+
 // fetch is a request in progress. Only its connection's goroutine uses it; other goroutines wake its watches.
 type fetch struct {
 	handler  *Handler
@@ -114,7 +117,12 @@ func (f *fetch) readPart(i int) {
 // it out of range would make the consumer reset it, and so skip or repeat records.
 func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
 	rejected := p.diverging || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, log.ErrOffsetOutOfRange)
-	return rejected && p.FetchOffset >= p.partition.Log.StartOffset() && f.handler.gate.Refuses(p.partition)
+	if !rejected || p.FetchOffset < p.partition.Log.StartOffset() {
+		return false
+	}
+	paused := f.handler.pausedSince
+	return f.handler.gate.Refuses(p.partition) ||
+		p.leadership.Replicated() && paused != nil && paused(time.Now().Add(-pauseDoubt)) > 0
 }
 
 // readRecords reads at most maxBytes of a partition, up to p.limit.

@@ -46,6 +46,8 @@ type Config struct {
 	Quotas      *quota.Manager
 	Conversions *conversion.Counter
 	Gate        *turnaway.Gate // may be nil
+	// PausedSince, which may be nil, returns for how long this process has stood still since a time.
+	PausedSince func(time.Time) time.Duration
 	// Settings returns the settings in effect. Only leader.replication.throttled.rate and remote.fetch.max.wait.ms are
 	// read again after New.
 	Settings func() *config.Server
@@ -63,6 +65,7 @@ type Handler struct {
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
 	gate         *turnaway.Gate
+	pausedSince  func(time.Time) time.Duration
 	settings     func() *config.Server
 	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
@@ -90,6 +93,7 @@ func New(c Config) *Handler {
 		quotas:       c.Quotas,
 		conversions:  c.Conversions,
 		gate:         c.Gate,
+		pausedSince:  c.PausedSince,
 		settings:     c.Settings,
 		sessions:     sessioncache.New(int(s.FetchSessionSlots)),
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
