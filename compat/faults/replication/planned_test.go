@@ -20,7 +20,8 @@ import (
 func startCalmCluster(t *testing.T) *cluster {
 	t.Helper()
 	return startCluster(t, clusterConfig{software: gregor, store: quorum{session: 30 * time.Second},
-		settings: []string{"auto.leader.rebalance.enable=false", "gregor.broker.heartbeat.timeout.ms=30000"}})
+		settings: []string{"auto.leader.rebalance.enable=false", "gregor.broker.heartbeat.timeout.ms=30000",
+			"gregor.disk.stall.timeout.ms=30000"}})
 }
 
 // TestPlannedMoves moves leaders by SIGTERM, preferred election and reassignment, and demands every acks=1 record.
