@@ -125,7 +125,7 @@ func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
 	}
 }
 
-// firstEntry returns how many bytes of the batches b, which end at the offset end, make the next entry of the commit log,
+// firstEntry returns how many bytes of the batches b, which end at the offset end, make the next commit log entry,
 // and the offset after them. An entry has whole batches, and at least one.
 func firstEntry(b []byte, end int64) (size int, next int64) {
 	if len(b) <= commitlog.MaxAppend {

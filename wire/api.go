@@ -168,8 +168,8 @@ type Config struct {
 	// since the request was passed to the Handler, including any time as a Pending. response is the kmsg.Response of a
 	// Message, any other Body as it is, or nil for a Silent reply; it must not be kept. Nil measures nothing.
 	Observe func(key int16, response any, took time.Duration)
-	// Precheck, which may be nil, is asked on the connection's goroutine for a large Produce request that arrives directly
-	// before or after another. It returns nil if the request has nothing to precheck. Otherwise the Handler's reply must
+	// Precheck, which may be nil, is called on the connection's goroutine for a large Produce request that comes right
+	// before or after another. It returns nil if there is nothing to precheck. Otherwise the Handler's reply must
 	// be a Body, or a Pending with Pipeline.
 	Precheck func(*Request) Precheck
 	// MaxPipeline is how many answers may be pending on one connection, 128.

@@ -86,8 +86,8 @@ func (c *conn) vacate() {
 	}
 }
 
-// consume drops the frame at the front of in. A large buffer stays, charged, for the next frame whose start is in it, unless others wait or nothing
-// more is taken for now.
+// consume drops the frame at the front of in. A large buffer stays for the next frame, unless others wait for memory or
+// the connection is muted.
 func (c *conn) consume() {
 	in := &c.in
 	in.r += 4 + c.frame.size

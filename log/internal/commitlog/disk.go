@@ -5,7 +5,7 @@ import "time"
 const (
 	// minLatency is about the CPU time of a durable write. A disk that is faster gains nothing from other decisions.
 	minLatency = 100 * time.Microsecond
-	// overlapSpacing is the least average time between the starts of small writes that overlap. It keeps them below the 3,000
+	// overlapSpacing is the least average time between small writes that overlap. It keeps them below the 3,000
 	// operations a second of a basic cloud volume. On a disk with a lower latency they never overlap.
 	overlapSpacing = 400 * time.Microsecond
 	// overlapBytes is the size from which a frame does not wait for that, at a latency of one millisecond. The faster
@@ -31,7 +31,7 @@ const (
 	ageInterval = 400 * time.Millisecond
 )
 
-// diskModel is what the writes of the commit log and the syncs of segments have shown of the disk. Times are in seconds.
+// diskModel is what commit log writes and segment syncs have shown of the disk. Times are in seconds.
 type diskModel struct {
 	// latency is the time of a small durable write that waits for neither the disk nor the CPU.
 	latency float64

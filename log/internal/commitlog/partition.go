@@ -11,7 +11,7 @@ const (
 	// MaxAppend is the size of the largest append that Add takes. It leaves room in a frame for the longest name.
 	MaxAppend = chunkSize - blockSize
 	// bulkSyncs is for how many syncs a partition stays with its own files. Its backlog is small after each, and if the
-	// next appends went to the commit log, they would be written twice and still wait for the sync of those before them.
+	// next appends went to the commit log, they would be written twice and still wait for the sync of earlier ones.
 	bulkSyncs = 3
 	// settlingSyncs is how many syncs after an entry are not measured. They also pay for what the commit log has left
 	// unwritten, and would make every change to the segment look like a mistake.
@@ -66,7 +66,7 @@ type Partition struct {
 	bulk int
 	// bypassing is the partition's part of Log.bypassing, and syncing the part of that which the running sync covers.
 	bypassing, syncing int64
-	// bypassedAt is the time of the oldest such append that no sync covers yet, and syncingSince that of the running sync.
+	// bypassedAt is the time of the oldest such append that no sync covers, and syncingSince that of the running sync.
 	bypassedAt, syncingSince time.Time
 
 	begun, ended  uint64 // counts of the syncs of the segments
@@ -237,7 +237,7 @@ func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 	return true
 }
 
-// Commit has what was added to any partition written as soon as possible. With wait, the caller offers its goroutine for
+// Commit starts the write of the pending frames as soon as possible. With wait, the caller offers its goroutine for
 // that, and holds no lock. The offer is taken only if the disk is idle and fast, since the caller may get more to do.
 func (p *Partition) Commit(wait bool) {
 	l := p.log

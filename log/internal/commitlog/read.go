@@ -67,7 +67,7 @@ type Contents struct {
 // NeedsStart reports whether frames are missing, and no operator has allowed a replay without them.
 func (c *Contents) NeedsStart() bool { return c.Loss != nil && filepath.Base(c.Path) != DamagedName }
 
-// Read examines the commit log of dir, and changes nothing. It ends at a frame that was in flight and is torn or missing.
+// Read examines the commit log of dir, and changes nothing. It ends at the first torn or missing frame in flight.
 func Read(fsys vfs.FS, dir string) (*Contents, error) {
 	c, err := read(fsys, dir, readOptions{})
 	if err == nil && c.NeedsStart() {
@@ -278,7 +278,7 @@ func (r *reader) durableBelow() (proven uint64) {
 	return proven
 }
 
-// dropUnacknowledged leaves out the frames behind the first hole, unless the missing frame is known to have been durable.
+// dropUnacknowledged leaves out the frames behind the first hole, unless the missing frame was provably durable.
 // Frames are acknowledged in order, so none of them was.
 func (r *reader) dropUnacknowledged(durableBelow uint64) {
 	next, whole := max(r.tail, 1), 0
