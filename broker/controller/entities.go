@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"gregor/broker/meta"
 )
@@ -91,23 +90,9 @@ func (c *Controller) AlterEntity(ctx context.Context, path string, change map[st
 
 // makeParents makes the nodes above path that are missing, empty as Kafka does.
 func (c *Controller) makeParents(ctx context.Context, path string) error {
-	var ops []meta.Op
-	for i := 1; ; i++ {
-		next := strings.IndexByte(path[i:], '/')
-		if next < 0 {
-			break
-		}
-		i += next
-		_, _, err := c.tree.Get(ctx, path[:i])
-		switch {
-		case errors.Is(err, meta.ErrNoNode):
-			ops = append(ops, meta.CreateOp(path[:i], nil, meta.Persistent))
-		case err != nil:
-			return err
-		}
-	}
-	if len(ops) == 0 {
-		return nil
+	ops, err := c.parentOps(ctx, path, map[string]bool{})
+	if err != nil || len(ops) == 0 {
+		return err
 	}
 	if err := c.change(ctx, ops...); err != nil {
 		return fmt.Errorf("making the nodes above %s: %w", path, err)

@@ -4,5 +4,5 @@
 // metered per share: all connections of the entity that the quota was found for together. Nothing is remembered of a share that was quiet for a whole
 // window.
 //
-// Locks: Manager.mu is a leaf, held for a few map operations. Goroutines: none.
+// Locks: Manager.mu and table.mu are leaves, held for a few map operations. Goroutines: none.
 package quota

@@ -14,7 +14,7 @@ type Manager struct {
 	windows int           // quota.window.num
 	window  time.Duration // quota.window.size.seconds
 	burst   time.Duration // how long a client can save up mutations
-	table   atomic.Pointer[table]
+	table   table
 
 	accept atomic.Pointer[map[string]float64] // rates of connections by listener, that of all by ""; never changed in place
 
@@ -42,7 +42,6 @@ const pruneFirst = 1024
 func New(windows int, window time.Duration) *Manager {
 	m := &Manager{windows: windows, window: window, used: make(map[usage]*use), prune: pruneFirst}
 	m.burst = m.whole()
-	m.table.Store(new(table))
 	return m
 }
 
@@ -55,32 +54,28 @@ func (m *Manager) SetMutationBurst(d time.Duration) {
 
 // SetFallback gives a positive rate to each client id that no entity covers. Like Set, it is for one goroutine at a
 // time.
-func (m *Manager) SetFallback(k Kind, rate float64) {
-	next := *m.table.Load()
-	next.fallback[k], next.some[k] = rate, true
-	m.table.Store(&next)
-}
+func (m *Manager) SetFallback(k Kind, rate float64) { m.table.setFallback(k, rate) }
 
 // Set replaces the quotas of an entity; none removes it. It is for one goroutine at a time.
-func (m *Manager) Set(e Entity, v Values) { m.table.Store(m.table.Load().with(e, v)) }
+func (m *Manager) Set(e Entity, v Values) { m.table.set(e, v) }
 
 // Get returns the quotas of an entity; they must not be changed.
-func (m *Manager) Get(e Entity) Values { return m.table.Load().of[e] }
+func (m *Manager) Get(e Entity) Values { return m.table.get(e) }
 
 // All calls f with each entity that has quotas, in no order.
 func (m *Manager) All(f func(Entity, Values)) {
-	for e, v := range m.table.Load().of {
+	for e, v := range m.table.all() {
 		f(e, v)
 	}
 }
 
 // Any says whether there is a quota of the kind at all.
-func (m *Manager) Any(k Kind) bool { return m.table.Load().some[k] }
+func (m *Manager) Any(k Kind) bool { return m.table.some[k].Load() }
 
 // Use records what a client used and returns how long it has to be quiet.
 func (m *Manager) Use(k Kind, user, client string, v float64, now time.Time) time.Duration {
-	t := m.table.Load()
-	if !t.some[k] {
+	t := &m.table
+	if !t.some[k].Load() {
 		return 0
 	}
 	l, ok := t.find(k, user, client)
@@ -92,8 +87,8 @@ func (m *Manager) Use(k Kind, user, client string, v float64, now time.Time) tim
 
 // Connect records a connection from an address and returns how long it has to wait.
 func (m *Manager) Connect(ip string, now time.Time) time.Duration {
-	t := m.table.Load()
-	if !t.some[Connection] {
+	t := &m.table
+	if !t.some[Connection].Load() {
 		return 0
 	}
 	l, ok := t.findIP(ip)
@@ -140,7 +135,7 @@ func (m *Manager) measure(k Kind, l limit, v float64, now time.Time) time.Durati
 
 // Undo takes back what Use recorded, for an answer that is not given.
 func (m *Manager) Undo(k Kind, user, client string, v float64, now time.Time) {
-	l, ok := m.table.Load().find(k, user, client)
+	l, ok := m.table.find(k, user, client)
 	if !ok {
 		return
 	}
@@ -151,8 +146,8 @@ func (m *Manager) Undo(k Kind, user, client string, v float64, now time.Time) {
 
 // Window is how much a client can use within all windows: an answer larger than that would keep it waiting for ever.
 func (m *Manager) Window(k Kind, user, client string) float64 {
-	t := m.table.Load()
-	if !t.some[k] {
+	t := &m.table
+	if !t.some[k].Load() {
 		return math.Inf(1)
 	}
 	l, _ := t.find(k, user, client)
@@ -162,8 +157,8 @@ func (m *Manager) Window(k Kind, user, client string) float64 {
 // Mutate takes n tokens for changes of partitions. With strict nothing is taken, and ok is false, when there are none left at all (KIP-599).
 // The delay is how long the client has to wait.
 func (m *Manager) Mutate(user, client string, n int, strict bool, now time.Time) (delay time.Duration, ok bool) {
-	t := m.table.Load()
-	if !t.some[Mutation] {
+	t := &m.table
+	if !t.some[Mutation].Load() {
 		return 0, true
 	}
 	l, found := t.find(Mutation, user, client)

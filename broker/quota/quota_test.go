@@ -34,19 +34,19 @@ func TestFindMostSpecific(t *testing.T) {
 		t.Error("a quota was found where none is")
 	}
 	for i, o := range order { // each is more specific than those before
-		tab = tab.with(o.at, Values{Produce.String(): float64(i + 1)})
+		tab.set(o.at, Values{Produce.String(): float64(i + 1)})
 		l, ok := tab.find(Produce, "u", "c")
 		if !ok || l.rate != float64(i+1) || l.share.String() != o.share {
 			t.Errorf("with %s: rate %v shared by %s, want %d by %s", o.at, l.rate, l.share, i+1, o.share)
 		}
-		if _, ok := tab.find(Consume, "u", "c"); ok || tab.some[Consume] || !tab.some[Produce] {
+		if _, ok := tab.find(Consume, "u", "c"); ok || tab.some[Consume].Load() || !tab.some[Produce].Load() {
 			t.Errorf("with %s: another kind was found", o.at)
 		}
 	}
 	for i := len(order) - 1; i >= 0; i-- {
-		tab = tab.with(order[i].at, nil)
+		tab.set(order[i].at, nil)
 	}
-	if len(tab.of) != 0 || tab.some[Produce] {
+	if len(tab.of) != 0 || tab.some[Produce].Load() {
 		t.Errorf("left over: %v", tab.of)
 	}
 }

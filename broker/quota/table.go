@@ -3,40 +3,63 @@ package quota
 import (
 	"maps"
 	"math"
+	"sync"
+	"sync/atomic"
 )
 
 // Values are the quotas of one entity by key.
 type Values map[string]float64
 
-// table is all quotas; it does not change once it is published.
+// table is all quotas.
 type table struct {
-	of   map[Entity]Values
-	some [kinds]bool // whether any entity has one of the kind, or there is a fallback
+	some [kinds]atomic.Bool // whether any entity has one of the kind, or there is a fallback
+
+	mu    sync.RWMutex
+	of    map[Entity]Values
+	count [kinds]int // of the entities that have one of the kind
 	// fallback is the rate of each client id that no entity covers; 0 is no limit.
 	fallback [kinds]float64
 }
 
-func (t *table) with(e Entity, v Values) *table {
-	next := &table{of: maps.Clone(t.of), fallback: t.fallback}
-	for k, rate := range t.fallback {
-		next.some[k] = rate > 0
-	}
-	if next.of == nil {
-		next.of = make(map[Entity]Values)
+func (t *table) set(e Entity, v Values) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for k := range kinds {
+		if _, had := t.of[e][k.String()]; had {
+			t.count[k]--
+		}
+		if _, has := v[k.String()]; has {
+			t.count[k]++
+		}
+		t.some[k].Store(t.count[k] > 0 || t.fallback[k] > 0)
 	}
 	if len(v) == 0 {
-		delete(next.of, e)
-	} else {
-		next.of[e] = v
+		delete(t.of, e)
+		return
 	}
-	for _, v := range next.of {
-		for k := range kinds {
-			if _, ok := v[k.String()]; ok {
-				next.some[k] = true
-			}
-		}
+	if t.of == nil {
+		t.of = map[Entity]Values{}
 	}
-	return next
+	t.of[e] = v
+}
+
+func (t *table) setFallback(k Kind, rate float64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.fallback[k] = rate
+	t.some[k].Store(true)
+}
+
+func (t *table) get(e Entity) Values {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.of[e]
+}
+
+func (t *table) all() map[Entity]Values {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return maps.Clone(t.of)
 }
 
 // limit is a quota that was found: the rate, and who shares it.
@@ -47,6 +70,8 @@ type limit struct {
 
 // find looks the quota of a client up, the most specific first (KIP-55).
 func (t *table) find(k Kind, user, client string) (limit, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
 	both, one, id := Entity{User: user, Client: client}, Entity{User: user}, Entity{Client: client}
 	for _, try := range [...]struct{ at, share Entity }{
 		{both, both}, {Entity{User: user, Client: Default}, both}, {one, one},
@@ -65,6 +90,8 @@ func (t *table) find(k Kind, user, client string) (limit, bool) {
 
 // findIP looks the quota of an address up.
 func (t *table) findIP(ip string) (limit, bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
 	share := Entity{IP: ip}
 	for _, at := range [...]Entity{share, {IP: Default}} {
 		if v, ok := t.of[at][Connection.String()]; ok {

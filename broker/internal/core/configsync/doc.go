@@ -6,7 +6,7 @@
 //
 // Lock order:
 //
-//   - Mirror.nodes, one lock for each node, held over its metadata I/O
+//   - Mirror.nodes, one lock for each node, in the order of the paths, held over its metadata I/O
 //   - Mirror.mu, held while keys are applied
 //   - Resources.mu
 //

@@ -16,7 +16,7 @@ type keyLock struct {
 	users int           // the holder and those who wait; guarded by keyLocks.mu
 }
 
-// Lock locks a key, unless ctx ends first. The caller must not hold another key.
+// Lock locks a key, unless ctx ends first. The caller may only hold keys that sort before it.
 func (l *keyLocks) Lock(ctx context.Context, key string) (unlock func(), err error) {
 	k := l.enter(key)
 	select {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,13 +30,21 @@ func (h *Handlers) handleAlterSCRAM(
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	denied := req.Check(api.Alter, api.Cluster())
 	users := newScramChanges(r)
+	var accepted []string
 	for _, name := range users.order {
 		err := users.failed[name]
 		if !h.Controller.Seated() && !relay.IsRelayed(req) {
 			err = controller.ErrNotController // takes precedence, as in Kafka
 		}
-		if err = cmp.Or(denied, err); err == nil {
-			err = h.alterSCRAM(ctx, req, name, users.changes[name])
+		if users.failed[name] = cmp.Or(denied, err); users.failed[name] == nil {
+			accepted = append(accepted, name)
+		}
+	}
+	h.alterSCRAM(ctx, users, accepted)
+	for _, name := range users.order {
+		err := users.failed[name]
+		if err == nil {
+			h.auditSCRAM(req, name, users.changes[name])
 		}
 		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		out.User, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
@@ -44,15 +53,27 @@ func (h *Handlers) handleAlterSCRAM(
 	return resp
 }
 
-func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string, change map[string]*string) error {
-	if slices.Contains(slices.Collect(maps.Values(change)), nil) {
-		// A credential that this broker has not seen yet must not be reported as gone.
-		if err := metatree.Sync(ctx, h.Tree); err != nil {
-			return err
+// alterSCRAM stores the changes of the named users together, and notes their errors in users.failed.
+func (h *Handlers) alterSCRAM(ctx context.Context, users *scramChanges, names []string) {
+	// A credential that this broker has not seen yet must not be reported as gone.
+	catchUp := sync.OnceValue(func() error { return metatree.Sync(ctx, h.Tree) })
+	byUser := make(map[string]*configsync.Update, len(names))
+	for _, name := range names {
+		change := users.changes[name]
+		if slices.Contains(slices.Collect(maps.Values(change)), nil) && catchUp() != nil {
+			users.failed[name] = catchUp()
+			continue
 		}
+		byUser[name] = &configsync.Update{Path: quota.Entity{User: name}.Path(), Edit: editCredentials(change)}
 	}
-	path := quota.Entity{User: user}.Path()
-	edit := func(stored configsync.Keys) (configsync.Keys, error) {
+	h.Users.UpdateAll(ctx, slices.Collect(maps.Values(byUser)))
+	for name, u := range byUser {
+		users.failed[name] = u.Err
+	}
+}
+
+func editCredentials(change map[string]*string) configsync.Edit {
+	return func(stored configsync.Keys) (configsync.Keys, error) {
 		for mechanism, value := range change {
 			switch _, exists := stored[mechanism]; {
 			case value != nil:
@@ -66,9 +87,9 @@ func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string,
 		}
 		return stored, nil
 	}
-	if err := h.Users.Update(ctx, path, false, edit); err != nil {
-		return err
-	}
+}
+
+func (h *Handlers) auditSCRAM(req api.Request, user string, change map[string]*string) {
 	attrs := []any{"user", user}
 	for _, mechanism := range slices.Sorted(maps.Keys(change)) {
 		if change[mechanism] == nil {
@@ -78,7 +99,6 @@ func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string,
 		}
 	}
 	h.Audit.Changed("SCRAM credentials changed", req.Sender(), attrs...)
-	return nil
 }
 
 // scramChanges is a request grouped by user.

@@ -25,24 +25,36 @@ func (s *Store) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterC
 	for i := range r.Entries {
 		count[formatEntity(r.Entries[i].Entity)]++
 	}
+	var changes []*change
+	var accepted []*configsync.Update
 	for i := range r.Entries {
 		in := &r.Entries[i]
 		name := formatEntity(in.Entity)
-		var err error
+		c := &change{in: in, made: configsync.Change{Public: configsync.AllPublic}}
 		switch times := count[name]; {
 		case times == 0: // answered already
 			continue
 		case denied != nil:
-			err = denied
+			c.Err = denied
 		case times > 1 || len(api.Duplicates(in.Ops, opKey)) > 0:
-			err = kafkaerr.New(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
+			c.Err = kafkaerr.New(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
 		default:
-			err = s.alter(ctx, req, in, r.ValidateOnly)
+			c.Err = c.prepare()
 		}
 		count[name] = 0
+		changes = append(changes, c)
+		if c.Err == nil && !r.ValidateOnly {
+			accepted = append(accepted, &c.Update)
+		}
+	}
+	s.Entities.UpdateAll(ctx, accepted)
+	for _, c := range changes {
+		if c.Err == nil {
+			c.made.Log(s.logger, "quotas changed", slog.String("entity", c.entity.String()), req.Sender())
+		}
 		out := kmsg.NewAlterClientQuotasResponseEntry()
-		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
-		out.Entity = responseEntity(in.Entity)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(c.Err), kafkaerr.Message(c.Err)
+		out.Entity = responseEntity(c.in.Entity)
 		resp.Entries = append(resp.Entries, out)
 	}
 	return resp
@@ -50,33 +62,33 @@ func (s *Store) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterC
 
 func opKey(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key }
 
-func (s *Store) alter(
-	ctx context.Context, req api.Request, in *kmsg.AlterClientQuotasRequestEntry, validateOnly bool,
-) error {
-	entity, err := parseEntity(in.Entity)
-	if err != nil {
+// change is one entry of a request.
+type change struct {
+	configsync.Update
+	in     *kmsg.AlterClientQuotasRequestEntry
+	entity quota.Entity
+	made   configsync.Change
+}
+
+// prepare checks the entry and makes an update of it.
+func (c *change) prepare() (err error) {
+	if c.entity, err = parseEntity(c.in.Entity); err != nil {
 		return err
 	}
-	if err := checkOps(entity, in.Ops); err != nil || validateOnly {
-		return err
-	}
-	edit := func(keys configsync.Keys) (configsync.Keys, error) {
-		for _, op := range in.Ops {
-			switch kind, isQuota := quota.KindOf(op.Key); {
-			case !op.Remove:
-				keys[op.Key] = formatQuota(kind, op.Value)
-			case isQuota: // and not a SCRAM credential
-				delete(keys, op.Key)
-			}
+	c.Path, c.Edit = c.entity.Path(), c.made.Record(c.edit)
+	return checkOps(c.entity, c.in.Ops)
+}
+
+func (c *change) edit(keys configsync.Keys) (configsync.Keys, error) {
+	for _, op := range c.in.Ops {
+		switch kind, isQuota := quota.KindOf(op.Key); {
+		case !op.Remove:
+			keys[op.Key] = formatQuota(kind, op.Value)
+		case isQuota: // and not a SCRAM credential
+			delete(keys, op.Key)
 		}
-		return keys, nil
 	}
-	made := configsync.Change{Public: configsync.AllPublic}
-	if err := s.Entities.Update(ctx, entity.Path(), false, made.Record(edit)); err != nil {
-		return err
-	}
-	made.Log(s.logger, "quotas changed", slog.String("entity", entity.String()), req.Sender())
-	return nil
+	return keys, nil
 }
 
 func checkOps(entity quota.Entity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {
