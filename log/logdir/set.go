@@ -12,7 +12,6 @@ import (
 
 	"gregor/log"
 	"gregor/log/commit"
-	"gregor/log/vfs"
 )
 
 // Set is the log directories of one broker (log.dirs). One that cannot be used takes only its own partitions away;
@@ -211,33 +210,6 @@ func (s *Set) drop() {
 	if s.handles != nil {
 		s.handles.Close()
 	}
-}
-
-// Status is what there is to say of one directory.
-type Status struct {
-	Path string
-	// Err says why it is not in use, nil if it is. The rest is there only then.
-	Err        error
-	Usage      vfs.Usage
-	Partitions []*Partition
-	Futures    []Future
-}
-
-// Status describes all directories, in the order of log.dirs.
-func (s *Set) Status() []Status {
-	all := make([]Status, len(s.opts.Dirs))
-	for i, m := range s.all()[:len(all)] {
-		st := &all[i]
-		st.Path, st.Err = m.path, m.err
-		if m.dir == nil {
-			continue
-		}
-		if st.Usage, st.Err = s.opts.FS.Usage(m.path); st.Err != nil {
-			continue
-		}
-		st.Partitions, st.Futures = m.dir.Partitions(), s.futuresIn(m.dir)
-	}
-	return all
 }
 
 // Create makes partitions, all or none, each in the directory with the fewest. One that fails is passed over for the others.

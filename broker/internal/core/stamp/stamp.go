@@ -1,10 +1,12 @@
 package stamp
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"gregor/log/vfs"
@@ -13,8 +15,15 @@ import (
 const maxSize = 4 << 10
 
 // Encode returns the content of a stamp.
-func Encode(text string) []byte {
-	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE([]byte(text)), text)
+func Encode(text string) []byte { return Join([]byte(text)) }
+
+// Join is Encode for a long text in parts, which it copies only once.
+func Join(parts ...[]byte) []byte {
+	var sum uint32
+	for _, part := range parts {
+		sum = crc32.Update(sum, crc32.IEEETable, part)
+	}
+	return bytes.Join(slices.Concat([][]byte{fmt.Appendf(nil, "%08x ", sum)}, parts, [][]byte{{'\n'}}), nil)
 }
 
 // Decode returns the text of a stamp's content, or "" if that is not valid.

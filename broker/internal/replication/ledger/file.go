@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"sync"
@@ -33,7 +34,8 @@ type file[E any] struct {
 	job      *jobs.Job
 	due      chan struct{}
 	sequence int64
-	urgent   chan struct{} // ends the pause between two writes
+	encoded  [shards][]byte // the members of each shard's JSON object
+	urgent   chan struct{}  // ends the pause between two writes
 
 	mu sync.Mutex
 	// Each of these is closed when its write has ended, and nil if there is none.
@@ -48,9 +50,27 @@ type contents[E any] struct {
 	Entries  map[string]E `json:"entries"`
 }
 
-func (c contents[E]) encode() ([]byte, error) {
-	body, err := json.Marshal(c)
-	return stamp.Encode(string(body)), err
+// apply encodes the shards of an update.
+func (f *file[E]) apply(u update[E]) {
+	for i, entries := range u.shards {
+		f.encoded[i] = nil
+		if len(entries) > 0 {
+			object, _ := json.Marshal(entries) // strings and numbers cannot fail
+			f.encoded[i] = object[1 : len(object)-1]
+		}
+	}
+}
+
+// encode returns the contents after the updates so far.
+func (f *file[E]) encode() []byte {
+	parts := [][]byte{fmt.Appendf(nil, `{"sequence":%d,"entries":{`, f.sequence)}
+	var comma []byte
+	for _, members := range f.encoded {
+		if members != nil {
+			parts, comma = append(parts, comma, members), []byte{','}
+		}
+	}
+	return stamp.Join(append(parts, []byte("}}"))...)
 }
 
 func (c *contents[E]) decode(data []byte) error {
@@ -61,7 +81,7 @@ func (c *contents[E]) decode(data []byte) error {
 	return json.Unmarshal([]byte(text), c)
 }
 
-func readFile[E any](c Config, name string) (*file[E], map[string]E) {
+func readFile[E any](c Config, name string) (*file[E], *table[E]) {
 	f := &file[E]{name: name, fs: c.FS, due: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
 	f.job = c.Jobs.Job(jobs.Spec{
 		Symptom: "changes of the metadata cannot be noted in the log directories",
@@ -84,7 +104,11 @@ func readFile[E any](c Config, name string) (*file[E], map[string]E) {
 			f.sequence, entries = found.Sequence, found.Entries
 		}
 	}
-	return f, entries
+	t := new(table[E])
+	for name, e := range entries {
+		t.set(name, e)
+	}
+	return f, t
 }
 
 // changed has the file written soon. It does not block.
@@ -147,7 +171,7 @@ func (f *file[E]) endWrite(err error) {
 }
 
 // keepCurrent writes a snapshot after each change. When ctx ends, it makes one more attempt if a change is left.
-func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot func() (map[string]E, error)) {
+func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot func() (update[E], error)) {
 	for last := false; !last; {
 		select {
 		case <-f.due:
@@ -158,15 +182,17 @@ func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot fu
 		}
 		last = ctx.Err() != nil
 		f.beginWrite()
-		var entries map[string]E
+		var u update[E]
 		err := f.job.Do(ctx, func(context.Context) (err error) {
-			if entries, err = snapshot(); err != nil {
+			u, err = snapshot()
+			f.apply(u) // also after an error, because the table does not repeat it
+			if err != nil {
 				return err
 			}
-			return f.write(dirs, entries)
+			return f.write(dirs)
 		})
 		f.endWrite(err)
-		pause := time.Duration(len(entries)) * pausePerEntry
+		pause := time.Duration(u.size) * pausePerEntry
 		if err != nil {
 			f.changed()
 			pause = retryInterval
@@ -179,16 +205,11 @@ func (f *file[E]) keepCurrent(ctx context.Context, dirs *logdir.Set, snapshot fu
 	}
 }
 
-func (f *file[E]) write(dirs *logdir.Set, entries map[string]E) error {
+func (f *file[E]) write(dirs *logdir.Set) (err error) {
 	f.sequence++
-	data, err := contents[E]{f.sequence, entries}.encode()
-	if err != nil {
-		return err
-	}
-	for _, dir := range dirs.Status() {
-		if dir.Err == nil {
-			err = cmp.Or(err, f.replace(dir.Path, data))
-		}
+	data := f.encode()
+	for _, dir := range dirs.Usable() {
+		err = cmp.Or(err, f.replace(dir, data))
 	}
 	return err
 }

@@ -22,9 +22,15 @@ func TestFormat(t *testing.T) {
 func wantFormat[E any](t *testing.T, entries map[string]E, stored string) {
 	t.Helper()
 	want := contents[E]{Sequence: 3, Entries: entries}
-	data, err := want.encode()
-	if err != nil || string(data) != stored {
-		t.Fatalf("encoded as %s, want %s: %v", data, stored, err)
+	var all table[E]
+	for name, e := range entries {
+		all.set(name, e)
+	}
+	f := file[E]{sequence: want.Sequence}
+	f.apply(all.takeUpdate())
+	data := f.encode()
+	if string(data) != stored {
+		t.Fatalf("encoded as %s, want %s", data, stored)
 	}
 	var got contents[E]
 	if err := got.decode(data); err != nil || !reflect.DeepEqual(got, want) {

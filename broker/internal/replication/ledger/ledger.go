@@ -85,13 +85,17 @@ func (l *Ledger) findLost(ctx context.Context) error {
 		return err
 	}
 	l.cleanedUp = l.Retention.holdLost(l.Replicas.takeLostSettings())
+	l.Replicas.keepSettings(func(path string) bool {
+		_, known := l.Retention.get(path)
+		return known
+	})
 	return nil
 }
 
-func (l *Ledger) snapshotSettings() (map[string]settings, error) {
-	nodes, changed := l.Retention.snapshot()
-	l.Replicas.settingsChanged(nodes, changed)
-	return nodes, nil
+func (l *Ledger) snapshotSettings() (update[settings], error) {
+	u, changed, removed := l.Retention.snapshot()
+	l.Replicas.settingsChanged(changed, removed)
+	return u, nil
 }
 
 // Start keeps the ledger up to date until stop is called. It must come after Review, and before the broker registers.
@@ -104,6 +108,7 @@ func (l *Ledger) Start(checks *health.Checks) (stop func()) {
 	if c.InCluster {
 		c.Manager.Observe(replica.Observer{
 			ReplicaChanged: l.Replicas.replicaChanged, ISRShrunk: l.Replicas.isrShrunk, LeadershipChanged: l.leadershipChanged,
+			TopicRemoved: l.Replicas.topicRemoved,
 		})
 		running.Go(func() { l.Retention.shareHolds(ctx) })
 		running.Go(func() { l.Replicas.keepCurrent(ctx, l.dirs) })

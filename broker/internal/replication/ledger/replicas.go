@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -39,9 +40,10 @@ type Replicas struct {
 	restored, justRestored bool
 
 	mu       sync.Mutex
-	logs     map[string]changes // by the name of the directory, or the path of a configuration node
-	stored   int64              // the number that the metadata is known to have
-	next     int64              // the number of the changes that are being made
+	idle     map[string]bool // the logs that neither lead nor follow; only they can be deleted
+	logs     *table[changes] // by the name of the directory, or the path of a configuration node
+	stored   int64           // the number that the metadata is known to have
+	next     int64           // the number of the changes that are being made
 	wentBack bool
 }
 
@@ -82,8 +84,14 @@ func (c changes) neededFor(recordEpoch int32) int64 {
 
 func readReplicas(c Config) *Replicas {
 	r := &Replicas{config: c, path: numbersPath + "/" + strconv.Itoa(int(c.NodeID))}
+	r.logs, r.idle = new(table[changes]), map[string]bool{}
 	if c.InCluster {
 		r.file, r.logs = readFile[changes](c, replicasFile)
+	}
+	for name := range r.logs.all() {
+		if !isConfigPath(name) {
+			r.idle[name] = true
+		}
 	}
 	return r
 }
@@ -115,7 +123,7 @@ func (r *Replicas) findLost(ctx context.Context) (err error) {
 		return nil
 	}
 	var latest int64
-	for _, c := range r.logs {
+	for _, c := range r.logs.all() {
 		latest = max(latest, c.latest())
 	}
 	if r.stored, _, err = r.readNumber(ctx, latest); err != nil {
@@ -127,14 +135,14 @@ func (r *Replicas) findLost(ctx context.Context) (err error) {
 		return nil
 	}
 	r.config.Manager.Catalog().SetMayLackTopics()
-	for name, c := range r.logs {
+	for name, c := range r.logs.all() {
 		for _, number := range []*int64{&c.Elected, &c.Earlier, &c.Shrunk} {
 			if *number > r.stored && *number != lost {
 				r.justRestored = true
 				*number = lost
 			}
 		}
-		r.logs[name] = c
+		r.logs.set(name, c)
 	}
 	return nil
 }
@@ -145,7 +153,7 @@ func (r *Replicas) changesOf(id logdir.TopicPartition) changes {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.logs[id.String()]
+	return r.logs.get(id.String())
 }
 
 // reviewed notes that the metadata has been brought in line with a log, which counts as a change.
@@ -155,8 +163,8 @@ func (r *Replicas) reviewed(id logdir.TopicPartition) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c := r.logs[id.String()]; c.latest() == lost {
-		r.logs[id.String()] = changes{LeaderEpoch: c.LeaderEpoch, Elected: r.next, Earlier: r.next, KeepStart: c.KeepStart}
+	if c := r.logs.get(id.String()); c.latest() == lost {
+		r.logs.set(id.String(), changes{LeaderEpoch: c.LeaderEpoch, Elected: r.next, Earlier: r.next, KeepStart: c.KeepStart})
 		r.file.changed()
 	}
 }
@@ -164,12 +172,14 @@ func (r *Replicas) reviewed(id logdir.TopicPartition) {
 func (r *Replicas) replicaChanged(p *replica.Partition) {
 	l := p.Leadership()
 	if p.Log == nil || !l.Active() {
+		r.noteIdle(p)
 		return
 	}
 	name, recordEpoch := p.ID().String(), logend.LastEpoch(p.Log)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := r.logs[name]
+	delete(r.idle, name)
+	c := r.logs.get(name)
 	switch {
 	case p.Log.EndOffset() == 0: // the replica may have been here before
 		c = changes{Earlier: r.next}
@@ -181,17 +191,32 @@ func (r *Replicas) replicaChanged(p *replica.Partition) {
 		c.Earlier = c.neededFor(recordEpoch)
 	}
 	c.LeaderEpoch, c.Elected = l.Epoch, r.next
-	r.logs[name] = c
+	r.logs.set(name, c)
 	r.file.changed()
+}
+
+func (r *Replicas) topicRemoved(t *replica.Topic, _ bool) {
+	for _, p := range t.Partitions() {
+		r.noteIdle(p)
+	}
+}
+
+func (r *Replicas) noteIdle(p *replica.Partition) {
+	name := p.ID().String()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, noted := r.logs.lookUp(name); noted {
+		r.idle[name] = true
+	}
 }
 
 func (r *Replicas) isrShrunk(p *replica.Partition) {
 	name := p.ID().String()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := r.logs[name]
+	c := r.logs.get(name)
 	c.Shrunk = r.next
-	r.logs[name] = c
+	r.logs.set(name, c)
 	r.file.changed()
 }
 
@@ -199,32 +224,40 @@ func (r *Replicas) setKeepStart(id logdir.TopicPartition, keep bool) {
 	name := id.String()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c := r.logs[name]; c.KeepStart != keep {
+	if c := r.logs.get(name); c.KeepStart != keep {
 		c.KeepStart = keep
-		r.logs[name] = c
+		r.logs.set(name, c)
 		r.file.changed()
 	}
 }
 
 func isConfigPath(name string) bool { return strings.HasPrefix(name, "/") }
 
-// settingsChanged numbers the changes in a snapshot of Retention.
-func (r *Replicas) settingsChanged(nodes map[string]settings, changed map[string]bool) {
-	if !r.config.InCluster || len(changed) == 0 {
+// settingsChanged takes over the result of Retention.snapshot.
+func (r *Replicas) settingsChanged(changed, removed []string) {
+	if !r.config.InCluster {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for path := range changed {
-		if !nodes[path].Held {
-			r.logs[path] = changes{Earlier: r.next}
+	for _, path := range removed {
+		r.logs.remove(path)
+	}
+	for _, path := range changed {
+		r.logs.set(path, changes{Earlier: r.next})
+	}
+	if len(changed) > 0 {
+		r.file.changed()
+	}
+}
+
+// keepSettings forgets the configuration nodes that Retention does not have at the start.
+func (r *Replicas) keepSettings(has func(path string) bool) {
+	for name := range r.logs.all() {
+		if isConfigPath(name) && !has(name) {
+			r.logs.remove(name)
 		}
 	}
-	maps.DeleteFunc(r.logs, func(name string, _ changes) bool {
-		_, exists := nodes[name]
-		return isConfigPath(name) && !exists
-	})
-	r.file.changed()
 }
 
 // takeLostSettings returns the configuration nodes whose last change the metadata lacks, and forgets those changes.
@@ -232,19 +265,19 @@ func (r *Replicas) takeLostSettings() map[string]bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	paths := map[string]bool{}
-	for name, c := range r.logs {
+	for name, c := range r.logs.all() {
 		if c.Earlier == lost && isConfigPath(name) {
 			paths[name] = true
-			delete(r.logs, name)
+			r.logs.remove(name)
 		}
 	}
 	return paths
 }
 
 func (r *Replicas) keepCurrent(ctx context.Context, dirs *logdir.Set) {
-	r.file.keepCurrent(ctx, dirs, func() (map[string]changes, error) {
+	r.file.keepCurrent(ctx, dirs, func() (update[changes], error) {
 		if err := ctx.Err(); err != nil {
-			return nil, err // a stop does not wait for the metadata
+			return update[changes]{}, err // a stop does not wait for the metadata
 		}
 		logs, number := r.snapshot(dirs)
 		return logs, r.storeNumber(ctx, number)
@@ -252,20 +285,33 @@ func (r *Replicas) keepCurrent(ctx context.Context, dirs *logdir.Set) {
 }
 
 // snapshot ends the current number, and returns it with the changes of the logs that still exist.
-func (r *Replicas) snapshot(dirs *logdir.Set) (map[string]changes, int64) {
+func (r *Replicas) snapshot(dirs *logdir.Set) (update[changes], int64) {
+	r.mu.Lock()
+	gone := slices.Collect(maps.Keys(r.idle))
+	r.mu.Unlock()
 	complete := dirs.Offline() == nil
-	exists := map[string]bool{}
-	for _, dir := range dirs.Unsorted() {
-		exists[dir.ID().String()] = true
-	}
+	gone = slices.DeleteFunc(gone, func(name string) bool { return !complete || hasDirectory(dirs, name) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	number := r.next
 	r.next++
-	maps.DeleteFunc(r.logs, func(name string, c changes) bool {
-		return complete && !exists[name] && !isConfigPath(name) && c.Elected != number // a new log may have missed the list
-	})
-	return maps.Clone(r.logs), number
+	for _, name := range gone {
+		if r.idle[name] && r.logs.get(name).Elected != number { // a new log may have come since the search
+			r.logs.remove(name)
+			delete(r.idle, name)
+		}
+	}
+	return r.logs.takeUpdate(), number
+}
+
+func hasDirectory(dirs *logdir.Set, name string) bool {
+	i := strings.LastIndexByte(name, '-')
+	n, err := strconv.ParseInt(name[i+1:], 10, 32)
+	if i < 0 || err != nil {
+		return false
+	}
+	_, ok := dirs.Get(logdir.TopicPartition{Topic: name[:i], Partition: int32(n)})
+	return ok
 }
 
 func (r *Replicas) storeNumber(ctx context.Context, number int64) error {

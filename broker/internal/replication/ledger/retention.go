@@ -38,7 +38,7 @@ type Retention struct {
 	atStart     map[string]settings // what the file had; nil after holdLost
 
 	mu    sync.Mutex
-	nodes map[string]settings // by path
+	nodes *table[settings] // by path
 	// These have the paths whose changes Replicas has yet to number, and those whose holds are yet to be published.
 	unnumbered, unshared map[string]bool
 	// outdated has the configurations that were in effect when a hold ended. The right keys are applied only after they
@@ -62,7 +62,7 @@ func readRetention(c Config) *Retention {
 	r.brokerPaths = []string{controller.BrokerConfigPath(controller.ClusterDefault), meta.BrokerConfigPath(c.NodeID)}
 	r.file, r.nodes = readFile[settings](c, retentionFile)
 	if c.InCluster {
-		r.atStart = maps.Clone(r.nodes)
+		r.atStart = maps.Collect(r.nodes.all())
 	}
 	return r
 }
@@ -132,7 +132,7 @@ func (s settings) agreesWith(seen settings) bool {
 func (r *Retention) get(path string) (settings, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	noted, known := r.nodes[path]
+	noted, known := r.nodes.lookUp(path)
 	return noted, known
 }
 
@@ -140,7 +140,7 @@ func (r *Retention) get(path string) (settings, bool) {
 func (r *Retention) replace(path string, before, seen settings) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	noted, known := r.nodes[path]
+	noted, known := r.nodes.lookUp(path)
 	if noted.Version != before.Version || noted.Held != before.Held {
 		return false
 	}
@@ -159,7 +159,7 @@ func (r *Retention) replace(path string, before, seen settings) bool {
 	if seen.Version > 0 || seen.TopicID == "" { // a topic's first settings are lost only with the topic
 		r.unnumbered[path] = true
 	}
-	r.nodes[path] = seen
+	r.nodes.set(path, seen)
 	r.file.changed()
 	return true
 }
@@ -167,7 +167,7 @@ func (r *Retention) replace(path string, before, seen settings) bool {
 // hold stops the cleanup that a node configures. The caller holds mu.
 func (r *Retention) hold(path string, noted, seen settings) {
 	noted.Held, noted.Found = true, seen.Keys
-	r.nodes[path] = noted
+	r.nodes.set(path, noted)
 	r.file.changed()
 	r.config.Logger.Warn("the metadata has lost a change of settings, as after a restore from a backup; retention and "+
 		"compaction wait until it is repeated", "node", path, "command", noted.command(path))
@@ -180,7 +180,7 @@ func (r *Retention) holdLost(lostPaths map[string]bool) (affected func(topic str
 	defer r.mu.Unlock()
 	paths := map[string]bool{}
 	for path, noted := range r.atStart {
-		switch seen, exists := r.nodes[path]; {
+		switch seen, exists := r.nodes.lookUp(path); {
 		case !exists || seen.TopicID != noted.TopicID || !seen.Held && !noted.Held && !lostPaths[path]:
 			continue
 		case seen.Held:
@@ -244,7 +244,7 @@ func (r *Retention) topicID(ctx context.Context, topic string, version int32) (i
 func (r *Retention) Holds(topic string, conf *config.Topic) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	held := func(path string) bool { return r.nodes[path].Held }
+	held := func(path string) bool { return r.nodes.get(path).Held }
 	return held(meta.TopicConfigPath(topic)) || slices.ContainsFunc(r.brokerPaths, held) ||
 		time.Now().Before(r.outdated[conf])
 }
@@ -257,25 +257,35 @@ func (r *Retention) keepOnly(topics []controller.Topic) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.nodes, func(path string, s settings) bool {
-		return s.TopicID != "" && s.TopicID != controller.FormatID(ids[path])
-	})
+	for path, s := range r.nodes.all() {
+		if s.TopicID != "" && s.TopicID != controller.FormatID(ids[path]) {
+			r.nodes.remove(path)
+		}
+	}
 }
 
 func (r *Retention) topicRemoved(t *replica.Topic, deleted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if path := meta.TopicConfigPath(t.Name); deleted && r.nodes[path].TopicID == controller.FormatID(t.ID) {
-		delete(r.nodes, path)
+	if path := meta.TopicConfigPath(t.Name); deleted && r.nodes.get(path).TopicID == controller.FormatID(t.ID) {
+		r.nodes.remove(path)
+		r.unnumbered[path] = true
 	}
 }
 
-// snapshot also returns the paths that have changed since the last one.
-func (r *Retention) snapshot() (nodes map[string]settings, changed map[string]bool) {
+// snapshot also returns the paths whose changes need a number, and those that were removed since the last one.
+func (r *Retention) snapshot() (u update[settings], changed, removed []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	changed, r.unnumbered = r.unnumbered, map[string]bool{}
-	return maps.Clone(r.nodes), changed
+	for path := range r.unnumbered {
+		if s, exists := r.nodes.lookUp(path); !exists {
+			removed = append(removed, path)
+		} else if !s.Held {
+			changed = append(changed, path)
+		}
+	}
+	r.unnumbered = map[string]bool{}
+	return r.nodes.takeUpdate(), changed, removed
 }
 
 func (r *Retention) problems() (all []problem.Problem) {
@@ -290,7 +300,7 @@ func (r *Retention) problems() (all []problem.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var held []string
-	for path, s := range r.nodes {
+	for path, s := range r.nodes.all() {
 		if s.Held {
 			held = append(held, path)
 		}
@@ -302,7 +312,7 @@ func (r *Retention) problems() (all []problem.Problem) {
 			Cause: fmt.Sprintf("retention and compaction wait on broker %d, because the metadata has lost a change "+
 				"of %s, as after a restore from a backup", r.config.NodeID, path),
 			Fix:     "repeat it with",
-			Command: r.nodes[path].command(path),
+			Command: r.nodes.get(path).command(path),
 		})
 	}
 	return all

@@ -128,7 +128,7 @@ func (r *Retention) adopt(ctx context.Context, name string) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if now := r.nodes[path]; now.Version != before.Version || !maps.Equal(now.Keys, before.Keys) || r.unshared[path] {
+	if now := r.nodes.get(path); now.Version != before.Version || !maps.Equal(now.Keys, before.Keys) || r.unshared[path] {
 		signal(r.sharingDue) // the node has changed meanwhile
 	} else {
 		r.hold(path, noted, seen)
