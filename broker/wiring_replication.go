@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/replication/isrchange"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/repair"
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
@@ -81,10 +80,7 @@ func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 
 		CertificateExpiry: b.listeners.CertificateExpiry,
 	})
-	b.replicas.Observe(replica.Observer{
-		TopicAdded:     func(*replica.Topic, bool) { heartbeats.Refresh() },
-		ReplicaChanged: func(*replica.Partition) { heartbeats.Refresh() },
-	})
+	b.replicas.Observe(heartbeats.Observer())
 	heartbeats.Start()
 	b.onStop(heartbeats.Stop)
 	b.checks.Add(heartbeats.Problems)

@@ -105,7 +105,7 @@ func (b *Broker) followSettings() {
 	b.settings.OnChange(b.maintenance.ConfigChanged)
 	b.replicas.Observe(replica.Observer{
 		TopicAdded:    func(t *replica.Topic, _ bool) { b.maintenance.TopicAdded(t) },
-		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
+		ConfigChanged: b.maintenance.TopicConfigChanged,
 	})
 }
 

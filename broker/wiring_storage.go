@@ -140,6 +140,6 @@ func (b *Broker) startArchiver(s *services) *archiver.Archiver {
 	b.onStop(a.Stop)
 	b.maintenance.AddKeeper(a.Keep)
 	b.settings.OnChange(a.Check)
-	b.replicas.Observe(replica.Observer{ConfigChanged: func(*replica.Topic) { a.Check() }})
+	b.replicas.Observe(replica.Observer{ConfigChanged: a.ConfigChanged})
 	return a
 }

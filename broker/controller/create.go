@@ -61,7 +61,7 @@ func (c *Controller) CreateTopic(ctx context.Context, name string, partitions in
 }
 
 func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error) {
-	names, err := c.tree.Children(ctx, meta.TopicsPath)
+	rivals, err := c.rivals(ctx, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -69,10 +69,7 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 	if err != nil {
 		return nil, err
 	}
-	cl.topics = make(map[string]struct{}, len(names))
-	for _, n := range names {
-		cl.topics[n] = struct{}{}
-	}
+	cl.topics = rivals
 	if n := len(cl.brokers); n > 1 {
 		cl.start = rand.IntN(n)
 	}
@@ -83,6 +80,24 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 		}
 	}
 	return plans, nil
+}
+
+// rivals returns the existing topics that have the names of new ones, or collide with them.
+func (c *Controller) rivals(ctx context.Context, topics []NewTopic) (map[string]struct{}, error) {
+	next, err := metatree.Search(ctx, c.tree, meta.TopicsPath)
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]struct{}{}
+	for i := range topics {
+		if invalidName(topics[i].Name) != "" {
+			continue
+		}
+		if err := findSpellings(next, "", topics[i].Name, found); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
 }
 
 // lacksBrokers reports whether a refusal may be due to brokers that are down. The caller must then find out if the

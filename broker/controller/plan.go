@@ -31,8 +31,8 @@ type Assignment struct {
 
 // cluster is what planning needs to know.
 type cluster struct {
-	topics  map[string]struct{}
-	brokers []int32 // available, sorted
+	topics  map[string]struct{} // at least those that new ones could conflict with
+	brokers []int32             // available, sorted
 	// unavailable are the other brokers of the cluster, sorted; see Config.Unavailable.
 	unavailable []int32
 	suspected   []int32 // those of them that are registered

@@ -38,7 +38,7 @@ func (s *stage) sequence(prefix string) string {
 	parent, _ := split(prefix)
 	next, ok := counter(s.counters, parent)
 	if !ok {
-		s.persistentChildren(parent, func(name string) bool {
+		s.persistentChildren(parent, "", func(name string) bool {
 			if n, err := strconv.ParseUint(name[max(0, len(name)-sequenceSize):], 10, 31); err == nil && len(name) >= sequenceSize {
 				next = max(next, int64(n)+1)
 			}

@@ -95,7 +95,7 @@ func (l *Local) Children(ctx context.Context, path string) ([]string, error) {
 	found := false
 	err := l.view(func(t *stage) error {
 		_, found = t.persistent(path)
-		t.persistentChildren(path, func(name string) bool {
+		t.persistentChildren(path, "", func(name string) bool {
 			names = append(names, name)
 			return true
 		})
@@ -111,6 +111,29 @@ func (l *Local) Children(ctx context.Context, path string) ([]string, error) {
 	}
 	sort.Strings(names)
 	return names, nil
+}
+
+// NextChild returns the first of the names that Children would return that is not less than from, or else "".
+func (l *Local) NextChild(ctx context.Context, path, from string) (next string, err error) {
+	if err := l.begin(ctx, path); err != nil {
+		return "", err
+	}
+	err = l.view(func(t *stage) error {
+		t.persistentChildren(path, from, func(name string) bool {
+			next = name
+			return false
+		})
+		return nil
+	})
+	if err != nil {
+		return "", fmt.Errorf("list %s: %w", path, err)
+	}
+	for _, name := range l.ephemeralChildren(path) {
+		if name >= from && (next == "" || name < next) {
+			next = name
+		}
+	}
+	return next, nil
 }
 
 func (l *Local) ephemeralChildren(path string) []string {

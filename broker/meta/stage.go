@@ -115,14 +115,14 @@ func storedNode(path string, value []byte) (node, bool) {
 	return n, true
 }
 
-// persistentChildren calls f for each child's name until it returns false.
-func (s *stage) persistentChildren(path string, f func(name string) bool) {
+// persistentChildren calls f for each child's name that is not less than from, until it returns false.
+func (s *stage) persistentChildren(path, from string, f func(name string) bool) {
 	if s.bucket == nil {
 		return
 	}
 	prefix := childPrefix(path)
 	c := s.bucket.Cursor()
-	for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
+	for k, _ := c.Seek(append(childPrefix(path), from...)); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
 		if name := string(k[len(prefix):]); name != "" && !f(name) {
 			return
 		}
@@ -144,7 +144,7 @@ func (s *stage) get(path string) (n node, life Kind, ok bool) {
 
 func (s *stage) hasChildren(path string) bool {
 	found := false
-	s.persistentChildren(path, func(string) bool {
+	s.persistentChildren(path, "", func(string) bool {
 		found = true
 		return false
 	})

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -45,19 +46,11 @@ func (t *term) handleBacklog(ctx context.Context) error {
 
 // handleTopics finds the topics that tools have created or removed.
 func (t *term) handleTopics(ctx context.Context) error {
-	names, err := t.tree.Children(ctx, meta.TopicsPath)
+	listing, err := metatree.List(ctx, t.tree, meta.TopicsPath)
 	if err != nil {
 		return err
 	}
-	watched := t.watchedTopics()
-	var changed []string
-	for _, name := range names {
-		if !watched[name] {
-			changed = append(changed, name)
-		}
-		delete(watched, name)
-	}
-	return t.reconcileFree(ctx, meta.TopicsPath, slices.AppendSeq(changed, maps.Keys(watched)))
+	return t.reconcileFree(ctx, meta.TopicsPath, t.wronglyWatched(listing))
 }
 
 // reconcileFree reconciles the topics that are not locked. The event is repeated when the others are free.

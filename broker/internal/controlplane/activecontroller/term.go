@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -41,6 +42,7 @@ type term struct {
 
 	// Only the event goroutine uses these.
 	announced   *cluster.Snapshot
+	listing     metatree.Listing               // the topics at the last handleTopics
 	withheld    map[int32]bool                 // brokers of announced that the announcer does not have yet
 	backlog     map[string]*work               // by topic
 	removed     map[string]map[replicaID]bool  // replicas that are still to be deleted, by topic
@@ -52,6 +54,7 @@ type term struct {
 	mu          sync.Mutex
 	requested   automove.Requests                         // by operators, since package automove last asked
 	watches     map[string]func()                         // what stops the watch of each path; nil once the term has ended
+	doubtful    []string                                  // topics whose watches may not agree with listing
 	posted      []func()                                  // for the event goroutine
 	stopping    map[int32]int64                           // the epochs under which brokers have asked for a controlled shutdown
 	reassigning map[string]map[int32]controller.Partition // only their assignments are current

@@ -1,9 +1,10 @@
 package activecontroller
 
 import (
-	"maps"
 	"slices"
+	"strings"
 
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
 
@@ -19,9 +20,18 @@ var ErrNotRegistered = errNotRegistered
 func (c *Controller) HandleResponse(a peers.Answer) { c.term.Load().handleResponse(a) }
 
 // WatchedTopics returns the topics that the current term watches, sorted.
-func (c *Controller) WatchedTopics() []string {
-	if t := c.term.Load(); t != nil {
-		return slices.Sorted(maps.Keys(t.watchedTopics()))
+func (c *Controller) WatchedTopics() (names []string) {
+	t := c.term.Load()
+	if t == nil {
+		return nil
 	}
-	return nil
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for path := range t.watches {
+		if name, ok := strings.CutPrefix(path, meta.TopicsPath+"/"); ok {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -7,6 +7,8 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -22,8 +24,11 @@ func (t *term) watch(paths ...string) error {
 		defer t.mu.Unlock()
 		if t.watches == nil {
 			stop()
-		} else {
-			t.watches[paths[i]] = stop
+			return nil
+		}
+		t.watches[paths[i]] = stop
+		if name, ok := strings.CutPrefix(paths[i], meta.TopicsPath+"/"); ok {
+			t.doubtful = append(t.doubtful, name)
 		}
 		return nil
 	})
@@ -54,18 +59,23 @@ func (t *term) unwatchTopic(name string) {
 	if stop := t.watches[meta.TopicPath(name)]; stop != nil {
 		stop()
 		delete(t.watches, meta.TopicPath(name))
+		t.doubtful = append(t.doubtful, name)
 	}
 }
 
-func (t *term) watchedTopics() map[string]bool {
+// wronglyWatched returns the topics that exist without a watch, or have a watch and do not exist.
+func (t *term) wronglyWatched(listing metatree.Listing) (names []string) {
+	added, removed := listing.Since(t.listing)
+	t.listing = listing
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	names := make(map[string]bool, len(t.watches))
-	for path := range t.watches {
-		if name, ok := strings.CutPrefix(path, meta.TopicsPath+"/"); ok {
-			names[name] = true
+	for _, name := range api.Distinct(slices.Concat(t.doubtful, added, removed)) {
+		exists, watched := listing.Next(name) == name, t.watches[meta.TopicPath(name)] != nil
+		if exists != watched {
+			names = append(names, name)
 		}
 	}
+	t.doubtful = slices.Clone(names)
 	return names
 }
 

@@ -124,7 +124,7 @@ func (a *Admin) checkDeliveryChange(
 	read controller.ReadTopicConfig,
 ) error {
 	if next.Magic < 2 && t.Config().Magic >= 2 {
-		for _, source := range a.catalog.Unsorted() {
+		for _, source := range a.catalog.Delivering() {
 			if source.Config().Delivery.To == t.Name {
 				return invalidRoute("topic %s cannot have message format %d while %s delivers to it: "+
 					"remove gregor.deliver.to there first", t.Name, next.Magic, nameFor(req, source.Name))
@@ -194,7 +194,7 @@ func (d *deleteRequest) keepNeeded() {
 		out := &d.resp.Topics[d.position[t]]
 		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
-	for _, source := range d.admin.catalog.Unsorted() {
+	for _, source := range d.admin.catalog.Delivering() {
 		// A topic that stays keeps its target, and that keeps its own.
 		for source != nil && going[source.Name] == nil && source.Config().Delivery.To != "" {
 			target := going[source.Config().Delivery.To]

@@ -56,7 +56,7 @@ func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name s
 	case !validatesSchemas(next) || validatesSchemas(before):
 		return nil
 	}
-	for _, source := range a.catalog.Unsorted() {
+	for _, source := range a.catalog.Delivering() {
 		if source.Config().Delivery.To == name {
 			return refuse("topic %s cannot validate schemas while %s delivers to it, because a rejected record would "+
 				"hold up the others: validate there instead", name, nameFor(req, source.Name))

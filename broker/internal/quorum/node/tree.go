@@ -23,6 +23,11 @@ func (n *Node) Children(ctx context.Context, path string) ([]string, error) {
 	return n.machine.Children(ctx, path)
 }
 
+// List implements metatree.Lister.
+func (n *Node) List(ctx context.Context, path string) (metatree.Listing, error) {
+	return n.machine.List(ctx, path)
+}
+
 // Born implements meta.Tree. It is the index of the entry that created the node.
 func (n *Node) Born(ctx context.Context, path string) (int64, error) {
 	return n.machine.Born(ctx, path)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -64,14 +65,22 @@ type Config struct {
 
 // AnyReplicated reports whether a partition of the catalog has several replicas.
 func AnyReplicated(catalog *replica.Catalog) bool {
-	for _, t := range catalog.All() {
-		for _, p := range t.Partitions() {
-			if len(p.Leadership().Replicas) > 1 {
-				return true
-			}
+	return catalog.Any(func(t *replica.Topic) bool { return slices.ContainsFunc(t.Partitions(), isReplicated) })
+}
+
+func isReplicated(p *replica.Partition) bool { return len(p.Leadership().Replicas) > 1 }
+
+// Observer returns the observer that starts the heartbeats as soon as a partition needs them.
+func (m *Monitor) Observer() replica.Observer {
+	refreshFor := func(partitions ...*replica.Partition) {
+		if slices.ContainsFunc(partitions, isReplicated) {
+			m.Refresh()
 		}
 	}
-	return false
+	return replica.Observer{
+		TopicAdded:     func(t *replica.Topic, _ bool) { refreshFor(t.Partitions()...) },
+		ReplicaChanged: func(p *replica.Partition) { refreshFor(p) },
+	}
 }
 
 // Monitor watches the other brokers. A nil Monitor is valid and suspects nobody.

@@ -25,6 +25,7 @@ func (m *Manager) Configure(t *Topic, overrides map[string]string) error {
 // topic gets that one if the broker's settings have since changed to conflict with them, as if they had changed later.
 func (m *Manager) ConfigureValidated(t *Topic, overrides map[string]string, validated config.Topic) {
 	m.mu.Lock()
+	t.previous.Store(t.Config())
 	m.configure(t, overrides, validated)
 	m.mu.Unlock()
 	for _, o := range m.observers {
@@ -70,10 +71,18 @@ func (m *Manager) configure(t *Topic, overrides map[string]string, fallback conf
 	t.overrides = overrides
 	t.config.Store(&effective)
 	t.mu.Unlock()
+	m.catalog.configured(t)
 	m.configureLogs(t.Partitions())
 	for _, p := range t.Partitions() {
 		p.wakeAll() // it may be closed to readers now, or need fewer replicas
 	}
+}
+
+// HasOrHad reports whether the configuration passes a test now, or did so before the last change of the overrides. It
+// lets an Observer's ConfigChanged ignore the topics that have nothing to do with its feature.
+func (t *Topic) HasOrHad(test func(*config.Topic) bool) bool {
+	previous := t.previous.Load()
+	return test(t.Config()) || previous != nil && test(previous)
 }
 
 // ConfigAndOverrides returns the results of Config and Overrides as of one moment.

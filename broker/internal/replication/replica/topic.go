@@ -34,6 +34,8 @@ type Topic struct {
 	deleted atomic.Bool
 	// config is the effective configuration; it is replaced as a whole.
 	config atomic.Pointer[config.Topic]
+	// previous is the configuration before the last change of the overrides, or nil.
+	previous atomic.Pointer[config.Topic]
 	// partitions is replaced as a whole when partitions are added; the index is the partition's number.
 	partitions atomic.Pointer[[]*Partition]
 	// announced is the number of partitions that clients are told of; stored after partitions.

@@ -1,6 +1,7 @@
 package configapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -8,12 +9,10 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
-
-// notificationRetention is how long a notification is kept for brokers that have not seen it, as in Kafka.
-const notificationRetention = 15 * time.Minute
 
 // Refresher reads the configurations of one type of entity from the metadata and applies them.
 type Refresher interface {
@@ -35,8 +34,8 @@ type ChangeListener struct {
 
 	Brokers, Topics, Entities, Groups, ClientMetrics Refresher
 
-	firstSeen map[string]time.Time // by name of the notification
-	inSync    bool                 // no notification has been missed
+	notifications *metatree.Notifications // nil until Follow has succeeded
+	inSync        bool                    // no notification has been missed
 }
 
 // Reset makes the next Follow read every configuration. Notifications may have come and gone during a lost session.
@@ -48,13 +47,14 @@ func (l *ChangeListener) Follow(ctx context.Context) (topics []string, err error
 	if err := l.Controller.SameCluster(ctx); err != nil {
 		return nil, err // in an emptied tree every key would seem to be at its default, and retention would follow
 	}
-	firstSeen, fresh, err := l.listNotifications(ctx)
+	notifications := cmp.Or(l.notifications, &metatree.Notifications{Parent: meta.ConfigChangesPath})
+	fresh, done, err := notifications.Fresh(ctx, l.Tree)
 	if err != nil {
 		return nil, err
 	}
 	// Notifications also count after a Reset. They give the order of the changes, and may name a topic whose
 	// configuration has been read but which is not in the catalog yet.
-	if l.firstSeen != nil {
+	if l.notifications != nil {
 		l.PauseCleanup(!l.inSync)
 		topics, err = l.refreshNotified(ctx, fresh)
 	}
@@ -64,36 +64,11 @@ func (l *ChangeListener) Follow(ctx context.Context) (topics []string, err error
 	if err != nil {
 		return nil, err
 	}
-	l.firstSeen, l.inSync = firstSeen, true
+	done(l.Now())
+	l.notifications, l.inSync = notifications, true
 	l.PauseCleanup(false)
+	notifications.DeleteOld(ctx, l.Tree, l.Now())
 	return topics, nil
-}
-
-// listNotifications deletes the expired notifications. It returns the others, and the paths of the new ones among them.
-func (l *ChangeListener) listNotifications(
-	ctx context.Context,
-) (firstSeen map[string]time.Time, fresh []string, err error) {
-	names, err := l.Tree.Children(ctx, meta.ConfigChangesPath)
-	if err != nil {
-		return nil, nil, err
-	}
-	now := l.Now()
-	firstSeen = make(map[string]time.Time, len(names))
-	for _, name := range names {
-		path := meta.ConfigChangesPath + "/" + name
-		switch at, known := l.firstSeen[name]; {
-		case !known:
-			firstSeen[name], fresh = now, append(fresh, path)
-		case now.Sub(at) <= notificationRetention:
-			firstSeen[name] = at
-		default:
-			err := l.Tree.Multi(ctx, meta.DeleteOp(path, meta.AnyVersion))
-			if err != nil && !errors.Is(err, meta.ErrNoNode) {
-				return nil, nil, err
-			}
-		}
-	}
-	return firstSeen, fresh, nil
 }
 
 func (l *ChangeListener) refreshNotified(ctx context.Context, notifications []string) (topics []string, err error) {

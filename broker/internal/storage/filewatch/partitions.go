@@ -16,8 +16,8 @@ const partitionsPerCheck = 64
 // partitionChecker is the state of the goroutine that checks the partitions.
 type partitionChecker struct {
 	*Watcher
-	due      []*logdir.Partition // the rest of the current pass
-	failures uint64              // Config.LogFailures at the last search for vanished logs
+	due      []logdir.TopicPartition // the rest of the current pass
+	failures uint64                  // Config.LogFailures at the last search for vanished logs
 }
 
 func (c *partitionChecker) check() {
@@ -38,11 +38,13 @@ func (c *partitionChecker) check() {
 
 func (c *partitionChecker) checkNext() {
 	if len(c.due) == 0 {
-		c.due = c.config.Dirs.Partitions()
+		for _, p := range c.config.Dirs.Partitions() {
+			c.due = append(c.due, p.ID())
+		}
 	}
 	n := min(len(c.due), partitionsPerCheck)
-	for _, p := range c.due[:n] {
-		if p.Log() != nil {
+	for _, id := range c.due[:n] {
+		if p, ok := c.config.Dirs.Get(id); ok && p.Log() != nil {
 			p.Log().CheckFiles()
 		}
 	}

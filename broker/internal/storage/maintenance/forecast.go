@@ -158,6 +158,13 @@ func (c *checks) finish(failures map[*replica.Partition]error) {
 	c.failures = failures
 }
 
+// failed reports whether the last check had failures, which a new configuration may have cured.
+func (c *checks) failed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.failures) > 0
+}
+
 func (c *checks) state(p *replica.Partition) (next time.Time, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

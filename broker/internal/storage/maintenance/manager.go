@@ -34,6 +34,8 @@ type Manager struct {
 	schedules      schedules
 	topicsChanged  signal
 	retentionDue   signal
+	altered        sync.Map // its keys are the topics that wait for a check of their own
+	alteredDue     signal
 	localDue       signal // segments were copied to the remote store
 	sweepDue       signal // segments were deleted outside a check
 	retentionBegun atomic.Bool
@@ -59,6 +61,7 @@ func New(
 		ticks:         supervisor.Job(jobs.Spec{Symptom: "logs are not synced by flush.ms", Fix: jobs.FixDisk}),
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
+		alteredDue:    newSignal(),
 		localDue:      newSignal(),
 		sweepDue:      newSignal(),
 		started:       make(chan struct{}),
@@ -101,10 +104,25 @@ func (m *Manager) TopicsChanged() { m.topicsChanged.notify() }
 
 // TopicAdded is TopicsChanged for one topic, and also plans the first run of its gregor.retention.schedule.
 func (m *Manager) TopicAdded(t *replica.Topic) {
-	m.TopicsChanged()
+	if needsTicks(t.Config(), maxTickInterval) {
+		m.TopicsChanged()
+	}
 	if t.Config().RetentionSchedule != "" {
 		m.CheckRetention()
 	}
+}
+
+// TopicConfigChanged is ConfigChanged for the overrides of one topic.
+func (m *Manager) TopicConfigChanged(t *replica.Topic) {
+	if t.HasOrHad(func(c *config.Topic) bool { return needsTicks(c, maxTickInterval) }) {
+		m.TopicsChanged()
+	}
+	if t.HasOrHad(needsFullCheck) || m.checks.failed() {
+		m.CheckRetention()
+		return
+	}
+	m.altered.Store(t, nil)
+	m.alteredDue.notify()
 }
 
 // ConfigChanged makes a change of topic or broker settings take effect.
@@ -149,7 +167,11 @@ func (s signal) notify() {
 
 // forEachLog calls do for every partition that has a local log, until ctx ends.
 func forEachLog(ctx context.Context, catalog *replica.Catalog, do func(*replica.Partition)) {
-	for _, t := range catalog.All() {
+	forEachLogOf(ctx, catalog.All(), do)
+}
+
+func forEachLogOf(ctx context.Context, topics []*replica.Topic, do func(*replica.Partition)) {
+	for _, t := range topics {
 		for _, p := range t.Partitions() {
 			if ctx.Err() != nil {
 				return

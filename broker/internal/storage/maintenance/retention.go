@@ -10,6 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/backoff"
 	"gregor/internal/problem"
@@ -18,7 +19,7 @@ import (
 )
 
 // Retention deletes whole segments of topics with delete in cleanup.policy. All partitions are checked every
-// log.retention.check.interval.ms, and at once when a configuration changes. A check first advances the log start
+// log.retention.check.interval.ms, and those that a new configuration concerns at once. A check advances the log start
 // offsets in memory, then writes them to their checkpoint in one go, and then renames the segment files to .deleted.
 // The files are removed after file.delete.delay.ms.
 
@@ -59,20 +60,28 @@ func (m *Manager) runRetention(ctx context.Context) {
 	defer timer.Stop()
 	var retry backoff.Backoff
 	var scheduled time.Time // the next run of any schedule
-	var rested time.Time
+	var rested, nextSweep time.Time
+	swept := false // nothing has been deleted, or become due, since the last sweep
 	for {
 		wait := max(time.Until(check), 0)
 		if !scheduled.IsZero() {
 			wait = min(wait, max(scheduled.Sub(m.now()), 0))
 		}
 		m.checks.plan(m.now().Add(wait))
-		if next := m.sweep(ctx); !next.IsZero() {
-			wait = min(wait, max(next.Sub(m.now()), time.Second))
+		if !swept {
+			nextSweep = m.sweep(ctx)
+		}
+		swept = false
+		if !nextSweep.IsZero() {
+			wait = min(wait, max(nextSweep.Sub(m.now()), time.Second))
 		}
 		timer.Reset(wait)
 		select {
 		case <-ctx.Done():
 			return
+		case <-m.alteredDue:
+			deleted := m.retainAltered(ctx)
+			swept = !deleted && (nextSweep.IsZero() || m.now().Before(nextSweep))
 		case <-m.retentionDue:
 			if ctxtime.Sleep(ctx, time.Until(rested)) != nil {
 				return
@@ -85,6 +94,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 		}
 		if now := m.now(); !time.Now().Before(check) || !scheduled.IsZero() && !now.Before(scheduled) {
 			delay := every
+			swept = false
 			if m.retention.Do(ctx, m.retain) != nil {
 				delay = retry.Next(firstRecheck, min(lastRecheck, every))
 			} else {
@@ -100,11 +110,48 @@ func (m *Manager) runRetention(ctx context.Context) {
 func (m *Manager) retain(ctx context.Context) error {
 	m.groups.Refresh(ctx)
 	m.retentionBegun.Store(true)
-	checkBegan := time.Now()
-	var due []expiry
 	failures := map[*replica.Partition]error{}
 	defer m.checks.finish(failures)
-	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
+	due := m.advanceStarts(ctx, m.catalog.All(), failures)
+	m.deleteAll(ctx, due, failures)
+	m.retainLocal(ctx, true, failures)
+	if len(due) > 0 {
+		m.groups.Refresh(ctx) // reports the unfinished records among those that were deleted
+	}
+	return firstFailure(failures)
+}
+
+// needsFullCheck reports whether the retention of a topic depends on state that only a check of all topics renews.
+func needsFullCheck(c *config.Topic) bool {
+	return c.RetentionSchedule != "" || len(c.RetentionGroups()) > 0 || c.AcceptsDeadLetters || c.Archive ||
+		setting.RemoteStorageEnable.Of(c) || setting.RemoteDeleteOnDisable.Of(c)
+}
+
+// retainAltered checks the topics whose overrides have changed, and reports whether any had segments to delete.
+func (m *Manager) retainAltered(ctx context.Context) bool {
+	defer m.retention.Begin()()
+	var topics []*replica.Topic
+	for key := range m.altered.Range {
+		m.altered.Delete(key)
+		if t := key.(*replica.Topic); m.catalog.ByName(t.Name) == t {
+			topics = append(topics, t)
+		}
+	}
+	failures := map[*replica.Partition]error{}
+	due := m.advanceStarts(ctx, topics, failures)
+	m.deleteAll(ctx, due, failures)
+	if firstFailure(failures) != nil {
+		m.CheckRetention() // which reports the failure, and is repeated
+	}
+	return len(due) > 0
+}
+
+// advanceStarts moves the log start offsets of topics in memory, and returns the logs that have segments to delete.
+func (m *Manager) advanceStarts(
+	ctx context.Context, topics []*replica.Topic, failures map[*replica.Partition]error,
+) (due []expiry) {
+	checkBegan := time.Now()
+	forEachLogOf(ctx, topics, func(p *replica.Partition) {
 		announced := p.Topic.Config()
 		done := m.Announce(ctx, Expiry{Partition: p, Began: checkBegan})
 		began := time.Now()
@@ -122,12 +169,7 @@ func (m *Manager) retain(ctx context.Context) error {
 			pause(ctx, time.Since(began))
 		}
 	})
-	m.deleteAll(ctx, due, failures)
-	m.retainLocal(ctx, true, failures)
-	if len(due) > 0 {
-		m.groups.Refresh(ctx) // reports the unfinished records among those that were deleted
-	}
-	return firstFailure(failures)
+	return due
 }
 
 // limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause

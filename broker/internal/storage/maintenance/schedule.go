@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/schedule"
@@ -45,18 +46,19 @@ func (u *run) limit(r log.Retention) log.Retention {
 type schedules struct {
 	count atomic.Int64 // runs since the start, one for each log
 
-	mu        sync.Mutex
-	runs      map[*log.Log]*run
-	unchecked map[*log.Log]struct{} // logs that were there at the start and have not been checked since
+	mu   sync.Mutex
+	runs map[*log.Log]*run
+	// unchecked has the logs that were there at the start and have not been checked since. They may be deleted first.
+	unchecked map[weak.Pointer[log.Log]]struct{}
 }
 
 func (s *schedules) start(partitions []*logdir.Partition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unchecked = make(map[*log.Log]struct{}, len(partitions))
+	s.unchecked = make(map[weak.Pointer[log.Log]]struct{}, len(partitions))
 	for _, p := range partitions {
 		if l := p.Log(); l != nil {
-			s.unchecked[l] = struct{}{}
+			s.unchecked[weak.Make(l)] = struct{}{}
 		}
 	}
 }
@@ -69,7 +71,7 @@ func (s *schedules) at(ctx context.Context, p *replica.Partition, conf *config.T
 	l := p.Log
 	s.mu.Lock()
 	last := s.runs[l]
-	_, restarted := s.unchecked[l]
+	_, restarted := s.unchecked[weak.Make(l)]
 	s.mu.Unlock()
 
 	var err error
@@ -97,8 +99,8 @@ func (s *schedules) record(l *log.Log, u *run) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last := s.runs[l]
-	_, restarted := s.unchecked[l]
-	if delete(s.unchecked, l); len(s.unchecked) == 0 {
+	_, restarted := s.unchecked[weak.Make(l)]
+	if delete(s.unchecked, weak.Make(l)); len(s.unchecked) == 0 {
 		s.unchecked = nil
 	}
 	if u == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -54,12 +55,17 @@ func (m *Manager) planTicks() tickPlan {
 	all := max(min(maxTickInterval, m.settings().ProducerIDExpirationCheckInterval), minTickInterval)
 	plan := tickPlan{all: all, every: all}
 	for _, t := range m.catalog.All() {
-		if c := t.Config(); c.FlushMessages > 1 && c.FlushMs/2 < all.Milliseconds() {
+		if c := t.Config(); needsTicks(c, all) {
 			plan.every = max(min(plan.every, time.Duration(c.FlushMs)*time.Millisecond/2), minTickInterval)
 			plan.timed = append(plan.timed, t)
 		}
 	}
 	return plan
+}
+
+// needsTicks reports whether flush.ms needs ticks at less than the given interval.
+func needsTicks(c *config.Topic, interval time.Duration) bool {
+	return c.FlushMessages > 1 && c.FlushMs/2 < interval.Milliseconds()
 }
 
 func tick(topics []*replica.Topic) {

@@ -44,9 +44,9 @@ type Authorizer struct {
 
 	changing sync.Mutex
 	// The rest is guarded by changing.
-	inSync    bool            // no notification has been missed
-	expired   <-chan struct{} // of the session in which all rules were last read
-	firstSeen map[notification]time.Time
+	inSync        bool            // no notification has been missed
+	expired       <-chan struct{} // of the session in which all rules were last read
+	notifications []*metatree.Notifications
 }
 
 // Start loads the ACLs and follows their changes. It returns nil if the settings ask for no authorizer.

@@ -2,20 +2,14 @@ package authorizer
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"time"
+	"path"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
-	"gregor/broker/meta"
 )
-
-// notificationRetention is how long a notification is kept for brokers that have not seen it, as in Kafka.
-const notificationRetention = 15 * time.Minute
 
 func notificationParents() []string {
 	return []string{aclstore.LiteralChanges, aclstore.PrefixedChanges}
@@ -31,6 +25,7 @@ func (a *Authorizer) load(ctx context.Context) error {
 		if _, err := a.events.Watch(parent); err != nil {
 			return err
 		}
+		a.notifications = append(a.notifications, &metatree.Notifications{Parent: parent})
 	}
 	if err := a.catchUp(ctx); err != nil {
 		return err
@@ -84,45 +79,35 @@ func (a *Authorizer) catchUp(ctx context.Context) error {
 		}
 	}
 	a.inSync = true
-	a.deleteOldNotifications(ctx)
+	for _, n := range a.notifications {
+		n.DeleteOld(ctx, a.session, a.config.Now())
+	}
 	return nil
 }
 
-type notification struct{ parent, name string }
-
-func (n notification) path() string { return n.parent + "/" + n.name }
-
-// listNotifications returns those that it has not seen before.
-func (a *Authorizer) listNotifications(ctx context.Context) (fresh []notification, err error) {
-	firstSeen, now := make(map[notification]time.Time, len(a.firstSeen)), a.config.Now()
-	for _, parent := range notificationParents() {
-		names, err := a.session.Children(ctx, parent)
-		if err != nil && !errors.Is(err, meta.ErrNoNode) {
+// listNotifications returns the paths of those that it has not seen before.
+func (a *Authorizer) listNotifications(ctx context.Context) (fresh []string, err error) {
+	for _, n := range a.notifications {
+		paths, done, err := n.Fresh(ctx, a.session)
+		if err != nil {
 			return nil, err
 		}
-		for _, name := range names {
-			n := notification{parent, name}
-			at, known := a.firstSeen[n]
-			if !known {
-				at, fresh = now, append(fresh, n)
-			}
-			firstSeen[n] = at
-		}
+		done(a.config.Now())
+		fresh = append(fresh, paths...)
 	}
-	a.firstSeen = firstSeen
 	return fresh, nil
 }
 
 // refresh reads the patterns that notifications name. It fails if one of them is gone or is not understood.
-func (a *Authorizer) refresh(ctx context.Context, fresh []notification) error {
+func (a *Authorizer) refresh(ctx context.Context, fresh []string) error {
 	if len(fresh) == 0 {
 		return nil
 	}
 	patterns := make([]acl.Pattern, len(fresh))
 	err := controller.InParallel(len(fresh), func(i int) error {
-		data, _, err := a.session.Get(ctx, fresh[i].path())
+		data, _, err := a.session.Get(ctx, fresh[i])
 		if err == nil {
-			patterns[i], err = aclstore.DecodeChange(fresh[i].parent, data)
+			patterns[i], err = aclstore.DecodeChange(path.Dir(fresh[i]), data)
 		}
 		return err
 	})
@@ -134,21 +119,4 @@ func (a *Authorizer) refresh(ctx context.Context, fresh []notification) error {
 		return err
 	}
 	return a.publishRead(ctx, a.rules.Load(), nodes)
-}
-
-// deleteOldNotifications ignores errors: every broker deletes them, and tries again after the next change.
-func (a *Authorizer) deleteOldNotifications(ctx context.Context) {
-	const perStep = 1000
-	var ops []meta.Op
-	now := a.config.Now()
-	for n, at := range a.firstSeen {
-		if now.Sub(at) > notificationRetention {
-			ops = append(ops, meta.DeleteOp(n.path(), meta.AnyVersion))
-		}
-	}
-	for step := range slices.Chunk(ops, perStep) {
-		if a.session.Multi(ctx, step...) != nil {
-			return
-		}
-	}
 }

@@ -120,6 +120,13 @@ func (a *Archiver) Stop() {
 // Check makes the archiver look for expired segments now. It never blocks.
 func (a *Archiver) Check() { a.queue.Check() }
 
+// ConfigChanged is Check for a topic whose overrides have changed.
+func (a *Archiver) ConfigChanged(t *replica.Topic) {
+	if t.HasOrHad(func(c *config.Topic) bool { return c.Archive }) {
+		a.Check()
+	}
+}
+
 // Keep limits retention to what is archived. It is a maintenance.Keeper.
 func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
 	if !conf.Archive || a.config.Disabled {
