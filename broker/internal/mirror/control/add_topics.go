@@ -23,25 +23,38 @@ const (
 )
 
 // candidates returns the matching topics of the source that the link does not have: those whose names are free here,
-// and the others. A promoted topic is not copied again, even after it has been deleted here.
+// and the others. A promoted topic is not copied again, even after it has been deleted here. A new topic of that name
+// at the source is, once the name is free.
 func (c *Config) candidates(s *stored, listing map[string]remote.Topic) (free, taken []string) {
-	for name := range listing {
+	for name, source := range listing {
 		local := c.Catalog.ByName(name)
 		var state link.Topic
 		if local != nil {
 			state, _ = link.ParseTopic(local.Config().Mirror)
 		}
 		switch {
-		case state.Link == s.Name || s.records[name].Stop != nil || !s.matchTopic(name):
+		case state.Link == s.Name || s.hasMoved(source) || !s.matchTopic(name):
 		case local == nil:
 			free = append(free, name)
-		default:
+		case s.records[name].Stop == nil:
 			taken = append(taken, name)
 		}
 	}
 	slices.Sort(free)
 	slices.Sort(taken)
 	return free, taken
+}
+
+// hasMoved reports whether the link has promoted a topic of the source, and not only an earlier one of that name.
+func (s *stored) hasMoved(source remote.Topic) bool {
+	stop := s.records[source.Name].Stop
+	return stop != nil && !recreated(sourceID(stop), source.ID)
+}
+
+// sourceID returns zero if the source had no topic ids.
+func sourceID(stop *link.Stop) [16]byte {
+	id, _ := controller.ParseID(stop.SourceID)
+	return id
 }
 
 // checkSize applies the limits to the source's topics that the link has or matches.

@@ -26,7 +26,7 @@ func (c *comparison) findDependencies(ctx context.Context) (neededBy map[string]
 	for _, name := range slices.Sorted(maps.Keys(c.listing)) {
 		if !c.definition.matchTopic(name) {
 			others = append(others, name)
-		} else if c.definition.records[name].Stop == nil {
+		} else if !c.definition.hasMoved(c.listing[name]) {
 			next = append(next, name)
 		}
 	}

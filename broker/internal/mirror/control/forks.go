@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
@@ -33,7 +32,7 @@ func readHistories(ctx context.Context, source *remote.Client, names []string) (
 func (r *round) watchForks(ctx context.Context) {
 	promoted, watched := inState(r.topics(), mirrorapi.Promoted), map[string]remote.Topic{}
 	for _, t := range promoted {
-		id, _ := controller.ParseID(t.record.Stop.SourceID)
+		id := sourceID(t.record.Stop)
 		if there, ok := r.listing[t.name]; ok && !t.record.Reversed && !recreated(id, there.ID) {
 			watched[t.name] = there
 		}

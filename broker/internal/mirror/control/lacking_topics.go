@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"gregor/broker/internal/core/api"
@@ -37,6 +38,7 @@ func (c *comparison) compareTopics(context.Context) error {
 			})
 		}
 	}
+	c.compareNamesakes()
 	if c.planning {
 		return c.dependenciesErr
 	}
@@ -47,6 +49,30 @@ func (c *comparison) compareTopics(context.Context) error {
 		c.lacks(uncreated(name))
 	}
 	return c.dependenciesErr
+}
+
+// compareNamesakes names the source's topics that are not copied, although they may be newer than a promoted topic of
+// the same name.
+func (c *comparison) compareNamesakes() {
+	for _, name := range slices.Sorted(maps.Keys(c.definition.records)) {
+		record := c.definition.records[name]
+		source, listed := c.listing[name]
+		if record.Stop == nil || !listed || !c.definition.matchTopic(name) {
+			continue
+		}
+		gap := inventory.Gap{Level: inventory.Notice, Name: name} // with Topic, it would end with the promotion
+		switch exists := c.here.Catalog.ByName(name) != nil; {
+		case exists && !c.definition.hasMoved(source):
+			gap.What = "these topics were created again at the source, and are not copied while the promoted ones exist"
+			gap.Fix = "to copy one, delete it here"
+		case !exists && sourceID(record.Stop) == [16]byte{}:
+			gap.What = "these promoted topics were deleted here, and the source may have created them again"
+			gap.Fix = "to copy them, run gregor mirror update with --topics"
+		default:
+			continue
+		}
+		c.lacks(gap)
+	}
 }
 
 // deletedHere returns the mirrors that are to be copied anew. That shows without a look at the source.

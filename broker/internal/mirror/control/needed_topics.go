@@ -64,7 +64,7 @@ func (c *comparison) checkNeeded(ctx context.Context, name string) (copied bool,
 		return false, nil
 	case local != nil:
 		return false, c.compareExisting(ctx, local)
-	case c.definition.records[name].Stop != nil: // it has moved, and was deleted here
+	case c.definition.hasMoved(c.listing[name]): // and was deleted here
 		return false, nil
 	case c.definition.Legacy():
 		c.lacksNeeded(name, inventory.Notice, "are not copied", c.definition.updateAdvice())

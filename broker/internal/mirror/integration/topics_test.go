@@ -132,6 +132,18 @@ func TestADeletedSourceTopicFailsAndKeepsItsRecords(t *testing.T) {
 	mirror.must(mirrorapi.Failover, named("t"))
 	mirror.write("t", "e")
 	mirror.awaitValues("t", "a", "b", "c", "e")
+
+	mirror.awaitWarning("created again at the source")
+	mirror.broker.DeleteTopic("t")
+	mirror.awaitValues("t", "a", "b", "c", "d")
+	mirror.promoteUntil("", "t")
+	mirror.awaitState("t", mirrorapi.Promoted)
+	mirror.broker.DeleteTopic("t")
+	source.fill("t2")
+	mirror.awaitValues("t2", "a", "b", "c")
+	if mirror.broker.Topic("t") != nil {
+		t.Error("a topic that has moved was copied again")
+	}
 }
 
 func TestSkippedOffsetsAreRememberedUntilThePromotion(t *testing.T) {
