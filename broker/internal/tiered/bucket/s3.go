@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 	"sync"
 
@@ -134,7 +135,9 @@ func (s *s3) List(ctx context.Context, prefix string) iter.Seq2[objectstore.Obje
 	return func(yield func(objectstore.Object, error) bool) {
 		options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: new(false)}
 		err := s.request(ctx, prefix+"*", func(w *watchdog, _ string) error {
-			for o := range s.client.ListObjectsIter(w.ctx, s.bucket, options) {
+			// In a bucket with versioning, many pages in a row can cover only delete markers, and so yield nothing.
+			paging := httptrace.WithClientTrace(w.ctx, &httptrace.ClientTrace{GotFirstResponseByte: w.progress})
+			for o := range s.client.ListObjectsIter(paging, s.bucket, options) {
 				if w.pause(); o.Err != nil {
 					return o.Err
 				}

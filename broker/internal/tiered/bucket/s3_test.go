@@ -93,6 +93,28 @@ func TestSilentServer(t *testing.T) {
 	})
 }
 
+func TestListingOutlastsPagesOfDeleteMarkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := openOnPipes(t, func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(stallTime / 2)
+			token := r.URL.Query().Get("continuation-token")
+			page := "<IsTruncated>true</IsTruncated><NextContinuationToken>" + token + "x</NextContinuationToken>"
+			if token == "xxxxx" {
+				page = "<Contents><Key>eu/prod/a</Key></Contents>"
+			}
+			fmt.Fprint(w, "<ListBucketResult>"+page+"</ListBucketResult>")
+		})
+		var keys []string
+		for o, err := range store.List(t.Context(), "") {
+			must(t, err)
+			keys = append(keys, o.Key)
+		}
+		if fmt.Sprint(keys) != "[a]" {
+			t.Errorf("the listing has %q", keys)
+		}
+	})
+}
+
 func TestDamageOnTheWay(t *testing.T) {
 	server := fakeS3(t)
 	store := open(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
