@@ -71,7 +71,7 @@ func (s *Service) describe(_ context.Context, req api.Request, _ struct{}) (prot
 	}
 	now := s.config.Backups.Status()
 	status := protocol.BackupStatus{
-		Enabled: true, Store: setting.RemoteStore.Of(s.config.Settings).String(), Scope: now.Scope, Newest: now.Newest,
+		Enabled: true, Store: storeURL(setting.RemoteStore.Of(s.config.Settings)), Scope: now.Scope, Newest: now.Newest,
 		Oldest: now.Oldest, Erased: now.Erased, Bytes: now.Bytes, Behind: now.Behind, LostObjects: now.LostObjects,
 	}
 	if age, _ := s.Age(); !now.Newest.IsZero() {
