@@ -49,7 +49,8 @@ type Config struct {
 	// must know each other's ports before they start, and this lets them have free ones. The broker closes it when it
 	// stops or fails to start.
 	Listener net.Listener
-	// Progress, if set, is told what the start of a broker in a cluster is doing or waiting for. It must not block.
+	// Progress, if set, is told what the start of a broker in a cluster is doing or waiting for. It is also
+	// called every few seconds while Shutdown uploads the last moment of a single broker. It must not block.
 	Progress func(step string)
 }
 

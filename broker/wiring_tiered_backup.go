@@ -24,7 +24,7 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 		Transactions: s.coordinators.txns, Settings: b.conf, Current: b.settings.Current, ClusterID: b.ClusterID(),
 		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now,
 		Earliest: s.controlPlane.compared.BackupTime, Retention: s.controlPlane.compared.BackupRetention,
-		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket,
+		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket, Progress: b.progress,
 		RefuseWrites: s.server.turnAway.RefuseWrites, CloseHTTP: b.http.Shutdown,
 	}
 	if b.quorum != nil {

@@ -87,13 +87,14 @@ func addressesOf(b *broker.Broker, consoleTLS, registryTLS bool) addresses {
 	return at
 }
 
-// systemdStatus is the line in systemctl status that says what a start waits for.
+// systemdStatus is the line in systemctl status that says what a start or a stop waits for.
 type systemdStatus struct {
 	logger *slog.Logger
 	shown  atomic.Bool
 }
 
-// show also puts off the timeout of the start, because the other nodes need this one to be running when they come.
+// show also puts off the timeout. The other nodes need one that starts to be running when they come, and a broker that
+// stops may have the only copy of what it is uploading.
 func (s *systemdStatus) show(step string) {
 	s.shown.Store(true)
 	step = strings.ReplaceAll(step, "\n", " ")

@@ -284,7 +284,7 @@ func TestLostPackIsRefusedAndStoredAgain(t *testing.T) {
 	s.wantText(restore.Run(t.Context(), c), pack.Key(), "move the object away")
 	s.must(s.store.Delete(t.Context(), pack.Key()))
 	s.wantText(restore.Run(t.Context(), c), "--accept-missing")
-	s.want("up to the gap", s.values(s.restoreWith(restore.Options{ReadOnly: true, AcceptMissing: true}), "t"), "[a]")
+	s.want("around the gap", s.values(s.restoreWith(restore.Options{ReadOnly: true, AcceptMissing: true}), "t"), "[a c]")
 
 	s.start(dir)
 	kafkatest.WaitFor(t, func() bool { return s.awaitBackup().Partitions.Packs()[pack] == 0 })

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
@@ -48,9 +47,7 @@ func (p *plan) checkComplete() error {
 	switch {
 	case p.AcceptMissing:
 	case len(p.incomplete) > 0:
-		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish; if "+
-			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
-			listed(p.incomplete))
+		return p.errIncomplete()
 	case p.fellBack && (p.backup.Moment != nil || p.starting):
 		return fmt.Errorf("the backups after %s are damaged; bring their objects back, or add --accept-missing to "+
 			"restore that moment", moment(p.backup.Time))
@@ -71,29 +68,6 @@ func (p *plan) committing(part *partition) []int64 {
 		return nil
 	}
 	return p.backup.Moment.Committing
-}
-
-// dropMissing shortens a log to its first extents that are in the bucket and follow each other. Skipping a gap could
-// join two transactions, or bring a deleted key back.
-func (p *plan) dropMissing(part *partition, missing map[extents.Pack]bool) {
-	isMissing := func(e extents.Extent) bool { return missing[e.Pack] }
-	l := part.Stored
-	if l == nil || !slices.ContainsFunc(l.Extents, isMissing) {
-		return
-	}
-	first, had := l.Extents[slices.IndexFunc(l.Extents, isMissing)], l.Span
-	for len(l.Extents) > 0 && isMissing(l.Extents[0]) && l.Start == l.From {
-		l.Start, l.From, l.Extents = l.Extents[0].To, l.Extents[0].To, l.Extents[1:]
-	}
-	if i := slices.IndexFunc(l.Extents, isMissing); i >= 0 {
-		l.To, l.Extents = max(l.From, l.Extents[i].From), l.Extents[:i]
-	}
-	p.notef("%s gets only %d of its offsets from %d to %d: %s is missing, short or archived.",
-		part.Partition, l.To-l.From, had.From, had.To-1, first.Pack.Key())
-	p.incomplete = append(p.incomplete, part.Partition.String())
-	p.backup.Partitions[part.Partition] = *l
-	p.backup.Moment.Behind = append(p.backup.Moment.Behind, part.Partition) // for a restore that follows this one
-	part.old.LogStart, part.old.LocalStart, part.exact = l.Start, l.From, false
 }
 
 // inheritCounters keeps a restore of the past from giving out the ids and epochs again that were used after it.
@@ -142,7 +116,8 @@ func (p *plan) download(ctx context.Context, step string, targets []extents.Targ
 	})
 	if errors.Is(err, objectstore.ErrDamaged) || errors.Is(err, objectstore.ErrNotFound) {
 		return fmt.Errorf("%w; bring that object back, choose another moment with --at, or move the object away and "+
-			"add --accept-missing", err)
+			"add --accept-missing; if the cluster still runs, it stores the records of a missing object again when you "+
+			"run gregor backup verify", err)
 	}
 	if err == nil && total > 0 {
 		p.Progress(step, steps, steps)

@@ -26,6 +26,9 @@ func (p *plan) notCarried() string {
 	delays := slices.ContainsFunc(p.topics, (*topic).delivers)
 	for _, kind := range inventory.Kinds() {
 		if c := inventory.Of(kind, path); !c.Carries() && (kind != inventory.Deliveries || delays) {
+			if kind == inventory.Transactions {
+				c.Sentence = p.describeTransactions(c.Sentence)
+			}
 			out.WriteString(strings.ToUpper(c.Sentence[:1]) + c.Sentence[1:] + ".\n")
 		}
 	}

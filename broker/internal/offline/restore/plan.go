@@ -31,7 +31,8 @@ type plan struct {
 	clusterID  string
 	hadUsers   bool           // the backup has SCRAM users
 	fellBack   bool           // a newer backup is damaged
-	incomplete []string       // the partitions that lack segments
+	incomplete []string       // the partitions that lack objects
+	whole      time.Time      // the newest moment that lacks none, if that is known
 	behind     []string       // see backup.Moment
 	newest     backup.Summary // which is not that of backup if the past is restored
 	present    time.Time      // which then selects the newest
@@ -60,6 +61,7 @@ type partition struct {
 	epoch    int32
 	old      backup.Tiered
 	givenUp  []*layout.Manifest // the segments that the old cluster has kept only for past moments
+	gaps     *seed.Gaps         // nil unless packs are lost
 	exact    bool               // it has all records up to the moment of a continuous backup
 }
 

@@ -91,7 +91,7 @@ func (t *topic) describe(backedUp time.Time) string {
 	var offsets, size int64
 	var ends []int64
 	for _, part := range t.partitions {
-		offsets += part.End - part.Start
+		offsets += part.End - part.Start - part.gaps.Offsets()
 		size += sizeOf(part.Segments) + part.Extents(part.LocalStart()).Bytes()
 		if n := len(part.Segments); n > 0 {
 			ends = append(ends, part.Segments[n-1].Segment.MaxTimestamp)

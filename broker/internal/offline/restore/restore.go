@@ -59,10 +59,11 @@ type Config struct {
 // restorer is one run of a restore.
 type restorer struct {
 	Config
-	store     objectstore.Store
-	nodes     nodes
-	ownership owner.Ownership
-	manifests map[layout.Name]*layout.Manifest // those that have been read
+	store         objectstore.Store
+	nodes         nodes
+	ownership     owner.Ownership
+	manifests     map[layout.Name]*layout.Manifest // those that have been read
+	transactional map[inspection]bool              // see findTransactions
 
 	addedUsers map[string]credentials // see readAddedUsers
 }
@@ -120,6 +121,9 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
+	if err := p.checkDisks(); err != nil {
+		return err
+	}
 	if err := c.Confirm(); err != nil {
 		return err
 	}
@@ -145,6 +149,9 @@ func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
 	}
 	defer func() { err = errors.Join(err, t.tree.Close()) }()
 	if !r.ReadOnly {
+		if err := objectstore.Probe(ctx, r.store, t.clusterID); err != nil { // the new broker needs all these rights
+			return nil, err
+		}
 		if err := r.ownership.TakeOver(ctx, r.store, t.clusterID); err != nil {
 			return nil, err
 		}

@@ -17,12 +17,16 @@ import (
 	"gregor/broker/internal/tiered/segments"
 )
 
-// findSegments gives each partition of a tiered topic its segments, and looks for the packs of all.
+// findSegments gives each partition of a tiered topic its segments, and leaves out the packs that are lost.
 func (p *plan) findSegments(ctx context.Context) error {
 	objects, listing := map[layout.Name]int{}, layout.Listing{}
 	packs := p.backup.Partitions.ExpectPacks()
+	archived, err := packs.FindArchived(ctx, p.store)
+	if err != nil {
+		return err
+	}
 	for object, err := range p.store.List(ctx, "") {
-		if err == nil {
+		if err == nil && !archived[packs[object.Key]] {
 			err = packs.Found(ctx, p.store, object)
 		}
 		if err != nil {
@@ -37,25 +41,30 @@ func (p *plan) findSegments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, missing := p.partitions(), packs.Missing()
-	for _, part := range all {
-		p.dropMissing(part, missing)
-	}
+	all := p.partitions()
 	notes := make([][]string, len(all))
 	err = p.inParallel(ctx, "Reading partitions", len(all), func(i int) (err error) {
 		notes[i], err = all[i].choose(ctx, p.store, copies[all[i]])
 		return err
 	})
+	if err != nil {
+		return err
+	}
 	p.notes = append(p.notes, slices.Concat(notes...)...)
 	for _, part := range all {
 		p.noteMissing(part, copies[part])
+	}
+	if err := p.leaveOutMissing(ctx, packs.Missing()); err != nil {
+		return err
+	}
+	for _, part := range all {
 		p.settleStart(part, copies[part])
 		for _, m := range slices.Concat(part.Segments, part.givenUp) {
 			delete(objects, m.Segment.Name)
 		}
 	}
 	p.noteUnused(objects)
-	return err
+	return nil
 }
 
 // settleStart passes on the segments that the old cluster was going to delete, or else the start that the restore has

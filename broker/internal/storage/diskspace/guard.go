@@ -52,7 +52,7 @@ func New(c Config) *Guard {
 	g := &Guard{Config: c, byDir: make(map[string]*disk), woken: make(chan struct{}, 1)}
 	byDevice := make(map[uint64]*disk)
 	for _, dir := range c.Dirs {
-		device, known := deviceOf(c.FS, dir)
+		device, known := DeviceOf(c.FS, dir)
 		d := byDevice[device]
 		if d == nil || !known {
 			d = &disk{guard: g}
@@ -67,7 +67,8 @@ func New(c Config) *Guard {
 	return g
 }
 
-func deviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
+// DeviceOf returns a number that directories on the same file system share.
+func DeviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
 	teller, ok := fsys.(vfs.DeviceTeller)
 	if !ok {
 		return 0, false

@@ -33,7 +33,7 @@ type copyRequest struct {
 	Number int64 `json:"number"`
 	// Rewrite says that the backup has these offsets already. They belong to no cut.
 	Rewrite bool `json:"rewrite,omitempty"`
-	// Urgent exempts a rewrite from its pace.
+	// Urgent exempts a rewrite from its pace, and lets a stop wait for it.
 	Urgent bool        `json:"urgent,omitempty"`
 	Orders []copyOrder `json:"orders"`
 }
@@ -88,10 +88,10 @@ func (t *participant) answerCopy(ctx context.Context, in copyRequest) ([]copyRes
 		Template: extents.Pack{Number: in.Number, Time: uint32(t.config.Now().Unix()), Rewritten: in.Rewrite},
 	}
 	if in.Rewrite {
-		u.Workers, u.Budget, u.Progress = rewriteUploads, math.MaxInt64, nil
+		u.Workers, u.Budget = rewriteUploads, math.MaxInt64
 	}
 	if in.Rewrite && !in.Urgent {
-		u.Rate = t.pace.rate
+		u.Rate, u.Progress = t.pace.rate, nil
 	}
 	u.Upload(ctx, copies)
 	if !in.Rewrite {

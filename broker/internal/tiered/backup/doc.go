@@ -6,6 +6,7 @@
 //	the scope all     recorder makes a moment from a cut and the tails of the logs; rewrite and expire run beside it;
 //	                  cut_answer and copy_answer are the leaders' side
 //	the scope tiered  round and leader store only the metadata, group offsets and schemas
+//	damage            repair notices it and has it stored again; whole finds a moment without it
 //	a stop            flush; in a cluster, leave and cluster_stop
 //	reading           load and search
 //
@@ -19,7 +20,7 @@
 // Locks:
 //   - participant.mu, held while the barrier of the coordinators closes or opens
 //   - writeGate.mu, held over Config.RefuseWrites
-//   - rewritePace.mu, a leaf
+//   - rewritePace.mu and damageReports.mu, leaves
 //   - Service.storing, which lets a broker hold only one partition's records in memory at a time
 //
 // Goroutines: one for the rounds, one that ends holds, and at most one each for a rewrite and an expiry. Stop ends all.

@@ -35,12 +35,17 @@ type expiry struct {
 	logs      Logs
 	cutoff    time.Time
 	retention time.Duration
+	// followsProbe says that it began after a probe had failed.
+	followsProbe bool
 
 	floor int64           // objects with lower numbers go
 	used  map[string]bool // unless they are here
 
 	done chan struct{}
 	err  error
+	lost map[extents.Pack]bool
+	// lostIndex says that an index or a part of the newest moment is missing.
+	lostIndex bool
 	expired
 }
 
@@ -48,10 +53,7 @@ type expiry struct {
 type expired struct {
 	oldest Stamp
 	// starts has the lowest log starts that a moment needs, by the id of a tiered topic. A missing one counts as 0.
-	starts map[string]map[int32]int64
-	lost   map[extents.Pack]bool
-	// lostIndex says that an index or a part of the newest moment is missing.
-	lostIndex   bool
+	starts      map[string]map[int32]int64
 	objectCount int // listed and deleted
 }
 
@@ -73,7 +75,7 @@ func (r *recorder) startExpiry() {
 	}
 	e := &expiry{
 		objects: r.objects, number: r.number, last: r.last, logs: r.stored, cutoff: r.config.Earliest().Add(-r.retention()),
-		retention: r.retention(), used: map[string]bool{}, done: make(chan struct{}),
+		retention: r.retention(), used: map[string]bool{}, done: make(chan struct{}), followsProbe: r.damage.unlisted,
 	}
 	r.expiry, r.expiredAt, r.idle = e, time.Now(), true
 	r.running.Go(func() {
@@ -94,11 +96,7 @@ func (r *recorder) collectExpiry() {
 		return
 	}
 	r.expired = e.expired
-	if e.lostIndex || len(e.lost) > 0 {
-		r.config.Logger.Error("the store has lost objects of the backup, which are stored again; past moments may "+
-			"be gone; check its lifecycle rules", "with_records", len(e.lost))
-		r.chained, r.rewriteDue = false, time.Time{}
-	}
+	r.acceptListing(e)
 }
 
 func (e *expiry) run(ctx context.Context) error {

@@ -25,6 +25,8 @@ const (
 	flushTimeout = 15 * time.Second
 	// flushAttempts outlast a partition that is being loaded, but hardly delay a cluster whose other nodes are gone.
 	flushAttempts = 5
+	// progressInterval is the time between two calls of Config.Progress.
+	progressInterval = 5 * time.Second
 )
 
 const incompleteAdvice = "the backup may lack the newest changes; keep this broker's data until it has run again"
@@ -108,8 +110,15 @@ func (s *Service) flushContext(parent context.Context) (context.Context, func())
 // noteProgress is called whenever the store takes some new records.
 func (s *Service) noteProgress() {
 	s.job.Progress()
-	if stalled := s.stalled.Load(); stalled != nil {
-		stalled.Reset(flushTimeout)
+	stalled := s.stalled.Load()
+	if stalled == nil {
+		return
+	}
+	stalled.Reset(flushTimeout)
+	now, last := time.Now().UnixMilli(), s.reportedAt.Load()
+	if s.config.Progress != nil && max(now-last, last-now) >= progressInterval.Milliseconds() &&
+		s.reportedAt.CompareAndSwap(last, now) {
+		s.config.Progress("uploading the last records to the backup")
 	}
 }
 

@@ -114,7 +114,7 @@ func numberOf(key, prefix string) (int64, bool) {
 
 // unusable reports whether reading again would not help.
 func unusable(err error) bool {
-	return errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrArchived)
+	return errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrDamaged)
 }
 
 func (o objects) read(ctx context.Context, key string, decode func(content []byte) error) error {

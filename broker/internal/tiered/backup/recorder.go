@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/tiered/extents"
 )
 
 const (
@@ -44,6 +44,7 @@ type recorder struct {
 	wholeAt      time.Time // see Status.Newest
 	patientUntil time.Time
 	behind       int
+	damage       damage
 
 	tasks      context.Context // of the rewrite and the expiry
 	stopTasks  context.CancelFunc
@@ -64,6 +65,7 @@ func (s *Service) newRecorder(ctx context.Context) (*recorder, error) {
 		return nil, err
 	}
 	r := &recorder{Service: s, number: number, logs: Logs{}, tracked: map[Partition]tracking{}, last: new(index)}
+	r.damage = damage{lost: map[extents.Pack]bool{}, unreadable: map[extents.Pack]bool{}}
 	b, skipped, err := s.objects.loadFirst(ctx, found.numbers)
 	switch {
 	case errors.Is(err, ErrNone):
@@ -92,7 +94,8 @@ func (s *Service) newRecorder(ctx context.Context) (*recorder, error) {
 // the records of the other partitions do not wait for those that are behind.
 func (r *recorder) record(ctx context.Context, final bool) (again bool, err error) {
 	r.collectExpiry()
-	r.beginRepair()
+	r.collectReports()
+	r.probe(ctx, false)
 	rewritten := r.rewrite.finished() // before the cut, which then has all that their compaction has relied on
 	c, err := r.takeCut(ctx)
 	if err != nil {
@@ -110,6 +113,7 @@ func (r *recorder) record(ctx context.Context, final bool) (again bool, err erro
 	if err := r.store(ctx, c); err != nil {
 		return false, err
 	}
+	r.forgetRepaired()
 	if r.behind == 0 {
 		r.wholeAt = c.began
 		r.patientUntil = time.Now().Add(patientRounds * r.interval())
@@ -124,7 +128,7 @@ func (r *recorder) worthStoring(c *cut, final bool) bool {
 	if time.Now().Before(r.patientUntil) {
 		return final && r.advanced
 	}
-	return r.advanced || !strings.HasSuffix(r.last.Tree, partSuffix(c.tree.encode()))
+	return r.advanced || r.damage.exists() || !strings.HasSuffix(r.last.Tree, partSuffix(c.tree.encode()))
 }
 
 func (c *cut) onlyCatchesUp() bool {
@@ -171,7 +175,7 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 	case full:
 		d.Base, next.Tree = r.number+1, ""
 		d.Changed, d.Removed = r.logs.since(nil)
-	case quiet && !r.stopping && c.began.Sub(r.last.Time).Abs() < setting.RemoteBackupInterval.Of(r.config.Settings):
+	case quiet && !r.stopping && c.began.Sub(r.last.Time).Abs() < r.renewalInterval():
 		return nil
 	case quiet && r.quiet:
 		return r.renew(ctx, next.Summary)

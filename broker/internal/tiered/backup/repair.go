@@ -2,30 +2,220 @@ package backup
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/tiered/extents"
 )
 
-const repairQuestion relay.Question[struct{}, struct{}] = "backup.repair"
+const repairQuestion relay.Question[repairRequest, struct{}] = "backup.repair"
 
-// Repair has the controller look for lost objects in its next round, and not only within the hour. It does nothing for
+const (
+	// A backup that changes has two objects probed at a time. An idle one has one, to stay below four requests a minute.
+	busyProbeInterval, idleProbeInterval = 30 * time.Second, 110 * time.Second
+	// probeTimeout keeps a store that hangs from holding up a stop that has nothing to store.
+	probeTimeout = 3 * time.Second
+	// maxReported limits a repairRequest. The listing that follows finds the other packs that are missing.
+	maxReported = 1000
+	// maxReports is how many of them are kept for the next round.
+	maxReports = 64
+)
+
+type repairRequest struct {
+	// Packs could not be read. A listing does not show one whose content is wrong.
+	Packs []extents.Pack `json:"packs,omitempty"`
+}
+
+// damageReports collects the repairRequests until the next round.
+type damageReports struct {
+	mu       sync.Mutex
+	requests []repairRequest
+}
+
+// damage is what the recorder knows to be wrong with the newest moment.
+type damage struct {
+	// lost has the packs to store again. unreadable has those of them that a read has failed on.
+	lost, unreadable map[extents.Pack]bool
+	// lostIndex lasts until the next full index.
+	lostIndex bool
+	// unlisted lasts from a failed probe until a listing has shown what else is missing.
+	unlisted bool
+
+	probedAt     time.Time
+	probedNumber int64
+	indexIsNext  bool // an idle backup has its pack and its index probed in turn
+}
+
+func (d *damage) exists() bool { return len(d.lost) > 0 || d.lostIndex || d.unlisted }
+
+// Repair has the controller store a full index and look for lost objects, in its next round and not only within the
+// hour. With packs it does so only if the newest moment needs any, and stores their records again. It does nothing for
 // a nil Service.
-func (s *Service) Repair(ctx context.Context) {
-	if s != nil {
-		caller := s.config.Asking.Self()
-		_, _ = relay.Ask(ctx, caller, caller.Cluster().Controller, repairQuestion, struct{}{}) // a new one looks anyway
+func (s *Service) Repair(ctx context.Context, packs ...extents.Pack) {
+	if s == nil {
+		return
+	}
+	caller, request := s.config.Asking.Self(), repairRequest{packs[:min(len(packs), maxReported)]}
+	_, _ = relay.Ask(ctx, caller, caller.Cluster().Controller, repairQuestion, request) // a new one looks anyway
+}
+
+// ReportDamage takes the errors of Load or extents.Download. It logs the first that shows damage, and calls Repair.
+func (s *Service) ReportDamage(ctx context.Context, errs ...error) {
+	for _, err := range errs {
+		if s == nil || !unusable(err) && !errors.Is(err, ErrNone) {
+			continue
+		}
+		s.config.Logger.Error("a part of the backup cannot be read, and is stored again if the logs have it", "error", err)
+		if pack, found := extents.FaultyPack(err); found {
+			s.Repair(ctx, pack)
+		} else {
+			s.Repair(ctx)
+		}
+		return
 	}
 }
 
-func (s *Service) answerRepair(context.Context, struct{}) (struct{}, error) {
-	s.repairAsked.Store(true)
+func (s *Service) answerRepair(_ context.Context, in repairRequest) (struct{}, error) {
+	s.reports.mu.Lock()
+	defer s.reports.mu.Unlock()
+	s.reports.requests = append(s.reports.requests, in)
+	s.reports.requests = s.reports.requests[max(0, len(s.reports.requests)-maxReports):]
 	return struct{}{}, nil
 }
 
-// beginRepair makes the listing due, and a full index too, because a listing does not show a damaged one.
-func (r *recorder) beginRepair() {
-	if r.repairAsked.Swap(false) {
-		r.expiredAt, r.chained = time.Time{}, false
+func (d *damageReports) take() []repairRequest {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	requests := d.requests
+	d.requests = nil
+	return requests
+}
+
+// collectReports ignores the packs that it knows of, because a reader that waits for one reports it again and again.
+func (r *recorder) collectReports() {
+	for _, request := range r.reports.take() {
+		if len(request.Packs) == 0 {
+			r.beginRepair()
+		}
+		used := r.logs.Packs()
+		for _, pack := range request.Packs {
+			if used[pack] > 0 && !r.damage.unreadable[pack] {
+				r.noteUnreadable(pack)
+			}
+		}
 	}
+}
+
+func (r *recorder) noteUnreadable(pack extents.Pack) {
+	r.damage.lost[pack], r.damage.unreadable[pack] = true, true
+	r.rewriteDue = time.Time{}
+	r.beginRepair()
+}
+
+// beginRepair makes the listing due, and a full index too, because a listing does not show a damaged one.
+func (r *recorder) beginRepair() { r.expiredAt, r.chained = time.Time{}, false }
+
+// acceptListing takes what an expiry has found missing.
+func (r *recorder) acceptListing(e *expiry) {
+	d := &r.damage
+	d.lost, d.lostIndex, d.unlisted = e.lost, d.lostIndex || e.lostIndex, d.unlisted && !e.followsProbe
+	maps.Copy(d.lost, d.unreadable)
+	if e.lostIndex || len(d.lost) > 0 {
+		r.chained, r.rewriteDue = false, time.Time{}
+	}
+}
+
+// probe reads a byte of the oldest objects that the newest moment needs. Whatever empties the backup or expires objects
+// by their age takes those. With force, it does so even if no probe is due.
+func (r *recorder) probe(ctx context.Context, force bool) {
+	d := &r.damage
+	both, interval := force || r.number != d.probedNumber, idleProbeInterval
+	if both {
+		interval = busyProbeInterval
+	}
+	if _, outage := r.config.Outage(); outage != nil || d.unlisted || !force && time.Since(d.probedAt) < interval {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	pack, hasPack := r.oldestPack()
+	var errPack, errIndex error
+	if hasPack && (both || !d.indexIsNext) {
+		errPack = pack.Probe(ctx, r.config.Store)
+	}
+	if r.chained && (both || d.indexIsNext || !hasPack) {
+		errIndex = r.objects.probeIndex(ctx, r.last.Delta.Base)
+	}
+	d.probedAt, d.probedNumber, d.indexIsNext = time.Now(), r.number, !both && !d.indexIsNext
+	if unusable(errPack) {
+		r.noteUnreadable(pack)
+	}
+	if unusable(errPack) || unusable(errIndex) {
+		d.unlisted = true
+		r.beginRepair()
+	}
+}
+
+// oldestPack leaves out those that are known to be lost.
+func (r *recorder) oldestPack() (oldest extents.Pack, found bool) {
+	for _, l := range r.logs {
+		for _, e := range l.Extents {
+			if e.Size > 0 && (!found || e.Pack.Number < oldest.Number) && !r.damage.lost[e.Pack] {
+				oldest, found = e.Pack, true
+			}
+		}
+	}
+	return oldest, found
+}
+
+func (o objects) probeIndex(ctx context.Context, number int64) error {
+	body, err := o.store.Get(ctx, indexKey(number), 0, 1)
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}
+
+// forgetRepaired follows a stored moment.
+func (r *recorder) forgetRepaired() {
+	d := &r.damage
+	d.lostIndex = false
+	if len(d.lost) == 0 {
+		return
+	}
+	used := r.logs.Packs()
+	replaced := func(p extents.Pack, _ bool) bool { return used[p] == 0 }
+	maps.DeleteFunc(d.lost, replaced)
+	maps.DeleteFunc(d.unreadable, replaced)
+}
+
+// reportDamage tells health and the age. No moment is known to be whole until the repair has ended.
+func (r *recorder) reportDamage() {
+	if !r.damage.exists() {
+		r.repairing.Report(nil)
+		return
+	}
+	r.wholeAt = time.Time{}
+	r.repairing.Report(jobs.Lasting(r.damage.err()))
+}
+
+func (d *damage) err() error {
+	if len(d.lost) == 0 {
+		return errors.New("the store has lost some of its objects")
+	}
+	return fmt.Errorf("the store has lost or damaged %s with its records", prose.Count(len(d.lost), "object"))
+}
+
+// checkRepaired keeps a broker that stops from taking a moment that cannot be restored for its last.
+func (r *recorder) checkRepaired() error {
+	if r == nil || !r.damage.exists() {
+		return nil
+	}
+	return fmt.Errorf("%w, and %w", r.damage.err(), errCatchingUp)
 }

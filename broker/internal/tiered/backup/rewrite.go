@@ -2,7 +2,6 @@ package backup
 
 import (
 	"fmt"
-	"maps"
 	"time"
 
 	"gregor/broker/internal/tiered/extents"
@@ -77,8 +76,11 @@ func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 			return l.Extents
 		}
 	}
+	if lost := l.Extents.NextRun(func(e extents.Extent) bool { return p.lost[e.Pack] }, roundBytes); lost != nil {
+		return lost
+	}
 	chosen := l.Extents.NextMatching(func(e extents.Extent) bool {
-		return p.lost[e.Pack] || p.keepsDeleted(l.Start, e) && p.age(e) >= p.maxAge() ||
+		return p.keepsDeleted(l.Start, e) && p.age(e) >= p.maxAge() ||
 			p.used[e.Pack] < e.Pack.Size/2 && p.age(e) >= settleTime
 	})
 	if chosen == nil {
@@ -91,9 +93,8 @@ func (r *recorder) startRewrite(c *cut) {
 	if r.rewrite != nil || time.Now().Before(r.rewriteDue) {
 		return
 	}
-	policy := rewritePolicy{now: r.config.Now(), retention: r.retention(), used: r.logs.Packs(), lost: r.expired.lost}
+	policy := rewritePolicy{now: r.config.Now(), retention: r.retention(), used: r.logs.Packs(), lost: r.damage.lost}
 	r.rewriteDue = time.Now().Add(min(rewriteRounds*r.interval(), policy.retention))
-	maps.DeleteFunc(policy.lost, func(p extents.Pack, _ bool) bool { return policy.used[p] == 0 })
 	r.trackErasure(c, policy)
 	orders, bytes := map[int32][]copyOrder{}, map[int32]int64{}
 	for p, at := range c.positions {
@@ -145,7 +146,7 @@ func (r *recorder) acceptRewrite(c *cut) {
 	}
 	r.rewrite = nil
 	r.rewriting.Report(failure)
-	if bytes >= busyBytes || bytes > 0 && len(r.expired.lost) > 0 {
+	if bytes >= busyBytes || bytes > 0 && len(r.damage.lost) > 0 {
 		r.rewriteDue = time.Time{}
 	}
 }

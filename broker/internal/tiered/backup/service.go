@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,11 +30,14 @@ const (
 	pollInterval = time.Second
 	// The delay after a failure doubles up to the interval: from firstRetry, or from retryDelay with the scope tiered.
 	firstRetry, retryDelay = 200 * time.Millisecond, 5 * time.Second
+	// defaultRenewal is well within AliveUntil. Each renewal needs a recent check of the owner, and at this interval it
+	// shares every second one of those that an idle broker makes anyway.
+	defaultRenewal = 140 * time.Second
 	// partTimeout is how long a leader may take to store one partition.
 	partTimeout = 3 * time.Minute
 )
 
-// Config is what a Service needs. All fields but Voters are required.
+// Config is what a Service needs. All fields but Voters and Progress are required.
 type Config struct {
 	Store        objectstore.Store
 	Bucket       objectstore.Store                   // Store without the checks of its owner, which need a majority; it is only read
@@ -53,6 +57,9 @@ type Config struct {
 	Jobs      *jobs.Supervisor
 	Logger    *slog.Logger
 
+	// Progress is called every few seconds while a single broker that stops is uploading.
+	Progress func(step string)
+
 	// For Leave.
 	Voters       func() []int32 // nil without a quorum of the cluster's own
 	RefuseWrites func(bool)
@@ -66,9 +73,11 @@ type Service struct {
 	started                 time.Time
 	storing                 sync.Mutex
 	job, pruning, rewriting *jobs.Job
+	repairing               *jobs.Job
 	noticed                 atomic.Pointer[notice]
 	stalled                 atomic.Pointer[time.Timer] // ends a flush
-	repairAsked             atomic.Bool
+	reportedAt              atomic.Int64               // of Config.Progress, in Unix milliseconds
+	reports                 damageReports
 	losses                  health.Latest
 	phase                   atomic.Int32
 	writes                  writeGate
@@ -115,6 +124,11 @@ func Start(c Config) *Service {
 		Quiet:   5 * time.Minute, // retention or compaction can overtake any attempt
 		Grace:   15 * time.Minute,
 	})
+	s.repairing = c.Jobs.Job(jobs.Spec{
+		Kind:    problem.RemoteBackup,
+		Symptom: "the backup cannot be restored until a part of it is stored again, and past moments may be gone",
+		Fix:     "keep the disks until the upload has ended; check the bucket's lifecycle rules, and who can change it",
+	})
 	own := &participant{config: &s.config, progress: s.noteProgress, sources: map[Partition]source{}}
 	answer(c, cutQuestion, own.answerCut)
 	answer(c, copyQuestion, own.answerCopy)
@@ -154,6 +168,17 @@ func (s *Service) summary(began time.Time) Summary {
 	}
 }
 
+// renewalInterval is how often a backup without changes stores its time. In an outage the write fails, which stops
+// Status.Newest from advancing.
+func (s *Service) renewalInterval() time.Duration {
+	interval := setting.RemoteBackupInterval.Of(s.config.Settings)
+	isSet := interval == s.interval()
+	if _, outage := s.config.Outage(); isSet || outage != nil {
+		return interval
+	}
+	return defaultRenewal
+}
+
 func (s *Service) interval() time.Duration  { return setting.BackupInterval.Of(s.config.Settings) }
 func (s *Service) retention() time.Duration { return s.config.Retention() }
 
@@ -165,7 +190,11 @@ func (s *Service) run(ctx context.Context) {
 			return
 		case flush := <-s.flushes:
 			s.stopping = flush.last
-			flush.result <- s.attempt(ctx, flush.Final)
+			if s.recorder != nil {
+				s.recorder.probe(ctx, !s.recorder.damage.exists())
+			}
+			err := s.attempt(ctx, flush.Final)
+			flush.result <- cmp.Or(err, s.recorder.checkRepaired())
 		case <-time.After(min(time.Until(s.due), pollInterval)):
 			if !time.Now().Before(s.due) || s.scope == setting.ScopeTiered && s.mustNotWait() {
 				_ = s.attempt(ctx, false) // the job has the error
@@ -209,6 +238,7 @@ func (s *Service) recordMoment(ctx context.Context, final bool) (err error) {
 	if errors.Is(err, errOvertaken) {
 		s.dropRecorder()
 	} else if s.recorder != nil {
+		s.recorder.reportDamage()
 		s.announce(ctx, s.recorder.notice())
 	}
 	switch {
@@ -228,6 +258,7 @@ func (s *Service) dropRecorder() {
 		s.recorder.stopTasks()
 		s.recorder = nil
 		s.rewriting.Forget()
+		s.repairing.Forget()
 	}
 }
 

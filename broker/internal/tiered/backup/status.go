@@ -17,7 +17,7 @@ type Status struct {
 	// Scope is setting.ScopeAll or setting.ScopeTiered. It is empty until a controller has read the store.
 	Scope string `json:"scope"`
 	// Newest is the time of the newest consistent moment that can be restored, or zero. In an idle cluster it advances
-	// without a write to the store.
+	// without a write to the store. It is zero while damage is being repaired.
 	Newest time.Time `json:"newest,omitzero"`
 	// Oldest is that of the oldest moment, if it is known.
 	Oldest time.Time `json:"oldest,omitzero"`
@@ -41,7 +41,7 @@ type notice struct {
 func (r *recorder) notice() notice {
 	n := notice{Needed: map[string]map[int32]int64{}, Status: Status{
 		Scope: setting.ScopeAll, Newest: r.wholeAt, Oldest: r.expired.oldest.Taken, Behind: r.behind,
-		Erased: r.erased, LostObjects: len(r.expired.lost),
+		Erased: r.erased, LostObjects: len(r.damage.lost),
 	}}
 	for _, l := range r.stored {
 		n.Bytes += l.Extents.Bytes()

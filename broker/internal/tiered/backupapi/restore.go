@@ -34,6 +34,7 @@ func (s *Service) answerRestore(ctx context.Context, req api.Request, asked prot
 	user := s.config.Questions.Caller(req)
 	r := &topicRestorer{config: &s.config, user: user, topicReader: topicReader{
 		asked: asked, showsConfig: req.May(api.DescribeConfigs, topic), brokers: len(user.Cluster().Brokers),
+		backups: s.config.Backups, settings: s.config.Settings,
 	}}
 	return s.poll(ctx, asked, topic, r.run)
 }
@@ -50,7 +51,7 @@ func (r *topicRestorer) run(ctx context.Context, t *task) error {
 	case len(r.topic.Missing) > 0 && !r.asked.AcceptMissing:
 		return errors.New("records are missing, so nothing was created; name another time with --at, or add --accept-missing")
 	case r.asked.DryRun:
-		return nil
+		return target.Validate(ctx, len(r.topic.Partitions), r.topic.Replicas)
 	}
 	if err := target.Create(ctx, len(r.topic.Partitions), r.topic.Replicas); err != nil {
 		return err
@@ -61,6 +62,7 @@ func (r *topicRestorer) run(ctx context.Context, t *task) error {
 	target.Cluster = r.config.Cluster(r.user.Authorized())
 	for _, p := range r.partitions {
 		if err := r.fill(ctx, target.Copier(p.plan.Index), p); err != nil {
+			r.backups.ReportDamage(ctx, err)
 			return fmt.Errorf("partition %s: %w", p.plan.Partition, err)
 		}
 	}

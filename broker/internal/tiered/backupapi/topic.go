@@ -7,7 +7,9 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/meta"
 	"gregor/internal/protocol"
 )
@@ -19,13 +21,17 @@ type topicReader struct {
 	asked       protocol.BackupTask
 	showsConfig bool
 	brokers     int
+	backups     *backup.Service
+	settings    *config.Server
 
 	topic      protocol.BackupTopic
 	partitions []*partitionReader
+	faulty     map[extents.Pack]bool // nil until a pack cannot be read
 }
 
 func (r *topicReader) verify(ctx context.Context) error {
 	b, skipped, err := backup.LoadAt(ctx, r.store, r.asked.At)
+	r.backups.ReportDamage(ctx, append(skipped, err)...)
 	if err != nil {
 		return err
 	}
@@ -39,9 +45,12 @@ func (r *topicReader) verify(ctx context.Context) error {
 		return err
 	}
 	for _, p := range r.partitions {
-		if err := p.findAborted(ctx); err != nil {
+		if err := r.readAroundGaps(ctx, b, p); err != nil {
 			return fmt.Errorf("partition %s: %w; put that object back, or try another moment", p.plan.Partition, err)
 		}
+	}
+	if err := r.findWhole(ctx, b); err != nil {
+		return err
 	}
 	return r.emit(ctx, protocol.BackupResult{Topic: &r.topic})
 }

@@ -24,6 +24,7 @@ type verifier struct {
 	*task
 	backup  *backup.Backup
 	verdict protocol.BackupVerdict
+	faulty  []extents.Pack
 }
 
 func (s *Service) answerVerify(ctx context.Context, req api.Request, asked protocol.BackupTask) (protocol.BackupProgress, error) {
@@ -33,7 +34,7 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 	return s.poll(ctx, asked, api.Cluster(), func(ctx context.Context, t *task) error {
 		b, skipped, err := backup.LoadAt(ctx, t.store, asked.At)
 		if err != nil {
-			s.repair(ctx, asked)
+			s.config.Backups.ReportDamage(ctx, err)
 			return err
 		}
 		v := &verifier{task: t, backup: b, verdict: protocol.BackupVerdict{Moment: b.At(), Partitions: len(b.Tiered)}}
@@ -43,8 +44,9 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 		if err := v.checkPacks(ctx); err != nil {
 			return err
 		}
-		if v.verdict.FaultCount > 0 {
-			s.repair(ctx, asked)
+		s.config.Backups.ReportDamage(ctx, skipped...)
+		if len(v.faulty) > 0 {
+			s.config.Backups.Repair(ctx, v.faulty...)
 		}
 		t.total.Store(int64(len(b.Tiered)))
 		for _, p := range b.Tiered {
@@ -55,13 +57,6 @@ func (s *Service) answerVerify(ctx context.Context, req api.Request, asked proto
 		}
 		return t.emit(ctx, protocol.BackupResult{Verdict: &v.verdict})
 	})
-}
-
-// repair follows a fault. Only the newest moment can be made again from the logs.
-func (s *Service) repair(ctx context.Context, asked protocol.BackupTask) {
-	if asked.At.IsZero() {
-		s.config.Backups.Repair(ctx)
-	}
 }
 
 func (v *verifier) faultf(format string, args ...any) {
@@ -90,7 +85,7 @@ func (v *verifier) checkPacks(ctx context.Context) error {
 		return nil
 	}
 	// As for segments, the oldest object is read in any case, and all are if that one is archived.
-	if !errors.Is(v.readEnd(ctx, expected[keys[0]]), objectstore.ErrArchived) {
+	if !errors.Is(expected[keys[0]].Probe(ctx, v.store), objectstore.ErrArchived) {
 		for o, err := range v.store.List(ctx, extents.Prefix) {
 			if err == nil {
 				err = expected.Found(ctx, v.store, o)
@@ -101,21 +96,14 @@ func (v *verifier) checkPacks(ctx context.Context) error {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(expected)) {
-		if err := v.readEnd(ctx, expected[key]); isFault(err) {
+		if err := expected[key].Probe(ctx, v.store); isFault(err) {
+			v.faulty = append(v.faulty, expected[key])
 			v.addFault(&layout.Fault{Key: key, Err: err})
 		} else if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (v *verifier) readEnd(ctx context.Context, pack extents.Pack) error {
-	body, err := v.store.Get(ctx, pack.Key(), pack.Size-1, 1)
-	if err != nil {
-		return err
-	}
-	return body.Close()
 }
 
 func isFault(err error) bool {

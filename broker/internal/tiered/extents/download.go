@@ -29,6 +29,33 @@ type Target struct {
 	Write func(batches []byte) error
 }
 
+// PackError is the error of a Download.
+type PackError struct {
+	Pack Pack
+	Err  error
+}
+
+func (e *PackError) Error() string { return fmt.Sprintf("%s: %v", e.Pack.Key(), e.Err) }
+func (e *PackError) Unwrap() error { return e.Err }
+
+// FaultyPack returns the pack that an error of Download shows to be missing or damaged.
+func FaultyPack(err error) (_ Pack, found bool) {
+	e, ok := errors.AsType[*PackError](err)
+	if !ok || !errors.Is(e, objectstore.ErrNotFound) && !errors.Is(e, objectstore.ErrDamaged) {
+		return Pack{}, false
+	}
+	return e.Pack, true
+}
+
+// Probe reads the last byte of a pack, which fails if it is missing, short or archived.
+func (p Pack) Probe(ctx context.Context, store objectstore.Store) error {
+	body, err := store.Get(ctx, p.Key(), p.Size-1, 1)
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}
+
 // Download reads the batches of all targets. Extents that share a pack share a request. progress, which may be nil,
 // is told of the bytes that have been written, by several goroutines.
 func Download(ctx context.Context, store objectstore.Store, targets []Target, progress func(bytes int64)) error {
@@ -43,7 +70,7 @@ func Download(ctx context.Context, store objectstore.Store, targets []Target, pr
 				r := requests[i]
 				buffer = slices.Grow(buffer[:0], r.size())[:r.size()]
 				if err := r.run(ctx, store, buffer, progress); err != nil {
-					return fmt.Errorf("%s: %w", r[0].extent.Pack.Key(), err)
+					return &PackError{r[0].extent.Pack, err}
 				}
 			}
 			return nil

@@ -104,6 +104,19 @@ func (l List) NextMerge() List {
 	return l[first:]
 }
 
+// NextRun is NextMatching, continued with the matches that follow directly, up to about a size.
+func (l List) NextRun(match func(Extent) bool, size int64) List {
+	run := l.NextMatching(match)
+	if run == nil {
+		return nil
+	}
+	first, end := l.endingBy(run[0].From), l.endingBy(run.Span().To)
+	for bytes := run.Bytes(); end < len(l) && bytes < size && match(l[end]); end++ {
+		bytes += int64(l[end].Size)
+	}
+	return l[first:end]
+}
+
 // NextMatching returns the first extent that matches, and with it further matches that would fit in the same extent.
 func (l List) NextMatching(match func(Extent) bool) List {
 	first := slices.IndexFunc(l, match)

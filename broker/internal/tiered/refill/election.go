@@ -111,6 +111,9 @@ func (r *Refiller) fillElected(ctx context.Context, replicas *replica.Manager) e
 			p := e.partition
 			t := target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower}
 			err := r.catchUp(ctx, s, t)
+			if _, faulty := extents.FaultyPack(err); faulty {
+				r.Backups.Load().ReportDamage(ctx, err)
+			}
 			if err == nil {
 				err = r.passLostEnd(ctx, s, t, e)
 			}

@@ -39,5 +39,6 @@ func (r *Refiller) ReadDamaged(ctx context.Context, p *replica.Partition, d log.
 		return nil
 	}
 	err = extents.Download(ctx, s.store, []extents.Target{{Extents: stored, Write: collect}}, nil)
+	r.Backups.Load().ReportDamage(ctx, err)
 	return found, err
 }

@@ -38,7 +38,7 @@ type Refiller struct {
 	Now      func() time.Time
 	Logger   *slog.Logger
 
-	// Backups tells the scope, once it is set.
+	// Backups tells the scope and is told of damage, once it is set.
 	Backups atomic.Pointer[backup.Service]
 
 	mu      sync.Mutex
@@ -60,7 +60,10 @@ type source struct {
 
 // open returns a source without partitions if this cluster has no backup.
 func (r *Refiller) open(ctx context.Context, store objectstore.Store) (source, error) {
-	b, _, err := backup.Load(ctx, store)
+	b, skipped, err := backup.Load(ctx, store)
+	if !errors.Is(err, backup.ErrNone) {
+		r.Backups.Load().ReportDamage(ctx, append(skipped, err)...)
+	}
 	if errors.Is(err, backup.ErrNone) && backup.WasMade(ctx, r.Tree) {
 		return source{}, errors.New("the store lacks this cluster's backup; check its mount and gregor.remote.url")
 	}

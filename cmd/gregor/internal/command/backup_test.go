@@ -144,7 +144,7 @@ func TestBackupStatusAndVerify(t *testing.T) {
 	b.Command(restoreTopic).Fails("had gregor.backup.enable=false", words("--topic logs --as x")...)
 
 	for topic, pattern := range map[string]string{"orders": "gregor-backup/records/*", "tiered": "tiered-*/0/*.log"} {
-		c.Prints("No object is missing", "verify")
+		c.Prints("No object is missing", "verify", "--at", at)
 		files, _ := filepath.Glob(filepath.Join(b.Store(), pattern))
 		for _, file := range files {
 			clitest.Check(t, os.Rename(file, file+"-away"))
@@ -153,7 +153,7 @@ func TestBackupStatusAndVerify(t *testing.T) {
 			if out, _, err := c.Run("verify", "--at", at); err == nil || !strings.Contains(out, state) {
 				t.Errorf("%s %s: %v after\n%s", pattern, state, err, out)
 			}
-			b.Command(restoreTopic).Fails("another", "--topic", topic, "--as", "x")
+			b.Command(restoreTopic).Fails("another", "--topic", topic, "--as", "x", "--at", at)
 			for _, file := range files {
 				clitest.Check(t, os.WriteFile(file, []byte("x"), 0o600))
 			}
@@ -186,6 +186,37 @@ func TestWhatVerifyMissesIsStoredAgain(t *testing.T) {
 	}
 	b.Command(restoreTopic).Output(words("--topic orders --as again")...)
 	wantRestored(t, b, "again", "0:a")
+}
+
+func TestTopicIsRestoredAroundADamagedPackThatIsThenStoredAgain(t *testing.T) {
+	b := clitest.StartTieredBroker(t, quickBackups)
+	b.CreateTopic("orders", 1)
+	var at string
+	for _, value := range []string{"first", "second", "third"} {
+		b.Produce(order(value))
+		at = awaitMoment(t, b)
+	}
+	files, _ := filepath.Glob(filepath.Join(b.Store(), "gregor-backup/records/*"))
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		clitest.Check(t, err)
+		clitest.Check(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(data), "second", "broken")), 0o600))
+	}
+	c, args := b.Command(restoreTopic), words("--topic orders --as copy --at "+at)
+	c.Fails("--accept-missing", args...)
+	_, warnings, err := c.Run(append(args, "--accept-missing")...)
+	_, whole, named := strings.Cut(warnings, "is whole is --at ")
+	if err != nil || !named || !strings.Contains(warnings, "lacks the offsets 1 to 1") {
+		t.Fatalf("%v after\n%s", err, warnings)
+	}
+	wantRestored(t, b, "copy", "0:first 2:third")
+	c.Output(words("--topic orders --as whole --at " + strings.Fields(whole)[0])...)
+	wantRestored(t, b, "whole", "0:first")
+
+	awaitMoment(t, b)
+	awaitMoment(t, b) // the round that has begun after the report ends only with the repair
+	c.Output(words("--topic orders --as repaired")...)
+	wantRestored(t, b, "repaired", "0:first 1:second 2:third")
 }
 
 func TestBackupThatIsOffOrNotContinuous(t *testing.T) {
