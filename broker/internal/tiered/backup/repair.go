@@ -47,6 +47,10 @@ type damage struct {
 	// unlisted lasts from a failed probe until a listing has shown what else is missing.
 	unlisted bool
 
+	// wholeSince is the first whole moment after a repair, which awaitsWhole waits for. Earlier ones may be gone.
+	wholeSince  time.Time
+	awaitsWhole bool
+
 	probedAt     time.Time
 	probedNumber int64
 	indexIsNext  bool // an idle backup has its pack and its index probed in turn
@@ -197,12 +201,16 @@ func (r *recorder) forgetRepaired() {
 
 // reportDamage tells health and the age. No moment is known to be whole until the repair has ended.
 func (r *recorder) reportDamage() {
-	if !r.damage.exists() {
-		r.repairing.Report(nil)
+	d := &r.damage
+	if d.exists() {
+		r.wholeAt, d.awaitsWhole = time.Time{}, true
+		r.repairing.Report(jobs.Lasting(d.err()))
 		return
 	}
-	r.wholeAt = time.Time{}
-	r.repairing.Report(jobs.Lasting(r.damage.err()))
+	r.repairing.Report(nil)
+	if d.awaitsWhole && !r.wholeAt.IsZero() {
+		d.wholeSince, d.awaitsWhole = r.wholeAt, false
+	}
 }
 
 func (d *damage) err() error {

@@ -43,6 +43,11 @@ func (r *recorder) notice() notice {
 		Scope: setting.ScopeAll, Newest: r.wholeAt, Oldest: r.expired.oldest.Taken, Behind: r.behind,
 		Erased: r.erased, LostObjects: len(r.damage.lost),
 	}}
+	if r.damage.awaitsWhole {
+		n.Oldest = time.Time{}
+	} else if r.damage.wholeSince.After(n.Oldest) {
+		n.Oldest = r.damage.wholeSince
+	}
 	for _, l := range r.stored {
 		n.Bytes += l.Extents.Bytes()
 	}

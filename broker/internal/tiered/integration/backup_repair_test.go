@@ -93,6 +93,9 @@ func TestEmptiedBackupIsNoticedAndRepaired(t *testing.T) {
 						t.Fatalf("the loss is not repaired: %+v", backups.Status())
 					}
 				}
+				if status := backups.Status(); !status.Oldest.Equal(status.Newest) {
+					t.Errorf("moments from before the repair are offered: %+v", status)
+				}
 				if !isRestorable(t, store) || len(checks.Problems()) > 0 {
 					t.Errorf("the backup has an age again, with the problems %v and the objects %q", checks.Problems(), store.Keys())
 				}
