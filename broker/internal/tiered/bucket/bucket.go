@@ -27,7 +27,7 @@ type Bucket struct {
 // Open reads the files that the settings name. It does not contact the store.
 func Open(_ context.Context, c setting.Store) (*Bucket, error) {
 	if c.Dir != "" {
-		return OpenFolder(vfs.OS(), c.Dir), nil
+		return OpenFolder(realFS{vfs.OS()}, c.Dir), nil
 	}
 	s, err := openS3(c)
 	if err != nil {

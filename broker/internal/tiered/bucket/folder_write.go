@@ -100,7 +100,7 @@ func (f *folder) removeIfOlder(name string, age time.Duration) {
 }
 
 func (f *folder) store(w *watchdog, key, upload string, fill func(vfs.File) error) error {
-	file, err := f.fs.Create(f.path(upload))
+	file, err := f.create(upload, key)
 	if err != nil {
 		return err
 	}
