@@ -68,9 +68,8 @@ func (c *Coordinator) coordinatorEpoch(id string) int32 {
 func (c *Coordinator) requestCoordinator(ctx context.Context, w Write) (*kmsg.AddPartitionsToTxnResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	if c.config.Catalog.ByName(c.Topic()) == nil {
-		return nil, fmt.Errorf("there is no topic %s: %w", c.Topic(), kerr.CoordinatorNotAvailable)
-	}
+	// A restore can leave a running producer without the topic. It does not look for its coordinator again, and would
+	// retry for ever instead of learning that its id is unknown.
 	if err := c.EnsureTopic(ctx); err != nil {
 		return nil, err
 	}
