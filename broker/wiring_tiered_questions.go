@@ -11,7 +11,8 @@ import (
 func (b *Broker) answerBackupQuestions(_ context.Context, s *services) error {
 	answers := backupapi.New(backupapi.Config{
 		Store: s.tiered.bucket, Backups: s.tiered.backups, Catalog: b.replicas.Catalog(), Settings: b.conf,
-		Questions: s.inspection.questions, Cluster: adminrelay.Cluster, Now: b.clock.Now,
+		Tree: b.store.Tree, Questions: s.inspection.questions, Cluster: adminrelay.Cluster, Audit: b.audit,
+		Now: b.clock.Now,
 	})
 	b.onStop(answers.Stop)
 	s.inspection.tiered.BackupAge = answers.Age

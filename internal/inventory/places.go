@@ -41,7 +41,7 @@ var machinePlaces = []string{
 	"/gregor/mirrors", "/gregor/backup", "/gregor/refill-", "/gregor/remote-store",
 	// Where its data came from, or went.
 	"/gregor/founded-on-quorum", "/gregor/generation", "/gregor/groups_imported", "/gregor/imported-retention",
-	"/gregor/moved", "/gregor/security_imported", "/gregor/unfinished",
+	"/gregor/moved", "/gregor/restored", "/gregor/security_imported", "/gregor/unfinished",
 }
 
 // KindsAt returns the kinds of state in a system topic or in a node of the metadata. A declared place without kinds

@@ -10,6 +10,8 @@ const (
 	// RestoreTopic has a broker make a new topic from one of a moment. The first result describes the old topic, and the
 	// others say how far the new one is.
 	RestoreTopic Question[BackupTask, BackupProgress] = "backup.restore"
+	// ContinuesCluster asks any broker whether its cluster was restored without a loss from the one with an id.
+	ContinuesCluster Question[string, bool] = "backup.continues"
 )
 
 // BackupStatus is the state of the backup.

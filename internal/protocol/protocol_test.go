@@ -35,7 +35,7 @@ func TestNamesAndBytes(t *testing.T) {
 		exchange(t, ExplainTopic), exchange(t, DescribeTiering), exchange(t, ExplainGroup), exchange(t, ExplainTxn),
 		exchange(t, Search), exchange(t, SearchFiltered), exchange(t, Scrub), exchange(t, PreviewAccess),
 		exchange(t, ConfirmHanging), exchange(t, CompareCredentials),
-		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic),
+		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
 		exchange(t, DescribeMoves), exchange(t, OrderMoves),
 		exchange(t, ListQueues), exchange(t, GroupBacklog), exchange(t, AcceptLoss),
 		exchange(t, DebugMetrics), exchange(t, DebugWarnings), exchange(t, DebugProfile), string(DescribeBroker) + "\n",

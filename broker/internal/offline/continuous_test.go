@@ -127,7 +127,7 @@ func TestCleanStopLeavesNothingOut(t *testing.T) {
 		b := s.restore("gregor.remote.backup", "false", "gregor.registry.listener", "127.0.0.1:0", "log.retention.ms", "1")
 		s.wantText(&s.report, "empty: gregor.backup.enable=false")
 		s.want("records", [][]string{s.values(b, "plain"), s.values(b, "table"), s.values(b, "cache")}, "[[b c] [k=1 k=2] []]")
-		s.want("offsets", []int64{s.committed(b, "g", "plain"), s.committed(b, "g", "cache")}, "[2 0]")
+		s.want("offsets", []int64{s.committed(b, "g", "plain"), s.committed(b, "g", "cache")}, []int64{2, endOf(b, "cache")})
 		s.want("retention", b.Topic("plain").Config().RetentionMs, -1)
 		schema, err := s.registry(b).SchemaTextByID(t.Context(), 1)
 		s.must(err)

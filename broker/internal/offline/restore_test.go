@@ -45,7 +45,7 @@ func TestRestoreRecordsAndGroups(t *testing.T) {
 	s.want("retention", b.Topic("t").Config().RetentionMs, -1)
 	s.want("settings", b.Topic("plain").Overrides(), "map[cleanup.policy:compact]")
 	s.want("topic id", b.Topic("t").ID, old.Topic("t").ID)
-	s.want("offset in the empty topic", s.committed(b, "ahead", "plain"), 0)
+	s.want("offset in the empty topic", s.committed(b, "ahead", "plain"), endOf(b, "plain"))
 	s.write(b, "xy")
 	s.want("group that was ahead", s.read(b, kgo.ConsumerGroup("ahead")), "xy")
 	s.want("group that was behind", s.read(b, kgo.ConsumerGroup("behind")), "cdxy.")
@@ -119,7 +119,7 @@ func TestRestoreOfExpiredRecords(t *testing.T) {
 	stored.Tiered[0].RetentionMs = 1
 	_, err := backup.BeginSeries(t.Context(), s.store, stored)
 	s.must(err, restore.Run(t.Context(), s.config(t.TempDir(), "log.retention.ms", "1")))
-	s.wantText(&s.report, `Retention will delete the oldest segments of "t"`)
+	s.wantText(&s.report, `Retention may delete the oldest records of "t"`)
 	c := s.config(t.TempDir(), "log.retention.ms", "1")
 	c.NoRetention = true
 	s.must(restore.Run(t.Context(), c))

@@ -42,7 +42,7 @@ func loseAllDisks(t *testing.T, nodes, times int) {
 		app.Kill()
 
 		s = app.newSiteOn(bucket, nodes)
-		s.restore()
+		app.requireNotices(inventory.RestoreMoment, s.restore())
 		app.Moved(apptest.Move{Path: inventory.RestoreMoment, CopiedUpTo: promised, OneMoment: true})
 		app.resume(s.start())
 	}
@@ -75,12 +75,12 @@ func (s *site) awaitMoment(after time.Time) time.Time {
 	return status.Newest
 }
 
-// restore fills the first of one or three nodes.
-func (s *site) restore() {
+// restore fills the first of one or three nodes, and returns the report.
+func (s *site) restore() string {
 	first := s.joined()[0]
 	args := append([]string{"restore", s.bucket, "--config", first.File, "--force", "--yes"}, first.Flags...)
 	if len(s.configs) > 1 {
 		args = append(args, "--node-ids", "1,2,3")
 	}
-	s.app.command(args...)
+	return s.app.command(args...)
 }

@@ -78,8 +78,14 @@ func (a *application) check() {
 	}
 }
 
-// moved requires that the commands of a move have named each kind of state that it does not carry.
 func (a *application) moved(path inventory.Path, output string, flags ...string) {
+	a.t.Helper()
+	a.requireNotices(path, output, flags...)
+	a.Moved(apptest.Move{Path: path, Flags: flags})
+}
+
+// requireNotices requires that the commands of a move have named each kind of state that it does not carry.
+func (a *application) requireNotices(path inventory.Path, output string, flags ...string) {
 	a.t.Helper()
 	output = strings.ToLower(strings.Join(strings.Fields(output), " "))
 	for _, sentence := range inventory.Notices(path, flags...) {
@@ -87,7 +93,6 @@ func (a *application) moved(path inventory.Path, output string, flags ...string)
 			a.t.Errorf("%s: the operator was not told that %s", path, sentence)
 		}
 	}
-	a.Moved(apptest.Move{Path: path, Flags: flags})
 }
 
 // site is a broker or a cluster. Its nodes keep their addresses and directories when they are started in another way.

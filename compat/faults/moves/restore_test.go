@@ -1,8 +1,10 @@
 package moves
 
 import (
+	"strings"
 	"testing"
 
+	"gregor/internal/apptest"
 	"gregor/internal/inventory"
 )
 
@@ -19,7 +21,10 @@ func TestRestoreFromTheBucket(t *testing.T) {
 		return app.command("restore", lost.bucket, "--config", restored.configs[0].File, "--force", flag)
 	}
 	lost.nodes[0].Stop(t)
-	app.moved(inventory.RestoreMoment, restore("--dry-run"))
+	if report := restore("--dry-run"); !strings.Contains(report, "there are no later changes") {
+		t.Errorf("the report does not know of the clean stop:\n%s", report)
+	}
+	app.Moved(apptest.Move{Path: inventory.RestoreMoment})
 	restore("--yes")
 	app.resume(restored.start())
 }

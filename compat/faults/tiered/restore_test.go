@@ -50,7 +50,7 @@ func TestRestore(t *testing.T) {
 			}
 			b := nodes[size-1]
 			s.must(s.produce(s.producer(b), end, end+400))
-			s.awaitRemote(b, end+1)
+			s.awaitRemote(b, end+1<<20+1) // the new records follow the offsets that the restore has skipped
 			s.verify(b, 0, end+400)
 			s.verify(b, end, end+400, kgo.ConsumerGroup("g"))
 		})

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/protocol"
@@ -127,7 +128,7 @@ func (c *comparison) findStreamsTopics(ctx context.Context, others []string, fou
 	}
 	applications, internal := remote.Groups{}, map[string][]string{}
 	for _, name := range others {
-		if id := streamsApplication(name, all); id != "" && c.definition.matchGroup(id) {
+		if id := rules.StreamsApplication(name, all); id != "" && c.definition.matchGroup(id) {
 			applications[id] = all[id]
 			internal[id] = append(internal[id], name)
 		}
@@ -135,7 +136,7 @@ func (c *comparison) findStreamsTopics(ctx context.Context, others []string, fou
 	query := remote.OffsetQuery{Groups: applications, Topic: func(string) bool { return true }}
 	return c.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) {
 		for _, input := range topicsOf(offsets) {
-			if streamsApplication(input, all) != id {
+			if rules.StreamsApplication(input, all) != id {
 				found[input] = append(found[input], internal[id]...)
 			}
 		}
@@ -163,21 +164,4 @@ func (r *round) keepStreamsTogether(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// streamsApplication returns the group with the longest id for which a topic is named "ID-NAME-SUFFIX", or "".
-func streamsApplication(name string, groups remote.Groups) string {
-	for _, suffix := range []string{"-changelog", "-repartition", "-topic"} {
-		id, ok := strings.CutSuffix(name, suffix)
-		if !ok || suffix == "-topic" && !strings.Contains(strings.ToLower(id), "-subscription-") { // of a foreign-key join
-			continue
-		}
-		for strings.Contains(id, "-") {
-			id = id[:strings.LastIndex(id, "-")]
-			if _, exists := groups[id]; exists {
-				return id
-			}
-		}
-	}
-	return ""
 }

@@ -64,6 +64,7 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		}
 		if r.BeforeStop && !r.Fresh { // only a failover does without a fresh comparison
 			l.Warnings = append(l.Warnings, w.failoverWarnings()...)
+			l.Warnings = append(l.Warnings, w.streamsWarnings(ctx, topics)...)
 		}
 		l.Warnings, l.Missing = redact(req, l.Warnings, "warning"), redact(req, l.Missing, "difference")
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })

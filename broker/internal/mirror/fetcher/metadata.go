@@ -60,6 +60,13 @@ func askMetadata(ctx context.Context, conn *peers.Conn, source *link.Source, top
 	case id == nil || *id == "":
 		return nil, errors.New("a broker of the source does not tell its cluster id")
 	case *id != source.ClusterID:
+		restored, err := link.Continues(ctx, conn, source.ClusterID)
+		if err != nil {
+			return nil, err
+		}
+		if restored {
+			break
+		}
 		return nil, failf("another cluster answers at the source's address: its id is %.100q instead of %q; "+
 			"correct the address with gregor mirror update, and resume the topic", *id, source.ClusterID)
 	}

@@ -89,6 +89,19 @@ func TestAStreamsApplicationMovesAsAWhole(t *testing.T) {
 	mirror.promoteUntil("", "t", changelog)
 }
 
+func TestFailoverNamesStreamsApplications(t *testing.T) {
+	source, mirror := linked(t)
+	source.commit("g", 1)
+	mirror.awaitOffset("g", 1)
+	wantNoText(t, mirror.beforeFailover(), "state.dir")
+	for _, changelog := range []string{"g-sum-changelog", "tally-sum-changelog"} {
+		source.fill(changelog)
+		mirror.awaitState(changelog, mirrorapi.Mirroring)
+	}
+	source.broker.Kill()
+	wantText(t, mirror.beforeFailover(), `copy: \"g\"; delete the state.dir`, `copy: \"tally-sum-changelog\"; delete`)
+}
+
 func TestRightsThatMayHideGroupsOrTopicsAreNamed(t *testing.T) {
 	source, mirror := startWithACLs(t), start(t)
 	r := loginAt(source, "copy")

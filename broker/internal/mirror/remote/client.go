@@ -194,7 +194,26 @@ func (c *Client) identify(ctx context.Context, conn *peers.Conn, address string)
 	if err != nil {
 		return fmt.Errorf("%w; if the source needs a login, check security.protocol", err)
 	}
-	return c.learn(resp.(*kmsg.MetadataResponse))
+	metadata := resp.(*kmsg.MetadataResponse)
+	if err := c.followRestore(ctx, conn, metadata.ClusterID); err != nil {
+		return err
+	}
+	return c.learn(metadata)
+}
+
+// followRestore takes over the id of a source that has been restored without a loss.
+func (c *Client) followRestore(ctx context.Context, conn *peers.Conn, id *string) error {
+	known := c.ClusterID()
+	if known == "" || id == nil || *id == "" || *id == known {
+		return nil
+	}
+	restored, err := link.Continues(ctx, conn, known)
+	if restored {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.clusterID = *id
+	}
+	return err
 }
 
 // learn checks the cluster id in a response, and notes the brokers.

@@ -7,7 +7,8 @@
 // # Guarantees
 //
 //   - The result is a new cluster, which owns the bucket. The old one can neither change the bucket nor join.
-//   - No group is beyond the end of a partition, and no transaction is open.
+//   - No group is beyond the end of a partition. A log that may have lost records continues beyond their offsets.
+//   - No transaction is open, unless the old broker stopped cleanly and nothing is missing.
 //   - Leader epochs, producer ids and schema ids jump past those that the old cluster can have used. The result is stored
 //     as a backup before any broker can start on it, so another restore jumps further.
 //   - The metadata is marked as unfinished until the last step. No broker starts on it, and the restore can be repeated.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -78,6 +79,9 @@ func (p *plan) fillLogs(ctx context.Context, all []*partition, dirs []*logdir.Pa
 		if err == nil {
 			err = p.finishLog(all[i], dirs[i].Log(), segmentRecords[all[i]])
 		}
+		if err == nil {
+			err = all[i].passLostEnd(dirs[i].Log())
+		}
 		if err != nil {
 			return fmt.Errorf("partition %s: %w", all[i].Partition, err)
 		}
@@ -103,9 +107,12 @@ func (p *plan) finishLog(part *partition, l *log.Log, segmentRecords []backup.Re
 	}
 	switch {
 	case part.End == 0:
-		return appendRecords(l, part.epoch, slices.Concat(p.backup.Logs[part.Partition], segmentRecords))
+		if err := appendRecords(l, part.epoch, slices.Concat(p.backup.Logs[part.Partition], segmentRecords)); err != nil {
+			return err
+		}
+		return p.appendPending(part, l)
 	case p.topic(part.Topic).keepsProducers():
-		return seed.EndTransactions(l, part.epoch, p.committing(part))
+		return seed.EndTransactions(l, part.epoch, p.committing(part), slices.Collect(maps.Keys(p.ongoing))...)
 	}
 	return part.forgetProducers(l)
 }

@@ -80,6 +80,7 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 		return err
 	}
 	p.newest, p.present = newest.Summary, newest.At()
+	p.noteEnds(newest)
 	if err := p.inheritBackupSettings(newest.Tree); err != nil {
 		return err
 	}

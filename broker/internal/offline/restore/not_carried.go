@@ -20,12 +20,16 @@ func (p *plan) notCarried() string {
 	if !p.At.IsZero() {
 		fmt.Fprintf(&out, "Later changes are undone. Until they expire, --at %s restores them.\n",
 			backup.FormatTime(p.present))
+	} else if p.cleanStop {
+		out.WriteString("The broker stopped cleanly at that moment, so there are no later changes.\n")
 	} else if p.backup.Moment != nil {
 		out.WriteString("Any later changes are not in the bucket, and are lost.\n")
 	}
 	delays := slices.ContainsFunc(p.topics, (*topic).delivers)
 	for _, kind := range inventory.Kinds() {
-		if c := inventory.Of(kind, path); !c.Carries() && (kind != inventory.Deliveries || delays) {
+		if kind == inventory.Transactions && p.keepsTransactions {
+			out.WriteString("Producers and their open transactions continue.\n")
+		} else if c := inventory.Of(kind, path); !c.Carries() && (kind != inventory.Deliveries || delays) {
 			if kind == inventory.Transactions {
 				c.Sentence = p.describeTransactions(c.Sentence)
 			}

@@ -24,7 +24,7 @@ func (p *plan) checkOwner(ctx context.Context, ownID string) (owner.Ownership, e
 	if asked.After(o.AliveUntil) && p.made.After(old.AliveUntil) {
 		return o, nil
 	}
-	if old.Stopped && o.ClusterID == old.ClusterID && !o.LastSeen.After(old.Stored) { // each start gives a sign of life
+	if hasStopped(old, o) {
 		return o, nil
 	}
 	return o, aliveError{cmp.Or(o.ClusterID, old.ClusterID), later(o.LastSeen, old.Time), later(o.AliveUntil, old.AliveUntil)}

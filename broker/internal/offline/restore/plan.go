@@ -39,9 +39,16 @@ type plan struct {
 
 	leftovers []backup.Leftover
 
+	cleanStop         bool            // nothing has happened after the moment
+	keepsTransactions bool            // the transactional ids come back
+	ongoing           map[int64]int16 // the epochs of the producers whose transactions stay open
+
 	// For the report.
 	notes           []string
 	groups, rewound map[string]bool
+	streams         map[string]bool // the groups that are known to be Kafka Streams applications
+	skipping        []string        // the topics that continue at later offsets
+	expiring        []string        // the topics that have records beyond their retention
 	subjects        int
 }
 
@@ -63,6 +70,11 @@ type partition struct {
 	givenUp  []*layout.Manifest // the segments that the old cluster has kept only for past moments
 	gaps     *seed.Gaps         // nil unless packs are lost
 	exact    bool               // it has all records up to the moment of a continuous backup
+
+	used    int64                     // the highest end that it is known to have had
+	earlier int64                     // where an earlier restore has continued it
+	next    int64                     // the offset of its first new record, or 0 if it continues at its end
+	pending map[int64][]backup.Record // the offsets in ongoing transactions, by producer
 }
 
 func (p *plan) partitions() (all []*partition) {
@@ -79,6 +91,7 @@ func (p *plan) notef(format string, args ...any) {
 // plan only reads the bucket.
 func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	p := &plan{restorer: r, made: time.Now(), groups: map[string]bool{}, rewound: map[string]bool{}}
+	p.streams = map[string]bool{}
 	b, skipped, err := backup.LoadAt(ctx, r.store, r.At)
 	if errors.Is(err, backup.ErrNone) {
 		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
@@ -94,11 +107,14 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 		p.notef("A newer backup is skipped: %v.", err)
 	}
 	for _, step := range []func() error{
+		func() error { return p.findCleanStop(ctx) },
 		p.checkAuthorizer, p.readTopics, p.readMoment, p.keepRetention,
 		func() error { return p.inheritCounters(ctx) },
 		func() error { return p.findSegments(ctx) },
+		p.resumeTransactions,
 		func() error { return p.replayState(ctx) },
-		p.keepPast, p.rewriteTopics, p.rewindGroups, p.skipIDs, p.mergeUsers,
+		p.keepPast, p.rewriteTopics, p.passLostEnds, p.rewindGroups, p.skipIDs, p.mergeUsers, p.noteFormerID,
+		func() error { return p.findExpiring(ctx) },
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -112,8 +128,10 @@ func (p *plan) readTopics() error {
 	if err != nil {
 		return err
 	}
+	p.keepsTransactions = p.hasTransactions(nodes[systemtopic.Transactions])
+	kept := map[string]bool{systemtopic.Delivery: p.backup.Moment != nil, systemtopic.Transactions: p.keepsTransactions}
 	for _, t := range systemtopic.All() {
-		if t.Transient && (t.Name != systemtopic.Delivery || p.backup.Moment == nil) {
+		if t.Transient && !kept[t.Name] {
 			delete(nodes, t.Name)
 		}
 	}
@@ -130,6 +148,7 @@ func (p *plan) readTopics() error {
 			mirrors = append(mirrors, name)
 		}
 	}
+	p.noteEnds(p.backup)
 	if mirrors != nil {
 		p.notef("Mirror links are not restored, so these become ordinary topics: %s.", listed(mirrors))
 	}

@@ -31,6 +31,7 @@ func (p *plan) replayState(ctx context.Context) error {
 	}
 	for part, r := range replays {
 		p.backup.Logs[part.Partition] = r.records(p.committing(part))
+		part.pending = r.pending(p.ongoing)
 		if part.Topic != systemtopic.Schemas { // which is not edited, and which others may read by its offsets
 			part.Plan = seed.Plan{Partition: part.Partition}
 			delete(p.backup.Partitions, part.Partition)
@@ -126,6 +127,19 @@ func (r *replay) records(committing []int64) (records []backup.Record) {
 	slices.SortFunc(r.all, func(a, b placed) int { return cmp.Compare(a.offset, b.offset) })
 	for _, record := range r.all {
 		records = append(records, record.Record)
+	}
+	return records
+}
+
+// pending returns the records of the given producers that are still open, unless a later record has replaced them.
+func (r *replay) pending(producers map[int64]int16) map[int64][]backup.Record {
+	records := map[int64][]backup.Record{}
+	for producer := range producers {
+		for _, record := range r.open[producer] {
+			if record.offset >= r.last[string(record.Key)].offset {
+				records[producer] = append(records[producer], record.Record)
+			}
+		}
 	}
 	return records
 }

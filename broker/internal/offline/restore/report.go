@@ -50,32 +50,19 @@ func (p *plan) describe() string {
 		fmt.Fprintf(&out, "These groups had read further, and continue with the first new record: %s.\n",
 			listed(slices.Sorted(maps.Keys(p.rewound))))
 	}
-	if expiring := p.expiring(); expiring != nil && !p.NoRetention {
-		fmt.Fprintf(&out, "Retention will delete the oldest segments of %s soon after the start. To keep them, "+
-			"add --no-retention.\n", listed(expiring))
+	if len(p.skipping) > 0 {
+		fmt.Fprintf(&out, "These topics skip at least a million offsets, so that no offset of a lost record is used again: %s.\n",
+			listed(p.skipping))
+	}
+	out.WriteString(p.describeStreams())
+	if len(p.expiring) > 0 {
+		fmt.Fprintf(&out, "Retention may delete the oldest records of %s soon after the start. To keep them, "+
+			"add --no-retention.\n", listed(p.expiring))
 	}
 	for _, note := range p.notes {
 		out.WriteString(note + "\n")
 	}
 	return out.String()
-}
-
-// expiring returns the topics that have a segment beyond the retention in the backup.
-func (p *plan) expiring() (names []string) {
-	for _, t := range p.topics {
-		if slices.ContainsFunc(t.partitions, func(part *partition) bool {
-			ms, bytes := part.old.RetentionMs, part.old.RetentionBytes
-			if stored := part.Extents(part.Start); len(stored) > 0 && ms > 0 && t.expires() &&
-				p.made.UnixMilli()-1000*int64(stored[0].Pack.Time) > ms {
-				return true
-			}
-			return len(part.Segments) > 0 && (ms > 0 && p.made.UnixMilli()-part.Segments[0].Segment.MaxTimestamp > ms ||
-				bytes > 0 && sizeOf(part.Segments[1:]) >= bytes)
-		}) {
-			names = append(names, t.name)
-		}
-	}
-	return names
 }
 
 func sizeOf(segments []*layout.Manifest) (size int64) {
@@ -92,7 +79,7 @@ func (t *topic) describe(backedUp time.Time) string {
 	var ends []int64
 	for _, part := range t.partitions {
 		offsets += part.End - part.Start - part.gaps.Offsets()
-		size += sizeOf(part.Segments) + part.Extents(part.LocalStart()).Bytes()
+		size += part.size()
 		if n := len(part.Segments); n > 0 {
 			ends = append(ends, part.Segments[n-1].Segment.MaxTimestamp)
 		}

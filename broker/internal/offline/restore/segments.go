@@ -141,6 +141,9 @@ func (part *partition) choose(
 	ctx context.Context, store objectstore.Store, copies []*layout.Manifest,
 ) (notes []string, err error) {
 	part.epoch = max(part.epoch, seed.HighestEpoch(copies))
+	for _, m := range copies {
+		part.reach(m.Segment.EndOffset + 1)
+	}
 	if err := part.Choose(ctx, store, copies); err != nil {
 		return nil, err
 	}

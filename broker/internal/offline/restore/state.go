@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,8 +19,7 @@ import (
 // offsetValueVersion is the one that the group coordinator writes.
 const offsetValueVersion = 3
 
-// rewindGroups moves every group back to the end of each restored partition at most. New records get the offsets of the
-// lost ones, and a group that stayed beyond the end would skip them.
+// rewindGroups moves every group back to the first new record of each partition at most.
 func (p *plan) rewindGroups() (err error) {
 	byID := map[[16]byte]*topic{}
 	for _, t := range p.topics {
@@ -41,16 +39,25 @@ func (p *plan) rewindGroups() (err error) {
 	return nil
 }
 
-// rewindOffsets leaves out all members. One that outlived the old cluster could otherwise commit its old position.
+// rewindOffsets leaves out all members. One that outlived the old cluster could otherwise commit its old position. The
+// groups themselves stay: a client joins again if its member is unknown, but gives up if its group is.
 func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err error) {
 	for _, r := range records {
 		key, err := group.ParseKey(r.Key)
 		if err != nil {
 			return nil, err
 		}
-		switch grouprecord.Type(binary.BigEndian.Uint16(r.Key)) {
-		case grouprecord.ShareGroupType, grouprecord.ShareTargetEpochType, grouprecord.SharePartitionsType:
+		modern, err := grouprecord.ParseKey(r.Key)
+		if err != nil {
+			return nil, err
+		}
+		if describesGroup(modern.Type) {
 			kept = append(kept, r)
+		}
+		if modern.Type.Streams() {
+			p.streams[modern.Group] = true
+		} else if key.Kind == group.GroupKind && hasStreamsMembers(r.Value) {
+			p.streams[key.Group] = true
 		}
 		part := p.topic(key.Partition.Topic).partition(key.Partition.Number)
 		if key.Kind != group.OffsetKind || part == nil {
@@ -60,8 +67,11 @@ func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err
 		if err := old.ReadFrom(r.Value); err != nil {
 			return nil, fmt.Errorf("an offset of group %q: %w", key.Group, err)
 		}
-		if p.groups[key.Group] = true; old.Offset > part.End {
-			p.rewound[key.Group], old.Offset, old.Metadata = true, part.End, "" // which may describe lost records
+		if p.groups[key.Group] = true; old.Offset > part.End && old.Offset != part.earlier {
+			p.rewound[key.Group], old.Metadata = true, "" // which may describe lost records
+		}
+		if old.Offset >= part.End {
+			old.Offset = p.caughtUp(part)
 		}
 		// The offsets of a group without members expire by their timestamps.
 		value := kmsg.OffsetCommitValue{Version: offsetValueVersion, Offset: old.Offset, LeaderEpoch: replica.NoEpoch,
@@ -69,6 +79,26 @@ func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err
 		kept = append(kept, backup.Record{Timestamp: value.CommitTimestamp, Key: r.Key, Value: value.AppendTo(nil)})
 	}
 	return kept, nil
+}
+
+// caughtUp returns the offset of a group that has read all records. Before the skipped offsets it would seem to lag,
+// and be out of range once retention has deleted the old records. It stays there only if missing records may come back.
+func (p *plan) caughtUp(part *partition) int64 {
+	if len(p.incomplete) > 0 {
+		return part.End
+	}
+	return max(part.End, part.next)
+}
+
+// describesGroup reports whether a consumer, share or streams group has such a record also while it has no members.
+func describesGroup(t grouprecord.Type) bool {
+	switch t {
+	case grouprecord.ConsumerGroupType, grouprecord.ConsumerTargetEpochType,
+		grouprecord.ShareGroupType, grouprecord.ShareTargetEpochType, grouprecord.SharePartitionsType,
+		grouprecord.StreamsGroupType, grouprecord.StreamsTargetEpochType, grouprecord.StreamsTopologyType:
+		return true
+	}
+	return false
 }
 
 func (p *plan) rewindShareState(records []backup.Record, byID map[[16]byte]*topic) (kept []backup.Record, err error) {

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/tierlog"
@@ -65,7 +66,7 @@ func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, e
 // storeLog stores the part of a partition that this broker leads. If it can, it reads only the records that are new.
 func (s *Service) storeLog(ctx context.Context, in storeLogRequest) (none logPart, err error) {
 	previous := in.Previous
-	if !slices.Contains(stateTopics(), previous.Topic) {
+	if !slices.Contains(stateTopics(), previous.Topic) && previous.Topic != systemtopic.Transactions {
 		return none, fmt.Errorf("topic %q is no part of a backup", previous.Topic)
 	}
 	s.storing.Lock()

@@ -164,6 +164,7 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 	d := &delta{Moment: Moment{Taken: c.taken, Committing: c.committing, Behind: sortedPartitions(c.behind)}}
 	next, tree := &index{Summary: r.summary(c.began), Tree: r.last.Tree, Delta: d}, c.tree.encode()
 	next.RetentionMs = r.retention().Milliseconds()
+	next.Logs = r.storeTransactions(ctx)
 	d.Changed, d.Removed = r.logs.since(r.stored)
 	quiet := r.chained && d.Changed == nil && d.Removed == nil && strings.HasSuffix(r.last.Tree, partSuffix(tree)) &&
 		slices.Equal(d.Committing, r.last.Delta.Committing) && slices.Equal(d.Behind, r.last.Delta.Behind)
@@ -177,7 +178,7 @@ func (r *recorder) store(ctx context.Context, c *cut) error {
 		d.Changed, d.Removed = r.logs.since(nil)
 	case quiet && !r.stopping && c.began.Sub(r.last.Time).Abs() < r.renewalInterval():
 		return nil
-	case quiet && r.quiet:
+	case quiet && r.quiet && next.Logs == nil:
 		return r.renew(ctx, next.Summary)
 	default:
 		d.Base = r.last.Delta.Base

@@ -73,7 +73,7 @@ func included(path string) bool {
 	return slices.ContainsFunc([]string{
 		meta.TopicsPath, meta.DeleteTopicsPath, meta.ProducerIDBlockPath, metatree.FoundedPath, "/config",
 		"/kafka-acl", "/kafka-acl-extended", "/gregor/acls", "/gregor/features", RetiredSchemaIDsNode,
-		"/gregor/declared-access",
+		"/gregor/declared-access", restoredNode,
 	}, func(root string) bool {
 		rest, ok := strings.CutPrefix(path, root)
 		return ok && (rest == "" || rest[0] == '/')

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/internal/admin"
 	"gregor/internal/protocol"
 )
@@ -18,8 +19,8 @@ const (
 	writeTimeout = 30 * time.Second
 )
 
-// topicRestorer creates a topic with the user's rights, and fills it without asking for more. The user cannot choose
-// what is written, and no existing topic is touched.
+// topicRestorer creates a topic with the user's rights, and fills it for a user who may write to it. The broker's own
+// rights only serve to trim the new topic and to remove its temporary settings. No existing topic is touched.
 type topicRestorer struct {
 	topicReader
 	config *Config
@@ -29,6 +30,9 @@ type topicRestorer struct {
 func (s *Service) answerRestore(ctx context.Context, req api.Request, asked protocol.BackupTask) (protocol.BackupProgress, error) {
 	topic := api.Topic(asked.Topic)
 	if err := req.Check(api.Read, topic); err != nil {
+		return protocol.BackupProgress{}, err
+	}
+	if err := req.Check(api.Write, api.Topic(asked.As)); err != nil {
 		return protocol.BackupProgress{}, err
 	}
 	user := s.config.Questions.Caller(req)
@@ -56,6 +60,8 @@ func (r *topicRestorer) run(ctx context.Context, t *task) error {
 	if err := target.Create(ctx, len(r.topic.Partitions), r.topic.Replicas); err != nil {
 		return err
 	}
+	r.config.Audit.Changed("topic created from the backup", r.user.Request().Sender(),
+		"topic", r.asked.As, "source", r.asked.Topic, "moment", backup.FormatTime(r.topic.Moment))
 	if err := r.report(ctx, admin.Restored{}, 0); err != nil { // tells the command that the topic exists
 		return err
 	}

@@ -15,8 +15,10 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
 	"gregor/internal/admin"
 	"gregor/internal/protocol"
 )
@@ -26,9 +28,11 @@ type Config struct {
 	Store     objectstore.Store // nil without a remote store
 	Backups   *backup.Service   // also nil in a drill
 	Catalog   *replica.Catalog
+	Tree      meta.Tree
 	Settings  *config.Server
 	Questions *relay.Registry
 	Cluster   func(relay.Caller) admin.Cluster
+	Audit     *audit.Log
 	Now       func() time.Time
 }
 
@@ -48,7 +52,13 @@ func New(c Config) *Service {
 	relay.Answer(c.Questions, protocol.DescribeBackup, s.describe)
 	relay.AnswerWaiting(c.Questions, protocol.VerifyBackup, s.answerVerify)
 	relay.AnswerWaiting(c.Questions, protocol.RestoreTopic, s.answerRestore)
+	relay.Answer(c.Questions, protocol.ContinuesCluster, s.answerContinues)
 	return s
+}
+
+// answerContinues needs no right, because every client is told the cluster's id.
+func (s *Service) answerContinues(ctx context.Context, _ api.Request, id string) (bool, error) {
+	return backup.Continues(ctx, s.config.Tree, id)
 }
 
 func (s *Service) enabled() bool {

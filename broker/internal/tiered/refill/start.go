@@ -161,11 +161,8 @@ func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
 	if p.End == 0 {
 		return err
 	}
-	return skip(t.log, p.End+reserve(p.End), "the log was gone, and could not be read from the bucket")
+	return skip(t.log, seed.Beyond(p.End), "the log was gone, and could not be read from the bucket")
 }
-
-// reserve returns how many offsets a log may have had beyond its backup, generously.
-func reserve(end int64) int64 { return min(max(end, 1<<20), 1<<29) }
 
 // complete continues l, which has the records of a plan, with what is known of the rest of the old log.
 func (s source) complete(l *log.Log, old target, p *seed.Plan) (err error) {
@@ -205,7 +202,7 @@ func passUnknownEnd(l, old *log.Log) error {
 	if err := old.ReportLoss(log.Loss{From: end, To: log.UnknownEnd, Reason: reason}); err != nil {
 		return err
 	}
-	return seed.SkipTo(l, l.Follow(math.MaxInt32), end+reserve(end))
+	return seed.SkipTo(l, l.Follow(math.MaxInt32), seed.Beyond(end))
 }
 
 // hasLostAll reports whether a log has no record on the disk that a plan could overwrite.

@@ -6,14 +6,17 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/seed"
 	"gregor/broker/meta"
-	"gregor/log/batch"
 )
 
 // passLostEnd continues an unclean leader's log beyond the offsets that the former leader may have used after the
-// newest moment. A consumer that has read those would otherwise skip new records. The tree must be up to date.
+// newest backup. A consumer that has read those would otherwise skip new records. The tree must be up to date.
 func (r *Refiller) passLostEnd(ctx context.Context, s source, t target, e elected) error {
-	if conf := e.partition.Topic.Config(); s.Moment == nil || conf.Mirror != "" || conf.Restoring {
+	if s.ClusterID == "" { // there is no backup
+		return nil
+	}
+	if conf := e.partition.Topic.Config(); conf.Mirror != "" || conf.Restoring {
 		return nil // those topics get the same records at the same offsets again
 	}
 	data, version, err := r.Tree.Get(ctx, meta.PartitionStatePath(t.Topic, t.Partition))
@@ -34,16 +37,5 @@ func (r *Refiller) passLostEnd(ctx context.Context, s source, t target, e electe
 	if err := loss.Record(ctx, r.Tree); err != nil || e.partition.Topic.Internal {
 		return err
 	}
-	// The new epoch begins with the lost offsets, so that the former leader truncates them.
-	_, err = t.follower.Append(batch.AppendEmpty(nil, &batch.Header{
-		BaseOffset: end, LastDelta: int32(reserve(end) - 1), LeaderEpoch: e.epoch, Magic: 2, MaxTimestamp: -1,
-		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-	}))
-	if err != nil {
-		return err
-	}
-	if err := t.log.Flush(); err != nil {
-		return err
-	}
-	return t.follower.SetHighWatermark(t.log.EndOffset())
+	return seed.PassLostEnd(t.log, t.follower, e.epoch, seed.Beyond(end))
 }

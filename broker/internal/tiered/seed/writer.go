@@ -95,9 +95,10 @@ func SkipTo(l *log.Log, f *log.Follower, next int64) error {
 }
 
 // EndTransactions commits the open transactions of the given producers in a log that leads, and aborts the others.
-func EndTransactions(l *log.Log, epoch int32, committing []int64) error {
+// Those of the ongoing producers stay open.
+func EndTransactions(l *log.Log, epoch int32, committing []int64, ongoing ...int64) error {
 	for _, p := range l.Producers() {
-		if p.TxnFirstOffset < 0 {
+		if p.TxnFirstOffset < 0 || slices.Contains(ongoing, p.ProducerID) {
 			continue
 		}
 		marker := producer.Marker{

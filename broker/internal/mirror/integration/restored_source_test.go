@@ -1,0 +1,37 @@
+package integration_test
+
+import (
+	"testing"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/mirrorapi"
+)
+
+func TestLinkGoesOnAfterARestoreThatLostNothing(t *testing.T) {
+	settings := []string{"gregor.remote.url", "file://" + t.TempDir(), "gregor.backup.restore.if.empty", "force"}
+	source, mirror := start(t, settings...), start(t)
+	settings = append(settings, "listeners", "PLAINTEXT://"+source.broker.Addr())
+	source.fill("t")
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	values := []string{"a", "b", "c"}
+	for _, value := range []string{"d", "e"} {
+		mirror.awaitValues("t", values...)
+		brokertest.Must(t, source.broker.Shutdown(t.Context()))
+		source = start(t, settings...)
+		source.write("t", value)
+		values = append(values, value)
+	}
+	mirror.awaitValues("t", values...)
+	source.commit("g", 4)
+	mirror.awaitOffset("g", 4)
+	mirror.awaitState("t", mirrorapi.Mirroring)
+
+	source.broker.Kill() // the copy may have more than the backup
+	source = start(t, settings...)
+	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "another cluster")
+
+	mirror = start(t)
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	source.write("t", "after the skipped offsets")
+	mirror.awaitValues("t", source.CommittedValues("t", 0)...)
+}

@@ -1,0 +1,37 @@
+package link
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/peers"
+	"gregor/internal/protocol"
+)
+
+// Continues reports whether a broker belongs to a gregor that was restored without a loss from the cluster with an id.
+// It then has another id, but all that was copied from that cluster.
+func Continues(ctx context.Context, conn *peers.Conn, id string) (continues bool, err error) {
+	req := &peers.QuestionRequest{Name: string(protocol.ContinuesCluster)}
+	if _, err := conn.Version(req); err != nil {
+		return false, nil // it is no gregor
+	}
+	if req.Body, err = json.Marshal(id); err != nil {
+		return false, err
+	}
+	response, err := conn.Do(ctx, req)
+	if err != nil {
+		return false, err
+	}
+	resp := response.(*peers.QuestionResponse)
+	if resp.ErrorCode == kerr.UnsupportedVersion.Code { // an older release
+		return false, nil
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return false, fmt.Errorf("the source has a new cluster id, and does not tell whether it was restored: %w", err)
+	}
+	err = json.Unmarshal(resp.Body, &continues)
+	return continues, err
+}
