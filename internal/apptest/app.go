@@ -113,7 +113,8 @@ func (a *App) Start(ctx context.Context, c Cluster) error {
 	p.loops.Go(p.work)
 	p.loops.Go(func() { p.restartAfterErrors(Bank, p.runBank) })
 	p.loops.Go(func() { p.restartAfterErrors(StreamsGroup, p.runStreams) })
-	for range partitions {
+	for index := range int32(partitions) {
+		p.loops.Go(func() { p.readAlone(index) })
 		p.loops.Go(func() { p.consume(ClassicGroup) })
 		p.loops.Go(func() { p.consume(ConsumerGroup, kgo.ServerSideBalancer()) })
 	}

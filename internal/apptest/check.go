@@ -20,6 +20,7 @@ var (
 	ErrRecords    = errors.New("a record is lost, doubled or out of place")
 	ErrSchemas    = errors.New("an order does not decode with its schema")
 	ErrGroups     = errors.New("a group does not catch up")
+	ErrReader     = errors.New("the reader without a group skips a record, or does not catch up")
 	ErrTransfers  = errors.New("the ledger does not match the orders")
 	ErrTable      = errors.New("the table does not have the last values")
 	ErrJobs       = errors.New("a job is neither done nor a dead letter")
@@ -50,6 +51,7 @@ func invariants() []invariant {
 		{violation: ErrGroups, holds: (*check).groupsCatchUp, explainedBy: []problem.Kind{
 			problem.GroupStuck, problem.GroupGone, problem.GroupRebalancing, problem.GroupNotReady,
 		}},
+		{violation: ErrReader, holds: (*check).readerCatchesUp},
 		{violation: ErrTransfers, holds: (*check).transfersAreWhole, explainedBy: []problem.Kind{
 			problem.OldTransaction, problem.RemoteStoreUnavailable, problem.RemoteStoreMissing,
 		}},

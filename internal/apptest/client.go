@@ -131,7 +131,7 @@ func (p *process) read(ctx context.Context, topic string) (records []*kgo.Record
 		return nil, err
 	}
 	for _, partition := range described {
-		more, err := readPartition(ctx, p.operator.Broker(int(partition.Leader)), topic, partition.Partition)
+		more, err := readPartition(ctx, p.operator.Broker(int(partition.Leader)), topic, partition.Partition, 0)
 		if err != nil {
 			return nil, fmt.Errorf("reading %s-%d: %w", topic, partition.Partition, err)
 		}
@@ -152,11 +152,11 @@ func describe(ctx context.Context, client *kgo.Client, topic string) ([]kmsg.Met
 	return resp.Topics[0].Partitions, nil
 }
 
-// readPartition begins at offset 0, since the application's records never expire.
-func readPartition(ctx context.Context, leader *kgo.Broker, topic string, index int32) ([]*kgo.Record, error) {
+// readPartition reads from an offset to the end. The application's records never expire, so 0 is the start.
+func readPartition(ctx context.Context, leader *kgo.Broker, topic string, index int32, from int64) ([]*kgo.Record, error) {
 	var records []*kgo.Record
 	position := kgo.ProcessFetchPartitionOpts{
-		Topic: topic, Partition: index, IsolationLevel: kgo.ReadCommitted(), KeepControlRecords: true,
+		Topic: topic, Partition: index, Offset: from, IsolationLevel: kgo.ReadCommitted(), KeepControlRecords: true,
 	}
 	for {
 		partition := kmsg.NewFetchRequestTopicPartition()

@@ -14,7 +14,7 @@
 // The application numbers its sales. Each sale is an order, a job and a reminder:
 //
 //	orders (with schemas) ─┬─ the bank, in transactions ─► ledger (tiered), table (compacted)
-//	                       └─ a classic, a consumer and a streams group
+//	                       └─ a classic, a consumer and a streams group, and a reader without a group
 //	jobs ─── a share group ─► dead letters
 //	later ── the broker, after a delay ─► reminders
 //

@@ -17,8 +17,8 @@ type Move struct {
 	OneMoment bool
 }
 
-// Moved tells a stopped application of a move. The invariants still hold for every kind of state that the inventory
-// says is carried, and for all later sales.
+// Moved tells an application of a move, while it is stopped or has no broker. The invariants still hold for every kind
+// of state that the inventory says is carried, and for all later sales.
 func (a *App) Moved(m Move) {
 	h := &a.history
 	for _, topic := range []string{Orders, Jobs, Later} {

@@ -38,14 +38,29 @@ func (r *run) restore(at time.Time) {
 	r.check(n.moveToSimulatedDisk())
 }
 
-func (r *run) runRestore(n *node, at time.Time) error {
+func (r *run) restoreConfig(n *node) (restore.Config, error) {
 	settings, _, err := config.NewServer(config.Layer{Values: r.settings(n)})
+	return restore.Config{Settings: settings, Out: r.journal, Confirm: func() error { return nil }}, err
+}
+
+// restoreItself starts a single broker on an empty disk as --restore-if-empty does. A restore writes to the real file
+// system, so it precedes the start here.
+func (r *run) restoreItself(n *node) {
+	r.emptyDisk(n)
+	r.store.SetFaults(nil)
+	c, err := r.restoreConfig(n)
+	c.Waiting = func(cause error) { r.journal.printf("the restore waits: %v", cause) }
+	if r.check(err) && r.check(restore.AtStart(r.ctx, c, r.store)) && r.check(n.moveToSimulatedDisk()) {
+		r.startNodes()
+	}
+}
+
+func (r *run) runRestore(n *node, at time.Time) error {
+	c, err := r.restoreConfig(n)
 	if err != nil {
 		return err
 	}
-	c := restore.Config{
-		Options: restore.Options{At: at, Force: true}, Settings: settings, Out: r.journal, Confirm: func() error { return nil },
-	}
+	c.At, c.Force = at, true
 	if len(r.nodes) > 1 {
 		c.NodeIDs = r.nodeIDs()
 	}
