@@ -85,6 +85,9 @@ func (t *Txn) endBumping(s *step, w Waiter, r *End) *kerr.Error {
 		again = t.meta.client >= 2 && (bumped || overflown)
 	}
 	switch {
+	case again && r.Commit && t.meta.state == CompleteAbort:
+		// The coordinator has aborted it, as after a timeout. INVALID_TXN_STATE would be fatal even in Kafka Streams.
+		return kerr.ProducerFenced
 	case again:
 		return t.endAgain(s, w, r, now)
 	case now != p:

@@ -31,7 +31,7 @@ func txnDeviates(file, step string) bool {
 	case strings.Contains(file, "3.9"): // a new producer keeps the start of the transaction before it, and lists by that
 		return strings.HasSuffix(step, ", fenced") && strings.HasPrefix(step, "DescribeTransactions") || strings.HasSuffix(step, ", fenced, an hour old")
 	}
-	return false
+	return step == "EndTxn v5: v2, round 1, the opposite" // PRODUCER_FENCED for a commit after the abort, as after 4.4.0
 }
 
 // TestRecordTransactions writes the answers of another broker down.
