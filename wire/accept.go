@@ -117,10 +117,12 @@ func (s *Server) serveConn(c *conn) {
 	if s.gate != nil {
 		s.gate.remove(c)
 	}
+	if c.exempt {
+		s.exempted--
+	}
 	s.mu.Unlock()
-	if !c.priority { // which has given its places back
-		s.leave(c.info.Listener)
-		s.leaveIP(addrOf(c.info.Remote))
+	if !c.exempt {
+		c.leavePlaces()
 	}
 	s.count.connections.Add(-1) // last: who sees it gone may take its place
 }

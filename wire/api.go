@@ -72,10 +72,12 @@ type Reply struct {
 	Mute time.Duration
 	// Pipeline allows the next request to be handled while this one is pending, if that one is of the same key.
 	Pipeline bool
-	// Prioritize, in the Reply that Handle returns, says that the connection is from a trusted peer, which other
-	// clients must not be able to hold up. From then on it has request memory apart from Config.QueuedBytes, is free
-	// of MaxFrame, IdleTimeout and Limits, and outlives Restrict. It is served only the keys of ServeOnly, without
-	// which this has no effect. The contexts of its earlier requests end.
+	// Exempt, in the Reply that Handle returns, says that the connection is from another broker. From then on it has
+	// request memory apart from Config.QueuedBytes, and is free of MaxFrame, IdleTimeout and Limits.
+	Exempt bool
+	// Prioritize is like Exempt, but the connection also outlives Restrict, and shares its request memory only with
+	// others that have priority. It is served only the keys of ServeOnly, without which this has no effect. The
+	// contexts of its earlier requests end.
 	Prioritize bool
 }
 

@@ -39,6 +39,7 @@ type conn struct {
 	cohort     *cohort // nil without ServeOnly, and once the connection has priority
 	restricted bool    // only the keys of ServeOnly are served
 	priority   bool    // see Reply.Prioritize
+	exempt     bool    // see Reply.Exempt; priority implies it
 
 	woken   atomic.Bool   // somebody asked for a look at the pending answers
 	parked  atomic.Bool   // the goroutine blocks, or is about to, and must be interrupted
@@ -285,7 +286,7 @@ func (c *conn) frameSize(b []byte) *ending {
 	if c.guard != nil && c.guard.phase != LoggedIn {
 		return c.loginFrameSize(size)
 	}
-	if size < minFrame || size > c.srv.cfg.MaxFrame && (!c.priority || size > maxControlFrame) {
+	if size < minFrame || size > c.srv.cfg.MaxFrame && (!c.exempt || size > maxControlFrame) {
 		return end(reasonBadFrame, fmt.Sprintf("length %d, allowed are %d to %d (socket.request.max.bytes)", size, minFrame, c.srv.cfg.MaxFrame))
 	}
 	return nil
@@ -366,6 +367,8 @@ func (c *conn) handle() {
 	c.consume()
 	if reply.Prioritize {
 		c.prioritize()
+	} else if reply.Exempt && !c.exempt {
+		c.exemptFromLimits()
 	}
 	c.place(s, reply)
 }

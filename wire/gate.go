@@ -168,13 +168,18 @@ func (c *conn) prioritize() {
 		g.prioritized++
 		c.cohort.running.Done()
 		c.cohort, c.priority, c.restricted = nil, true, true
+		if !c.exempt {
+			s.exempted++
+		}
 	}
 	s.mu.Unlock()
 	if !granted {
 		return
 	}
-	s.leave(c.info.Listener)
-	s.leaveIP(addrOf(c.info.Remote))
+	if !c.exempt {
+		c.exempt = true
+		c.leavePlaces()
+	}
 	if c.held > 0 { // only the start of the next frame is left in a large buffer
 		c.rebuffer(c.in.w - c.in.r)
 	}

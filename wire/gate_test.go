@@ -129,6 +129,24 @@ func TestPriorityIsFreeOfTheLimitsOfClients(t *testing.T) {
 	until(t, func() bool { return s.gate.budget.Used() == 0 })
 }
 
+func TestExemptConnectionIsFreeOfTheLimitsOfClients(t *testing.T) {
+	handler := handlerFunc(func(ctx context.Context, req *Request) Reply {
+		reply := echo(ctx, req)
+		reply.Exempt = req.Key == kmsg.SASLAuthenticate.Int16()
+		return reply
+	})
+	s, addr := running(t, Config{
+		Handler: handler, MaxFrame: 200 << 10, QueuedBytes: 1, Limits: Limits{MaxConns: 1, MaxConnsPerIP: 1},
+	})
+	peer := dialWithPriority(t, addr)
+	stalled := dial(t, addr) // gets the only place, and then all the memory
+	stalled.send(frame(produceRequest(7, -1, 150<<10), 1)[:100<<10])
+	until(t, func() bool { return s.budget.Used() > 0 })
+	peer.send(frame(produceRequest(7, -1, 1<<20), 2))
+	peer.recvIDs(2)
+	until(t, func() bool { return s.peers.Used() == 0 })
+}
+
 func TestPriorityIsNeverIdle(t *testing.T) {
 	s, addr := gated(t, Config{IdleTimeout: 100 * time.Millisecond}, patience)
 	var peer client

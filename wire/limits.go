@@ -1,6 +1,17 @@
 package wire
 
-import "net/netip"
+import (
+	"net/netip"
+
+	"gregor/internal/budget"
+)
+
+const (
+	// exemptBytes is Config.QueuedBytes for all exempt connections together, unless that is less.
+	exemptBytes = 32 << 20
+	// maxExemptConns bounds the connections that are free of Limits. Further ones stay ordinary.
+	maxExemptConns = 4096
+)
 
 // Limits bound open connections. They can change while the Server runs; connections that are open stay.
 type Limits struct {
@@ -84,4 +95,38 @@ func (s *Server) leaveIP(ip netip.Addr) {
 	if s.perIP[ip]--; s.perIP[ip] <= 0 {
 		delete(s.perIP, ip)
 	}
+}
+
+// leavePlaces stops counting the connection against the Limits.
+func (c *conn) leavePlaces() {
+	c.srv.leave(c.info.Listener)
+	c.srv.leaveIP(addrOf(c.info.Remote))
+}
+
+// exemptFromLimits implements Reply.Exempt. It is called between two frames.
+func (c *conn) exemptFromLimits() {
+	if c.held > 0 {
+		c.rebuffer(c.in.w - c.in.r)
+	}
+	s := c.srv
+	s.mu.Lock()
+	// Memory that is still held has to go back to the budget that it came from. A later reply will ask again.
+	if c.exempt = c.held == 0 && s.exempted < maxExemptConns; c.exempt {
+		s.exempted++
+	}
+	s.mu.Unlock()
+	if !c.exempt {
+		return
+	}
+	c.leavePlaces()
+	if c.budget == &s.budget { // otherwise the reply ends a login, which then changes the budget
+		c.budget = &s.peers
+	}
+}
+
+func (c *conn) budgetAfterLogin() *budget.Budget {
+	if c.exempt {
+		return &c.srv.peers
+	}
+	return &c.srv.budget
 }

@@ -49,6 +49,12 @@ func (p *Payload) release() {
 // version 16 NodeEndpoints.
 func Message(r kmsg.Response) Body { return message{r} }
 
+// MessageOf returns the response that Message has made b of, or nil for any other Body.
+func MessageOf(b Body) kmsg.Response {
+	m, _ := b.(message)
+	return m.Response
+}
+
 type message struct{ kmsg.Response }
 
 // throttled is a Body that can tell a client to be quiet for a number of milliseconds.

@@ -42,6 +42,7 @@ type Server struct {
 	log      *slog.Logger
 	quiet    limiter
 	budget   budget.Budget
+	peers    budget.Budget // of the connections that are exempt, but have no priority
 	bursts   budget.Budget // buffers of responses that are being sent over TLS
 	buffers  buffers
 	pipes    pipePool
@@ -76,6 +77,7 @@ type Server struct {
 	limits    Limits
 	open      int            // places that are taken
 	openOn    map[string]int // by listener
+	exempted  int            // open connections that take no place
 	placed    chan struct{}  // closed when there may be a place again; nil while nobody waits
 }
 
@@ -98,6 +100,7 @@ func New(cfg Config) (*Server, error) {
 	s.quiet.log = cfg.Logger
 	s.cores = runtime.GOMAXPROCS(0)
 	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes
+	s.peers.Limit = min(cfg.QueuedBytes, exemptBytes)
 	s.bursts.Limit, s.buffers.keep = cfg.QueuedBytes/2, max(cfg.QueuedBytes/4, 2*provenBytes)
 	s.base, s.cancel = context.WithCancelCause(context.Background())
 	s.limits = cfg.Limits

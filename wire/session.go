@@ -126,7 +126,7 @@ func (c *conn) enter(phase Phase) {
 		if c.held > 0 { // only the start of the next frame is left in a large buffer
 			c.rebuffer(c.in.w - c.in.r)
 		}
-		c.budget = &c.srv.budget
+		c.budget = c.budgetAfterLogin()
 	default:
 		c.earned = 0
 		if g.frames++; g.frames > maxLoginFrames {

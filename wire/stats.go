@@ -36,7 +36,7 @@ func (s *Server) Stats() Stats {
 		Connections: c.connections.Load(), Accepted: c.accepted.Load(),
 		Closed: map[string]int64{}, Requests: map[int16]int64{},
 		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(), SendfileBytes: c.direct.Load(),
-		QueuedBytes: s.budget.Used() + s.loginBudget.Used(),
+		QueuedBytes: s.budget.Used() + s.loginBudget.Used() + s.peers.Used(),
 	}
 	for r := range reasonCount {
 		if n := c.closed[r].Load(); n > 0 {

@@ -173,7 +173,7 @@ func (c *conn) takesMemory() bool {
 // expired looks at what a deadline can mean for the connection itself; those of pending answers are settle's.
 func (c *conn) expired(now time.Time) *ending {
 	f := &c.frame
-	if c.priority {
+	if c.exempt {
 		c.lastActive = now // it is never idle; TCP keepalive finds a peer that is gone
 	}
 	if c.answers.len() == 0 && !f.waiting && c.quietUntil.IsZero() && now.Sub(c.lastActive) >= c.srv.cfg.IdleTimeout {
