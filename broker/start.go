@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/security/sasl/tokens"
 	"gregor/log/logdir"
 )
 
@@ -73,6 +74,7 @@ func (b *Broker) startSteps() []step {
 		b.startReplication,
 		b.startMirror,
 		b.startInspection,
+		b.startClusterwide,
 
 		// All routes and observers are in place, so the broker can be given partitions and requests.
 		b.listen,
@@ -91,6 +93,7 @@ type services struct {
 	server       serverParts
 	controlPlane controlPlaneParts
 	acls         *authorizer.Authorizer // nil unless the settings ask for an authorizer
+	tokens       *tokens.Store          // nil if delegation tokens are turned off
 	storage      storageParts
 	coordinators coordinatorParts
 	registry     *registry.Service // nil while it is off

@@ -30,8 +30,9 @@ import (
 type controlPlaneParts struct {
 	peers  cluster.Client // shared by topics and the coordinators of groups and transactions
 	topics *topics.Admin
-	member *membership.Member // set by startReplication; nil for a single broker
-	moves  *automove.Mover    // the same
+	member *membership.Member           // set by startReplication; nil for a single broker
+	active *activecontroller.Controller // the same
+	moves  *automove.Mover              // the same
 
 	compared *clustersettings.Comparer // has the longest retention of the cluster
 }
@@ -125,6 +126,7 @@ func (b *Broker) newActiveController(
 
 // connectController lets the active controller carry out changes of topics, and tells it of what may need an election.
 func (b *Broker) connectController(active *activecontroller.Controller, s *services) {
+	s.controlPlane.active = active
 	s.controlPlane.topics.SetAnnouncer(active)
 	s.controlPlane.topics.SetAssigner(active)
 	s.replication.heartbeats.Subscribe(active.Recheck)

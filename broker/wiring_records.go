@@ -64,7 +64,6 @@ func (b *Broker) serveProduce(s *services) *produce.Handler {
 func (b *Broker) serveFetch(s *services) {
 	handler := fetch.New(fetch.Config{
 		Catalog:      b.replicas.Catalog(),
-		Cluster:      b.cluster,
 		Brokers:      b.leaderHints(),
 		Quotas:       b.quotas,
 		Conversions:  b.conversions,

@@ -33,6 +33,7 @@ func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
 		return err
 	}
 	b.onStop(credentials.Stop)
+	s.tokens = credentials.Tokens
 	b.router.Add(credentials.Routes()...)
 	s.acls, err = b.serveACLs(ctx)
 	testhook.Visit(ctx, &s.acls)

@@ -42,7 +42,10 @@ type serverParts struct {
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
 // are set by followSettings.
-func (b *Broker) createServer(_ context.Context, s *services) (err error) {
+func (b *Broker) createServer(ctx context.Context, s *services) (err error) {
+	if b.conf.InCluster() || clusterTest(ctx).Controlled {
+		b.router.RecognizeBrokers(b.cluster.IsPeer)
+	}
 	c := wire.Config{
 		Listen:          b.bind,
 		Handler:         b.router,
@@ -51,7 +54,7 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 		Supports:        b.router.Supports,
 		NewBody:         listeners.NewBody,
 		Delay:           func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
-		Pace:            func(listener string) time.Duration { return b.quotas.Accept(listener, time.Now()) },
+		Pace:            b.pace,
 		MaxFrame:        b.conf.SocketRequestMaxBytes,
 		MaxDecodedBytes: workspace.MaxRequestBytes(b.conf),
 		QueuedBytes:     b.conf.QueuedMaxRequestBytes,
@@ -67,11 +70,19 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 		c = b.quorum.Wrap(c)
 	}
 	if b.conf.InCluster() {
-		s.server.admission = admission.New(c.Handler, b.logger)
+		s.server.admission = admission.New(c.Handler, b.router, b.logger)
 		c.Handler = s.server.admission
 	}
 	b.server, err = wire.New(c)
 	return err
+}
+
+// pace returns how long a listener has to wait before it accepts the next connection.
+func (b *Broker) pace(listener string) time.Duration {
+	if listeners.Unpaced(b.settings.Current(), listener) {
+		return 0
+	}
+	return b.quotas.Accept(listener, time.Now())
 }
 
 // loadServerState reads the feature levels and the subscriptions to client metrics, and applies the stored settings.
@@ -148,6 +159,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 	}
 	handlers := &configapi.Handlers{
 		NodeID:        b.store.NodeID,
+		Cluster:       b.cluster,
 		Settings:      b.settings,
 		Catalog:       b.replicas.Catalog(),
 		AlterTopic:    s.controlPlane.topics.AlterConfig,

@@ -52,6 +52,8 @@ type Dialer struct {
 	// Quorum makes connections for QuorumRequest. They do not ask for versions, which a node that is starting does
 	// not tell, and are Broken as soon as the other side ends them, even while they are idle.
 	Quorum bool
+	// AsBroker claims that the connections are from a broker of the same cluster, to which no client's limits apply.
+	AsBroker bool
 	// Shared is set by a broker, for its dialers with the same Security and without Quorum. An attempt to connect then
 	// outlives a Dial that stops waiting, and serves the next.
 	Shared *dialing.Pool[*Conn]
@@ -66,6 +68,7 @@ type Conn struct {
 	r        *bufio.Reader
 	address  string
 	clientID string
+	asBroker bool
 	security *Security
 	timeout  time.Duration
 	limit    int
@@ -148,6 +151,9 @@ func (c *Conn) askVersions(ctx context.Context) error {
 	for _, version := range []int16{3, 0} {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
+		if c.asBroker {
+			req.ClientSoftwareVersion = BrokerSoftwareVersion
+		}
 		req.SetVersion(version)
 		kresp, err := c.Do(ctx, req)
 		if err != nil && c.security != nil {

@@ -14,6 +14,9 @@ const QuestionKey = 29000
 // SoftwareName is what gregor's brokers and commands call themselves in ApiVersions.
 const SoftwareName = "gregor"
 
+// BrokerSoftwareVersion is the software version with which a broker connects to the others of its own cluster.
+const BrokerSoftwareVersion = "broker"
+
 // QuestionRequest asks a gregor for something that Kafka's protocol cannot express, such as why a group rebalanced.
 // It is private to gregor's brokers and commands: the questions and their bodies may change between releases.
 type QuestionRequest struct {

@@ -43,6 +43,7 @@ func (d *Dialer) dialShared(ctx context.Context, e meta.Endpoint) (*Conn, error)
 // configure sets what may differ between the dialers that share their attempts.
 func (d *Dialer) configure(c *Conn) {
 	c.clientID = d.ClientID
+	c.asBroker = d.AsBroker
 	c.timeout = d.timeout()
 	c.limit = cmp.Or(d.MaxAnswer, defaultMaxAnswer)
 	c.highest = d.Highest

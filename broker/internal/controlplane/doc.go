@@ -9,6 +9,7 @@
 //	activecontroller  elects leaders and tells the other brokers, while this broker is the controller
 //	automove          replaces brokers that are gone and balances the cluster, through the active controller
 //	controlapi        receives those decisions: LeaderAndIsr, StopReplica and UpdateMetadata
+//	clusterwide       forwards requests to the controller, and waits until all brokers have applied a change
 //	isolation         finds out that this broker, or the controller, is cut off from the others
 //	clustersettings   compares the settings of all brokers, and finds the longest retention
 //	clustertime       the time by which data is stamped and expires, from the clocks of all brokers

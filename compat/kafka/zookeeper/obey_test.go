@@ -57,6 +57,7 @@ func obeys(t *testing.T, version string) {
 	p.leaders("ours", 2, 2)
 	p.use("mixed")
 	p.use("ours")
+	p.notForwarded()
 	p.java("mixed")
 	group := p.groupHere()
 	p.commit(group, "mixed", 5)

@@ -4,7 +4,9 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // question is what is asked of the wrong broker.
@@ -24,7 +26,10 @@ func (w *twins) refusals(id int32) {
 			}
 		}
 	}
-	check(kerr.NotController, forController())
+	allocate := &kmsg.AllocateProducerIDsRequest{BrokerID: 2}
+	check(kerr.NotController, []question{
+		{allocate, func(r kmsg.Response) int16 { return r.(*kmsg.AllocateProducerIDsResponse).ErrorCode }},
+	})
 	check(kerr.InvalidRequest, forBroker(3-id))
 	var n int32
 	for w.state("each", n).Leader == id {
@@ -33,27 +38,33 @@ func (w *twins) refusals(id int32) {
 	check(kerr.NotLeaderForPartition, w.forLeader(3-id, n))
 	check(kerr.NotCoordinator, forGroup(w.coordinated(0, 3-id)))
 	check(kerr.NotCoordinator, forTransaction(w.coordinated(1, 3-id)))
-	for _, seed := range w.seeds() {
-		if _, err := w.topic(w.t.Context(), seed, "never"); err != kerr.UnknownTopicOrPartition {
-			w.t.Errorf("a topic that was refused, at %s: %v", seed, err)
+	w.leaders("each", 1, 2, 2, 1)
+}
+
+// notForwarded checks that gregor does not pass a client's requests to Apache Kafka under its own name.
+func (p *pair) notForwarded() {
+	p.t.Helper()
+	client := p.client(p.gregor.Addr(), kgo.MaxVersions(kversion.V3_0_0()))
+	defer client.Close()
+	for _, q := range forController() {
+		resp, err := client.SeedBrokers()[0].Request(p.t.Context(), q.req)
+		if err != nil || q.code(resp) != kerr.NotController.Code {
+			p.t.Errorf("%s beside Kafka's controller: %+v, %v", kmsg.NameForKey(q.req.Key()), resp, err)
 		}
 	}
-	w.leaders("each", 1, 2, 2, 1)
 }
 
 func forController() []question {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "never", NumPartitions: 1, ReplicationFactor: 1}}
 	remove := kmsg.NewPtrDeleteTopicsRequest()
-	remove.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("each")}}
+	remove.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("ours")}}
 	grow := kmsg.NewPtrCreatePartitionsRequest()
-	grow.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "each", Count: 9}}
+	grow.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "ours", Count: 9}}
 	elect := kmsg.NewPtrElectLeadersRequest()
-	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "each", Partitions: []int32{0}}}
+	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "ours", Partitions: []int32{0}}}
 	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "each", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}}}
-	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	scram.Upsertions = []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: "never", Mechanism: 1, Iterations: 4096, Salt: []byte("salt"), SaltedPassword: []byte("x")}}
+	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "ours", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1}}}}}
 	feature := kmsg.NewPtrUpdateFeaturesRequest()
 	feature.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "transaction.version", MaxVersionLevel: 1, AllowDowngrade: true, UpgradeType: 2}}
 	return []question{
@@ -63,9 +74,7 @@ func forController() []question {
 		{elect, func(r kmsg.Response) int16 { return r.(*kmsg.ElectLeadersResponse).ErrorCode }},
 		{move, func(r kmsg.Response) int16 { return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode }},
 		{kmsg.NewPtrListPartitionReassignmentsRequest(), func(r kmsg.Response) int16 { return r.(*kmsg.ListPartitionReassignmentsResponse).ErrorCode }},
-		{scram, func(r kmsg.Response) int16 { return r.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0].ErrorCode }},
 		{feature, func(r kmsg.Response) int16 { return r.(*kmsg.UpdateFeaturesResponse).ErrorCode }},
-		{&kmsg.AllocateProducerIDsRequest{BrokerID: 2}, func(r kmsg.Response) int16 { return r.(*kmsg.AllocateProducerIDsResponse).ErrorCode }},
 	}
 }
 

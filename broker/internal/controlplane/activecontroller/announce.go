@@ -103,6 +103,15 @@ func (c *Controller) Flush(ctx context.Context) error {
 	return t.announcer.Flush(ctx, healthy)
 }
 
+// FlushTo is Flush for one broker, whether or not it is suspected.
+func (c *Controller) FlushTo(ctx context.Context, broker int32) error {
+	t := c.term.Load()
+	if t == nil {
+		return nil
+	}
+	return t.announcer.Flush(ctx, []int32{broker})
+}
+
 // handleResponse gets each response of another broker, on a goroutine of the announcer.
 func (t *term) handleResponse(a peers.Answer) {
 	if a.SeatLost() {

@@ -65,9 +65,10 @@ func (t *term) submit(ctx context.Context, requests []*request) []error {
 	if len(requests) == 0 {
 		return nil
 	}
-	unknown := kafkaerr.UnknownTopic() // the result unless the partition is found
 	for _, r := range requests {
-		r.ctx, r.result, r.err = ctx, make(chan error, 1), unknown
+		r.ctx, r.result = ctx, make(chan error, 1)
+		// This stays the result unless the partition is found.
+		r.err = kafkaerr.New(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", r.Topic, r.Partition)
 	}
 	t.post(func() {
 		for _, r := range requests {

@@ -143,7 +143,7 @@ func (c *Clock) request(ctx context.Context, id int32) (_ *reading, hasTime bool
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = peers.SoftwareName, "1"
+	req.ClientSoftwareName, req.ClientSoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
 	sent := time.Since(c.started)
 	resp, err := c.peers.Client.Request(ctx, id, req)
 	if err != nil {

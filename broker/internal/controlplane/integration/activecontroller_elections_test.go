@@ -33,9 +33,7 @@ func TestPreferredElection(t *testing.T) {
 
 	r := kmsg.NewPtrElectLeadersRequest()
 	other := kafkatest.Do[*kmsg.ElectLeadersResponse](c.Brokers[2].Dial(), 0, r)
-	kafkatest.WantCode(t, "v0 at another broker", other.Topics[0].Partitions[0].ErrorCode, kerr.NotController)
-	all := kafkatest.Do[*kmsg.ElectLeadersResponse](c.admin(), 0, r)
-	kafkatest.WantCode(t, "all partitions", all.Topics[0].Partitions[0].ErrorCode, nil)
+	kafkatest.WantCode(t, "all partitions, at another broker", other.Topics[0].Partitions[0].ErrorCode, nil)
 	c.waitForLeader(1, "first", "second")
 }
 

@@ -58,7 +58,7 @@ func TestReassignmentIsRejected(t *testing.T) {
 	kafkatest.WantCode(t, "another factor", got[0].ErrorCode, kerr.InvalidReplicationFactor)
 	kafkatest.WantCode(t, "unknown partition", got[1].ErrorCode, kerr.UnknownTopicOrPartition)
 	other := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Brokers[1].Dial(), 1, r)
-	kafkatest.WantCode(t, "another broker", other.ErrorCode, kerr.NotController)
+	kafkatest.WantCode(t, "another broker", other.Topics[0].Partitions[0].ErrorCode, kerr.InvalidReplicationFactor)
 
 	kafkatest.WantCode(t, "old format", c.admin().SetTopicConfig("a", "message.format.version", "0.10.2"), nil)
 	c.reassign(kerr.InvalidReplicaAssignment, 0, 1)

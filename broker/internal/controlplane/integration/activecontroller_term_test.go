@@ -52,6 +52,8 @@ func TestNoDeletionBetweenElectionAndActivation(t *testing.T) {
 	if _, err := b.Controller().Elect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("a"))
+	r := kafkatest.DeleteTopicsRequest("a")
+	r.TimeoutMillis = 1 // it waits for the activation
+	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, r)
 	kafkatest.WantCode(t, "deletion", resp.Topics[0].ErrorCode, kerr.NotController)
 }

@@ -84,7 +84,9 @@ func TestDeletionOfResignedControllerSparesTheNextTopic(t *testing.T) {
 	records := kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})
 	kafkatest.WantCode(t, "Produce", c.Produce("a", 0, records).ErrorCode, nil)
 
-	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("other"))
+	r := kafkatest.DeleteTopicsRequest("other")
+	r.TimeoutMillis = 1 // it waits for a controller
+	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, r)
 	kafkatest.WantCode(t, "DeleteTopics", resp.Topics[0].ErrorCode, kerr.NotController)
 	if got := c.Produce("a", 0, records); got.ErrorCode != 0 || got.BaseOffset != 1 {
 		t.Errorf("the second record got offset %d, error %d", got.BaseOffset, got.ErrorCode)

@@ -73,16 +73,6 @@ func TestElsewhere(t *testing.T) {
 	if resp := kafkatest.Do[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest()); resp.ErrorCode != kerr.NotController.Code {
 		t.Errorf("list on another broker than the controller: %+v", resp)
 	}
-	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	scram.Upsertions = append(scram.Upsertions, kafkatest.ScramUpsertion("ann", 1, 4096))
-	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
-	resp := kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, scram)
-	if len(resp.Results) != 2 || resp.Results[0].ErrorCode != kerr.NotController.Code || resp.Results[1].ErrorCode != kerr.NotController.Code {
-		t.Errorf("credentials on another broker than the controller: %+v", resp)
-	}
-	if users, err := b.Controller().Entities(t.Context()); err != nil || len(users) > 0 {
-		t.Errorf("credentials that were refused: %v, %v", users, err)
-	}
 }
 
 // elect asks for an election in partition 0 of a topic.

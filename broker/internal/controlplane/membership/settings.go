@@ -29,6 +29,16 @@ type Settings struct {
 // PublishCordon tells the controller, in the background, whether this broker takes new replicas.
 func (m *Member) PublishCordon() { m.configEvents.Notify(knownbrokers.CordonedPath) }
 
+// CatchUpSettings applies the configurations, users and quotas that this broker can read now.
+func (m *Member) CatchUpSettings(ctx context.Context) error {
+	return m.configEvents.Await(ctx, meta.ConfigChangesPath)
+}
+
+// CatchUpFeatures does the same for the feature levels.
+func (m *Member) CatchUpFeatures(ctx context.Context) error {
+	return m.configEvents.Await(ctx, m.settings.FeaturesPath)
+}
+
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
 	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath,

@@ -23,6 +23,24 @@ func (a *Admin) ReplicasStay(name string, id [16]byte, broker int32) {
 	}
 }
 
+// hurryDeletions lets unfinished deletions of some names go on without the brokers that are slow, because new topics
+// need those names. It returns the names that were being deleted.
+func (a *Admin) hurryDeletions(ctx context.Context, names []string) ([]string, error) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !a.Deleting(name) })
+	if len(names) == 0 {
+		return nil, nil
+	}
+	a.AwaitBrokers(ctx)
+	a.mu.Lock()
+	for _, name := range names {
+		if d := a.deletion(name); d != nil {
+			maps.Copy(d.failed, d.waiting)
+		}
+	}
+	a.mu.Unlock()
+	return names, a.excuseAbsent(ctx, names)
+}
+
 // heldUp returns the deletions among names that wait for brokers which are unavailable or have failed, by broker.
 func (a *Admin) heldUp(names []string) map[int32][]tombstone.Tombstone {
 	a.mu.Lock()

@@ -72,6 +72,9 @@ type Admin struct {
 	// BeforeDelete is called without a lock before a client's topics are deleted, and its result with those that were.
 	// It may be set before the first request.
 	BeforeDelete func(context.Context, []*replica.Topic) (deleted func(names []string))
+	// AwaitBrokers returns when the other brokers have applied the changes so far, or are too slow to wait for. It is
+	// called without a lock, and may be replaced before the first request.
+	AwaitBrokers func(context.Context)
 
 	replicas  *replica.Manager
 	catalog   *replica.Catalog
@@ -99,7 +102,7 @@ func New(c Config) *Admin {
 	return &Admin{
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), control: c.Controller, cluster: c.Cluster, peers: c.Peers,
 		tree: c.Tree, quotas: c.Quotas, settings: c.Settings, policy: c.Policy, logger: c.Logger,
-		announcer: standalone{}, deletions: map[string]*deletion{},
+		announcer: standalone{}, deletions: map[string]*deletion{}, AwaitBrokers: func(context.Context) {},
 	}
 }
 

@@ -32,9 +32,12 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 	} else {
 		err = a.createAtController(ctx, controller.NewTopic{Name: name, Partitions: -1, Replication: -1}, req.Sender())
 	}
+	if err == nil {
+		return nil
+	}
 	tooFewBrokers := errors.Is(err, kerr.InvalidReplicationFactor)
 	remote := !a.control.Seated()
-	if err != nil && (remote || tooFewBrokers) && a.createFailures.Allow() { // a Metadata response has no message
+	if (remote || tooFewBrokers) && a.createFailures.Allow() { // a Metadata response has no message
 		a.logger.Warn("the controller did not make a topic", "topic", name, "error", err)
 	}
 	cordoned := tooFewBrokers && len(a.settings().CordonedLogDirs) > 0
@@ -49,7 +52,11 @@ func (a *Admin) createAtController(ctx context.Context, t controller.NewTopic, b
 	if !a.control.Seated() {
 		return a.askController(ctx, t, by)
 	}
-	return a.createIfMissing(ctx, t, by)
+	err := a.createIfMissing(ctx, t, by)
+	if err == nil {
+		a.AwaitBrokers(ctx) // the client is about to be sent to the new leaders
+	}
+	return err
 }
 
 func (a *Admin) createIfMissing(ctx context.Context, t controller.NewTopic, by slog.Attr) error {

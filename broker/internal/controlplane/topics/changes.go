@@ -34,7 +34,14 @@ func (a *Admin) create(
 			topics[i].Replication = min(topics[i].Replication, 1)
 		}
 	}
+	deleted, err := a.hurryDeletions(ctx, names)
+	if err != nil {
+		return nil, err
+	}
 	defer a.replicas.Locks().Lock(names...)()
+	if err := a.finishLocked(ctx, deleted); err != nil {
+		return nil, err
+	}
 	results, err := a.control.CreateTopics(ctx, topics, validateOnly)
 	if err != nil || validateOnly {
 		return results, err

@@ -15,8 +15,7 @@ import (
 
 // DeleteTopics (key 20), versions 0 to 6.
 //
-//   - The response is sent when clients no longer see the topics. Unless other running brokers have replicas, a topic of the
-//     same name can be created at once.
+//   - The response is sent when clients no longer see the topics. A topic of the same name can be created at once.
 //   - v5 adds messages, and v6 can name a topic by its id.
 //   - delete.topic.enable=false rejects all with TOPIC_DELETION_DISABLED, up to v2 with INVALID_REQUEST.
 //   - Deleting needs DELETE on the topic or the cluster. A client that may describe a topic learns that it is missing,

@@ -22,7 +22,7 @@ type deletion struct {
 	epoch int32
 	// waiting are the other brokers that have not deleted their replicas yet.
 	waiting map[int32]bool
-	// failed are those of them that have tried.
+	// failed are those of them that have tried, or were too slow.
 	failed map[int32]bool
 	logged bool // see logWait
 }

@@ -19,11 +19,14 @@ type mutationQuota struct {
 	delay  time.Duration
 }
 
-// limited reports whether any client has such a quota.
-func (m *mutationQuota) limited() bool { return m.quotas.Any(quota.Mutation) }
+// limited reports whether the sender may have such a quota.
+func (m *mutationQuota) limited() bool { return !m.req.FromBroker && m.quotas.Any(quota.Mutation) }
 
 // take charges n partitions, or rejects them.
 func (m *mutationQuota) take(n int) error {
+	if !m.limited() {
+		return nil
+	}
 	delay, ok := m.quotas.Mutate(m.req.Principal.Name, m.req.ClientID, n, m.strict, time.Now())
 	m.delay = max(m.delay, delay)
 	if !ok {

@@ -35,8 +35,6 @@ type Route struct {
 	MinVersion int16
 	MaxVersion int16
 	Handle     Handler
-	// Exempt, which may be nil, reports whether a request is free of the request quota.
-	Exempt func(Request) bool
 	// Precheck, which may be nil, follows the rules of wire.Config.Precheck.
 	Precheck func(Request) wire.Precheck
 }
@@ -46,8 +44,22 @@ type Route struct {
 type Router struct {
 	quotas     *quota.Manager
 	authorizer Authorizer
-	routes     []Route // indexed by key; Handle is nil in the gaps
-	private    []Route // gregor's own APIs, whose keys are far above Kafka's
+	routes     []Route             // indexed by key; Handle is nil in the gaps
+	private    []Route             // gregor's own APIs, whose keys are far above Kafka's
+	isPeer     func(id int32) bool // nil without a cluster
+	around     [kmsg.MaxKey + 1]Interceptor
+}
+
+// Interceptor handles a request in place of its route, which it can call through serve. Only the time in serve counts
+// against the request quota.
+type Interceptor func(ctx context.Context, req Request, serve Handler) wire.Reply
+
+// Intercept passes the requests with some of Kafka's keys through an interceptor, except those of HandleOwn. It must
+// not be called once requests are being served.
+func (r *Router) Intercept(around Interceptor, keys ...kmsg.Key) {
+	for _, key := range keys {
+		r.around[key] = around
+	}
 }
 
 // NewRouter returns a router without routes. It allows everything until it has an authorizer.
@@ -92,16 +104,34 @@ func (r *Router) Supports(key int16) (minVersion, maxVersion int16, ok bool) {
 
 // Handle implements wire.Handler.
 func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
-	route := r.route(parsed.Key)
-	if route.Handle == nil {
+	if r.route(parsed.Key).Handle == nil {
 		return wire.Reply{Close: "no handler for this key"}
 	}
 	req := r.Identify(parsed)
+	if parsed.Key <= kmsg.MaxKey && r.around[parsed.Key] != nil {
+		return r.around[parsed.Key](ctx, req, r.serve)
+	}
+	return r.serve(ctx, req)
+}
+
+// serve calls the route of a request, and charges a client's quotas.
+func (r *Router) serve(ctx context.Context, req Request) wire.Reply {
+	handle := r.route(req.Key).Handle
+	if req.loggingIn() {
+		reply := handle(ctx, req)
+		reply.Exempt = r.Identify(req.Request).FromBroker // its first request may be a large one
+		return reply
+	}
+	if req.FromBroker {
+		reply := handle(ctx, req)
+		reply.Exempt = true
+		return reply
+	}
 	var began time.Time
-	if r.quotas.Any(quota.Request) && !req.loggingIn() && (route.Exempt == nil || !route.Exempt(req)) {
+	if r.quotas.Any(quota.Request) {
 		began = time.Now()
 	}
-	return r.throttle(req, route.Handle(ctx, req), began)
+	return r.throttle(req, handle(ctx, req), began)
 }
 
 // Precheck implements wire.Config.Precheck. It declines while there is a request quota, which counts only the time in
@@ -114,19 +144,20 @@ func (r *Router) Precheck(parsed *wire.Request) wire.Precheck {
 	return route.Precheck(r.Identify(parsed))
 }
 
-// HandleOwn handles a request of this broker itself, to which neither ACLs nor the request quota apply.
+// HandleOwn handles a request of this broker itself, to which neither ACLs nor quotas apply.
 func (r *Router) HandleOwn(ctx context.Context, parsed *wire.Request) wire.Reply {
 	route := r.route(parsed.Key)
 	if route.Handle == nil {
 		return wire.Reply{Close: "no handler for this key"}
 	}
-	return route.Handle(ctx, Request{Request: parsed, Principal: self()})
+	return route.Handle(ctx, Request{Request: parsed, Principal: self(), FromBroker: true})
 }
 
 // Identify returns the request as a handler gets it, with its sender and the authorizer.
 func (r *Router) Identify(parsed *wire.Request) Request {
 	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
 	req.identify()
+	req.FromBroker = r.fromBroker(req)
 	return req
 }
 

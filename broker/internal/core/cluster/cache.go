@@ -14,6 +14,12 @@ type Cache struct {
 // Snapshot returns the latest snapshot, or nil before the first Set.
 func (c *Cache) Snapshot() *Snapshot { return c.current.Load() }
 
+// IsPeer reports whether an id is that of another live broker.
+func (c *Cache) IsPeer(id int32) bool {
+	s := c.Snapshot()
+	return s != nil && id != s.Self && s.IsLive(id)
+}
+
 // Set replaces the snapshot.
 func (c *Cache) Set(s *Snapshot) {
 	c.current.Store(s)

@@ -27,12 +27,14 @@ type Queue struct {
 
 	mu      sync.Mutex
 	pending map[string]bool
+	waiting map[string][]chan<- error // the callers of Await, by path
 }
 
 // NewQueue returns a queue that collects events until Start is called. follows says what they are about.
 func NewQueue(tree meta.Tree, supervisor *jobs.Supervisor, follows string) *Queue {
 	job := supervisor.Job(jobs.Spec{Symptom: "changes of " + follows + " cannot be followed", Fix: jobs.FixMetadata})
 	q := &Queue{tree: tree, job: job, wake: make(chan struct{}, 1), pending: map[string]bool{}}
+	q.waiting = map[string][]chan<- error{}
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	return q
 }
@@ -79,6 +81,31 @@ func (q *Queue) Notify(path string) {
 	}
 }
 
+// Await adds an event, and returns the result of its handler.
+func (q *Queue) Await(ctx context.Context, path string) error {
+	result := make(chan error, 1)
+	q.mu.Lock()
+	q.waiting[path] = append(q.waiting[path], result)
+	q.mu.Unlock()
+	q.Notify(path)
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-q.ctx.Done():
+		return q.ctx.Err()
+	}
+}
+
+func (q *Queue) takeWaiting(path string) []chan<- error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting := q.waiting[path]
+	delete(q.waiting, path)
+	return waiting
+}
+
 // Take removes the pending events and returns them sorted, except that the controller election comes first.
 func (q *Queue) Take() (paths []string) {
 	q.mu.Lock()
@@ -108,9 +135,13 @@ func (q *Queue) run(handle func(context.Context, string) error) {
 			}
 		}
 		for _, path := range q.Take() {
+			waiting := q.takeWaiting(path) // before the handler reads, so that it sees what they wait for
 			end := q.job.Begin()
 			err := handle(q.ctx, path)
 			end()
+			for _, result := range waiting {
+				result <- err
+			}
 			delete(failed, path)
 			if err != nil && q.ctx.Err() == nil {
 				failed[path] = true

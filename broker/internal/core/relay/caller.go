@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/peers"
 	"gregor/wire"
 )
 
@@ -43,6 +44,9 @@ func (r *Registry) Unrestricted() Caller {
 func (r *Registry) Caller(req api.Request) Caller {
 	c := r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
 	c.unrestricted = req.Unrestricted() && req.Principal == api.Principal{}
+	if req.FromBroker {
+		c.conn.SoftwareName, c.conn.SoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
+	}
 	return c
 }
 
@@ -64,7 +68,7 @@ func (r *Registry) newCaller(principal api.Principal, from net.Addr, clientID st
 func (c Caller) Request() api.Request {
 	req := &wire.Request{Key: int16(questionKey), ClientID: c.clientID, Conn: c.conn}
 	if c.unrestricted {
-		return api.Request{Request: req}
+		return api.Request{Request: req, FromBroker: c.principal() == api.Principal{}}
 	}
 	return c.registry.config.Router.Identify(req)
 }

@@ -1,4 +1,5 @@
-// Package relay lets the console and the commands act on any broker of the cluster with the rights of one user.
+// Package relay lets a broker act on any other with the rights of one user: for the console, for the commands, and for
+// a client whose request needs the controller.
 //
 // A [Caller] stands for that user. With [Send] it runs a Kafka request through a broker's router, so ACLs, quotas,
 // policies and the audit log apply as they do to any client. With [Ask] it puts a [Question], for what the Kafka

@@ -126,6 +126,9 @@ func (r *Registry) ChargeFetch(req api.Request, bytes int64) {
 }
 
 func (r *Registry) charge(req api.Request, kind quota.Kind, amount float64) {
+	if req.FromBroker {
+		return
+	}
 	delay := r.config.Quotas.Use(kind, req.Principal.Name, req.ClientID, amount, time.Now())
 	r.throttles.extend(client{req.Principal.Name, req.ClientID}, delay)
 }

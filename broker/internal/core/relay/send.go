@@ -47,7 +47,7 @@ func forwardable(key kmsg.Key) bool {
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets,
 		kmsg.DescribeProducers, kmsg.DescribeTransactions, kmsg.ListTransactions,
 		kmsg.CreatePartitions, kmsg.DeleteRecords, kmsg.InitProducerID, kmsg.WriteTxnMarkers,
-		kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments:
+		kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments, kmsg.ElectLeaders, kmsg.UpdateFeatures:
 		return true
 	}
 	return false
@@ -61,23 +61,30 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 		_, highest, _ := c.registry.config.Router.Supports(req.Key())
 		req.SetVersion(min(highest, req.MaxVersion()))
 	}
-	encoded, err := encode(req)
-	if err != nil {
-		return resp, err
-	}
-	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded, c.authorized})
+	answer, err := Forward(ctx, c, broker, req)
 	if errors.As(err, new(unsupportedError)) && c.Request().Unrestricted() {
 		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
-		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
-		if err != nil {
-			return resp, unreachable(broker, err)
+		if answer, err = c.registry.config.Peers.Request(ctx, broker, req); err != nil {
+			err = unreachable(broker, err)
 		}
-		return direct.(R), nil
 	}
 	if err != nil {
 		return resp, err
 	}
-	resp = req.ResponseKind().(R)
+	return answer.(R), nil
+}
+
+// Forward is Send for a client's own request. It keeps a version of 0, and never sends the request in this broker's name.
+func Forward(ctx context.Context, c Caller, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	encoded, err := encode(req)
+	if err != nil {
+		return nil, err
+	}
+	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded, c.authorized})
+	if err != nil {
+		return nil, err
+	}
+	resp := req.ResponseKind()
 	return resp, resp.ReadFrom(body)
 }
 

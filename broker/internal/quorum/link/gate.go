@@ -66,7 +66,7 @@ func NewGate(c GateConfig) *Gate {
 
 // Wrap returns the configuration of a server with the gate in front of GateConfig.Router.
 func (g *Gate) Wrap(c wire.Config) wire.Config {
-	newBody, pace := c.NewBody, c.Pace
+	newBody := c.NewBody
 	c.Handler = g
 	c.Supports = func(key int16) (int16, int16, bool) { return g.router(key).Supports(key) }
 	c.NewBody = func(key, version int16) kmsg.Request {
@@ -76,12 +76,6 @@ func (g *Gate) Wrap(c wire.Config) wire.Config {
 			return newBody(key, version)
 		}
 		return nil
-	}
-	c.Pace = func(listener string) time.Duration {
-		if pace == nil || listeners.Unpaced(g.config.Settings.Current(), listener) {
-			return 0
-		}
-		return pace(listener)
 	}
 	return c
 }
@@ -151,6 +145,7 @@ func (g *Gate) loadACLs(ctx context.Context, conf *config.Server, local meta.Tre
 func (g *Gate) SetAuthorizer(acls api.Authorizer) {
 	router := api.NewRouter(g.config.Quotas)
 	router.SetAuthorizer(acls)
+	router.RecognizeBrokers(func(int32) bool { return false }) // none of its requests names a broker
 	router.Add(authn.Routes()...)
 	router.Add(g.route())
 	g.early.Store(router)

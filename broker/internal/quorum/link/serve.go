@@ -12,11 +12,7 @@ import (
 	"gregor/wire"
 )
 
-func (g *Gate) route() api.Route {
-	return api.Route{Key: peers.QuorumKey, Handle: g.serve, Exempt: func(req api.Request) bool {
-		return req.Conn.Listener == g.listener && req.May(api.ClusterAction, api.Cluster())
-	}}
-}
+func (g *Gate) route() api.Route { return api.Route{Key: peers.QuorumKey, Handle: g.serve} }
 
 func (g *Gate) serve(ctx context.Context, req api.Request) wire.Reply {
 	if err := g.check(req); err != nil {

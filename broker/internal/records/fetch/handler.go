@@ -12,7 +12,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/core/throttle"
 	"gregor/broker/internal/records/conversion"
@@ -41,7 +40,6 @@ const (
 // Config is what a Handler needs.
 type Config struct {
 	Catalog     *replica.Catalog
-	Cluster     *cluster.Cache
 	Brokers     leaderhint.Brokers
 	Quotas      *quota.Manager
 	Conversions *conversion.Counter
@@ -60,7 +58,6 @@ type Config struct {
 // Handler serves Fetch requests.
 type Handler struct {
 	catalog      *replica.Catalog
-	cluster      *cluster.Cache
 	brokers      leaderhint.Brokers
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
@@ -88,7 +85,6 @@ func New(c Config) *Handler {
 		refetches:    refetches{seed: maphash.MakeSeed()},
 		refetched:    c.Refetched,
 		catalog:      c.Catalog,
-		cluster:      c.Cluster,
 		brokers:      c.Brokers,
 		quotas:       c.Quotas,
 		conversions:  c.Conversions,
@@ -108,8 +104,7 @@ func New(c Config) *Handler {
 
 // Routes returns the route of Fetch.
 func (h *Handler) Routes() []api.Route {
-	fromBroker := func(req api.Request) bool { return h.isBroker(req, senderOf(req.Body.(*kmsg.FetchRequest))) }
-	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle, Exempt: fromBroker}}
+	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle}}
 }
 
 // handle responds at once, or returns the fetch as a pending response.
@@ -148,8 +143,7 @@ func (f *fetch) start(ctx context.Context) wire.Reply {
 // newFetch turns a request, with its session, into the partitions to read.
 func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error) {
 	now, from := time.Now(), senderOf(r)
-	fromBroker := h.isBroker(req, from)
-	session, err := h.sessions.BeginAs(req.Principal.Name, r, fromBroker, now)
+	session, err := h.sessions.BeginAs(req.Principal.Name, r, req.FromBroker, now)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +153,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		sender:   from,
 		req:      req,
 		wake:     req.Wake,
-		metered:  !fromBroker,
+		metered:  !req.FromBroker,
 		client:   conversion.ClientOf(req),
 		arrived:  now,
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),

@@ -3,7 +3,6 @@ package fetch
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -35,9 +34,3 @@ func senderOf(r *kmsg.FetchRequest) sender {
 // follows reports whether s is served as a follower of a partition. Where there is only one replica, everyone is a
 // consumer.
 func (s sender) follows(l *replica.Leadership) bool { return s.replicaID >= 0 && l.Replicated() }
-
-// isBroker reports whether s is another live broker. Its sessions are privileged, and it has no client quotas.
-func (h *Handler) isBroker(req api.Request, s sender) bool {
-	return s.replicaID >= 0 && s.replicaID != h.brokers.Self && h.cluster.Snapshot().IsLive(s.replicaID) &&
-		req.May(api.ClusterAction, api.Cluster())
-}

@@ -82,7 +82,7 @@ func (m *Monitor) setUp(ctx context.Context, w *watch, limit time.Duration) (*co
 func heartbeatRequest(padding int) []byte {
 	heartbeat := kmsg.NewPtrApiVersionsRequest()
 	heartbeat.Version = heartbeatVersion
-	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, "1"
+	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
 	if padding > 0 {
 		heartbeat.UnknownTags.Set(protocol.PaddingTag, make([]byte, padding))
 	}

@@ -312,7 +312,7 @@ func (m *Monitor) registrations(s *cluster.Snapshot) (found []registration) {
 // registrationOf leaves the address empty if b has no endpoint for this broker.
 func (m *Monitor) registrationOf(b *cluster.Broker) registration {
 	r := registration{id: b.ID, epoch: b.Epoch}
-	dialer := peers.Dialer{Listener: m.conf.Listener, Security: m.conf.Security}
+	dialer := peers.Dialer{Listener: m.conf.Listener, AsBroker: true, Security: m.conf.Security}
 	if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil {
 		r.address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 	}

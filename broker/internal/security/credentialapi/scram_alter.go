@@ -10,19 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/quota"
 )
 
 // AlterUserScramCredentials (key 51), version 0 (KIP-554). One invalid change fails all changes of that user, and none
-// of the other users. As in Kafka, clients must send it to the controller. The metadata does not need that, so each
-// broker accepts it from its own console, which must not forward credentials.
+// of the other users. Every broker writes them to the metadata itself, so credentials are never forwarded.
 
 func (h *Handlers) handleAlterSCRAM(
 	ctx context.Context, req api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
@@ -32,11 +29,7 @@ func (h *Handlers) handleAlterSCRAM(
 	users := newScramChanges(r)
 	var accepted []string
 	for _, name := range users.order {
-		err := users.failed[name]
-		if !h.Controller.Seated() && !relay.IsRelayed(req) {
-			err = controller.ErrNotController // takes precedence, as in Kafka
-		}
-		if users.failed[name] = cmp.Or(denied, err); users.failed[name] == nil {
+		if users.failed[name] = cmp.Or(denied, users.failed[name]); users.failed[name] == nil {
 			accepted = append(accepted, name)
 		}
 	}

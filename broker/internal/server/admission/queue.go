@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )
 
@@ -25,6 +26,7 @@ const (
 // Queue is a wire.Handler that admits requests to another one.
 type Queue struct {
 	next    wire.Handler
+	router  *api.Router
 	yield   func()    // runtime.Gosched, except in tests
 	created time.Time // the origin of the times below, on the monotonic clock
 
@@ -39,10 +41,10 @@ type Queue struct {
 	sliceEnd time.Duration
 }
 
-// New returns a queue in front of next.
-func New(next wire.Handler, logger *slog.Logger) *Queue {
+// New returns a queue in front of next. The router tells it which requests are from brokers.
+func New(next wire.Handler, router *api.Router, logger *slog.Logger) *Queue {
 	return &Queue{
-		next: next, yield: runtime.Gosched, created: time.Now(), overload: overload{logger: logger},
+		next: next, router: router, yield: runtime.Gosched, created: time.Now(), overload: overload{logger: logger},
 		front: make(chan struct{}, 1), slots: newSlots(),
 	}
 }
@@ -51,23 +53,17 @@ func newSlots() chan struct{} { return make(chan struct{}, slotsPerCore*runtime.
 
 // Handle implements wire.Handler.
 func (q *Queue) Handle(ctx context.Context, req *wire.Request) wire.Reply {
-	if isClientTraffic(req.Body) && int64(q.now()) >= q.bypassUntil.Load() {
+	if carriesRecords(req.Key) && int64(q.now()) >= q.bypassUntil.Load() && !q.router.Identify(req).FromBroker {
 		slots := q.admit()
 		defer func() { <-slots }()
 	}
 	return q.next.Handle(ctx, req)
 }
 
-// isClientTraffic reports whether a request writes or reads records for a client. The heartbeats of groups and the
-// requests of operators are not held up, because their timeouts would add rebalances and restarts to the load.
-func isClientTraffic(body kmsg.Request) bool {
-	switch r := body.(type) {
-	case *kmsg.ProduceRequest, *kmsg.ShareFetchRequest:
-		return true
-	case *kmsg.FetchRequest:
-		return r.ReplicaID < 0 && r.ReplicaState.ID < 0
-	}
-	return false
+// carriesRecords reports whether a request writes or reads records. The heartbeats of groups and the requests of
+// operators are not held up, because their timeouts would add rebalances and restarts to the load.
+func carriesRecords(key int16) bool {
+	return key == kmsg.Produce.Int16() || key == kmsg.Fetch.Int16() || key == kmsg.ShareFetch.Int16()
 }
 
 func (q *Queue) now() time.Duration { return time.Since(q.created) }

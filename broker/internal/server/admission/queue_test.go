@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )
 
@@ -29,14 +30,22 @@ func (h handlerFunc) Handle(context.Context, *wire.Request) wire.Reply {
 	return wire.Reply{}
 }
 
+func newRouter() *api.Router {
+	router := api.NewRouter(nil)
+	router.RecognizeBrokers(func(id int32) bool { return id == 0 })
+	return router
+}
+
 func newFixture(runQueue time.Duration) *fixture {
 	f := &fixture{work: func() {}}
-	f.Queue = New(handlerFunc(func() { f.handled.Add(1); f.work() }), slog.New(slog.NewTextHandler(&f.log, nil)))
+	f.Queue = New(handlerFunc(func() { f.handled.Add(1); f.work() }), newRouter(), slog.New(slog.NewTextHandler(&f.log, nil)))
 	f.yield = func() { time.Sleep(runQueue) }
 	return f
 }
 
-func (f *fixture) send(body kmsg.Request) { f.Handle(context.Background(), &wire.Request{Body: body}) }
+func (f *fixture) send(body kmsg.Request) {
+	f.Handle(context.Background(), &wire.Request{Key: body.Key(), Body: body})
+}
 
 func (f *fixture) produce() { f.send(new(kmsg.ProduceRequest)) }
 
@@ -59,6 +68,7 @@ func TestOnlyRecordsOfClientsWaitForTheCPU(t *testing.T) {
 		f.wantHandled(t, 0)
 
 		oldFollower, follower := kmsg.NewPtrFetchRequest(), kmsg.NewPtrFetchRequest()
+		oldFollower.Version, follower.Version = 4, 15
 		oldFollower.ReplicaID, follower.ReplicaState.ID = 0, 0
 		for _, body := range []kmsg.Request{oldFollower, follower, new(kmsg.ApiVersionsRequest), new(kmsg.HeartbeatRequest)} {
 			go f.send(body)
@@ -118,7 +128,7 @@ func TestOnlyLastingOverloadIsReported(t *testing.T) {
 }
 
 func BenchmarkHandle(b *testing.B) {
-	q := New(handlerFunc(func() {}), slog.New(slog.DiscardHandler))
+	q := New(handlerFunc(func() {}), newRouter(), slog.New(slog.DiscardHandler))
 	req := &wire.Request{Body: new(kmsg.ProduceRequest)}
 	b.ReportAllocs()
 	for b.Loop() {

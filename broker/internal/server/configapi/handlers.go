@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
@@ -20,6 +21,7 @@ import (
 // Handlers serves the requests. All fields must be set.
 type Handlers struct {
 	NodeID   int32
+	Cluster  *cluster.Cache
 	Settings *dynconfig.Manager
 	Catalog  *replica.Catalog
 	// AlterTopic edits, stores and applies the overrides of a topic.

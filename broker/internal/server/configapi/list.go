@@ -58,7 +58,9 @@ func (h *Handlers) resourceNames(kind kmsg.ConfigResourceType) (names []string) 
 	case kmsg.ConfigResourceTypeTopic:
 		names = topicNames(h.Catalog)
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger:
-		names = append(names, controller.BrokerName(h.NodeID))
+		for _, id := range h.Cluster.Snapshot().IDs() {
+			names = append(names, controller.BrokerName(id))
+		}
 	case kmsg.ConfigResourceTypeClientMetrics:
 		names = h.ClientMetrics.Names()
 	case kmsg.ConfigResourceTypeGroupConfig:

@@ -47,7 +47,7 @@ func (s *Set) dialer(name, clientID string, security *peers.Security) peers.Dial
 		}
 		return conn, err
 	}
-	return peers.Dialer{Listener: name, ClientID: clientID, Security: security, DialContext: dial}
+	return peers.Dialer{Listener: name, ClientID: clientID, AsBroker: true, Security: security, DialContext: dial}
 }
 
 // StopDialing ends the attempts to connect to other brokers, and the lookups of their names.

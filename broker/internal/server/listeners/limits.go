@@ -45,8 +45,8 @@ func Limits(conf *config.Server, logger *slog.Logger) wire.Limits {
 }
 
 // reservedForNodes reports whether the inter-broker listener is free of the limits of the whole broker, so that clients
-// cannot lock the quorum out. As in Kafka, it is if clients have another listener.
-func reservedForNodes(conf *config.Server) bool { return conf.InQuorum() && len(conf.Listeners) > 1 }
+// cannot lock other brokers out. As in Kafka, it is if clients have another listener.
+func reservedForNodes(conf *config.Server) bool { return conf.InCluster() && len(conf.Listeners) > 1 }
 
 // Unpaced reports whether a listener is free of max.connection.creation.rate.
 func Unpaced(conf *config.Server, listener string) bool {

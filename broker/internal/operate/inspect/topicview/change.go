@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/configview"
@@ -50,9 +49,6 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 	if made.NumPartitions > 0 {
 		t.Partitions, t.Replicas = &made.NumPartitions, &made.ReplicationFactor
 	}
-	if !dryRun {
-		awaitTopic(ctx, c, t.Name, true)
-	}
 	return t, nil
 }
 
@@ -75,11 +71,7 @@ func Delete(ctx context.Context, c relay.Caller, name string) error {
 	if result.ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return unknownTopic(name)
 	}
-	if err := relay.ErrorOf(result.ErrorCode, result.ErrorMessage); err != nil {
-		return err
-	}
-	awaitTopic(ctx, c, name, false)
-	return nil
+	return relay.ErrorOf(result.ErrorCode, result.ErrorMessage)
 }
 
 // AddPartitions grows a topic to a total number of partitions, or with dryRun only checks that it can.
@@ -90,25 +82,7 @@ func AddPartitions(ctx context.Context, c relay.Caller, topic string, total int3
 	if err != nil {
 		return err
 	}
-	if err := relay.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage); err != nil || dryRun {
-		return err
-	}
-	relay.Settle(ctx, func(ctx context.Context) bool {
-		_, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, onePartition(topic, total-1))
-		return err == nil
-	})
-	return nil
-}
-
-// awaitTopic waits until this broker knows that a topic exists, or that it does not.
-func awaitTopic(ctx context.Context, c relay.Caller, name string, exists bool) {
-	if !c.Request().May(api.Describe, api.Topic(name)) {
-		return
-	}
-	relay.Settle(ctx, func(ctx context.Context) bool {
-		_, err := relay.Ask(ctx, c, c.Cluster().Self, topicQuestion, name)
-		return (err == nil) == exists
-	})
+	return relay.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 }
 
 // The settings that list the open partitions of a topic.

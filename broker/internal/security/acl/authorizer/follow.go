@@ -38,6 +38,14 @@ func (a *Authorizer) load(ctx context.Context) error {
 	return nil
 }
 
+// CatchUp puts the rules into force that this broker of a cluster can read now. The authorizer may be nil.
+func (a *Authorizer) CatchUp(ctx context.Context) error {
+	if a == nil {
+		return nil
+	}
+	return a.events.Await(ctx, aclstore.LiteralChanges)
+}
+
 func (a *Authorizer) reload(ctx context.Context) error {
 	nodes, err := aclstore.ReadAll(ctx, a.config.Tree)
 	if err != nil {

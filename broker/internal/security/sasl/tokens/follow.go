@@ -43,6 +43,7 @@ func (f *follower) run(ctx context.Context) {
 	defer sweeps.Stop()
 	var retry <-chan time.Time
 	for {
+		var result chan<- error
 		select {
 		case <-ctx.Done():
 			return
@@ -59,10 +60,29 @@ func (f *follower) run(ctx context.Context) {
 			}
 		case <-f.sessionEnd:
 		case <-retry:
+		case result = <-f.store.catchUps:
 		}
-		if follow.Do(ctx, f.catchUp) != nil {
+		err := follow.Do(ctx, f.catchUp)
+		if err != nil {
 			f.sessionEnd, retry = nil, time.After(retryDelay)
 		}
+		if result != nil {
+			result <- err
+		}
+	}
+}
+
+// CatchUp applies the changes that this broker of a cluster can read now. The store may be nil.
+func (s *Store) CatchUp(ctx context.Context) error {
+	if s == nil {
+		return nil
+	}
+	result := make(chan error, 1)
+	select {
+	case s.catchUps <- result:
+		return <-result
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

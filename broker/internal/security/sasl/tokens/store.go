@@ -39,9 +39,10 @@ type Config struct {
 
 // Store has the tokens of a cluster. It is safe for concurrent use.
 type Store struct {
-	config  Config
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	catchUps chan chan<- error // from CatchUp to the goroutine
+	config   Config
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
 
 	changing sync.Mutex
 
@@ -67,6 +68,7 @@ type Issued struct {
 // Open reads the tokens and starts following their changes.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	s := &Store{config: c, byID: map[string]*entry{}, byHMAC: map[string]*entry{}, requested: map[string]int{}}
+	s.catchUps = make(chan chan<- error)
 	if c.Earliest == nil {
 		s.config.Earliest = c.Now
 	}

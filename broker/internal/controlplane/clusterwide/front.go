@@ -1,0 +1,114 @@
+package clusterwide
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/relay"
+	"gregor/wire"
+)
+
+// Subject is a part of the metadata that every broker follows.
+type Subject string
+
+// The subjects. Their names travel between brokers.
+const (
+	Topics   Subject = "topics"
+	Settings Subject = "settings" // including users and quotas
+	Features Subject = "features"
+	ACLs     Subject = "acls"
+	Tokens   Subject = "tokens"
+)
+
+// Controller is this broker's active controller.
+type Controller interface {
+	// Ready reports whether this broker is the controller and has read all topics.
+	Ready() bool
+	// FlushTo waits until a broker has responded to all that the controller has decided so far, or has left.
+	FlushTo(ctx context.Context, broker int32) error
+}
+
+// Config is what a Front uses. All fields are required.
+type Config struct {
+	Cluster    *cluster.Cache
+	Tree       metatree.Tree
+	Controller Controller
+	// Elected reports whether this broker has won the controller's election.
+	Elected func() bool
+	// TurnsAway reports whether this broker sends clients to the others.
+	TurnsAway func() bool
+	// Fit reports whether another broker responds and its disks work.
+	Fit func(broker int32) bool
+	// Forwarding and Asking have separate connections, so that a slow controller does not delay the other changes.
+	Forwarding, Asking *relay.Registry
+	// CatchUp applies the changes of each subject but Topics, as far as this broker's copy of the metadata has them.
+	CatchUp map[Subject]func(context.Context) error
+}
+
+// Front forwards requests to the controller, and waits for the other brokers after a change.
+type Front struct {
+	config  Config
+	ctx     context.Context // ends with Stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	overdue map[int32]int // for each broker, the calls that have outlasted maxWait and are still in flight
+}
+
+// New returns a front that intercepts nothing yet.
+func New(c Config) *Front {
+	f := &Front{config: c, overdue: map[int32]int{}}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	return f
+}
+
+// Register puts f in front of the administrative requests, and answers the other brokers' questions.
+func (f *Front) Register(router *api.Router, questions *relay.Registry) {
+	router.Intercept(f.atController(f.changes(Topics)), kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics,
+		kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments)
+	router.Intercept(f.atController(f.changes(Features)), kmsg.UpdateFeatures)
+	router.Intercept(f.changes(Settings), kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs, kmsg.AlterClientQuotas,
+		kmsg.AlterUserSCRAMCredentials)
+	router.Intercept(f.changes(ACLs), kmsg.CreateACLs, kmsg.DeleteACLs)
+	router.Intercept(f.changes(Tokens), kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken)
+	relay.AnswerBrokers(questions, catchUpQuestion, f.catchUp)
+}
+
+// Stop ends the calls that no request waits for any more.
+func (f *Front) Stop() {
+	f.mu.Lock()
+	f.cancel()
+	f.mu.Unlock()
+	f.running.Wait()
+}
+
+// changes returns the interceptor of requests that change a subject.
+func (f *Front) changes(subject Subject) api.Interceptor {
+	return func(ctx context.Context, req api.Request, serve api.Handler) wire.Reply {
+		reply := serve(ctx, req)
+		if mayHaveChanged(req.Body, wire.MessageOf(reply.Body)) {
+			ctx, cancel := context.WithTimeout(ctx, halfTimeout(req.Body))
+			defer cancel()
+			f.Await(ctx, subject)
+		}
+		return reply
+	}
+}
+
+// halfTimeout is how long a request may wait for other brokers without making its client give up.
+func halfTimeout(body kmsg.Request) time.Duration { return timeoutOf(body) / 2 }
+
+// timeoutOf returns the timeout that a request names, or else the default request.timeout.ms of Java's clients.
+func timeoutOf(body kmsg.Request) time.Duration {
+	if r, ok := body.(kmsg.TimeoutRequest); ok && r.Timeout() > 0 {
+		return time.Duration(r.Timeout()) * time.Millisecond
+	}
+	return 30 * time.Second
+}
