@@ -22,11 +22,16 @@ compat-check: ## Run staticcheck on the modules below compat
 COMPAT_FIRST = ./faults/replication ./kafka/zookeeper ./clients/groups ./clients/matrix ./product/install ./kafka/interop
 COMPAT_ALL = $(COMPAT_FIRST) $(filter-out $(COMPAT_FIRST),$(patsubst gregor/compat%,.%,$(shell go -C compat list ./...)))
 COMPAT_TEST = go -C compat test -vet=off -count=1
+# The tests of clients run a second time, through a node of three that is not the controller.
+ON_THREE_NODES = GREGOR_COMPAT_THREE_NODES=1 $(COMPAT_TEST)
+THREE_NODES_ALL = $(addprefix ./clients/,admin groups txn kcat matrix old)
+THREE_NODES_SAMPLE = ^Test(Sarama|KafkaPython|Confluent|Command|KafkaTransactions)$$
 
 # Runs every package that `make test-all` does not. GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
 	go -C compat vet ./...
 	$(COMPAT_TEST) -timeout 25m $(filter-out $(addprefix ./,product/policy $(E2E)),$(COMPAT_ALL))
+	$(ON_THREE_NODES) -timeout 10m $(THREE_NODES_ALL) -run '$(THREE_NODES_SAMPLE)'
 
 # Records the responses of Apache Kafka 2.8.2, 3.9.1 and 4.4.0 in broker/internal/testkit/conformance/testdata.
 record: ## Record Apache Kafka's responses again
@@ -40,4 +45,5 @@ compat-long: compat-deps ## Run all of compat with the long tests, and 30 minute
 	status=0; \
 	go test -vet=off -count=1 -timeout 1h ./broker/internal/testkit/filefaults -all || status=$$?; \
 	$(COMPAT_TEST) -timeout 45m $(filter-out ./faults/replication,$(COMPAT_ALL)) || status=$$?; \
+	$(ON_THREE_NODES) -timeout 45m $(THREE_NODES_ALL) || status=$$?; \
 	$(COMPAT_TEST) -timeout 0 -v ./faults/replication $(CAMPAIGN) && exit $$status

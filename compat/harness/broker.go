@@ -66,6 +66,9 @@ func At(addr string) *Broker { return &Broker{addr: addr, external: true, scratc
 // Start starts a broker and waits until it listens. The test's end stops it and demands exit code 0.
 func Start(tb testing.TB, cfg Config) *Broker {
 	tb.Helper()
+	if OnThreeNodes() && cfg.fitsAnyNode() {
+		return startThreeNodes(tb, cfg)
+	}
 	b := Launch(tb, cfg)
 	b.AwaitReady(tb)
 	return b

@@ -46,7 +46,7 @@ func (b *Broker) Create(tb testing.TB, partitions int, config []string, topics .
 	adm := kadm.NewClient(b.Client(tb))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	resps, err := adm.CreateTopics(ctx, int32(partitions), 1, configs, topics...)
+	resps, err := adm.CreateTopics(ctx, int32(partitions), -1, configs, topics...)
 	if err != nil {
 		tb.Fatalf("create topics: %v", err)
 	}

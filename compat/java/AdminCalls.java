@@ -153,8 +153,7 @@ public final class AdminCalls {
         admin.createPartitions(Collections.singletonMap(topic, NewPartitions.increaseTo(1))).all().get());
     call("describeCluster", () -> {
       DescribeClusterResult r = admin.describeCluster(new DescribeClusterOptions().includeAuthorizedOperations(true));
-      same(1, r.nodes().get().size());
-      check("controller", r.controller().get().id() >= 0);
+      check("controller among the nodes", r.nodes().get().contains(r.controller().get()));
       check("cluster id", !r.clusterId().get().isEmpty());
       check("operations", r.authorizedOperations().get().contains(AclOperation.ALTER));
     });
@@ -313,7 +312,7 @@ public final class AdminCalls {
     int[] node = new int[1];
     String[] dir = new String[1];
     call("describeLogDirs", () -> {
-      node[0] = admin.describeCluster().controller().get().id();
+      node[0] = described().partitions().get(0).leader().id();
       Map<String, LogDirDescription> dirs = admin.describeLogDirs(Collections.singletonList(node[0])).allDescriptions().get().get(node[0]);
       for (Map.Entry<String, LogDirDescription> e : dirs.entrySet()) {
         if (e.getValue().replicaInfos().containsKey(first)) {

@@ -15,7 +15,8 @@ final class NewAdminCalls {
     producers(c);
     listings(c);
     c.call("describeMetadataQuorum", () ->
-        AdminCalls.check("one voter", c.admin.describeMetadataQuorum().quorumInfo().get().voters().size() == 1));
+        AdminCalls.check("every node votes",
+            c.admin.describeMetadataQuorum().quorumInfo().get().voters().size() == c.admin.describeCluster().nodes().get().size()));
     refusals(c);
   }
 

@@ -27,13 +27,17 @@ type Kafka struct {
 func Start(tb testing.TB, version, dir string, settings ...string) *Kafka {
 	tb.Helper()
 	addr, controller := harness.FreeAddr(tb), harness.FreeAddr(tb)
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@%s\n", controller)
-	fmt.Fprintf(&b, "listeners=PLAINTEXT://%s,CONTROLLER://%s\nadvertised.listeners=PLAINTEXT://%s\n", addr, controller, addr)
-	b.WriteString("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n")
-	lib, props := prepare(tb, version, dir, b.String(), settings)
+	lib, props := prepare(tb, version, dir, kraftSettings(1, addr, controller, "1@"+controller), settings)
 	format(tb, lib, props, dir)
 	return run(tb, lib, props, addr, dir)
+}
+
+func kraftSettings(id int, addr, controller, voters string) string {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "process.roles=broker,controller\nnode.id=%d\ncontroller.quorum.voters=%s\n", id, voters)
+	fmt.Fprintf(&b, "listeners=PLAINTEXT://%s,CONTROLLER://%s\nadvertised.listeners=PLAINTEXT://%s\n", addr, controller, addr)
+	b.WriteString("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n")
+	return b.String()
 }
 
 // StartWithFile starts Kafka in KRaft mode with nothing but the caller's server.properties, which names dir and has a

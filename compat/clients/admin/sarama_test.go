@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/IBM/sarama"
@@ -73,11 +74,16 @@ func (s *saramaCalls) topics() {
 		s.Errorf("DescribeTopics: %+v", described[0])
 	}
 	brokers, controller, err := s.admin.DescribeCluster()
-	if s.must("DescribeCluster", err); len(brokers) != 1 || brokers[0].ID() != controller {
+	isController := func(b *sarama.Broker) bool { return b.ID() == controller }
+	if s.must("DescribeCluster", err); !slices.ContainsFunc(brokers, isController) {
 		s.Errorf("DescribeCluster: %v, controller %d", brokers, controller)
 	}
-	s.node = controller
-	s.must("AlterPartitionReassignments", s.admin.AlterPartitionReassignments(s.topic, [][]int32{{s.node}, {s.node}, {s.node}}))
+	unchanged := make([][]int32, 3)
+	for _, p := range described[0].Partitions {
+		unchanged[p.ID] = p.Replicas
+	}
+	s.node = unchanged[0][0]
+	s.must("AlterPartitionReassignments", s.admin.AlterPartitionReassignments(s.topic, unchanged))
 	under, err := s.admin.ListPartitionReassignments(s.topic, []int32{0, 1, 2})
 	if s.must("ListPartitionReassignments", err); len(under[s.topic]) > 0 {
 		s.Errorf("ListPartitionReassignments: %v", under)
@@ -204,7 +210,7 @@ func (s *saramaCalls) rest() {
 	found := false
 	for _, dir := range dirs[s.node] {
 		for _, topic := range dir.Topics {
-			found = found || topic.Topic == s.topic && len(topic.Partitions) == 3
+			found = found || topic.Topic == s.topic && len(topic.Partitions) > 0
 		}
 	}
 	if s.must("DescribeLogDirs", err); !found {

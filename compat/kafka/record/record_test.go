@@ -11,7 +11,10 @@ import (
 	"gregor/compat/peer"
 )
 
-const conformance = "./broker/internal/testkit/conformance"
+const (
+	conformance = "./broker/internal/testkit/conformance"
+	threeNodes  = "TestRecordThreeNodes" // the only recording that needs a cluster
+)
 
 var recordNow = flag.Bool("recording", false, "start Apache Kafka of each version and write its answers down")
 
@@ -26,6 +29,7 @@ func recordings() []recording {
 		{"TestRecordTransactions", all, quick},
 		{"TestRecordCluster", all, nil},
 		{"TestRecordAdmin", all, nil},
+		{threeNodes, []string{"4.4.0"}, nil},
 		{"TestRecordAccess", []string{"2.8.2", "3.9.1"}, secured("kafka.security.authorizer.AclAuthorizer")},
 		{"TestRecordAccess", []string{"4.4.0"}, secured("org.apache.kafka.metadata.authorizer.StandardAuthorizer")},
 		{"TestRecordRecords", []string{"4.4.0"}, quick},
@@ -83,12 +87,19 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-func (r *recording) run(t *testing.T, version string) {
-	start := peer.StartOnZooKeeper
-	if version >= "4" {
-		start = peer.Start
+func (r *recording) start(t *testing.T, version string) *peer.Kafka {
+	dir := filepath.Join(t.TempDir(), "kafka")
+	switch {
+	case r.test == threeNodes:
+		return peer.StartCluster(t, version, 3, r.settings...)[1]
+	case version >= "4":
+		return peer.Start(t, version, dir, r.settings...)
 	}
-	kafka := start(t, version, filepath.Join(t.TempDir(), "kafka"), r.settings...)
+	return peer.StartOnZooKeeper(t, version, dir, r.settings...)
+}
+
+func (r *recording) run(t *testing.T, version string) {
+	kafka := r.start(t, version)
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-run=^"+r.test+"$", "-v", conformance, "-record="+kafka.Addr(), "-record-to=kafka-"+version+".txt")
 	cmd.Dir = filepath.Dir(harness.CompatDir(t))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

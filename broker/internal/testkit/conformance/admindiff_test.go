@@ -98,11 +98,13 @@ func TestAdminScriptsAskAll(t *testing.T) {
 }
 
 // TestRecordAdmin writes the answers of another broker down.
-func TestRecordAdmin(t *testing.T) {
+func TestRecordAdmin(t *testing.T) { recordScripts(t, adminFolder, adminScripts(t)) }
+
+func recordScripts(t *testing.T, parent string, scripts []adminScript) {
 	if *recordFrom == "" {
 		t.Skip("needs -record ADDRESS of an Apache Kafka, and -record-to NAME.txt")
 	}
-	folder := filepath.Join(adminFolder, strings.TrimSuffix(*recordTo, ".txt"))
+	folder := filepath.Join(parent, strings.TrimSuffix(*recordTo, ".txt"))
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +116,6 @@ func TestRecordAdmin(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(folder, "versions.json"), append(head, '\n'), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	scripts := adminScripts(t)
 	for i := range scripts {
 		t.Run(scripts[i].name, func(t *testing.T) {
 			p := newAdminPlay(t, *recordFrom, ranges, true)

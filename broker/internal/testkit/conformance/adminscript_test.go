@@ -295,7 +295,11 @@ func (p *adminPlay) makeTopic(name string, partitions int32, configs []string) {
 	p.t.Helper()
 	r := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, 1
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	for n := range partitions { // on the broker that the scripts talk to, also in a cluster
+		on := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: n, Replicas: []int32{1}}
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, on)
+	}
 	for _, kv := range configs {
 		key, value, _ := strings.Cut(kv, "=")
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})

@@ -101,7 +101,7 @@ func (c *calls) cluster() error {
 		return check("ControllerID", err, func() bool { return true })
 	}, func() error {
 		r, err := c.admin.DescribeCluster(c.ctx, kafka.SetAdminOptionIncludeAuthorizedOperations(true))
-		return check("DescribeCluster", err, func() bool { return len(r.Nodes) == 1 && r.Controller != nil && len(r.AuthorizedOperations) > 0 })
+		return check("DescribeCluster", err, func() bool { return len(r.Nodes) > 0 && r.Controller != nil && len(r.AuthorizedOperations) > 0 })
 	}, func() error {
 		r, err := c.admin.ElectLeaders(c.ctx, kafka.NewElectLeadersRequest(kafka.ElectionTypePreferred, []kafka.TopicPartition{c.first}))
 		return check("ElectLeaders", err, func() bool { return r.TopicPartitions[0].Error.(kafka.Error).Code() == kafka.ErrElectionNotNeeded })

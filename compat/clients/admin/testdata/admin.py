@@ -45,7 +45,7 @@ done('describe_topics')
 admin.describe_topic_partitions([topic])
 done('describe_topic_partitions')
 cluster = admin.describe_cluster()
-same('describe_cluster', len(cluster['brokers']), 1)
+same('describe_cluster', cluster['controller_id'] in [b.get('node_id', b.get('broker_id')) for b in cluster['brokers']], True)
 done('describe_cluster')
 
 

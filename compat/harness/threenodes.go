@@ -1,0 +1,56 @@
+package harness
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// OnThreeNodes reports whether GREGOR_COMPAT_THREE_NODES=1.
+func OnThreeNodes() bool { return os.Getenv("GREGOR_COMPAT_THREE_NODES") == "1" }
+
+// fitsAnyNode reports whether three brokers can be started with c.
+func (c Config) fitsAnyNode() bool {
+	namesListener := func(setting string) bool { return strings.Contains(setting, "listener") }
+	return c.Dir == "" && c.Listen == "" && c.File == "" && len(c.Flags) == 0 && !slices.ContainsFunc(c.Set, namesListener)
+}
+
+// startThreeNodes starts a cluster and returns a node that is not its controller.
+func startThreeNodes(tb testing.TB, cfg Config) *Broker {
+	tb.Helper()
+	addrs := []string{freeAddr(tb), freeAddr(tb), freeAddr(tb)}
+	cfg.Flags = []string{"--cluster", strings.Join(addrs, ",")}
+	// The tests expect no failover but those that they cause, also on a busy machine.
+	cfg.Set = append([]string{"gregor.broker.heartbeat.timeout.ms=20000", "gregor.disk.stall.timeout.ms=60000"}, cfg.Set...)
+	var nodes []*Broker
+	for _, cfg.Listen = range addrs {
+		nodes = append(nodes, Launch(tb, cfg))
+	}
+	tb.Cleanup(func() { // the last nodes would wait for a majority to stop cleanly
+		for _, node := range nodes {
+			node.Kill(tb)
+		}
+	})
+	for _, node := range nodes {
+		node.AwaitReady(tb)
+	}
+	client := nodes[0].Client(tb)
+	for deadline := time.Now().Add(startLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		m, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(tb.Context(), client)
+		if err != nil || len(m.Brokers) < len(nodes) || m.ControllerID < 0 {
+			continue
+		}
+		other := m.Brokers[0]
+		if other.NodeID == m.ControllerID {
+			other = m.Brokers[1]
+		}
+		return nodes[slices.Index(addrs, fmt.Sprintf("%s:%d", other.Host, other.Port))]
+	}
+	tb.Fatalf("three nodes have no controller after %v:\n%s", startLimit, tail(nodes[0].Log(), 4000))
+	return nil
+}
