@@ -198,9 +198,9 @@ func suite(name string) ([]string, error) {
 	case "headline":
 		return headline, nil
 	case "summary":
-		return strings.Fields(`ack-6 end-to-end raw-produce-1x1k transactions produce-1k produce-wide
+		return strings.Fields(`ack-6 end-to-end transactions produce-1k produce-wide
 			produce-lz4 produce-zstd raw-fetch start-empty tls-produce tls-fetch
-			replication-produce replication-ack-500 replication-kill-controller
+			replication-produce replication-ack-500 replication-create replication-kill-controller
 			volume-ack volume-java-1 volume-java-6 volume-replication`), nil
 	}
 	return nil, errors.New("want headline or summary")

@@ -182,6 +182,8 @@ func clusterMetrics() []Metric {
 		{"replication-pause-follower/ms", "… after a follower is paused", "ms", most(0.2)},
 		{"replication-stop-leader/ms", "… after SIGTERM of the leader", "ms", most(0.5)},
 		{"replication-kill-controller/ms", "… after kill -9 of a leader that is the controller", "ms", most(0.25)},
+		{"replication-create/ms", "3 replicas: create a topic of 3 partitions, not on the controller", "ms", most(1.0 / 3)},
+		{"replication-create/written", "… until each partition has acknowledged a record", "ms", nil},
 		{"replication-produce/mb", "3 replicas: produce 1 KiB, franz-go, 6 partitions", "MB/s", least(2)},
 		{"replication-produce/cpu", "… CPU of the three brokers", "s/GB", most(0.25)},
 		{"replication-produce/rss", "… memory (RSS) of the three brokers", "MB", most(0.1)},

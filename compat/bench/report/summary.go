@@ -38,7 +38,6 @@ func localHeadlines() []headline {
 		bare(headline{key: "ack-6/p99", label: "Ack p99"}),
 		bare(judged("end-to-end/p50", "End to end p50")),
 		bare(headline{key: "end-to-end/p99", label: "End to end p99"}),
-		bare(judged("raw-produce-1x1k/mb", "Produce one 1 KiB record per request")),
 		judged("produce-wide/rate", "Produce 200 B records to 1,000 partitions"),
 		beside(rate("produce-1k", "/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
 	}
@@ -55,6 +54,10 @@ func localHeadlines() []headline {
 		headline{key: light + "/p50", label: "Three nodes at 500 records/s: ack p50", cpu: light + "/cores"},
 		headline{key: light + "/p99", label: "Three nodes at 500 records/s: ack p99", goal: light + "/tail"},
 		rate("replication-produce", "/mb", "Three nodes: produce 1 KiB records in bulk"),
+		headline{
+			key: "replication-create/ms", label: "Three nodes: create a topic",
+			also: "replication-create/written", as: "first write after ",
+		},
 		headline{key: "replication-kill-controller/ms", label: "Three nodes: pause after kill -9 of the controller"},
 		headline{key: "start-empty/ms", label: "Start"},
 		headline{key: "idle/rss", label: "Idle memory, resident"},

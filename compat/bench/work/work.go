@@ -107,6 +107,7 @@ func All() []Workload {
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		replicationAck("replication-ack", ackRate),
 		replicationAck("replication-ack-500", 500),
+		{Name: "replication-create", Stage: Cluster, Run: replicationCreate},
 		{Name: "volume-replication", Stage: Cluster, Run: volumeReplication, OwnCluster: true},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
 	}, failoverWorkloads(), clusterWorkloads(), crowdedWorkloads(), scaleWorkloads())
