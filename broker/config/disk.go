@@ -31,7 +31,7 @@ func diskKeys() []key {
 			doc: "Milliseconds for which a broker's writes may hang, fail or be stopped before it reports that it cannot " +
 				"store records, and gives up its partitions. 0 is off."},
 		{name: commitLogBytes, typ: Long, def: "536870912", rule: commitLogSize{},
-			doc: "Largest size of the commit log in each log directory, with which small writes to many partitions " +
+			doc: "Largest size of the commit log in each log directory, with which appends to many partitions " +
 				"share one synced write. 0 is off: every partition then syncs its own segment."},
 	}
 }
