@@ -26,7 +26,7 @@ func unsupervised() map[string][]string {
 		},
 		"they serve requests, whose clients get the error": {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",
-			"controlplane/activecontroller:renew",
+			"controlplane/activecontroller:renew", "controlplane/clusterwide:awaitReplacement",
 		},
 		"they end by a deadline, and cannot fail": {"tiered/backup:releaseHolds"},
 		"they only tend a cache or a chart":       {"operate/inspect/history:run", "tiered/reader:maintain"},
