@@ -37,7 +37,7 @@ def transact(role):
     producer.init_transactions()
     for n in itertools.count():
         producer.begin_transaction()
-        send(producer, f"{role}{n}")
+        producer.produce(topic, f"{role}{n}")  # after an error it is only reported as purged, and the commit has the cause
         time.sleep(0.3)
         producer.commit_transaction()
         say(role, "wrote", f"{role}{n}")
