@@ -17,6 +17,8 @@ import (
 // recognized is rejected as out of order, and the client then writes it again under a new epoch. So a .batches file
 // beside each snapshot holds the others, in the same format. It also outlasts the batches themselves, which retention
 // may delete. Where it is missing, as in a directory that Kafka wrote, the log is searched when a retry arrives.
+//
+// The file ends with the producers' idle times, which the snapshot has no field for. Earlier releases ignore them.
 const batchesExt = ".batches"
 
 // firstSearchStep is how many offsets the search for a retried batch reads first. Each further step is twice as long.
@@ -24,15 +26,21 @@ const firstSearchStep = 1024
 
 // writeBatches writes the .batches file of the snapshot at offset, if it would have any content. Log.mu must be held.
 func (l *Log) writeBatches(offset int64) error {
-	content := l.encodeBatches(l.producers, offset)
+	content := l.encodeBatches(l.producers, l.idleTimes(), offset)
 	if content == nil {
 		return nil
 	}
 	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), content)
 }
 
-func (l *Log) encodeBatches(state *producer.State, offset int64) []byte {
-	list := state.Batches()
+// idleTimes requires Log.mu.
+func (l *Log) idleTimes() []producer.Entry {
+	now := l.now().UnixMilli()
+	return l.producers.IdleTimes(l.producerTime(now), now)
+}
+
+func (l *Log) encodeBatches(state *producer.State, idleTimes []producer.Entry, offset int64) []byte {
+	list := append(state.Batches(), idleTimes...)
 	if len(list) == 0 {
 		return nil
 	}
@@ -43,8 +51,8 @@ func (l *Log) encodeBatches(state *producer.State, offset int64) []byte {
 	return producer.EncodeEntries(nil, list)
 }
 
-// restoreBatches completes the state that was just restored from the snapshot at offset. The file is a hint.
-func (l *Log) restoreBatches(state *producer.State, offset int64) {
+// readBatches returns the entries that complete the snapshot at offset. The file is a hint.
+func (l *Log) readBatches(offset int64) []producer.Entry {
 	path := filepath.Join(l.Dir(), fileName(offset, batchesExt))
 	b, err := vfs.ReadFile(l.fs, path, maxSnapshotFile)
 	var list []producer.Entry
@@ -58,9 +66,9 @@ func (l *Log) restoreBatches(state *producer.State, offset int64) {
 	// Kafka leaves the file in place when it truncates the log. It may then write a snapshot at the same offset, in
 	// which a producer has the same last batch although its earlier ones have moved. Only the leader epoch shows that.
 	if epoch := l.epochBefore(offset); len(list) > 0 && epoch >= 0 && list[0].CoordinatorEpoch != epoch {
-		return
+		return nil
 	}
-	state.RestoreBatches(list)
+	return list
 }
 
 // epochBefore returns the leader epoch of the last record below offset, or -1 if it is not known, as after retention

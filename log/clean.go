@@ -11,6 +11,7 @@ import (
 
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/producer"
 )
 
 // Compaction. A clean reads the dirty segments into an index of the newest offset of each key, then passes all segments up to where the index ends
@@ -354,7 +355,8 @@ func (c *clean) abortedFrom(offset int64) ([]compact.Aborted, error) {
 // lastBatches are the last batches of the producers that the log knows. A producer that writes meanwhile has its last batch above the bound.
 func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	l.mu.Lock()
-	entries, batches := l.producers.Entries(), l.producers.Batches()
+	entries := slices.AppendSeq(make([]producer.Entry, 0, l.producers.Len()), l.producers.All)
+	batches := l.producers.Batches()
 	l.mu.Unlock()
 	last := make(map[int64]compact.LastBatch, len(entries))
 	for _, e := range entries {

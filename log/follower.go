@@ -1,6 +1,9 @@
 package log
 
-import "fmt"
+import (
+	"fmt"
+	"sync/atomic"
+)
 
 // Follower changes a log as its leader dictates, under one leader epoch. Once Lead or Follow has been called again,
 // every method fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
@@ -8,7 +11,13 @@ type Follower struct {
 	log      *Log
 	epoch    int32
 	ofMirror bool // see mirrorWriter
+
+	expiredBelow atomic.Int64
 }
+
+// ExpireProducersBelow takes the leader's Log.ProducersExpiredBelow, so that the batches which are then appended below
+// that offset do not bring their producers back.
+func (f *Follower) ExpireProducersBelow(offset int64) { f.expiredBelow.Store(offset) }
 
 // check is nil while f may change the log. Log.mu must be held.
 func (f *Follower) check() error {

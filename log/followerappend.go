@@ -117,7 +117,7 @@ func (f *Follower) appendRun(b []byte, deferred bool) (int, error) {
 	if err := l.setEpochs(epochs); err != nil {
 		return 0, l.takeBack(s, err)
 	}
-	l.accountRun(s, b[:size], now, deferred)
+	f.accountRun(s, b[:size], now, deferred)
 	return size, nil
 }
 
@@ -148,11 +148,14 @@ func (s *segment) planRun(b []byte, epochs epochList, now int64) (size int, _ ep
 
 // accountRun adds the batches in b, which are written at the end of s, to the indexes and the producer state, and
 // publishes the new end. Log.mu must be held.
-func (l *Log) accountRun(s *segment, b []byte, now int64, deferred bool) {
+func (f *Follower) accountRun(s *segment, b []byte, now int64, deferred bool) {
+	l, expiredBelow := f.log, f.expiredBelow.Load()
 	end := mark{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
 		s.account(end.pos, &e)
+		// Not beyond this batch: should the log lead before it has caught up, the later offsets get new records.
+		l.producers.ExpireBelow(min(expiredBelow, e.LastOffset+1))
 		if e.Magic == 2 {
 			l.rememberFollowed(s, b[at:at+e.Size], now)
 		}
@@ -160,6 +163,7 @@ func (l *Log) accountRun(s *segment, b []byte, now int64, deferred bool) {
 		end.offset, end.pos = e.LastOffset+1, end.pos+int64(e.Size)
 		l.noteBatchEnd(end)
 	}
+	l.publishProducers()
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	l.publishEnd(s, end, b, deferred)

@@ -24,17 +24,22 @@ func (l *Log) Close() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.changed || l.EndOffset() == (*l.list.Load())[0].base {
-		return nil
-	}
-	// These are hints, checked when they are read: not worth a sync each.
-	end := l.EndOffset()
-	if err := l.sealForRoll(l.list.Load().active(), end); err != nil {
+	if err := l.writeHints(); err != nil {
 		l.logger.Warn("indexes or producer snapshot cannot be written, the next start reads more", "dir", l.Dir(), "error", err)
-		return nil
 	}
-	l.pruneSnapshots()
 	return nil
+}
+
+// writeHints writes what spares the next start work. It is checked when it is read, so it is not worth a sync each.
+// Log.mu must be held.
+func (l *Log) writeHints() error {
+	if end := l.EndOffset(); l.changed && end != (*l.list.Load())[0].base {
+		if err := l.sealForRoll(l.list.Load().active(), end); err != nil {
+			return err
+		}
+		l.pruneSnapshots()
+	}
+	return l.keepIdleTimes()
 }
 
 // Abandon closes the files without syncing or writing anything.

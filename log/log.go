@@ -69,6 +69,9 @@ type Log struct {
 	changing atomic.Pointer[baseRange]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
+	// producerCount and expiredBelow are those of producers. Stored under mu.
+	producerCount atomic.Int64
+	expiredBelow  atomic.Int64
 
 	// written counts the bytes appended since Open.
 	written atomic.Int64

@@ -101,6 +101,7 @@ func (l *Log) firstLocal() int64 {
 func (l *Log) localProducers() *producer.State {
 	if first := l.firstLocal(); first > 0 && first <= l.EndOffset() {
 		l.producers.ForgetBelow(first)
+		l.publishProducers()
 	}
 	return l.producers
 }

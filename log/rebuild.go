@@ -43,7 +43,7 @@ func (f *Follower) Rebuild(start int64) (*Rebuild, error) {
 		return nil, err
 	}
 	staged, err := Open(Options{FS: l.fs, Dir: filepath.Join(l.Dir(), rebuildDir), Config: *l.cfg.Load(),
-		Logger: l.logger, Now: l.now, LogStart: start, Replicated: true})
+		Logger: l.logger, Now: l.now, Earliest: l.earliest, LogStart: start, Replicated: true})
 	if err != nil {
 		return nil, err
 	}

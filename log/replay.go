@@ -82,6 +82,8 @@ func (r *recovery) loadProducers() error {
 	now := r.producerTime(r.now().UnixMilli())
 	from := r.list[0].base
 	r.producers.Reset()
+	r.snapshots.producers, r.snapshots.at = 0, now
+	defer r.publishProducers()
 	restored := false
 	for i := len(r.inv.snapshots) - 1; i >= 0; i-- {
 		offset := r.inv.snapshots[i]
@@ -155,9 +157,12 @@ func (r *recovery) restore(offset, now int64) (bool, error) {
 		r.removeSnapshot(offset, decodeErr) // also one that is gone
 		return false, nil
 	}
-	r.producers.Restore(entries, offset, r.idleSince(entries, offset, now))
-	if len(entries) > 0 {
-		r.restoreBatches(r.producers, offset)
-	}
+	written := r.idleSince(entries, offset, now)
+	r.producers.Restore(entries, offset, written)
+	r.snapshots.producers = len(entries)
+	list := r.readBatches(offset)
+	r.producers.RestoreBatches(list)
+	// The two files can be of different writes after a crash, so the later time counts.
+	r.producers.RestoreIdleTimes(list, offset, func(wall int64) int64 { return min(max(written, wall), now) })
 	return true, nil
 }

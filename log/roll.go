@@ -89,7 +89,7 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 		l.needSync(&fileSync{l, old.name(ext)})
 	}
 	l.needSync(&fileSync{l, fileName(base, snapshotExt)})
-	if l.producers.Len() > 0 {
+	if l.producers.Len() > 0 || l.producers.ExpiredBelow() > 0 {
 		l.needSync(&fileSync{l, fileName(base, batchesExt)})
 	}
 	list := append(slices.Clip(*l.list.Load()), s)

@@ -63,7 +63,7 @@ func (l *Log) producersAt(list segments, base int64) (*producer.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.restoreBatches(state, at)
+	state.RestoreBatches(l.readBatches(at))
 	if at == base {
 		return state, nil
 	}
@@ -92,7 +92,7 @@ func (l *Log) keepStateAt(list segments, base int64) error {
 		if state, err = l.producersAt(list, base); err != nil {
 			return err
 		}
-		err = l.writeState(state, base)
+		err = l.writeState(state, nil, base)
 	}
 	if err != nil {
 		return l.storageFailed(fmt.Errorf("keeping the producer snapshot at offset %d of %s: %w", base, l.Dir(), err))
@@ -106,8 +106,8 @@ func (l *Log) keepStateAt(list segments, base int64) error {
 }
 
 // writeState durably writes the snapshot at offset and its .batches file.
-func (l *Log) writeState(state *producer.State, offset int64) error {
-	if batches := l.encodeBatches(state, offset); batches != nil {
+func (l *Log) writeState(state *producer.State, idleTimes []producer.Entry, offset int64) error {
+	if batches := l.encodeBatches(state, idleTimes, offset); batches != nil {
 		if err := atomicfile.Replace(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), batches); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
 		return err
 	}
 	l.setEpochsInMemory(m.epochs)
-	if err := errors.Join(l.writeState(state, next), m.write(l.fs, l.Dir())); err != nil {
+	if err := errors.Join(l.writeState(state, nil, next), m.write(l.fs, l.Dir())); err != nil {
 		return err
 	}
 	s, err := l.createSegment(next)

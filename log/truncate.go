@@ -72,6 +72,7 @@ func (l *Log) startOver(offset int64) (err error) {
 		return err
 	}
 	l.producers.Reset()
+	l.publishProducers()
 	l.publishFirstOpen()
 	for _, offset := range l.snapshots.offsets {
 		l.removeSnapshot(offset, nil)
@@ -173,9 +174,12 @@ func (l *Log) truncate(cut mark) error {
 	} else if err != nil {
 		return err
 	}
+	expiredBelow := min(l.producers.ExpiredBelow(), cut.offset)
 	if err := l.reloadProducers(); err != nil {
 		return err
 	}
+	l.producers.ExpireBelow(expiredBelow) // the next Tick removes those that an older snapshot has brought back
+	l.publishProducers()
 	return l.fs.SyncDir(l.Dir())
 }
 

@@ -18,7 +18,7 @@ func TestTags(t *testing.T) {
 		0x6770: {PurgeTag},
 		0x6772: {ClockTag, PrepareTag, ExplainACLTag, LogEndTag, LeaderTag, OriginTag, AbortConditionTag, BacklogTag},
 		0x6773: {StorageTag, DenialsTag, ReadOffsetTag},
-		0x6774: {ReplacedTag, SeedTag},
+		0x6774: {ReplacedTag, SeedTag, ExpiredBelowTag},
 		0x6775: {ReachTag},
 		0x6776: {PaceTag},
 		0x6777: {PausedTag},

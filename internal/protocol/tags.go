@@ -45,6 +45,10 @@ const (
 	ReadOffsetTag = 0x6773
 )
 
+// ExpiredBelowTag has, in a partition of a Fetch response to a follower, the int64 offset below which the producers
+// have expired. It is sent only with records from below that offset.
+const ExpiredBelowTag = 0x6774
+
 // The tags of DescribeAcls. They need the same right as listing the ACLs, and the response has JSON under the same tag.
 const (
 	// ExplainACLTag turns the filter into a question. Its name, principal and operation are required; its host is not.

@@ -41,7 +41,9 @@ type entry struct {
 	n         uint8 // slots in use
 	next      uint8 // slot that the next batch goes to
 	partial   bool  // restored from a snapshot, so the log may have batches that ring lacks
-	ring      [window]slot
+	// markerExact says that markerEnd follows the marker directly. A snapshot gives only an upper bound.
+	markerExact bool
+	ring        [window]slot
 }
 
 func (e *entry) last() (slot, bool) {

@@ -72,7 +72,8 @@ func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok
 	}
 	e.setEpoch(m.Epoch)
 	e.seen, e.timestamp, e.coord = nowMillis, m.Timestamp, m.CoordinatorEpoch
-	e.markerEnd = offset + 1
+	e.markerEnd, e.markerExact = offset+1, true
+	defer s.noteWrite(m.ProducerID, e)
 	if e.txnFirst < 0 {
 		return Completed{}, false
 	}

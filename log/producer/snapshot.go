@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"slices"
 )
 
@@ -36,22 +37,49 @@ func (s *State) EncodeSnapshot(dst []byte) []byte {
 
 // Entries are the producers as a snapshot has them, in the order of their ids.
 func (s *State) Entries() []Entry {
-	list := make([]Entry, 0, len(s.producers))
-	for id, e := range s.producers {
-		out := Entry{ProducerID: id, Epoch: e.epoch, LastSequence: -1, LastOffset: -1, Timestamp: e.timestamp,
-			CoordinatorEpoch: e.coord, TxnFirstOffset: e.txnFirst}
-		if b, ok := e.last(); ok {
-			out.LastSequence, out.LastOffset, out.OffsetDelta = b.lastSeq, b.lastOffset, b.delta
-		}
-		list = append(list, out)
+	ids := slices.AppendSeq(make([]int64, 0, len(s.producers)), maps.Keys(s.producers))
+	slices.Sort(ids)
+	list := make([]Entry, len(ids))
+	for i, id := range ids {
+		list[i] = s.producers[id].export(id)
 	}
-	slices.SortFunc(list, func(a, b Entry) int {
-		if a.ProducerID < b.ProducerID {
-			return -1
-		}
-		return 1
-	})
 	return list
+}
+
+// All yields the same as Entries, in no order.
+func (s *State) All(yield func(Entry) bool) {
+	for id, e := range s.producers {
+		if !yield(e.export(id)) {
+			return
+		}
+	}
+}
+
+// Open yields the producers that have an open transaction, the oldest transaction first.
+func (s *State) Open(yield func(Entry) bool) {
+	for _, t := range s.open {
+		if e, ok := s.Entry(t.producer); ok && !yield(e) {
+			return
+		}
+	}
+}
+
+// Entry returns one producer, if it is known.
+func (s *State) Entry(id int64) (Entry, bool) {
+	e := s.producers[id]
+	if e == nil {
+		return Entry{}, false
+	}
+	return e.export(id), true
+}
+
+func (e *entry) export(id int64) Entry {
+	out := Entry{ProducerID: id, Epoch: e.epoch, LastSequence: -1, LastOffset: -1, Timestamp: e.timestamp,
+		CoordinatorEpoch: e.coord, TxnFirstOffset: e.txnFirst}
+	if b, ok := e.last(); ok {
+		out.LastSequence, out.LastOffset, out.OffsetDelta = b.lastSeq, b.lastOffset, b.delta
+	}
+	return out
 }
 
 // EncodeEntries appends entries as a snapshot file to dst, in the given order.
@@ -119,6 +147,7 @@ func DecodeSnapshot(b []byte) ([]Entry, error) {
 // them. Entries with impossible values are left out.
 func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 	s.Reset()
+	s.oldest = nowMillis
 	for i := range entries {
 		in := &entries[i]
 		if !in.possible() || in.LastOffset >= logEnd || in.TxnFirstOffset >= logEnd || s.producers[in.ProducerID] != nil {
@@ -134,7 +163,7 @@ func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 		}
 		if in.TxnFirstOffset >= 0 {
 			e.txnFirst = in.TxnFirstOffset
-			s.open = append(s.open, txn{first: e.txnFirst})
+			s.open = append(s.open, txn{first: e.txnFirst, producer: in.ProducerID})
 		}
 		s.producers[in.ProducerID] = e
 	}

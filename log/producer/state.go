@@ -2,7 +2,6 @@ package producer
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 )
 
@@ -13,12 +12,17 @@ type State struct {
 	open      []txn // by first offset: open transactions
 	ended     []txn // by first offset: ended by a marker that is not below the high watermark yet
 	forgotten int64 // see ForgetBelow
+
+	expiredBelow int64 // see ExpiredBelow
+	oldest       int64 // no producer that can expire was last seen before this time
+	peak         int   // the most entries that producers has had at the start of Expire
 }
 
 // txn is a transaction in this partition.
 type txn struct {
-	first int64
-	last  int64 // of the marker; only in State.ended
+	first    int64
+	last     int64 // of the marker; only in State.ended
+	producer int64 // only in State.open
 }
 
 // New makes an empty state. Producers without an open transaction that did not append for expiryMillis are forgotten by Expire
@@ -47,7 +51,7 @@ func (s *State) Len() int { return len(s.producers) }
 func (s *State) Reset() {
 	s.producers = make(map[int64]*entry)
 	s.open, s.ended = nil, nil
-	s.forgotten = 0
+	s.forgotten, s.expiredBelow, s.oldest, s.peak = 0, 0, 0, 0
 }
 
 // Check decides if b from a client may be appended at nowMillis (broker clock, milliseconds). dup is not nil if it was appended before: the
@@ -128,28 +132,9 @@ func (s *State) Append(b Batch, firstOffset, nowMillis int64) {
 	e.add(slotOf(b, firstOffset))
 	if b.Transactional && e.txnFirst < 0 {
 		e.txnFirst = firstOffset
-		s.open = insert(s.open, txn{first: firstOffset})
+		s.open = insert(s.open, txn{first: firstOffset, producer: b.ProducerID})
 	}
-}
-
-func (s *State) expired(e *entry, now int64) bool {
-	return e.txnFirst < 0 && now-e.seen > s.expiry
-}
-
-// Expire forgets producers that are idle for longer than the expiry and have no open transaction. It returns how many.
-func (s *State) Expire(nowMillis int64) int {
-	n := 0
-	for id, e := range s.producers {
-		if s.expired(e, nowMillis) {
-			delete(s.producers, id)
-			n++
-		}
-	}
-	if n > len(s.producers) {
-		// A map never shrinks, so a burst of short-lived producers would hold its memory for good.
-		s.producers = maps.Collect(maps.All(s.producers))
-	}
-	return n
+	s.noteWrite(b.ProducerID, e)
 }
 
 // FirstOpenOffset is the first offset that read_committed consumers may not see: the start of the oldest transaction that is

@@ -88,12 +88,8 @@ func (c *Coordinator) markTopic(
 
 // stillHangs reports whether a producer's transaction in a partition is as an operator has seen it.
 func stillHangs(p *replica.Partition, producerID int64, seen txnabort.Hanging) bool {
-	for _, state := range p.Log.Producers() {
-		if state.ProducerID == producerID {
-			return seen == txnabort.Hanging{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
-		}
-	}
-	return false
+	state, ok := p.Log.Producer(producerID)
+	return ok && seen == txnabort.Hanging{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
 }
 
 // pendingMarkers is a WriteTxnMarkers that waits until its markers are committed and groups have applied theirs. The

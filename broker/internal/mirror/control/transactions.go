@@ -125,7 +125,7 @@ func (m *Manager) ledIn(scope transactionScope) iter.Seq2[*replica.Partition, in
 func (m *Manager) openTransactions(_ context.Context, scope transactionScope) (map[string][]mirrorlog.Producer, error) {
 	open := map[string][]mirrorlog.Producer{}
 	for p, from := range m.ledIn(scope) {
-		for _, known := range p.Log.Producers() {
+		for _, known := range p.Log.OpenTransactions() {
 			if known.TxnFirstOffset >= max(from, 0) {
 				open[p.Topic.Name] = append(open[p.Topic.Name], mirrorlog.Producer{ID: known.ProducerID, Epoch: known.Epoch})
 			}
@@ -158,10 +158,11 @@ func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []mi
 // passed returns the transactions whose producers have reached a later epoch in l.
 func passed(l *log.Log, epochs map[int64][]int16) map[mirrorlog.Producer]bool {
 	wanted := map[mirrorlog.Producer]bool{}
-	for _, known := range l.Producers() {
-		for _, epoch := range epochs[known.ProducerID] {
-			if known.Epoch > epoch {
-				wanted[mirrorlog.Producer{ID: known.ProducerID, Epoch: epoch}] = true
+	for id, open := range epochs {
+		known, ok := l.Producer(id)
+		for _, epoch := range open {
+			if ok && known.Epoch > epoch {
+				wanted[mirrorlog.Producer{ID: id, Epoch: epoch}] = true
 			}
 		}
 	}

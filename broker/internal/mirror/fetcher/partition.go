@@ -120,7 +120,7 @@ func (p *partition) hasOpenTransaction() bool {
 	if stable := p.Log.LastStable(); stable == p.Log.EndOffset() && stable > p.Log.StartOffset() {
 		return false
 	}
-	return slices.ContainsFunc(p.Log.Producers(), func(info log.ProducerInfo) bool { return info.TxnFirstOffset >= 0 })
+	return len(p.Log.OpenTransactions()) > 0
 }
 
 func topicNames(partitions iter.Seq[*partition]) []string {

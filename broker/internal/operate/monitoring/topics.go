@@ -10,10 +10,13 @@ import (
 )
 
 func writeCluster(p *page, topics []*replica.Topic, live *cluster.Snapshot) {
-	var local, led, offline, leaderless int64
+	var local, led, offline, leaderless, producers int64
 	for _, t := range topics {
 		for _, part := range t.Partitions() {
 			leaderless += oneIf(part.Metadata(live).Leader == replica.NoLeader)
+			if part.Log != nil {
+				producers += part.Log.ProducerCount()
+			}
 			if l := part.Leadership(); slices.Contains(l.Replicas, live.Self) {
 				local++
 				led += oneIf(l.IsLeader)
@@ -25,6 +28,8 @@ func writeCluster(p *page, topics []*replica.Topic, live *cluster.Snapshot) {
 	p.gauge("gregor_partitions", "Partitions with a replica on this broker.").set(local)
 	p.gauge("gregor_partitions_led", "Partitions that this broker leads.").set(led)
 	p.gauge("gregor_partitions_offline", "Partitions on this broker that cannot be used.").set(offline)
+	p.gauge("gregor_producer_ids", "Producer ids that the replicas on this broker remember, counted for each replica.").
+		set(producers)
 	p.gauge("gregor_cluster_partitions_leaderless", "Partitions in the cluster without a leader.").set(leaderless)
 	p.gauge("gregor_cluster_brokers", "Live brokers.").set(int64(len(live.Brokers)))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -96,9 +95,8 @@ func (e *Engine) hasCommitted(ctx context.Context, q batchQuery) (bool, error) {
 		return false, kerr.UnknownTopicID
 	}
 	epoch := p.LeaderEpoch()
-	found := slices.ContainsFunc(p.Log.Producers(), func(known log.ProducerInfo) bool {
-		return known.ProducerID == q.ProducerID && known.Epoch == q.ProducerEpoch && known.LastSequence >= 0
-	})
+	known, found := p.Log.Producer(q.ProducerID)
+	found = found && known.Epoch == q.ProducerEpoch && known.LastSequence >= 0
 	// What a new leader has inherited is not readable yet, and what was found must not be lost after all.
 	if err := awaitCommitted(ctx, p.Log, p.Log.EndOffset()); err != nil {
 		return false, err

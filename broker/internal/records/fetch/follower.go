@@ -26,6 +26,8 @@ type followerState struct {
 	// readOffset is above the fetch offset if the follower has records that it has not synced yet.
 	readOffset int64
 	syncWatch  logWatch // for a durable end above the fetch offset of such a follower
+	// expiredBelow is the value of protocol.ExpiredBelowTag, or 0.
+	expiredBelow int64
 }
 
 // readOffset returns the offset that the records of p are read from.
@@ -161,7 +163,10 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	if p.FetchOffset < state.seenStart || from < p.FetchOffset || from > end {
 		return kerr.OffsetOutOfRange
 	}
-	state.readOffset = from
+	state.readOffset, state.expiredBelow = from, 0
+	if below := l.ProducersExpiredBelow(); from < below {
+		state.expiredBelow = below
+	}
 	if wholelog.ForConsumer(p.partition).IsRemote(p.FetchOffset) {
 		return kerr.OffsetMovedToTieredStorage
 	}

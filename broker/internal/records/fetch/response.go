@@ -173,8 +173,8 @@ func (e *encoder) appendAborted(b []byte, f *partitionFetch) []byte {
 	return b
 }
 
-// partTags writes the tagged fields of a partition. It has at most one: the diverging epoch, or with an error the
-// current leader.
+// partTags writes the tagged fields of a partition. It has at most one: the diverging epoch, with an error the
+// current leader, or with old records for a follower the offset below which producers have expired.
 func (e *encoder) partTags(f *partitionFetch) {
 	b := e.p.Buf
 	switch {
@@ -190,6 +190,9 @@ func (e *encoder) partTags(f *partitionFetch) {
 		b = append(b, 1, tag, size)
 		b = kbin.AppendInt32(b, f.endEpoch)
 		b = kbin.AppendInt64(b, f.endOffset)
+	case f.followed.expiredBelow > 0 && f.size() > 0:
+		e.p.Buf = appendTag(append(b, 1), protocol.ExpiredBelowTag, kbin.AppendInt64(nil, f.followed.expiredBelow))
+		return
 	}
 	e.p.Buf = append(b, 0) // no tags, in the field or else in the partition
 }

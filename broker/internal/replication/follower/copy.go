@@ -40,6 +40,7 @@ type copier struct {
 	epochs     []log.EpochStart // of the leader, those that are still ahead
 	since      int64            // the generation of purges that the records so far are consistent with
 	committed  int64            // no fetch offset below it gets the replica into the ISR
+	expired    int64            // see protocol.ExpiredBelowTag
 	rebuilding bool
 	rebuild    *log.Rebuild // nil until the first batch shows where it starts
 }
@@ -173,6 +174,7 @@ func (c *copier) step(ctx context.Context) (done bool, err error) {
 		return false, nil
 	}
 	c.committed = max(c.committed, r.HighWatermark)
+	c.expired = expiredBelow(r)
 	c.original.leaderHigh.Store(r.HighWatermark)
 	if err := c.store(r.RecordBatches, r.HighWatermark); err != nil {
 		return false, err
@@ -282,6 +284,7 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 		if err := c.p.follower.ExpectCompacted(end, epochs); err != nil {
 			return err
 		}
+		c.p.follower.ExpireProducersBelow(c.expired)
 		defer c.p.Log.Commit(false)
 		return c.apply(write{partition: c.p, records: records, high: high, first: true})
 	}
@@ -295,6 +298,7 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 	if err := to.ExpectCompacted(end, epochs); err != nil {
 		return err
 	}
+	to.ExpireProducersBelow(c.expired)
 	taken, err := to.Append(records)
 	c.DiskAlarm.NoteAppend(err)
 	c.fetchedBytes.Add(int64(taken))

@@ -2,6 +2,7 @@ package follower
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,6 +51,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 					return err
 				}
 				p.leaderHigh.Store(r.HighWatermark)
+				p.follower.ExpireProducersBelow(expiredBelow(r))
 				p.answeredOn = f.connection
 				backlog = backlog || p.isAhead() && len(r.RecordBatches) > 0
 				writes = append(writes, write{
@@ -68,4 +70,12 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 		return err
 	}
 	return f.returnToRange(ctx, outOfRange)
+}
+
+// expiredBelow returns the value of protocol.ExpiredBelowTag. It is 0 from Apache Kafka and from earlier releases.
+func expiredBelow(r *kmsg.FetchResponseTopicPartition) int64 {
+	if value := protocol.Tagged(&r.UnknownTags, protocol.ExpiredBelowTag); len(value) == 8 {
+		return int64(binary.BigEndian.Uint64(value))
+	}
+	return 0
 }

@@ -68,3 +68,29 @@ func TestReplicasFollowThroughFailoverAndDeleteRecords(t *testing.T) {
 	produce(t, c.WaitForISR("a", 0, 0, 1, 2), 5)
 	waitForReplicas(t, c, 15, 25)
 }
+
+func TestACopyDoesNotReviveExpiredProducers(t *testing.T) {
+	c := brokertest.StartCluster(t, 3, "producer.id.expiration.ms", "1")
+	c.CreateTopic("a", []int32{1, 2, 0})
+	c.Brokers[2].Stop()
+	leader := c.WaitForISR("a", 0, 1, 0)
+	l := leader.Partition("a", 0).Log
+	for id := range int64(3) {
+		w := new(batch.Builder)
+		w.Reset(batch.Options{LeaderEpoch: -1, Producer: &batch.Producer{ID: id}})
+		w.Append(kafkatest.NowMillis(), nil, []byte("v"))
+		data, err := w.Finish(nil)
+		brokertest.Must(t, err)
+		if r := leader.Dial().Produce("a", 0, data); r.ErrorCode != 0 {
+			t.Fatalf("produce: error %d", r.ErrorCode)
+		}
+	}
+	kafkatest.WaitFor(t, func() bool { return l.Tick() == nil && l.ProducerCount() == 0 })
+
+	copied := c.Start(2, broker.Config{}, "producer.id.expiration.ms", "86400000")
+	c.WaitForISR("a", 0, 0, 1, 2)
+	waitForReplicas(t, c, 0, 3)
+	if got := copied.Partition("a", 0).Log.Producers(); len(got) > 0 {
+		t.Errorf("the copy knows %+v", got)
+	}
+}

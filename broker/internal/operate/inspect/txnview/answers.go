@@ -117,12 +117,9 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 		return pin{}, false
 	}
 	found := pin{Marked: true, Producer: noProducer()}
-	open := 0
-	for _, p := range l.Producers() {
-		if p.TxnFirstOffset < 0 {
-			continue
-		}
-		open++
+	producers := l.OpenTransactions()
+	open := len(producers)
+	for _, p := range producers {
 		if p.TxnFirstOffset <= stable && (found.Marked || p.TxnFirstOffset < found.FirstOffset) {
 			found = pin{Producer: txn.Producer{ID: p.ProducerID, Epoch: p.Epoch}, FirstOffset: p.TxnFirstOffset}
 			if p.LastTimestamp > 0 && p.LastTimestamp <= now.UnixMilli() { // the producer may have chosen any
