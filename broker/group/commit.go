@@ -119,6 +119,7 @@ func (g *Store) settle(p Partition, e *entry, seq uint64) {
 		delete(g.offsets[p.Topic], p.Number)
 		if len(g.offsets[p.Topic]) == 0 {
 			delete(g.offsets, p.Topic)
+			g.countTopic(p.Topic, -1)
 		}
 	}
 }
@@ -136,6 +137,7 @@ func (g *Store) entry(p Partition) *entry {
 	if parts == nil {
 		parts = make(map[int32]*entry)
 		g.offsets[p.Topic] = parts
+		g.countTopic(p.Topic, 1)
 	}
 	e := parts[p.Number]
 	if e == nil {

@@ -1,6 +1,9 @@
 package group
 
-import "bytes"
+import (
+	"bytes"
+	"maps"
+)
 
 // check looks at what must hold between any two events.
 func (w *world) check() {
@@ -34,8 +37,22 @@ func (w *world) check() {
 	}
 	w.checkState()
 	w.checkOffsets()
+	w.checkTopicCounts()
 	if n := len(w.waiting) - parked; n < 0 || n > len(g.inFlight) {
 		w.fail("%d requests wait, %d are parked, %d writes are open", len(w.waiting), parked, len(g.inFlight))
+	}
+}
+
+func (w *world) checkTopicCounts() {
+	want := topicCounts{}
+	for topic := range w.g.offsets {
+		want[topic]++
+	}
+	for p := range w.g.AllUnstable {
+		want[p.Topic]++
+	}
+	if got := w.g.counter.(topicCounts); !maps.Equal(got, want) {
+		w.fail("the topics are counted as %v, want %v", got, want)
 	}
 }
 

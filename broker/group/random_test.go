@@ -101,8 +101,22 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-func (w *world) fresh() {
+// topicCounts is a TopicCounter without the topics whose count is 0.
+type topicCounts map[string]int
+
+func (c topicCounts) CountTopic(topic string, n int) {
+	if c[topic] += n; c[topic] == 0 {
+		delete(c, topic)
+	}
+}
+
+func (w *world) newGroup() {
 	w.g = New("g", &w.conf)
+	w.g.SetTopicCounter(topicCounts{})
+}
+
+func (w *world) fresh() {
+	w.newGroup()
 	w.assigned, w.leader, w.newest = map[int32]string{}, map[int32]string{}, 0
 }
 
@@ -499,7 +513,7 @@ func (w *world) restart() {
 	for _, c := range w.clients {
 		c.waits = 0
 	}
-	w.g = New("g", &w.conf)
+	w.newGroup()
 	for _, r := range w.log {
 		if r.marker {
 			w.g.EndTxn(w.now, r.producer.ID, r.commit)

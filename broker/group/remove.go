@@ -22,7 +22,7 @@ func (g *Store) Delete(at Instant, w Waiter) Effects {
 
 // dissolve writes tombstones for all there is; the group is gone when they are durable.
 func (g *Store) dissolve(s *step, r Removal) {
-	all := g.known(func(Partition) bool { return true })
+	all := g.known()
 	r.Group, r.Partitions = true, all
 	records := append(g.tombstones(all), g.membership.BeginDelete()...)
 	if len(records) == 0 {
@@ -44,20 +44,37 @@ func (g *Store) dissolve(s *step, r Removal) {
 	})
 }
 
-// known lists the partitions with offsets, of open transactions too, that a filter lets through.
-func (g *Store) known(wanted func(Partition) bool) []Partition {
-	var all []Partition
-	for topic, parts := range g.offsets {
-		for n := range parts {
-			all = append(all, Partition{topic, n})
+// known lists the partitions with offsets, of open transactions too.
+func (g *Store) known() []Partition {
+	all := slices.Collect(g.AllUnstable)
+	for topic := range g.offsets {
+		all = g.appendPartitions(all, topic)
+	}
+	return distinct(all)
+}
+
+// knownIn is known for one topic.
+func (g *Store) knownIn(topic string) []Partition {
+	all := g.appendPartitions(nil, topic)
+	for p := range g.AllUnstable {
+		if p.Topic == topic {
+			all = append(all, p)
 		}
 	}
-	for p := range g.AllUnstable {
-		all = append(all, p)
+	return distinct(all)
+}
+
+func (g *Store) appendPartitions(all []Partition, topic string) []Partition {
+	for n := range g.offsets[topic] {
+		all = append(all, Partition{topic, n})
 	}
-	all = slices.DeleteFunc(all, func(p Partition) bool { return !wanted(p) })
-	sortPartitions(all)
-	return slices.Compact(all)
+	return all
+}
+
+// distinct sorts partitions in place and removes the repeated ones.
+func distinct(partitions []Partition) []Partition {
+	sortPartitions(partitions)
+	return slices.Compact(partitions)
 }
 
 // CheckOffsetDelete says if offsets may be deleted at all (OffsetDelete), nil if so.
@@ -83,8 +100,9 @@ func (g *Store) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 		s.done(w, err)
 		return s.Effects
 	}
-	there := g.known(func(p Partition) bool { return slices.Contains(partitions, p) })
-	g.removeOffsets(&s, Removal{Request: w, Partitions: there})
+	unknown := func(p Partition) bool { return g.offsets[p.Topic][p.Number] == nil && !g.Unstable(p) }
+	there := slices.DeleteFunc(slices.Clone(partitions), unknown)
+	g.removeOffsets(&s, Removal{Request: w, Partitions: distinct(there)})
 	return s.Effects
 }
 
@@ -92,7 +110,7 @@ func (g *Store) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 func (g *Store) RemoveTopic(at Instant, topic string) Effects {
 	s := step{Instant: at}
 	if !g.deleting {
-		g.removeOffsets(&s, Removal{Partitions: g.known(func(p Partition) bool { return p.Topic == topic })})
+		g.removeOffsets(&s, Removal{Partitions: g.knownIn(topic)})
 	}
 	return s.Effects
 }

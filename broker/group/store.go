@@ -17,6 +17,7 @@ type Store struct {
 	id         string
 	conf       *Config
 	membership Membership
+	counter    TopicCounter // may be nil
 
 	offsets map[string]map[int32]*entry
 	stored  int // offsets that are durable
@@ -49,6 +50,21 @@ type Membership interface {
 	Deleted()
 }
 
+// TopicCounter follows which topics a Store has offsets of, including those in flight and those of open transactions.
+type TopicCounter interface {
+	// CountTopic adds n, which is 1 or -1, to a count that is positive while there are such offsets.
+	CountTopic(topic string, n int)
+}
+
+// SetTopicCounter must be called before the Store has offsets.
+func (g *Store) SetTopicCounter(c TopicCounter) { g.counter = c }
+
+func (g *Store) countTopic(topic string, n int) {
+	if g.counter != nil {
+		g.counter.CountTopic(topic, n)
+	}
+}
+
 // write is one that is not known to be durable yet.
 type write struct {
 	seq  uint64
@@ -78,7 +94,15 @@ func (g *Store) Writing() bool { return len(g.inFlight) > 0 }
 func (g *Store) hasOffsets() bool { return len(g.offsets) > 0 || len(g.txns) > 0 }
 
 // clear forgets all offsets.
-func (g *Store) clear() { g.offsets, g.stored, g.txns = make(map[string]map[int32]*entry), 0, nil }
+func (g *Store) clear() {
+	for topic := range g.offsets {
+		g.countTopic(topic, -1)
+	}
+	for p := range g.AllUnstable {
+		g.countTopic(p.Topic, -1)
+	}
+	g.offsets, g.stored, g.txns = make(map[string]map[int32]*entry), 0, nil
+}
 
 // Write gives records of the membership their place among the group's writes. When the outcome is reported, done is
 // called and its effects become those of Stored.

@@ -63,6 +63,9 @@ func (g *Store) pend(producer int64, p Partition, o txnOffset) {
 	if g.txns[producer] == nil {
 		g.txns[producer] = make(map[Partition][]txnOffset)
 	}
+	if g.txns[producer][p] == nil {
+		g.countTopic(p.Topic, 1)
+	}
 	g.txns[producer][p] = append(g.txns[producer][p], o)
 }
 
@@ -75,12 +78,16 @@ func (g *Store) settleTxn(producer int64, offsets []PartitionOffset, stored bool
 
 // unpend drops offsets of an open transaction.
 func (g *Store) unpend(producer int64, p Partition, drop func(txnOffset) bool) {
-	list := slices.DeleteFunc(g.txns[producer][p], drop)
-	if len(list) > 0 {
+	list, ok := g.txns[producer][p]
+	if !ok {
+		return
+	}
+	if list = slices.DeleteFunc(list, drop); len(list) > 0 {
 		g.txns[producer][p] = list
 		return
 	}
 	delete(g.txns[producer], p)
+	g.countTopic(p.Topic, -1)
 	if len(g.txns[producer]) == 0 {
 		delete(g.txns, producer)
 	}
@@ -119,11 +126,12 @@ func (g *Store) EndTxn(at Instant, producer int64, commit bool) Effects {
 	s := step{Instant: at}
 	offsets := g.txns[producer]
 	delete(g.txns, producer)
-	if commit {
-		for p, list := range offsets {
+	for p, list := range offsets {
+		if commit {
 			o := list[len(list)-1]
 			g.place(p, o.offset, o.place)
 		}
+		g.countTopic(p.Topic, -1)
 	}
 	g.vanish(!commit)
 	return s.Effects

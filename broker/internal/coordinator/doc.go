@@ -19,6 +19,7 @@
 //	groupcoord/lag            consumer lag in records and seconds
 //	sharecoord                stores the state of share partitions, and is the client for it
 //	sharecoord/sharestate     the stored form of that state, and its state machine
+//	shrinkmap                 a map that gives its memory back as it empties
 //	integration               tests all of these in a running broker
 //
 // # Runtime
@@ -38,7 +39,7 @@
 //
 //   - Slot.mu, held over appends
 //   - Log.mu
-//   - Shard.mu, loop.mu and timers.mu, which are leaves
+//   - Shard.mu, TopicIndex.mu, loop.mu and timers.mu, which are leaves
 //
 // Runtime.mu is independent of these. It is taken while topics change, and only the locks of the catalog and of a log
 // are taken under it. Runtime.creationMu is a leaf.

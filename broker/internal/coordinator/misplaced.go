@@ -16,7 +16,7 @@ func (s *Shard[M, I, E]) Misplaced(count int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.suspects = slices.DeleteFunc(s.suspects, func(key string) bool {
-		return s.slots[key] == nil || PartitionForKey(key, count) == int(s.Partition.Index)
+		return s.slots.Get(key) == nil || PartitionForKey(key, count) == int(s.Partition.Index)
 	})
 	if len(s.suspects) == 0 {
 		s.suspects = nil

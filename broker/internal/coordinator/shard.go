@@ -1,12 +1,12 @@
 package coordinator
 
 import (
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/coordinator/shrinkmap"
 )
 
 // Instant is the shape of group.Instant and txn.Instant: a monotonic clock for timers, and Unix milliseconds.
@@ -35,7 +35,7 @@ type Shard[M Machine[I, E], I ~Instant, E any] struct {
 	apply      func(*Slot[M, I, E], E)
 
 	mu    sync.Mutex
-	slots map[string]*Slot[M, I, E]
+	slots shrinkmap.Map[string, *Slot[M, I, E]]
 	// suspects are the loaded keys that misplaced has not ruled out yet.
 	suspects []string
 }
@@ -44,7 +44,7 @@ type Shard[M Machine[I, E], I ~Instant, E any] struct {
 func NewShard[M Machine[I, E], I ~Instant, E any](
 	l *Log, newMachine func(key string) M, apply func(*Slot[M, I, E], E),
 ) *Shard[M, I, E] {
-	return &Shard[M, I, E]{Log: l, newMachine: newMachine, apply: apply, slots: make(map[string]*Slot[M, I, E])}
+	return &Shard[M, I, E]{Log: l, newMachine: newMachine, apply: apply}
 }
 
 // Now returns the time for an event.
@@ -62,7 +62,7 @@ func (s *Shard[M, I, E]) Event(key string, event func(M, I) E) {
 func (s *Shard[M, I, E]) findOrAdd(key string) *Slot[M, I, E] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slot := s.slots[key]; slot != nil {
+	if slot := s.slots.Get(key); slot != nil {
 		return slot
 	}
 	return s.add(key, s.newMachine(key))
@@ -79,7 +79,7 @@ func (s *Shard[M, I, E]) Restore(key string, m M) *Slot[M, I, E] {
 func (s *Shard[M, I, E]) add(key string, m M) *Slot[M, I, E] {
 	slot := &Slot[M, I, E]{Key: key, shard: s, machine: m}
 	slot.timer.tick = func() { slot.Event(M.Tick) }
-	s.slots[key] = slot
+	s.slots.Set(key, slot)
 	return slot
 }
 
@@ -87,14 +87,25 @@ func (s *Shard[M, I, E]) add(key string, m M) *Slot[M, I, E] {
 func (s *Shard[M, I, E]) Slot(key string) *Slot[M, I, E] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.slots[key]
+	return s.slots.Get(key)
+}
+
+// Len returns the number of slots.
+func (s *Shard[M, I, E]) Len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.slots.Len()
 }
 
 // Slots returns all slots, in no particular order.
 func (s *Shard[M, I, E]) Slots() []*Slot[M, I, E] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.AppendSeq(make([]*Slot[M, I, E], 0, len(s.slots)), maps.Values(s.slots))
+	all := make([]*Slot[M, I, E], 0, s.slots.Len())
+	for _, slot := range s.slots.All {
+		all = append(all, slot)
+	}
+	return all
 }
 
 // Read calls read with the locked machine of a key. It reports false if there is none.

@@ -90,7 +90,7 @@ func (s *Slot[M, I, E]) unload() {
 func (s *Slot[M, I, E]) drop() {
 	s.dropped = true
 	s.shard.mu.Lock()
-	delete(s.shard.slots, s.Key)
+	s.shard.slots.Delete(s.Key)
 	s.shard.mu.Unlock()
 	s.shard.loop.unschedule(&s.timer)
 }

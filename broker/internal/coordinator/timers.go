@@ -3,6 +3,7 @@ package coordinator
 import (
 	"container/heap"
 	"math"
+	"slices"
 	"sync"
 	"time"
 )
@@ -81,6 +82,9 @@ func (l *loop) nextDue() (*timer, time.Duration) {
 	return t, 0
 }
 
+// minShrunkTimers is the capacity up to which the heap keeps its memory.
+const minShrunkTimers = 1024
+
 // timerHeap orders timers by due time.
 type timerHeap []*timer
 
@@ -105,6 +109,9 @@ func (h *timerHeap) Pop() any {
 	t := old[len(old)-1]
 	old[len(old)-1] = nil
 	*h = old[:len(old)-1]
+	if cap(old) > minShrunkTimers && len(old) < cap(old)/4 {
+		*h = slices.Clone(*h)
+	}
 	t.at = 0
 	return t
 }

@@ -127,14 +127,6 @@ func (c *Coordinator) Observer() replica.Observer {
 	return o
 }
 
-func (c *Coordinator) removeTopic(t *replica.Topic) {
-	for _, p := range c.Shards() {
-		for _, s := range p.Slots() {
-			s.Event(func(m *machine, at group.Instant) group.Effects { return m.removeTopic(at, t) })
-		}
-	}
-}
-
 // runExpiry expires offsets until ctx ends.
 func (c *Coordinator) runExpiry(ctx context.Context) {
 	job := c.config.Jobs.Job(jobs.Spec{Symptom: "the offsets of groups do not expire", Fix: jobs.FixDisk})

@@ -15,11 +15,12 @@
 //   - those of a txncoord.Guard, for offsets in a transaction
 //   - the slot of a group, held over its appends
 //   - shard.openMu, held over the append of a marker
-//   - the other locks of package coordinator, resetFilter.mu, and topicCache.mu, under which the catalog is read
+//   - the other locks of package coordinator, resetFilter.mu, deletedTopics.mu, and topicCache.mu, under which the
+//     catalog is read
 //
 // # Goroutines
 //
-// Besides those of the runtime, one goroutine expires offsets. There is one more for each partition being compacted,
-// for each group whose regular expressions are being matched or whose internal topics are being created, and for each
-// call to the share coordinator.
+// Besides those of the runtime, one goroutine expires offsets. There is one more for each partition being compacted
+// or losing the offsets of deleted topics, for each group whose regular expressions are being matched or whose internal
+// topics are being created, and for each call to the share coordinator.
 package groupcoord

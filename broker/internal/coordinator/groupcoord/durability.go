@@ -100,6 +100,7 @@ func (m *machine) rollBack(at group.Instant, err *kerr.Error) (e group.Effects) 
 	}
 	if classic != nil {
 		m.setClassic(classic)
+		m.indexShareTopics()
 		e.Add(classic.Reinstate(at))
 	} else {
 		e.Add(m.rebuild(at))
@@ -127,6 +128,7 @@ func (m *machine) rebuild(at group.Instant) group.Effects {
 		}
 	}
 	m.setModern(g)
+	m.indexShareTopics()
 	return m.update(g.Loaded(at))
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/replication/replica"
 )
 
 // machine is what a slot holds for one group id: the offsets, and the members of one kind of group. An id that is not
@@ -22,6 +21,7 @@ type machine struct {
 	records       liveRecords // of the modern group, including those in flight
 	changes       []*change   // writes of such records that are in flight, oldest first
 	topicsVersion uint64      // of the topics at the modern group's last event
+	shareTopics   []string    // that a share group has in shard.topics
 
 	failedSeq uint64 // the newest write that could not be appended, until that is reported; otherwise 0
 	blocked   bool   // one of changes could not be appended, so no later write may be
@@ -29,7 +29,9 @@ type machine struct {
 
 func (p *shard) newMachine(id string) *machine {
 	classic := group.New(id, &p.c.limits)
-	return &machine{Store: classic.Store, shard: p, classic: classic}
+	m := &machine{Store: classic.Store, shard: p, classic: classic}
+	m.SetTopicCounter(m)
+	return m
 }
 
 // setClassic makes g, which is the membership of the Store already, the machine's group.
@@ -117,15 +119,6 @@ func (m *machine) delete(at group.Instant, w group.Waiter) group.Effects {
 		return m.deleteShareGroup(at, w)
 	}
 	return m.Delete(at, w)
-}
-
-// removeTopic removes what the group has stored about a topic that was deleted.
-func (m *machine) removeTopic(at group.Instant, t *replica.Topic) group.Effects {
-	e := m.RemoveTopic(at, t.Name)
-	if g := m.share(); g != nil && m.Err() == nil {
-		e.Add(m.update(g.RemoveTopic(at, t.ID)))
-	}
-	return e
 }
 
 // snapshot yields the records that give the group as its newest appended records do.

@@ -3,11 +3,11 @@ package groupcoord
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/shrinkmap"
 	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )
@@ -63,7 +63,7 @@ func (c *Coordinator) detectReset(req api.Request, m *machine, commit *group.Com
 // resetFilter remembers the recent resets of each group. The zero value is ready to use.
 type resetFilter struct {
 	mu      sync.Mutex
-	byGroup map[string]resetSeries
+	byGroup shrinkmap.Map[string, resetSeries]
 }
 
 type resetSeries struct {
@@ -81,29 +81,26 @@ func (f *resetFilter) allow(id string, conn *wire.ConnInfo, rewinds bool, now ti
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	allowed := true
-	if s := f.byGroup[id]; now.Sub(s.last) < resetPause {
+	if s := f.byGroup.Get(id); now.Sub(s.last) < resetPause {
 		next.lines = s.lines
 		allowed = s.lines < maxResetLines && (rewinds || s.conn != next.conn)
 	}
 	if allowed {
 		next.lines++
 	}
-	if f.byGroup == nil {
-		f.byGroup = make(map[string]resetSeries)
-	}
-	f.byGroup[id] = next
+	f.byGroup.Set(id, next)
 	return allowed
 }
 
 func (f *resetFilter) forget(id string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.byGroup, id)
+	f.byGroup.Delete(id)
 }
 
 // prune frees the series that have ended.
 func (f *resetFilter) prune(now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.byGroup, func(_ string, s resetSeries) bool { return now.Sub(s.last) >= resetPause })
+	f.byGroup.DeleteFunc(func(_ string, s resetSeries) bool { return now.Sub(s.last) >= resetPause })
 }

@@ -23,7 +23,7 @@ func TestResetSeries(t *testing.T) {
 	if !f.allow("other", nil, true, now) || !f.allow("g", nil, true, now.Add(resetPause)) {
 		t.Error("a reset of another group, or after a pause, is not logged")
 	}
-	if f.prune(now.Add(2 * resetPause)); len(f.byGroup) > 0 {
+	if f.prune(now.Add(2 * resetPause)); f.byGroup.Len() > 0 {
 		t.Errorf("ended series are kept: %v", f.byGroup)
 	}
 }

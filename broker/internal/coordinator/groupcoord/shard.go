@@ -27,6 +27,9 @@ type shard struct {
 
 	failureLog loglimit.Limiter // clients retry at once while the disk is full
 
+	topics  coordinator.TopicIndex[string]
+	deleted deletedTopics
+
 	openMu sync.Mutex
 	open   openTxns
 }
@@ -57,6 +60,9 @@ func (p *shard) Unload() {
 // apply delivers the replies of an event and starts its writes. The slot is locked.
 func (p *shard) apply(s *slot, e group.Effects) {
 	p.c.logChanges(s.Key, &e)
+	if len(e.Writes) > 0 || len(e.Removals) > 0 {
+		s.Machine().indexShareTopics()
+	}
 	for _, r := range e.Replies {
 		r.To.(receiver).receive(r)
 	}

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -178,6 +180,28 @@ func TestTopicDeletionRemovesOffsets(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return c.FetchOffset("g", "t").Offset == -1 })
 	if got := c.FetchOffset("g", "u").Offset; got != 6 {
 		t.Errorf("the other topic has %d", got)
+	}
+}
+
+func TestTopicDeletionWaitsForNoGroup(t *testing.T) {
+	b, c := brokertest.StartGroups(t, t.TempDir())
+	c.AutoCreate("t")
+	c.AutoCreate("u")
+	c.CommitOffset("locked", "t", 5)
+	c.CommitOffset("reader", "u", 6)
+	b.Groups().View("locked", func(groupcoord.View) {
+		b.DeleteTopic("u")
+		kafkatest.WaitFor(t, func() bool {
+			offsets := 0
+			b.Groups().View("reader", func(v groupcoord.View) { offsets = len(maps.Collect(v.Offsets)) })
+			return offsets == 0
+		})
+		b.DeleteTopic("t")
+		c.AutoCreate("t")
+	})
+	c.CommitOffset("locked", "t", 1) // races with the removal
+	if got := c.FetchOffset("locked", "t").Offset; got != 1 {
+		t.Errorf("the new topic has the offset %d", got)
 	}
 }
 

@@ -199,3 +199,11 @@ func TestPowerCuts(t *testing.T) {
 		t.Error("no write was acknowledged")
 	}
 }
+
+func TestLocalSummariesNeedNoLane(t *testing.T) {
+	n := start(t, t.TempDir())
+	keys := n.newKeys("t", 20)
+	kafkatest.WaitFor(t, func() bool { // the broker's own work allocates too
+		return testing.AllocsPerRun(1, func() { n.client.ReadSummary(t.Context(), keys) }) < float64(6*len(keys))
+	})
+}

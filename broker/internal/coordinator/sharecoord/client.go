@@ -107,14 +107,39 @@ type Summary struct {
 // ReadSummary returns the summary of each key, and blocks like Initialize. A share-partition that is not initialized
 // has state epoch 0 and an Unset start offset.
 func (c *Client) ReadSummary(ctx context.Context, keys []sharestate.Key) []Summary {
-	replies := c.callAll(ctx, len(keys), func(i int) (sharestate.Key, sharestate.Request) {
-		return keys[i], sharestate.Request{Op: sharestate.OpReadSummary}
+	summaries := make([]Summary, len(keys))
+	var rest []int
+	for i, key := range keys {
+		var ok bool
+		if summaries[i].State, ok = c.localSummary(ctx, key); !ok {
+			rest = append(rest, i)
+		}
+	}
+	replies := c.callAll(ctx, len(rest), func(i int) (sharestate.Key, sharestate.Request) {
+		return keys[rest[i]], sharestate.Request{Op: sharestate.OpReadSummary}
 	})
-	summaries := make([]Summary, len(replies))
 	for i, r := range replies {
-		summaries[i] = Summary{r.State, r.Err}
+		summaries[rest[i]] = Summary{r.State, r.Err}
 	}
 	return summaries
+}
+
+// localSummary reads a summary without the goroutine of a lane, because the lag of all share groups is measured every
+// few seconds. It reports false if the key is not here, has calls that must come first, or needs an error.
+func (c *Client) localSummary(ctx context.Context, key sharestate.Key) (state sharestate.State, ok bool) {
+	c.mu.Lock()
+	busy := c.lanes[key] != nil
+	c.mu.Unlock()
+	if busy || ctx.Err() != nil || c.ctx.Err() != nil || !c.local.knows(key) {
+		return state, false
+	}
+	id := key.String()
+	p, err := c.local.Find(id)
+	if err != nil {
+		return state, false
+	}
+	ok = p.Read(id, func(m *sharestate.Machine) { state = m.Summary() })
+	return state, ok && !p.Resigned()
 }
 
 // maxConcurrentCalls limits the calls, and so the goroutines, that one callAll has outstanding.

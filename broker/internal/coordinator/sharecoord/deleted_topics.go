@@ -21,22 +21,28 @@ func (c *Coordinator) Observer() replica.Observer {
 		dropShards(t, deleted)
 		if deleted {
 			for _, p := range c.Shards() {
-				p.removeTopics(topicSet{t.ID: true})
+				p.removeTopic(t.ID)
 			}
 		}
 	}
 	return o
 }
 
-func (p *shard) removeTopics(ids topicSet) {
-	for _, s := range p.Slots() {
-		s.Event(func(m *sharestate.Machine, at sharestate.Instant) sharestate.Effects {
-			if !ids[m.Key().TopicID] {
-				return sharestate.Effects{}
-			}
-			return m.Handle(at, nil, sharestate.Request{Op: sharestate.OpDelete})
-		})
+// removeTopic removes the state of a deleted topic in the background, so that the controller's request does not wait.
+func (p *shard) removeTopic(id [16]byte) {
+	keys := p.topics.Keys(id)
+	if len(keys) == 0 {
+		return
 	}
+	p.c.Go(func(context.Context) {
+		for _, key := range keys {
+			if s := p.Slot(key); s != nil {
+				s.Event(func(m *sharestate.Machine, at sharestate.Instant) sharestate.Effects {
+					return m.Handle(at, nil, sharestate.Request{Op: sharestate.OpDelete})
+				})
+			}
+		}
+	})
 }
 
 // removeDeletedTopics removes, in the background, the state of topics that were deleted before the shard was loaded.
@@ -55,11 +61,13 @@ func (p *shard) removeDeletedTopics() {
 	}
 	p.c.Go(func(ctx context.Context) {
 		p.RetryCleanup(ctx, func(ctx context.Context) error {
-			err := p.c.dropExisting(ctx, unknown)
-			if err == nil {
-				p.removeTopics(unknown)
+			if err := p.c.dropExisting(ctx, unknown); err != nil {
+				return err
 			}
-			return err
+			for id := range unknown {
+				p.removeTopic(id)
+			}
+			return nil
 		})
 	})
 }

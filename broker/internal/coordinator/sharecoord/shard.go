@@ -21,6 +21,8 @@ type shard struct {
 	size    atomic.Int64 // about how many bytes a load would read
 	pruneAt atomic.Int64 // the size that makes pruning worthwhile
 	pruning atomic.Bool
+
+	topics coordinator.TopicIndex[[16]byte]
 }
 
 type slot = coordinator.Slot[*sharestate.Machine, sharestate.Instant, sharestate.Effects]
@@ -52,7 +54,8 @@ func (p *shard) submit(id string, r sharestate.Request, to receiver) bool {
 		return false
 	}
 	p.Event(id, func(m *sharestate.Machine, at sharestate.Instant) sharestate.Effects {
-		// The slot exists by now, so if the topic is deleted after this check, the removal of its state finds the slot.
+		// The slot is listed by now, so if the topic is deleted after this check, the removal of its state finds it.
+		p.topics.Set(m.Key().TopicID, id, true)
 		if r.Op != sharestate.OpDelete && !p.Resigned() && !p.c.knows(m.Key()) {
 			return sharestate.Effects{Replies: []sharestate.Reply{{To: to, Err: kerr.UnknownTopicOrPartition}}}
 		}
@@ -65,6 +68,9 @@ func (p *shard) submit(id string, r sharestate.Request, to receiver) bool {
 func (p *shard) apply(s *slot, e sharestate.Effects) {
 	for _, r := range e.Replies {
 		r.To.(receiver)(r)
+	}
+	if m := s.Machine(); !m.Exists() {
+		p.topics.Set(m.Key().TopicID, s.Key, false)
 	}
 	if e.Write == nil {
 		return
@@ -106,7 +112,7 @@ func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
 	p.size.Store(size)
 	for key, m := range machines {
 		if m.Exists() {
-			p.Restore(key.String(), m)
+			p.topics.Set(key.TopicID, p.Restore(key.String(), m).Key, true)
 		}
 	}
 	p.removeDeletedTopics()

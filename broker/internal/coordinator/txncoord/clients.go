@@ -4,6 +4,7 @@ import (
 	"net"
 	"sync"
 
+	"gregor/broker/internal/coordinator/shrinkmap"
 	"gregor/broker/internal/core/api"
 )
 
@@ -29,7 +30,7 @@ type fromClient interface {
 // clientTable holds the Client of each transactional id of a shard.
 type clientTable struct {
 	mu   sync.Mutex
-	byID map[string]Client
+	byID shrinkmap.Map[string, Client]
 }
 
 // set does nothing for the zero Client.
@@ -39,20 +40,17 @@ func (t *clientTable) set(id string, c Client) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byID == nil {
-		t.byID = make(map[string]Client)
-	}
-	t.byID[id] = c
+	t.byID.Set(id, c)
 }
 
 func (t *clientTable) get(id string) Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.byID[id]
+	return t.byID.Get(id)
 }
 
 func (t *clientTable) forget(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byID, id)
+	t.byID.Delete(id)
 }

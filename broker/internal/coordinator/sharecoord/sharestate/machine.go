@@ -60,7 +60,7 @@ func (m *Machine) Handle(at Instant, w Waiter, r Request) Effects {
 	case m.unloaded:
 		return answer(Reply{To: w, Err: kerr.NotCoordinator})
 	case r.Op == OpReadSummary:
-		return answer(Reply{To: w, State: m.summary()})
+		return answer(Reply{To: w, State: m.Summary()})
 	}
 	if err := r.State.Check(); err != nil {
 		return answer(Reply{To: w, Err: kerr.InvalidRequest, Reason: err.Error()})
@@ -89,7 +89,8 @@ func answer(r Reply) Effects {
 	return Effects{Replies: []Reply{r}}
 }
 
-func (m *Machine) summary() State {
+// Summary returns the committed state without its batches.
+func (m *Machine) Summary() State {
 	if !m.committed.exists {
 		return State{StartOffset: Unset, DeliveryCompleteCount: Unset}
 	}
