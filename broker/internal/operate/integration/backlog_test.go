@@ -3,6 +3,7 @@ package integration_test
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/backlog"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -85,6 +87,33 @@ func TestUnreadRecordsExpire(t *testing.T) {
 			brokertest.Must(t, acceptLoss(t, f.Broker, api.Anonymous(), "g"))
 			wantBacklog(t, "", f.Broker)
 		})
+	}
+}
+
+func TestAbandonedGroupsShareALogLineAndTakeTheirSeriesAlong(t *testing.T) {
+	t.Parallel()
+	logged := new(kafkatest.LogBuffer)
+	config := broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}
+	b := brokertest.New(t, config, t.TempDir(), kafkatest.QuickGroups()...).MustStart()
+	c := b.Dial()
+	c.FindCoordinator("g")
+	b.AwaitCoordinators()
+	c.CreateAgedTopic("aged")
+	var groups []string
+	for i := range 20 {
+		groups = append(groups, fmt.Sprint("report-", i))
+		c.CommitOffset(groups[i], "aged", 0)
+	}
+	expire(c, b, "aged", "retention.ms")
+	series := func() int { return len(brokertest.Part[*unfinished.Losses](b).All()) }
+	kafkatest.WaitFor(t, func() bool { return series() == 20 && strings.Contains(logged.String(), "groups=17") })
+	if n := strings.Count(logged.String(), "deleted before a group had finished"); n != 3 {
+		t.Errorf("%d groups have a line of their own", n)
+	}
+	kafkatest.Do[*kmsg.DeleteGroupsResponse](c, 2, &kmsg.DeleteGroupsRequest{Groups: groups[1:]})
+	wantBacklog(t, `retention deleted 5 records that group "report-0" had not read`, b)
+	if n := series(); n != 1 {
+		t.Errorf("%d series are left for one group", n)
 	}
 }
 

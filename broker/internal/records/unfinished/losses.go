@@ -3,8 +3,10 @@ package unfinished
 import (
 	"cmp"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
@@ -89,6 +91,7 @@ type lossKey struct {
 
 type counter struct {
 	records int64
+	changed time.Time
 	log     loglimit.Limiter
 }
 
@@ -110,6 +113,63 @@ func (l *Losses) Add(group string, p *replica.Partition, reason Reason, first, r
 	}
 }
 
+// maxGroupLines limits the groups that get a log line for one deletion.
+const maxGroupLines = 3
+
+// Unread is what one group has lost in a deletion: Records offsets, from First on.
+type Unread struct {
+	Group          string
+	First, Records int64
+}
+
+// AddDeleted is Add for all groups that one deletion from p has hit, the most important first. One line stands for all
+// but the first few, because abandoned groups can be thousands, and every deletion hits each of them.
+func (l *Losses) AddDeleted(p *replica.Partition, groups []Unread) {
+	named := min(len(groups), maxGroupLines)
+	for _, g := range groups[:named] {
+		l.Add(g.Group, p, Deleted, g.First, g.Records)
+	}
+	var most int64
+	for _, g := range groups[named:] {
+		l.count(lossKey{g.Group, p.Topic.Name, Deleted}, g.Records)
+		most = max(most, g.Records)
+	}
+	if len(groups) > named {
+		l.logger.Warn("more groups had not finished the deleted records; "+
+			"gregor health names them, and gregor group delete removes those that nobody needs",
+			"topic", p.Topic.Name, "partition", p.Index, "groups", len(groups)-named, "most_records", most)
+	}
+}
+
+// deletionShownFor is how long the loss from the deletion of a group or topic is listed at least, so that monitoring
+// sees it.
+const deletionShownFor = time.Hour
+
+// Groups returns the groups that have losses, sorted.
+func (l *Losses) Groups() (groups []string) {
+	l.mu.Lock()
+	for key := range l.counters {
+		if key.group != "" {
+			groups = append(groups, key.group)
+		}
+	}
+	l.mu.Unlock()
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+// Forget drops the losses for which gone reports that the group no longer exists. gone must not block.
+func (l *Losses) Forget(gone func(group, topic string) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.counters, func(key lossKey, c *counter) bool {
+		if (key.reason == GroupDeleted || key.reason == TopicDeleted) && time.Since(c.changed) < deletionShownFor {
+			return false
+		}
+		return gone(key.group, key.topic)
+	})
+}
+
 // WarnOfCompaction notes that a share group reads a compacted topic. All then lists it, even with no records.
 func (l *Losses) WarnOfCompaction(group string, p *replica.Partition) {
 	if _, limiter := l.count(lossKey{group, p.Topic.Name, Compacted}, 0); limiter.Allow() {
@@ -129,10 +189,11 @@ func (l *Losses) count(key lossKey, records int64) (total int64, limiter *loglim
 		l.counters[key] = c
 	}
 	c.records += records
+	c.changed = time.Now()
 	return c.records, &c.log
 }
 
-// All returns the losses since the broker started, sorted by group, topic and reason.
+// All returns the losses since the broker started that are not forgotten, sorted by group, topic and reason.
 func (l *Losses) All() []Loss {
 	l.mu.Lock()
 	all := make([]Loss, 0, len(l.counters))

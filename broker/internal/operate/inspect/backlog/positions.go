@@ -167,6 +167,7 @@ func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState,
 	}
 	wanted := func(p *replica.Partition) bool { return p.Leadership().Leader == leader && canExpire(p.Topic) }
 	groups := w.readGroups(ctx, func(g groupcoord.Summary) bool { return !isThrowaway(g.ID) }, wanted)
+	groups = slices.DeleteFunc(groups, func(g groupState) bool { return len(g.Topics) == 0 })
 	// A queue that has had no worker yet needs all its jobs.
 	for _, q := range w.configuredQueues() {
 		if mine, exists := w.coordinates(q.group); !mine || exists || !w.startsAtEarliest(q.group) {

@@ -18,6 +18,7 @@ func (w *Watcher) register(r *relay.Registry) {
 	answerBrokers(r, w.Relay, askQueues, w.answerQueues)
 	answerBrokers(r, w.Relay, askFindings, w.answerFindings)
 	answerBrokers(r, w.Relay, askForget, w.answerForget)
+	answerBrokers(r, w.Relay, askGone, w.answerGone)
 	relay.Answer(r, protocol.ListQueues, w.list)
 	relay.Answer(r, protocol.GroupBacklog, w.Describe)
 	relay.Answer(r, protocol.AcceptLoss, w.acceptLoss)

@@ -95,11 +95,10 @@ func (w *Watcher) countLate(known readers) {
 
 // countDeletion returns the groups that are still unheard.
 func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []groupSet {
-	for _, r := range known.byPartition[p] {
-		// The log is gone, and a single offset is usually a transaction marker.
-		if slices.Contains(d.unheard, r.group.set) && d.below-r.Offset > 1 {
-			w.addLoss(p, r, max(r.Offset, d.from), d.below)
-		}
-	}
+	// The log is gone, and a single offset is usually a transaction marker.
+	behind := slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool {
+		return !slices.Contains(d.unheard, r.group.set) || d.below-r.Offset <= 1
+	})
+	w.addLosses(p, behind, d.below, func(r reader) int64 { return max(r.Offset, d.from) })
 	return slices.DeleteFunc(slices.Clone(d.unheard), func(s groupSet) bool { return !slices.Contains(known.unheard, s) })
 }

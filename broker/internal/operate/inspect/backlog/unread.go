@@ -127,32 +127,41 @@ func (w *Watcher) BeforeExpiry(ctx context.Context, e maintenance.Expiry) (done 
 	behind, unheard := w.readersBehind(ctx, e)
 	loading, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	firsts := make([]int64, len(behind))
-	for i, r := range behind {
-		firsts[i] = nextRecord(ctx, loading, p, r.Offset).Offset
-	}
 	from := p.Log.StartOffset()
+	firsts := map[int64]int64{} // abandoned groups all stand at the log start, and share one search
+	for _, r := range behind {
+		at := max(r.Offset, from)
+		if _, known := firsts[at]; !known {
+			firsts[at] = nextRecord(ctx, loading, p, at).Offset
+		}
+	}
 	return func() {
 		below := p.Log.StartOffset()
-		for i, r := range behind {
-			w.addLoss(p, r, firsts[i], below)
-		}
+		w.addLosses(p, behind, below, func(r reader) int64 { return firsts[max(r.Offset, from)] })
 		w.uncounted.add(p, deletion{from, below, unheard})
 	}
 }
 
-// addLoss notes that the offsets from first to below were deleted before r had read them.
-func (w *Watcher) addLoss(p *replica.Partition, r reader, first, below int64) {
-	records := r.unread(p, first, below)
-	if records <= 0 {
-		return
+// addLosses notes that the offsets from first to below were deleted before the readers had read them.
+func (w *Watcher) addLosses(p *replica.Partition, readers []reader, below int64, first func(reader) int64) {
+	var running, others []unfinished.Unread
+	for _, r := range readers {
+		lost := unfinished.Unread{Group: r.group.ID, First: first(r)}
+		if lost.Records = r.unread(p, lost.First, below); lost.Records <= 0 {
+			continue
+		}
+		if w.ledger.addLoss(subscription{p.Topic, lost.Group}, lost.Records, w.Now()) {
+			wake(w.saveDue)
+		}
+		switch {
+		case r.group.Type == shareType || r.group.Type == "": // a share partition logs and counts for itself
+		case r.group.in(p.Topic).Members > 0 || r.Rate > 0:
+			running = append(running, lost)
+		default:
+			others = append(others, lost)
+		}
 	}
-	if w.ledger.addLoss(subscription{p.Topic, r.group.ID}, records, w.Now()) {
-		wake(w.saveDue)
-	}
-	if r.group.Type != shareType && r.group.Type != "" { // a share partition logs and counts for itself
-		w.Losses.Add(r.group.ID, p, unfinished.Deleted, first, records)
-	}
+	w.Losses.AddDeleted(p, append(running, others...))
 }
 
 // readersBehind returns the groups that may lose records. No error holds retention up: Check meets and reports those
@@ -193,13 +202,11 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 			if at.Offset >= below || r.passesSoon(p, below) {
 				continue
 			}
-			next := w.searches[at]
-			if !next.Known {
-				next = nextRecord(ctx, loading, p, at.Offset)
-			} else if !next.Exists {
-				next = nextRecord(ctx, loading, p, next.Offset)
+			next, searched := searches[at]
+			if !searched {
+				next = w.resumeSearch(ctx, loading, at)
+				searches[at] = next
 			}
-			searches[at] = next
 			if records := r.unread(p, next.Offset, below); records > 0 {
 				expiring[subscription{p.Topic, r.group.ID}] += records
 			}
@@ -208,6 +215,18 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 	w.searches = searches
 	w.ledger.setExpiring(expiring)
 	return offsets, nil
+}
+
+// resumeSearch is nextRecord with what the last check has found.
+func (w *Watcher) resumeSearch(ctx, loading context.Context, at lag.Position) lag.NextRecord {
+	switch last := w.searches[at]; {
+	case !last.Known:
+		return nextRecord(ctx, loading, at.Partition, at.Offset)
+	case !last.Exists:
+		return nextRecord(ctx, loading, at.Partition, last.Offset)
+	default:
+		return last
+	}
 }
 
 // passesSoon reports whether r reaches an offset at its present rate, in a small part of the topic's retention.

@@ -19,7 +19,7 @@ import (
 	"gregor/internal/problem"
 )
 
-// A check runs every checkInterval. With many offsets it runs less often, which bounds its share of the CPU.
+// A check runs every checkInterval. With many offsets or groups it runs less often, which bounds its share of the CPU.
 const (
 	checkInterval  = 5 * time.Second
 	pausePerOffset = 2 * time.Millisecond
@@ -114,8 +114,8 @@ func (w *Watcher) runChecks(ctx context.Context, supervisor *jobs.Supervisor) {
 		}
 		var offsets int
 		offsets, err = w.Check(ctx)
-		// The coordinators go through all their offsets even for a broker that leads few partitions.
-		offsets = max(offsets, w.countPartitions())
+		// The coordinators go through all their groups and offsets even for a broker that leads few partitions.
+		offsets = max(offsets, w.countPartitions(), w.countGroups())
 		next = time.Now().Add(time.Duration(offsets) * pausePerOffset)
 		return err
 	})
@@ -133,12 +133,19 @@ func (w *Watcher) runSaves(ctx context.Context, supervisor *jobs.Supervisor) {
 	})
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), peerTimeout)
 	defer cancel()
-	_ = w.store.save(ctx) // the log has a warning for each loss
+	_ = w.store.save(ctx) // the log has a warning for each deletion
 }
 
 func (w *Watcher) countPartitions() (n int) {
 	for _, t := range w.Catalog.Unsorted() {
 		n += len(t.Partitions())
+	}
+	return n
+}
+
+func (w *Watcher) countGroups() (n int) {
+	for _, s := range w.Groups.Shards() {
+		n += s.Len()
 	}
 	return n
 }
@@ -162,6 +169,7 @@ func (w *Watcher) Check(ctx context.Context) (offsets int, err error) {
 	if offsets, err = w.findExpiring(ctx); err != nil {
 		return 0, err
 	}
+	w.forgetGoneGroups(ctx)
 	isMine := func(key subscription) bool {
 		mine, _ := w.coordinates(key.group)
 		return mine

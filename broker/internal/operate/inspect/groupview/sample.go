@@ -21,6 +21,9 @@ const manyOffsets = 10_000
 // more offsets measures them less often, and repeats its last sample in between.
 const offsetsPerInterval = 100_000
 
+// offsetsPerGroup is about how many offsets cost as much to measure as a group without any.
+const offsetsPerGroup = 5
+
 // sample is the lag of all groups at one time. It is immutable.
 type sample struct {
 	taken   time.Time
@@ -31,7 +34,7 @@ type sample struct {
 
 // pause returns for how much longer than one history.Interval the sample is used.
 func (s *sample) pause() time.Duration {
-	return time.Duration(s.offsets/offsetsPerInterval) * history.Interval
+	return time.Duration((s.offsets+offsetsPerGroup*len(s.lags))/offsetsPerInterval) * history.Interval
 }
 
 // isDue reports whether it is time for the next sample. Half an interval allows for a timer that fires late.

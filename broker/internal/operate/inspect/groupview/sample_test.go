@@ -7,6 +7,12 @@ import (
 	"gregor/broker/internal/operate/inspect/history"
 )
 
+func TestManyGroupsWithoutOffsetsAreSampledLessOften(t *testing.T) {
+	if got := (&sample{lags: make([]history.Lag, 40_000)}).pause(); got != 2*history.Interval {
+		t.Errorf("got a pause of %v", got)
+	}
+}
+
 func TestManyOffsetsAreSampledLessOften(t *testing.T) {
 	const intervals = 60
 	for offsets, want := range map[int]int{0: 60, 99_999: 60, 100_000: 30, 1_100_000: 5} {
