@@ -158,6 +158,8 @@ func TestTransactionsAndTrouble(t *testing.T) {
 	await(f.Broker, "held", `held back: it has read held-0 up to transaction "tx-held"`)
 
 	f.ahead.Store(int64(time.Hour))
+	await(f.Broker, "stuck", "gone: it has stopped committing")
+	kafkatest.WantCode(t, "the same offset", c.CommitOffset("stuck", "stuck", 0), nil)
 	await(f.Broker, "stuck", "stuck: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
 	await(f.Broker, "aborted", "idle: it has nothing to read")
 	troubled, _, err := groupexplain.Troubled(t.Context(), callerOn(f.Broker, "admin"))
@@ -171,7 +173,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 		for _, g := range list.Items {
 			verdicts += g.ID + "=" + g.Verdict + " "
 		}
-		return err == nil && verdicts == "aborted=idle committed=stuck held=held_back idle=idle stuck=stuck "
+		return err == nil && verdicts == "aborted=idle committed=gone held=held_back idle=idle stuck=stuck "
 	})
 
 	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{

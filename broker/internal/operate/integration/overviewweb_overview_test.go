@@ -192,6 +192,7 @@ func TestWarningsOfGroups(t *testing.T) {
 	commit(client, "left", "orders", 2)
 
 	clock.elapsed.Add(int64(3 * time.Minute))
+	commit(client, "<stuck>", "orders", 1)
 	await("group_stuck group_gone")
 	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "group_stuck group_gone" })
 	c.Get("/").Want(200, "has a consumer that is gone.", "no members", `href="/groups/left"`)
@@ -201,7 +202,7 @@ func TestWarningsOfGroups(t *testing.T) {
 		commit(client, fmt.Sprint("more", i), "orders", 0)
 	}
 	clock.elapsed.Add(int64(3 * time.Minute))
-	await("group_stuck group_gone group_stuck group_stuck group_stuck more_groups")
+	await("group_gone group_gone group_gone group_gone group_gone more_groups") // none has committed lately
 	c.Get("/").Want(200, "At least 6 groups need attention.")
 }
 

@@ -87,7 +87,9 @@ func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time
 	worst := f.judgePartitions(partitions)
 	switch quiet := lastCommit == nil || f.now().Sub(*lastCommit) >= stuckAfter; {
 	case quiet && worst.verdict == Stuck:
-		worst.reason += ". It may also be gone, since a consumer that is not a member sends no heartbeats"
+		// Most such groups were used once. Nothing shows that a consumer still runs, so no work counts as stalled.
+		return found(Gone, 0, "it has stopped committing, and %s. It may also be stuck, since a consumer that is not "+
+			"a member sends no heartbeats", worst.reason)
 	case quiet && worst.verdict == Healthy && !slices.ContainsFunc(partitions, isBehind):
 		return found(Idle, 0, "it has nothing to read, and sends no heartbeats because it is not a member")
 	case quiet && worst.verdict == Healthy:

@@ -81,6 +81,12 @@ func TestVerdicts(t *testing.T) {
 	share := func(f *facts) { f.view.Type, f.commits = "share", nil }
 	connect := func(f *facts) { f.view.Protocol = "connect" }
 	selfAssigned := func(f *facts) { f.Members, f.view.Protocol = nil, "" }
+	recommitted := func(f *facts) {
+		for at, commit := range f.commits {
+			commit.At = ago(s).Wall
+			f.commits[at] = commit
+		}
+	}
 	empty := func(f *facts) { f.Members = nil }
 	unmeasured := func(f *facts) { f.view.Partitions[0].Lag = groupview.Lag{Unmeasured: 1} }
 	for name, tt := range map[string]struct {
@@ -106,7 +112,8 @@ func TestVerdicts(t *testing.T) {
 		"no timestamp":  {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Millis = nil }), Unknown, "age"},
 		"silent":        {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},
 		"empty":         {consumer(9, m, m, empty), Gone, "it has no members"},
-		"no membership": {consumer(9, 5*m, 5*m, selfAssigned), Stuck, "It may also be gone"},
+		"no membership": {consumer(9, 5*m, 5*m, selfAssigned), Gone, "It may also be stuck"},
+		"same commit":   {consumer(9, 5*m, 5*m, selfAssigned, recommitted), Stuck, "stayed at 6000"},
 		"no sign":       {consumer(0, 0, 5*m, selfAssigned), Idle, "sends no heartbeats"},
 		"no sign yet":   {consumer(1, s, 5*m, selfAssigned), Unknown, "nothing overdue"},
 		"finished":      {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
