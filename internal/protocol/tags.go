@@ -35,6 +35,10 @@ const (
 	SeedTag = 0x6774
 )
 
+// HurryEpoch is the session epoch of a follower's Fetch that only asks the leader to respond to the waiting fetch of
+// that session now. Every broker rejects it as invalid and keeps the session.
+const HurryEpoch = -2
+
 // The tags of Fetch, with which a follower fetches while it syncs.
 const (
 	// BacklogTag has the byte 1. In a follower's full request, it asks for the same tag in each response of the session

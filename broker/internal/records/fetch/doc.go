@@ -14,6 +14,7 @@
 //     partition reaches its own limit or the end of an older segment, or max_wait passes.
 //   - Below the local log start, a consumer gets cached parts of remote segments, and a follower gets
 //     OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405).
+//   - A follower can end the wait of its session from another connection (protocol.HurryEpoch).
 //   - A new log start ends a follower's wait too. From version 18 it can ask the same for a new high watermark.
 //   - A fetch that reaches the end of a partition with one replica first waits for the sync of acknowledged records
 //     (package syncbarrier).
@@ -23,6 +24,6 @@
 //     detects diverging logs and names the current leader with an error (KIP-951), and version 13 names topics by id.
 //   - A session sets aside the partitions that have nothing to tell, and its requests skip them until they change.
 //
-// A fetch runs on its connection's goroutine. The package starts no goroutines. Its locks, repeats.mu and
-// idlePartitions.mu, are leaves.
+// A fetch runs on its connection's goroutine. The package starts no goroutines. Its locks, repeats.mu,
+// parkedFetches.mu and idlePartitions.mu, are leaves.
 package fetch

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -44,6 +45,9 @@ type fetch struct {
 	barrier  *syncbarrier.Barrier // not nil while the first read waits for syncs
 	limit    log.ReadLimit        // for consumers
 	metered  bool                 // client quotas apply
+
+	parkedAs int32       // its session in Handler.parked, or 0
+	hurried  atomic.Bool // the follower wants the response now
 
 	// tellsBacklog is set while a response with records gets protocol.BacklogTag: the follower has asked for it, and
 	// the request has not waited.

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/quota"
 	"gregor/internal/budget"
+	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -66,6 +67,7 @@ type Handler struct {
 	settings     func() *config.Server
 	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
+	parked       parkedFetches
 	repeats      repeats
 	refetches    refetches
 	refetched    func(l *log.Log, offset int64, bytes int)
@@ -110,6 +112,9 @@ func (h *Handler) Routes() []api.Route {
 // handle responds at once, or returns the fetch as a pending response.
 func (h *Handler) handle(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.FetchRequest)
+	if r.SessionEpoch == protocol.HurryEpoch && req.FromBroker {
+		h.parked.hurry(r.SessionID)
+	}
 	f, err := h.newFetch(r, req)
 	if err != nil {
 		code := kerr.UnknownServerError.Code
@@ -137,6 +142,7 @@ func (f *fetch) start(ctx context.Context) wire.Reply {
 	if reply, ready := f.Poll(time.Now()); ready { // registers the watches
 		return reply
 	}
+	f.handler.parked.add(f)
 	return wire.Reply{Pending: f}
 }
 

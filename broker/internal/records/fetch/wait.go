@@ -40,6 +40,7 @@ func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
 		f.read()
 		if late = f.expired(now); f.satisfied() || late {
 			f.unwatch()
+			f.handler.parked.remove(f)
 			return f.reply(), true
 		}
 		f.releaseAll()
@@ -52,7 +53,7 @@ func (f *fetch) expired(now time.Time) bool {
 	case <-f.done:
 		return true
 	default:
-		return !now.Before(f.waitEnd())
+		return f.hurried.Load() || !now.Before(f.waitEnd())
 	}
 }
 
@@ -79,6 +80,7 @@ func (f *fetch) Cancel() {
 		f.barrier.Cancel()
 	}
 	f.unwatch()
+	f.handler.parked.remove(f)
 	f.idle.stopWaiting()
 	f.session.Cancel()
 }

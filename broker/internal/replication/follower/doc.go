@@ -27,7 +27,8 @@
 //     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
 //   - A partition whose disk takes more than 100 ms gets no more records until the disk is done.
 //   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
-//     that a partition will return or finish a sync, and closes the connection when a new one is added.
+//     that a partition will return or finish a sync, and closes the connection when a new one is added. With a large
+//     session, it first asks the leader on another connection to respond.
 //   - A round visits only the partitions that the response names or that have changed. A partition that changes its
 //     leader epoch or is truncated rejoins the session, which is replaced only if many do so at once.
 //
@@ -43,5 +44,6 @@
 //
 // Each fetcher has one, which ends with its last partition. Truncations and changes of the log start sync files, so
 // each gets a goroutine of its own. With several log directories, so do the appends of one response to each of them.
-// So does each copier, which takes one partition past a gap. Manager.Stop waits for all of them.
+// So does each copier, which takes one partition past a gap. Manager.Stop waits for all of them. The one that
+// asks a leader to respond ends with the parked fetch.
 package follower

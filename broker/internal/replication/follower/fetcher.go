@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/peers"
@@ -212,6 +213,11 @@ func (f *fetcher) round(ctx context.Context) error {
 	abandon := f.interrupted
 	if time.Duration(req.MaxWaitMillis)*time.Millisecond <= diskPoll {
 		abandon = context.Background()
+	} else if f.session.Len() >= largeSession && req.SessionEpoch > 0 {
+		parked, answered := context.WithCancel(ctx)
+		defer answered()
+		f.inbox.whileParked(func() { f.hurryLeader(parked, req) })
+		defer f.inbox.whileParked(nil)
 	}
 	kresp, err := f.conn.Poll(ctx, abandon, req, &f.buffer.Bytes)
 	if err != nil && abandon.Err() != nil {
@@ -260,15 +266,40 @@ func (f *fetcher) describe(req *kmsg.FetchRequest) {
 }
 
 func (f *fetcher) connect(ctx context.Context) (err error) {
+	f.conn, err = f.dial(ctx)
+	return err
+}
+
+func (f *fetcher) dial(ctx context.Context) (*peers.Conn, error) {
 	brokers := f.Cluster.Snapshot()
 	i, live := brokers.Find(f.id.leader)
 	if !live {
-		return errNoAddress
+		return nil, errNoAddress
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	f.conn, err = f.Dialer.Dial(ctx, brokers.Brokers[i].Node.Endpoints)
-	return err
+	return f.Dialer.Dial(ctx, brokers.Brokers[i].Node.Endpoints)
+}
+
+// hurryLeader asks the leader to respond to a parked request, until ctx ends. It may run on any goroutine. If it fails,
+// the request is interrupted.
+func (f *fetcher) hurryLeader(ctx context.Context, parked *kmsg.FetchRequest) {
+	if ctx.Err() != nil {
+		return
+	}
+	conn, err := f.dial(ctx)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.SessionID, req.SessionEpoch = parked.Version, parked.SessionID, protocol.HurryEpoch
+	req.ReplicaID, req.ReplicaState = parked.ReplicaID, parked.ReplicaState
+	for err == nil {
+		if _, err = conn.Do(ctx, req); err == nil {
+			err = ctxtime.Sleep(ctx, hurryRepeat)
+		}
+	}
 }
 
 // disconnect also gives up the session, because a response that has changed it may be lost. The next connection

@@ -10,13 +10,23 @@ const (
 	minInterruptDelay = 2 * time.Millisecond
 	// fullFetchCost is about the CPU time that a partition in a full request costs the follower and the leader.
 	fullFetchCost = 5 * time.Microsecond
+	// largeSession is the number of partitions from which a follower first asks its leader to respond, which keeps the
+	// session. It waits hurryPatience longer for that; Apache Kafka and older versions of gregor do not react.
+	largeSession  = 500
+	hurryPatience = 100 * time.Millisecond
+	// hurryRepeat separates those requests, of which the first may have overtaken the fetch.
+	hurryRepeat = 20 * time.Millisecond
 )
 
 // interruptDelay is how long a fetch may still take after a partition was added to a session of the given size. A busy
 // leader responds within that time, and the partitions of one LeaderAndIsr share one interruption. An interruption
 // costs a connection and a full request, so a large session waits for as long as that would take.
 func interruptDelay(partitions int) time.Duration {
-	return max(minInterruptDelay, time.Duration(partitions)*fullFetchCost)
+	delay := max(minInterruptDelay, time.Duration(partitions)*fullFetchCost)
+	if partitions >= largeSession {
+		delay += hurryPatience
+	}
+	return delay
 }
 
 type eventKind int8
@@ -48,6 +58,7 @@ type inbox struct {
 	interrupted context.Context
 	interrupt   context.CancelFunc // nil once a call is scheduled
 	delay       time.Duration      // of that call
+	hurry       func()             // see whileParked
 }
 
 func (in *inbox) post(e event) {
@@ -56,6 +67,7 @@ func (in *inbox) post(e event) {
 	if e.kind == added && in.interrupt != nil {
 		time.AfterFunc(in.delay, in.interrupt)
 		in.interrupt = nil
+		in.startHurry()
 	}
 	in.mu.Unlock()
 	select {
@@ -76,4 +88,19 @@ func (in *inbox) take(spare []event, delay time.Duration) (events []event, inter
 	}
 	events, in.events = in.events, spare[:0]
 	return events, in.interrupted
+}
+
+// whileParked has hurry called, on a goroutine of its own, if a partition is added before the next call. It may be nil.
+func (in *inbox) whileParked(hurry func()) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.hurry = hurry; in.interrupt == nil {
+		in.startHurry()
+	}
+}
+
+func (in *inbox) startHurry() {
+	if hurry := in.hurry; hurry != nil {
+		time.AfterFunc(minInterruptDelay, hurry) // by then a busy leader has responded
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/internal/protocol"
 )
 
 // startBeside is start for topic "a" in a session that also has idle partitions.
@@ -58,20 +60,25 @@ func TestPartitionRejoinsASessionThatWasLost(t *testing.T) {
 	})
 }
 
-func TestLargeSessionWaitsLongerForABusyLeader(t *testing.T) {
+func TestLargeSessionAsksItsLeaderToRespond(t *testing.T) {
 	run(t, func(h *harness) {
+		expectEpoch := func(want int32, within time.Duration) {
+			began := time.Now()
+			if got := h.next().fetch().SessionEpoch; got != want || time.Since(began) > within {
+				h.t.Fatalf("a request with session epoch %d follows after %v, want %d", got, time.Since(began), want)
+			}
+		}
 		parked := h.startBeside(800)
 		h.follow("b", 1, 5)
-		time.Sleep(3 * ms)
+		expectEpoch(protocol.HurryEpoch, 2*ms)
+		time.Sleep(50 * ms)
 		parked.reply()
 		h.expect("wait=0 b-0@0/-1").confirm()
 		h.expect("wait=500")
 
 		h.follow("c", 1, 5)
-		began := time.Now()
-		if c := h.next(); c.fetch().SessionEpoch != 0 || time.Since(began) > 5*ms {
-			h.t.Errorf("an idle leader is asked again after %v with session epoch %d", time.Since(began), c.fetch().SessionEpoch)
-		}
+		expectEpoch(protocol.HurryEpoch, 2*ms)
+		expectEpoch(0, 105*ms) // this leader does not react
 	})
 }
 
