@@ -47,6 +47,7 @@ func (l *Log) Contents() string {
 	c := contents{start: l.StartOffset(), end: end.offset, losses: l.Losses()}
 	epochs := l.epochs().between(c.start, c.end)
 	c.epochs = epochs.checksum()
+	c.segments = make([]segmentSpan, 0, len(list))
 	for i := max(list.find(c.start), 0); i < len(list) && (i == 0 || list[i].base < c.end); i++ {
 		s := list[i]
 		span := segmentSpan{segmentFile{base: s.base}, max(c.end, s.base)}

@@ -197,6 +197,10 @@ func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
 	return segments, bytes
 }
 
+// segmentsPerListing spaces out expireCopies, which lists the directory. A log with more segments than this runs it
+// only after it has deleted one in so many.
+const segmentsPerListing = 100
+
 // DeleteBelowStart deletes the segments that lie wholly below the log start offset. Appends and syncs go on meanwhile.
 func (l *Log) DeleteBelowStart() error {
 	l.files.Lock()
@@ -214,10 +218,14 @@ func (l *Log) DeleteBelowStart() error {
 			return err
 		}
 	}
-	if gone, err := l.deleteBelow(start); err != nil || len(gone) == 0 {
+	gone, err := l.deleteBelow(start)
+	if err != nil || len(gone) == 0 {
 		return err
 	}
-	l.expireCopies(start)
+	if l.unlisted += len(gone); l.unlisted*segmentsPerListing >= len(*l.list.Load()) {
+		l.unlisted = 0
+		l.expireCopies(start)
+	}
 	return l.expireLosses(start)
 }
 

@@ -81,6 +81,7 @@ type Log struct {
 	// files serialises whoever deletes, replaces or renames files of segments. It is held over that I/O.
 	files    sync.Mutex
 	discards discards
+	unlisted int // segments deleted since the last expireCopies
 
 	// mu serialises whoever changes segments, end or producers.
 	mu        sync.Mutex
