@@ -1,6 +1,6 @@
 # gregor beside Apache Kafka on this machine, see compat/bench/README.md. The root Makefile includes this file.
 # BENCH holds flags, for example: make bench BENCH="-quick -target gregor -run produce"
-.PHONY: bench bench-quick bench-summary bench-test
+.PHONY: bench bench-quick bench-summary bench-growth bench-test
 BENCH ?=
 RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && exec ../../bin/bench
 
@@ -12,6 +12,9 @@ bench-quick: ## Benchmark the headline rows in under ten minutes
 
 bench-summary: ## Measure the table and the chart of docs/reference/benchmarks.md, into bin/
 	$(RUN_BENCH) -suite summary -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
+
+bench-growth: ## Check that one change costs the same beside ten times as many topics, groups, users and so on
+	cd compat/bench && go build -o ../../bin/growth ./growth && exec ../../bin/growth $(BENCH)
 
 # The benchmark's own parts: batches, answers, quantiles, table.
 bench-test: ## Test the benchmark's own code

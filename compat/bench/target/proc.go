@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // clockTick is the unit of CPU times in /proc; Linux has had 100 a second on every architecture that Go runs on.
@@ -20,6 +22,16 @@ func CPU(pid int) (time.Duration, error) {
 		return 0, err
 	}
 	return parseStat(text)
+}
+
+// PreciseCPU is CPU from the process's own clock, which counts nanoseconds instead of ticks.
+func PreciseCPU(pid int) (time.Duration, error) {
+	const scheduled = 2 // CPUCLOCK_SCHED; the clock's id is the one that clock_getcpuclockid(3) returns
+	var used unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|scheduled), &used); err != nil {
+		return 0, fmt.Errorf("CPU clock of process %d: %w", pid, err)
+	}
+	return time.Duration(used.Nano()), nil
 }
 
 // CompilerCPU is the part of CPU that a JVM has spent compiling.
