@@ -16,7 +16,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
@@ -65,16 +64,16 @@ func newLeader(t *testing.T) *leader {
 	b.Observe(replica.Observer{ReplicaChanged: b.checkSoon})
 	must(t, b.Open(t.Context(), 0, dirs, nil, nil))
 
-	brokers, quotas := new(cluster.Cache), quota.New(2, time.Second)
-	brokers.Set(&cluster.Snapshot{Brokers: []cluster.Broker{{ID: 0}, {ID: 1}, {ID: 2}}})
+	quotas := quota.New(2, time.Second)
 	b.handler = New(Config{
-		Catalog: b.Catalog(), Cluster: brokers, Quotas: quotas, Settings: current, Refetched: func(*log.Log, int64, int) {},
+		Catalog: b.Catalog(), Quotas: quotas, Settings: current, Refetched: func(*log.Log, int64, int) {},
 		Brokers: leaderhint.Brokers{Node: func(_ *wire.ConnInfo, id int32) (listeners.Node, bool) {
 			return listeners.Node{ID: id}, true
 		}},
 	})
 	b.router = api.NewRouter(quotas)
 	b.router.SetAuthorizer(b)
+	b.router.RecognizeBrokers(func(id int32) bool { return id == 1 || id == 2 })
 	return b
 }
 
