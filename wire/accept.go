@@ -59,7 +59,8 @@ func (s *Server) pause(d time.Duration) bool {
 func (s *Server) admit(nc net.Conn, l listener) bool {
 	s.count.accepted.Add(1)
 	ip := addrOf(nc.RemoteAddr())
-	if limit, ok := s.enterIP(ip); !ok {
+	reserved := s.isReserved(l.name)
+	if limit, ok := s.enterIP(ip, reserved); !ok {
 		s.count.closed[reasonPerIP].Add(1)
 		s.quiet.warn(reasonPerIP, "connection refused", slog.String("peer", nc.RemoteAddr().String()), slog.Int("limit", limit))
 		nc.Close() //nolint:errcheck // refused anyway
@@ -72,7 +73,7 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 			return false
 		}
 	}
-	if s.cfg.Delay != nil {
+	if s.cfg.Delay != nil && !reserved {
 		if d := s.cfg.Delay(ip); d > 0 {
 			s.closeLater(nc, ip, d)
 			return true

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -164,7 +166,11 @@ func TestPriorityIsNeverIdle(t *testing.T) {
 }
 
 func TestExemptListenerDoesNotWaitForAPlace(t *testing.T) {
-	s, addr := running(t, Config{Handler: handlerFunc(echo), Limits: Limits{MaxConns: 1, Exempt: "INTERNAL"}})
+	var accepted atomic.Int64
+	s, addr := running(t, Config{
+		Handler: handlerFunc(echo), Limits: Limits{MaxConns: 1, MaxConnsPerIP: 1, Exempt: "INTERNAL"},
+		Delay: func(netip.Addr) time.Duration { return time.Duration(accepted.Add(1)-1) * time.Hour },
+	})
 	internal, err := s.Listen("INTERNAL", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

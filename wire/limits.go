@@ -21,8 +21,8 @@ type Limits struct {
 	PerIP map[netip.Addr]int
 	// PerListener is the most connections of listeners of these names (listener.name.NAME.max.connections). The Server keeps it.
 	PerListener map[string]int
-	// Exempt names a listener whose connections count for MaxConns but do not wait for it, so that clients cannot lock
-	// other brokers out.
+	// Exempt names a listener whose connections count for MaxConns and the limits of their addresses, but are held up
+	// neither by those nor by Config.Delay, so that clients cannot lock other brokers out.
 	Exempt string
 }
 
@@ -74,15 +74,21 @@ func (s *Server) leave(listener string) {
 	s.freed()
 }
 
-// enterIP counts a connection of an address, unless it has as many as it may.
-func (s *Server) enterIP(ip netip.Addr) (limit int, ok bool) {
+func (s *Server) isReserved(listener string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.limits.Exempt != "" && listener == s.limits.Exempt
+}
+
+// enterIP counts a connection of an address, unless it has as many as it may and the listener is not reserved.
+func (s *Server) enterIP(ip netip.Addr, reserved bool) (limit int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit, own := s.limits.PerIP[ip]
 	if !own {
 		limit = s.limits.MaxConnsPerIP
 	}
-	if (own || limit != 0) && s.perIP[ip] >= limit {
+	if !reserved && (own || limit != 0) && s.perIP[ip] >= limit {
 		return limit, false
 	}
 	s.perIP[ip]++
