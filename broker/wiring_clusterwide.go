@@ -31,6 +31,6 @@ func (b *Broker) startClusterwide(_ context.Context, s *services) error {
 	})
 	front.Register(b.router, s.inspection.questions)
 	b.onStop(front.Stop)
-	s.controlPlane.topics.AwaitBrokers = func(ctx context.Context) { front.Await(ctx, clusterwide.Topics) }
+	s.controlPlane.topics.AwaitBrokers = front.AwaitTopics
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxWait is how long a change waits for a broker that seems to work.
+	// maxWait is how long a small change waits for a broker that seems to work.
 	maxWait = 3 * time.Second
 	// tick is how often a wait checks whether its broker is still worth waiting for.
 	tick = 25 * time.Millisecond
@@ -31,21 +31,30 @@ func (f *Front) catchUp(ctx context.Context, subject Subject) (none struct{}, er
 	return none, apply(ctx)
 }
 
-// Await returns when the other brokers have applied the changes that this one has made to a subject. It does not wait
-// for a broker that is unfit, or that still owes the response to an earlier change after maxWait. So a slow broker
-// delays one change, and not each of a series.
-func (f *Front) Await(ctx context.Context, subject Subject) {
+// target is what a call waits for.
+type target struct {
+	broker  int32
+	subject Subject
+}
+
+// AwaitTopics returns when the other brokers have applied this controller's changes, or are too slow to wait for.
+func (f *Front) AwaitTopics(ctx context.Context) { f.await(ctx, Topics, maxWait) }
+
+// await returns when the other brokers have applied the changes that this one has made to a subject. It does not wait
+// for a broker that is unfit, or that is overdue with an earlier change. So a slow broker delays one change, and not
+// each of a series.
+func (f *Front) await(ctx context.Context, subject Subject, limit time.Duration) {
 	ids := f.config.Cluster.Snapshot().IDs()
 	waiting, done := map[int32]bool{}, make(chan int32, len(ids))
 	for _, id := range ids {
-		if f.worthWaiting(id) && f.start(id, subject, done) {
+		if f.worthWaiting(id) && f.start(target{id, subject}, limit, done) {
 			waiting[id] = true
 		}
 	}
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	// Ticks are counted, so that a pause of this process is not taken for slowness of the others.
-	for waited := time.Duration(0); len(waiting) > 0 && waited < maxWait; {
+	for waited := time.Duration(0); len(waiting) > 0 && waited < limit; {
 		select {
 		case id := <-done:
 			delete(waiting, id)
@@ -63,27 +72,27 @@ func (f *Front) worthWaiting(id int32) bool {
 }
 
 // start calls a broker in the background, unless it is overdue, and sends its id to done afterwards.
-func (f *Front) start(id int32, subject Subject, done chan<- int32) (started bool) {
+func (f *Front) start(to target, limit time.Duration, done chan<- int32) (started bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.overdue[id] > 0 || f.ctx.Err() != nil {
+	if f.overdue[to] > 0 || f.ctx.Err() != nil {
 		return false
 	}
 	f.running.Go(func() {
-		late := time.AfterFunc(maxWait, func() { f.addOverdue(id, 1) })
-		f.call(id, subject)
+		late := time.AfterFunc(limit, func() { f.addOverdue(to, 1) })
+		f.call(to.broker, to.subject)
 		if !late.Stop() {
-			f.addOverdue(id, -1)
+			f.addOverdue(to, -1)
 		}
-		done <- id
+		done <- to.broker
 	})
 	return true
 }
 
-func (f *Front) addOverdue(id int32, calls int) {
+func (f *Front) addOverdue(to target, calls int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.overdue[id] += calls
+	f.overdue[to] += calls
 }
 
 // call ignores errors. A broker that cannot answer, such as Apache Kafka, still follows the metadata by itself.

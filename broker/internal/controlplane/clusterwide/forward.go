@@ -15,11 +15,9 @@ import (
 )
 
 const (
-	// maxSearch is how long a request waits for a controller that takes it. It covers an election.
+	// maxSearch is how long a request waits for a controller that takes it. It covers an election. The
+	// controller may work on it for that long too, or for the request's timeout if that is longer.
 	maxSearch = 10 * time.Second
-	// minAttempt is how long the controller may work on a request that has a shorter timeout. A client that asks the
-	// controller itself gets its topics however long they take.
-	minAttempt = 30 * time.Second
 	// maxForwarded leaves room for the encoding of a question within the 16 MiB of a frame.
 	maxForwarded = 8 << 20
 )
@@ -35,11 +33,14 @@ func (f *Front) atController(next api.Interceptor) api.Interceptor {
 			switch {
 			case f.config.Controller.Ready():
 				reply = next(ctx, req, serve)
+				if ctx.Err() != nil && hasUnknownError(wire.MessageOf(reply.Body)) {
+					return wire.Reply{Close: "the broker stops"} // after which the sender tries the next controller
+				}
 			case f.config.Elected(): // it is still reading the topics
 			case !mayForward:
 				return serve(ctx, req)
 			default:
-				reply, mayForward = f.forward(ctx, req)
+				reply, mayForward = f.forward(ctx, req, deadline)
 			}
 			if reply.Body != nil && !needsController(wire.MessageOf(reply.Body)) {
 				return reply
@@ -57,21 +58,21 @@ func (f *Front) atController(next api.Interceptor) api.Interceptor {
 //
 // As in Kafka, a request is repeated if its response is lost, and may then find its own change. A controller that has
 // been replaced cannot make that change afterwards, because its writes check the controller epoch.
-func (f *Front) forward(ctx context.Context, req api.Request) (reply wire.Reply, supported bool) {
+func (f *Front) forward(ctx context.Context, req api.Request, deadline time.Time) (reply wire.Reply, supported bool) {
 	live := f.config.Cluster.Snapshot()
 	if live.Controller < 0 || live.Controller == live.Self {
 		return reply, true
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, cancel := context.WithTimeout(ctx, max(minAttempt, timeoutOf(req.Body)))
+	ctx, cancel := context.WithTimeout(ctx, max(maxSearch, timeoutOf(req.Body)))
 	defer cancel()
 	watching.Go(func() {
 		defer cancel()
-		f.awaitReplacement(ctx, live.Controller)
+		f.awaitReplacement(ctx, live.Controller, deadline)
 	})
 
-	caller := f.config.Forwarding.Caller(req)
+	caller := f.config.Forwarding.Caller(req).OnListener(req.Conn.Listener)
 	resp, err := relay.Forward(ctx, caller, live.Controller, req.Body)
 	if err != nil {
 		silent, _ := errors.AsType[relay.Unreachable](err)
@@ -86,8 +87,11 @@ func (f *Front) forward(ctx context.Context, req api.Request) (reply wire.Reply,
 }
 
 // awaitReplacement returns when a controller's response is no longer worth waiting for, or ctx ends.
-func (f *Front) awaitReplacement(ctx context.Context, controller int32) {
+func (f *Front) awaitReplacement(ctx context.Context, controller int32, deadline time.Time) {
 	for ctxtime.Sleep(ctx, tick) == nil {
+		if time.Now().After(deadline) && !f.config.Fit(controller) {
+			return
+		}
 		if f.config.Cluster.Snapshot().Controller != controller || f.config.Elected() || f.config.TurnsAway() {
 			return
 		}

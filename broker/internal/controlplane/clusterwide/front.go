@@ -59,12 +59,12 @@ type Front struct {
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	overdue map[int32]int // for each broker, the calls that have outlasted maxWait and are still in flight
+	overdue map[target]int // the calls that have outlasted their wait and are still in flight
 }
 
 // New returns a front that intercepts nothing yet.
 func New(c Config) *Front {
-	f := &Front{config: c, overdue: map[int32]int{}}
+	f := &Front{config: c, overdue: map[target]int{}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	return f
 }
@@ -92,11 +92,13 @@ func (f *Front) Stop() {
 // changes returns the interceptor of requests that change a subject.
 func (f *Front) changes(subject Subject) api.Interceptor {
 	return func(ctx context.Context, req api.Request, serve api.Handler) wire.Reply {
+		began := time.Now()
 		reply := serve(ctx, req)
 		if mayHaveChanged(req.Body, wire.MessageOf(reply.Body)) {
 			ctx, cancel := context.WithTimeout(ctx, halfTimeout(req.Body))
 			defer cancel()
-			f.Await(ctx, subject)
+			// The others have the same work to do, so they get longer for a large change.
+			f.await(ctx, subject, maxWait+3*time.Since(began))
 		}
 		return reply
 	}

@@ -20,6 +20,10 @@ func needsController(resp kmsg.Response) bool {
 	return slices.Contains(codes, kerr.NotController.Code) && !slices.Contains(codes, 0)
 }
 
+func hasUnknownError(resp kmsg.Response) bool {
+	return slices.Contains(resultCodes(resp), kerr.UnknownServerError.Code)
+}
+
 func validatesOnly(req kmsg.Request) bool {
 	switch r := req.(type) {
 	case *kmsg.CreateTopicsRequest:

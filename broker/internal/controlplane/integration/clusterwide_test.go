@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
 	"gregor/log/batch"
@@ -149,6 +151,43 @@ func TestForwardedRequestOutlastsItsController(t *testing.T) {
 	c.Brokers[0].Kill()
 	r := kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 1, 2))
 	kafkatest.WantCode(t, "creation", kafkatest.Do[*kmsg.CreateTopicsResponse](entry, 0, r).Topics[0].ErrorCode, nil)
+}
+
+func TestForwardedRequestOutlastsAControllerThatStopsDuringIt(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3)
+	arrived, stopping := make(chan struct{}), make(chan struct{})
+	c.Sessions[0].Intercept(func(call brokertest.Call) error {
+		if !call.Writes(meta.TopicPath("a")) {
+			return nil
+		}
+		c.Sessions[0].Intercept(nil)
+		close(arrived)
+		<-stopping
+		return context.Canceled
+	})
+	entry, r := c.Brokers[1].Dial(), kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 1, 1))
+	entry.Send(r)
+	<-arrived
+	idle := c.Brokers[0].Dial()
+	idle.Brokers()
+	go func() {
+		defer close(stopping)
+		_, _ = idle.Conn.Read(make([]byte, 1)) // until the broker ends its connections
+	}()
+	c.Brokers[0].Kill()
+	resp := entry.Receive(r, entry.CorrelationID).(*kmsg.CreateTopicsResponse)
+	kafkatest.WantCode(t, "creation", resp.Topics[0].ErrorCode, nil)
+}
+
+func TestAutomaticCreationCountsAgainstTheClientsQuota(t *testing.T) {
+	t.Parallel()
+	client := brokertest.Start(t, t.TempDir()).Dial()
+	client.SetQuota(client.ID, quota.Mutation, 0.0001)
+	client.AutoCreate("a")
+	r := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("b")}}, AllowAutoTopicCreation: true}
+	second := kafkatest.Do[*kmsg.MetadataResponse](client, 9, r).Topics[0]
+	kafkatest.WantCode(t, "above the quota", second.ErrorCode, kerr.UnknownTopicOrPartition)
 }
 
 func securedQuorum(t *testing.T) (*brokertest.Quorum, *kafkatest.LogBuffer) {

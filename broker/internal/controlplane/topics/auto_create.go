@@ -17,7 +17,7 @@ import (
 )
 
 // AutoCreate creates a topic that a client has asked for by name, if both the client and the settings allow that.
-// The client's right is checked here, because the controller sees only this broker.
+// The client's right and quota are checked here, because the controller sees only this broker.
 func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, allowed bool) error {
 	invalid := controller.CheckName(name)
 	if !allowed || !a.policy.AutoCreate || a.holdsRegistry(name) {
@@ -30,6 +30,10 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 	if controller.IsInternal(name) {
 		err = a.createInternal(ctx, a.policy.Define(name), req.Sender())
 	} else {
+		quota := mutationQuota{quotas: a.quotas, req: req, strict: true}
+		if quota.take(int(a.settings().NumPartitions)) != nil {
+			return kerr.UnknownTopicOrPartition // the client asks again
+		}
 		err = a.createAtController(ctx, controller.NewTopic{Name: name, Partitions: -1, Replication: -1}, req.Sender())
 	}
 	if err == nil {

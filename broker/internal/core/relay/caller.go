@@ -23,6 +23,7 @@ type Caller struct {
 	conn         *wire.ConnInfo // its Session is an identity
 	unrestricted bool
 	authorized   bool
+	listener     string // see OnListener
 }
 
 // NewCaller returns the Caller for a user of the console. Without a login, the principal is api.Anonymous.
@@ -54,6 +55,12 @@ func (r *Registry) Caller(req api.Request) Caller {
 // operation that the user has the right to as a whole, and the user must have no say in their content.
 func (c Caller) Authorized() Caller {
 	c.authorized = true
+	return c
+}
+
+// OnListener returns a Caller whose requests through [Forward] are logged with the listener that the client has used.
+func (c Caller) OnListener(name string) Caller {
+	c.listener = name
 	return c
 }
 

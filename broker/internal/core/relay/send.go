@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,7 +22,8 @@ import (
 type encodedRequest struct {
 	Key, Version int16
 	Body         []byte
-	Authorized   bool `json:",omitempty"` // see Caller.Authorized
+	Authorized   bool   `json:",omitempty"` // see Caller.Authorized
+	Listener     string `json:",omitempty"` // see Caller.OnListener
 }
 
 // forwardRequest runs a Kafka request and answers with the encoded response.
@@ -80,7 +82,8 @@ func Forward(ctx context.Context, c Caller, broker int32, req kmsg.Request) (kms
 	if err != nil {
 		return nil, err
 	}
-	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), encoded, c.authorized})
+	in := encodedRequest{req.Key(), req.GetVersion(), encoded, c.authorized, c.listener}
+	body, err := Ask(ctx, c, broker, forwardRequest, in)
 	if err != nil {
 		return nil, err
 	}
@@ -146,6 +149,7 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 		return nil, err
 	}
 	c := r.Caller(sender)
+	c.conn.Listener = cmp.Or(in.Listener, c.conn.Listener)
 	c.unrestricted = c.unrestricted || in.Authorized
 	if in.Authorized && kmsg.Key(in.Key) == kmsg.Produce { // the router charges no unrestricted request
 		r.charge(sender, quota.Produce, float64(len(in.Body)))
