@@ -25,7 +25,7 @@ COMPAT_TEST = go -C compat test -vet=off -count=1
 # The tests of clients run a second time, through a node of three that is not the controller.
 ON_THREE_NODES = GREGOR_COMPAT_THREE_NODES=1 $(COMPAT_TEST)
 THREE_NODES_ALL = $(addprefix ./clients/,admin groups txn kcat matrix old)
-THREE_NODES_SAMPLE = ^Test(Sarama|KafkaPython|Confluent|Command|KafkaTransactions)$$
+THREE_NODES_SAMPLE = ^Test(Sarama|KafkaPython|Confluent|Kcat|TransactionalMessageCopier)$$
 
 # Runs every package that `make test-all` does not. GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs

@@ -30,6 +30,8 @@ type Config struct {
 	// FileLimit is the soft and hard limit of open files; 0: that of the test.
 	FileLimit int
 	Cgroup    string // directory of the cgroup that the process starts in; empty: that of the test
+	// Alone keeps a test that depends on having one broker from running on three nodes.
+	Alone bool
 	// Binary is the executable to run; empty: the one under test.
 	Binary string
 	// ExcusedStop is a text in the last line of the log with which Stop accepts the exit code 1.

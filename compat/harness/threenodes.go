@@ -17,7 +17,8 @@ func OnThreeNodes() bool { return os.Getenv("GREGOR_COMPAT_THREE_NODES") == "1" 
 // fitsAnyNode reports whether three brokers can be started with c.
 func (c Config) fitsAnyNode() bool {
 	namesListener := func(setting string) bool { return strings.Contains(setting, "listener") }
-	return c.Dir == "" && c.Listen == "" && c.File == "" && len(c.Flags) == 0 && !slices.ContainsFunc(c.Set, namesListener)
+	return !c.Alone && c.Dir == "" && c.Listen == "" && c.File == "" && len(c.Flags) == 0 &&
+		!slices.ContainsFunc(c.Set, namesListener)
 }
 
 // startThreeNodes starts a cluster and returns a node that is not its controller.

@@ -39,7 +39,6 @@ type commandTest struct {
 	group   string // with a member
 	idle    string
 	member  string
-	id      int32 // of the broker
 	adm     *kadm.Client
 	started time.Time
 }
@@ -50,17 +49,21 @@ func newCommandTest(t *testing.T, b *harness.Broker, version string) *commandTes
 	c := &commandTest{T: t, broker: b, shell: jars.NewShell(t, version), command: groupCommand(version), old: version < "3", topic: harness.Topic("a"), other: harness.Topic("b"),
 		group: harness.Topic("live"), idle: harness.Topic("idle"), adm: kadm.NewClient(b.Client(t)), started: time.Now()}
 	b.Create(t, 2, nil, c.topic, c.other)
-	meta, err := c.adm.BrokerMetadata(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.id = meta.Controller
 	fillTopic(t, b, c.topic, recordsEach)
 	fillTopic(t, b, c.other, recordsEach)
 	c.commit(c.group, c.topic, 4, 10)
 	c.commit(c.idle, c.topic, 4, 10)
 	c.commit(c.idle, c.other, 1, 2)
 	return c
+}
+
+// coordinator returns the coordinator of a group as the command prints it.
+func (c *commandTest) coordinator(group string) string {
+	found := c.adm.FindGroupCoordinators(c.Context(), group)[group]
+	if found.Err != nil {
+		c.Fatal(found.Err)
+	}
+	return fmt.Sprintf("%s:%d (%d)", found.Host, found.Port, found.NodeID)
 }
 
 // groupCommand is the class of kafka-consumer-groups.
@@ -116,8 +119,8 @@ func (c *commandTest) live() *kgo.Client {
 // prints demands that the command prints exactly these lines, in any order after the first.
 func (c *commandTest) prints(args string, want ...string) {
 	c.Helper()
-	fill := strings.NewReplacer("{topic}", c.topic, "{other}", c.other, "{group}", c.group, "{idle}", c.idle, "{member}", c.member, "{id}", fmt.Sprint(c.id),
-		"{addr}", c.broker.Addr(), "{host}", strings.Split(c.broker.Addr(), ":")[0])
+	fill := strings.NewReplacer("{topic}", c.topic, "{other}", c.other, "{group}", c.group, "{idle}", c.idle, "{member}", c.member,
+		"{host}", strings.Split(c.broker.Addr(), ":")[0])
 	words := append([]string{"--bootstrap-server", c.broker.Addr()}, strings.Fields(fill.Replace(args))...)
 	got := c.shell.Run(c.command, words...)
 	var lines []string
@@ -205,9 +208,10 @@ func (c *commandTest) describes() {
 		"4.4: {group} {member} /{host} reader 2 - {topic}:0,1 - -")
 	c.prints("--describe --group {idle} --members", noMembers, "4.4: GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS")
 	c.prints("--describe --group {group} --state",
-		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "{group} {addr} ({id}) range Stable 1")
+		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "{group} "+c.coordinator(c.group)+" range Stable 1")
+	idle := "{idle} " + c.coordinator(c.idle)
 	c.prints("--describe --group {idle} --state", noMembers,
-		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "2.8: {idle} {addr} ({id}) Empty 0", "4.4: {idle} {addr} ({id}) - Empty 0")
+		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "2.8: "+idle+" Empty 0", "4.4: "+idle+" - Empty 0")
 	c.describesNobody("nothing")
 	if !c.old {
 		c.prints("--describe --group {group} --offsets --verbose", "GROUP TOPIC PARTITION LEADER-EPOCH CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID",

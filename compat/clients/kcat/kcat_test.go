@@ -103,12 +103,12 @@ func list(t *testing.T, k tool) {
 	if err := json.Unmarshal(k.run(t, nil, "-L", "-J", "-t", topic), &got); err != nil {
 		t.Fatal(err)
 	}
-	if len(got.Brokers) != 1 || len(got.Topics) != 1 || got.Topics[0].Topic != topic || len(got.Topics[0].Partitions) != 5 {
-		t.Fatalf("kcat -L -J: want one broker and %s with 5 partitions, got %+v", topic, got)
+	if len(got.Brokers) == 0 || len(got.Topics) != 1 || got.Topics[0].Topic != topic || len(got.Topics[0].Partitions) != 5 {
+		t.Fatalf("kcat -L -J: want brokers and %s with 5 partitions, got %+v", topic, got)
 	}
 	for i, p := range got.Topics[0].Partitions {
-		if p.Partition != i || p.Leader != got.Brokers[0].ID || len(p.Replicas) != 1 || len(p.ISRs) != 1 {
-			t.Errorf("partition %d: %+v, want leader, replica and in-sync replica %d", i, p, got.Brokers[0].ID)
+		if p.Partition != i || len(p.Replicas) == 0 || p.Leader != p.Replicas[0].ID || len(p.ISRs) != len(p.Replicas) {
+			t.Errorf("partition %d: %+v, want its first replica to lead, and all in sync", i, p)
 		}
 	}
 	text := string(k.run(t, nil, "-L"))

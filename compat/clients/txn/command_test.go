@@ -21,7 +21,7 @@ func TestKafkaTransactions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := harness.Start(t, harness.Config{Set: []string{"transaction.state.log.num.partitions=1"}})
+	b := harness.Start(t, harness.Config{Alone: true, Set: []string{"transaction.state.log.num.partitions=1"}})
 	tool := func(args ...string) string {
 		t.Helper()
 		cmd := jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.TransactionsCommand", append([]string{"--bootstrap-server", b.Addr()}, args...)...)
