@@ -44,7 +44,8 @@ type Broker struct {
 	cfg      Config
 	logPath  string
 	external bool
-	scratch  bool // what is made in it goes away with it, nothing needs to be deleted
+	replicas []int32 // of the topics that Create makes on three nodes, with this one first
+	scratch  bool    // what is made in it goes away with it, nothing needs to be deleted
 
 	mu   sync.Mutex // guards addr and proc
 	addr string

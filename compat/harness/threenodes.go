@@ -46,11 +46,14 @@ func startThreeNodes(tb testing.TB, cfg Config) *Broker {
 		if err != nil || len(m.Brokers) < len(nodes) || m.ControllerID < 0 {
 			continue
 		}
-		other := m.Brokers[0]
-		if other.NodeID == m.ControllerID {
-			other = m.Brokers[1]
+		if m.Brokers[0].NodeID == m.ControllerID {
+			slices.Reverse(m.Brokers)
 		}
-		return nodes[slices.Index(addrs, fmt.Sprintf("%s:%d", other.Host, other.Port))]
+		entry := nodes[slices.Index(addrs, fmt.Sprintf("%s:%d", m.Brokers[0].Host, m.Brokers[0].Port))]
+		for _, node := range m.Brokers {
+			entry.replicas = append(entry.replicas, node.NodeID)
+		}
+		return entry
 	}
 	tb.Fatalf("three nodes have no controller after %v:\n%s", startLimit, tail(nodes[0].Log(), 4000))
 	return nil

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,7 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Client returns a franz-go client that closes with the test. It retries for at most a minute.
@@ -43,19 +46,24 @@ func (b *Broker) Create(tb testing.TB, partitions int, config []string, topics .
 		}
 		configs[key] = &value
 	}
-	adm := kadm.NewClient(b.Client(tb))
+	client := b.Client(tb)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	resps, err := adm.CreateTopics(ctx, int32(partitions), -1, configs, topics...)
+	req := kmsg.NewPtrCreateTopicsRequest()
+	for _, topic := range topics {
+		req.Topics = append(req.Topics, b.newTopic(topic, int32(partitions), configs))
+	}
+	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
 		tb.Fatalf("create topics: %v", err)
 	}
-	for _, topic := range topics {
-		if r, err := resps.On(topic, nil); err != nil || r.Err != nil {
-			tb.Fatalf("create topic %s with %d partitions and %v: %v %v %s", topic, partitions, config, err, r.Err, r.ErrMessage)
+	for _, t := range resp.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			message := cmp.Or(t.ErrorMessage, new(string))
+			tb.Fatalf("create topic %s with %d partitions and %v: %v %s", t.Topic, partitions, config, err, *message)
 		}
 	}
-	settle(ctx, tb, adm, partitions, topics)
+	settle(ctx, tb, kadm.NewClient(client), partitions, topics)
 	if b.External() && !b.scratch {
 		tb.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -65,6 +73,27 @@ func (b *Broker) Create(tb testing.TB, partitions int, config []string, topics .
 			}
 		})
 	}
+}
+
+// newTopic lets b lead all partitions, because the simple consumers of Kafka 0.8 do not look for another leader.
+func (b *Broker) newTopic(name string, partitions int32, configs map[string]*string) kmsg.CreateTopicsRequestTopic {
+	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: 1}
+	for key, value := range configs {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: value})
+	}
+	replicas := b.replicas
+	if replicas == nil {
+		return t
+	}
+	if configs["message.format.version"] != nil { // the old formats are not replicated
+		replicas = replicas[:1]
+	}
+	t.NumPartitions, t.ReplicationFactor = -1, -1
+	for n := range partitions {
+		on := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: n, Replicas: replicas}
+		t.ReplicaAssignment = append(t.ReplicaAssignment, on)
+	}
+	return t
 }
 
 // settle waits until every partition has a leader that answers: Apache Kafka answers CreateTopics before that.

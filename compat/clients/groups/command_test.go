@@ -209,9 +209,9 @@ func (c *commandTest) describes() {
 	c.prints("--describe --group {idle} --members", noMembers, "4.4: GROUP CONSUMER-ID HOST CLIENT-ID #PARTITIONS")
 	c.prints("--describe --group {group} --state",
 		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "{group} "+c.coordinator(c.group)+" range Stable 1")
-	idle := "{idle} " + c.coordinator(c.idle)
+	idleRow := "{idle} " + c.coordinator(c.idle)
 	c.prints("--describe --group {idle} --state", noMembers,
-		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "2.8: "+idle+" Empty 0", "4.4: "+idle+" - Empty 0")
+		"GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS", "2.8: "+idleRow+" Empty 0", "4.4: "+idleRow+" - Empty 0")
 	c.describesNobody("nothing")
 	if !c.old {
 		c.prints("--describe --group {group} --offsets --verbose", "GROUP TOPIC PARTITION LEADER-EPOCH CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID",

@@ -112,7 +112,7 @@ func list(t *testing.T, k tool) {
 		}
 	}
 	text := string(k.run(t, nil, "-L"))
-	for _, want := range []string{" 1 brokers:", k.broker.Addr(), fmt.Sprintf("topic %q with 5 partitions:", topic)} {
+	for _, want := range []string{fmt.Sprintf(" %d brokers:", len(got.Brokers)), k.broker.Addr(), fmt.Sprintf("topic %q with 5 partitions:", topic)} {
 		if !strings.Contains(text, want) {
 			t.Errorf("kcat -L does not print %q:\n%.2000s", want, text)
 		}

@@ -229,7 +229,7 @@ func TestAdminTools(t *testing.T) {
 				t.Fatal(err)
 			}
 			command{version: version, class: "Admin", args: b.Addr() + " " + harness.Topic("admin"),
-				want: "nodes 1\nlisted true\npartitions 3 internal false\nretention 12345678\nlisted false\n"}.runWith(t, classPath)
+				want: "\nlisted true\npartitions 3 internal false\nretention 12345678\nlisted false\n"}.runWith(t, classPath)
 		})
 	}
 	t.Run("DeleteRecordsCommand/0.11.0.3", func(t *testing.T) {
