@@ -95,7 +95,7 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 		ShareState:   shareState,
 		Relay:        b.newRelay(),
 		Peers:        s.controlPlane.peers,
-		LoadTopics:   b.store.Controller.LoadTopics,
+		Metadata:     b.store.Tree,
 	})
 	b.replicas.Observe(groups.Observer())
 	b.replicas.Observe(txns.Observer())

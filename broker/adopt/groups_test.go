@@ -139,7 +139,7 @@ func TestShareStateWithoutMetadata(t *testing.T) {
 	var records []group.Record
 	for _, op := range []sharestate.Op{sharestate.OpInitialize, sharestate.OpRead} {
 		w := m.Handle(sharestate.Instant{}, nil, sharestate.Request{Op: op, State: sharestate.State{LeaderEpoch: 9}}).Write
-		records = append(records, group.Record(w.Record))
+		records = append(records, group.Record{Key: w.Record.Key, Value: w.Record.Value})
 	}
 	f.putRecords("__share_group_state-0", records...)
 	p := f.inspect(Options{Configs: Configs{Rest: map[string]string{"retention.ms": "1000", "cleanup.policy": "compact"}}})

@@ -45,7 +45,11 @@ type Reply struct {
 }
 
 // Record is a record of __consumer_offsets. A nil Value is a tombstone.
-type Record struct{ Key, Value []byte }
+type Record struct {
+	Key, Value []byte
+	// TopicID is that of an offset. The value has no room for it, so the driver stores it beside the value.
+	TopicID [16]byte
+}
 
 // Write is what is to be appended, as one batch. Seq grows by one with each of a group.
 type Write struct {
@@ -94,6 +98,8 @@ type Offset struct {
 	Metadata    string
 	Committed   int64 // milliseconds since 1970
 	Expires     int64 // the commit's own expiry in milliseconds since 1970, -1: none
+	// TopicID tells the topic from others that had its name. It is zero if it is not known.
+	TopicID [16]byte
 }
 
 // Partition names a partition of a topic.

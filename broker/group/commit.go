@@ -11,6 +11,8 @@ type entry struct {
 	stored Offset // durable
 	has    bool   // there is a stored one
 	place  uint64 // of the stored one's record in the log: later ones have larger numbers
+	// Offsets with a place below firstValid belong to a deleted topic. They are hidden even without a durable tombstone.
+	firstValid uint64
 
 	progress grouphistory.Tracker // of the stored ones
 
@@ -19,6 +21,9 @@ type entry struct {
 	next   Offset
 	gone   bool // it is a tombstone
 }
+
+// visible reports whether readers get the stored offset.
+func (e *entry) visible() bool { return e != nil && e.has && e.place >= e.firstValid }
 
 // Commit is an OffsetCommit. It is answered when it is durable.
 func (g *Store) Commit(at Instant, w Waiter, c *Commit) Effects {
@@ -47,7 +52,7 @@ func (g *Store) commitRecords(offsets []PartitionOffset) []Record {
 	records := make([]Record, len(offsets))
 	for i := range offsets {
 		o := &offsets[i]
-		records[i] = Record{offsetKey(g.id, o.Partition), offsetValue(&o.Offset)}
+		records[i] = g.offsetRecord(o.Partition, &o.Offset)
 	}
 	return records
 }
@@ -150,7 +155,7 @@ func (g *Store) entry(p Partition) *entry {
 // Committed is the durable offset of a partition.
 func (g *Store) Committed(p Partition) (Offset, bool) {
 	e := g.offsets[p.Topic][p.Number]
-	if e == nil || !e.has {
+	if !e.visible() {
 		return Offset{}, false
 	}
 	return e.stored, true
@@ -158,7 +163,7 @@ func (g *Store) Committed(p Partition) (Offset, bool) {
 
 // Progress tells how the durable offset of a partition has moved, for the broker's own use.
 func (g *Store) Progress(p Partition) grouphistory.Tracker {
-	if e := g.offsets[p.Topic][p.Number]; e != nil && e.has {
+	if e := g.offsets[p.Topic][p.Number]; e.visible() {
 		return e.progress
 	}
 	return grouphistory.Tracker{}
@@ -168,7 +173,7 @@ func (g *Store) Progress(p Partition) grouphistory.Tracker {
 func (g *Store) AllCommitted(yield func(Partition, Offset) bool) {
 	for topic, parts := range g.offsets {
 		for n, e := range parts {
-			if e.has && !yield(Partition{topic, n}, e.stored) {
+			if e.visible() && !yield(Partition{topic, n}, e.stored) {
 				return
 			}
 		}

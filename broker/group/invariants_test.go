@@ -105,6 +105,11 @@ func (w *world) checkOffsets() {
 			w.fail("%v shows %d, durable is %d", p, o.Offset, want)
 		}
 	}
+	for p := range w.durable {
+		if _, visible := w.g.Committed(p); !visible && w.topicDeleted {
+			n++
+		}
+	}
 	if n != len(w.durable) || n != w.g.stored {
 		w.fail("%d offsets are visible, %d counted, %d durable", n, w.g.stored, len(w.durable))
 	}

@@ -65,8 +65,10 @@ type world struct {
 	waiting map[int]func(Reply) // by waiter
 	next    int
 
-	open    []Write
-	log     []logged
+	open         []Write
+	log          []logged
+	topicDeleted bool // durable offsets may be hidden
+
 	durable map[Partition]int64
 	places  map[Partition]int              // of durable ones, in the log
 	pending map[int64]map[Partition]placed // of open transactions, by producer
@@ -352,7 +354,11 @@ func (w *world) simple() {
 	case 5:
 		w.expire()
 	case 4:
+		w.topicDeleted = true
 		w.applyOffsets(w.g.RemoveTopic(w.now, "t"), map[Partition]int64{{"t", 0}: -1, {"t", 1}: -1, {"t", 2}: -1})
+		if _, visible := w.g.Committed(p); visible {
+			w.fail("%v of a deleted topic is visible", p)
+		}
 	}
 }
 

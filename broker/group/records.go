@@ -49,6 +49,8 @@ type Key struct {
 	Kind      Kind
 	Group     string
 	Partition Partition // of OffsetKind
+	// TopicID is the record's Record.TopicID. ParseKey leaves it zero, and the driver sets it for the replay.
+	TopicID [16]byte
 }
 
 // ParseKey reads a record's key. Nothing of b is kept.
@@ -82,6 +84,10 @@ func offsetKey(group string, p Partition) []byte {
 func groupKey(group string) []byte {
 	k := kmsg.GroupMetadataKey{Version: groupKeyVersion, Group: group}
 	return k.AppendTo(nil)
+}
+
+func (g *Store) offsetRecord(p Partition, o *Offset) Record {
+	return Record{Key: offsetKey(g.id, p), Value: offsetValue(o), TopicID: o.TopicID}
 }
 
 func offsetValue(o *Offset) []byte {
@@ -144,7 +150,7 @@ func (g *Group) assignments() map[string][]byte {
 func (g *Group) writeGroupWith(s *step, assignment map[string][]byte, done func(*step, *kerr.Error)) {
 	value := g.value(assignment)
 	g.meta = value
-	g.write(s, []Record{{groupKey(g.id), value}}, func(s *step, err *kerr.Error) {
+	g.write(s, []Record{{Key: groupKey(g.id), Value: value}}, func(s *step, err *kerr.Error) {
 		switch {
 		case err == nil:
 			g.metaKept = value
@@ -158,7 +164,7 @@ func (g *Group) writeGroupWith(s *step, assignment map[string][]byte, done func(
 }
 
 // Record returns the newest record of the group that was appended. It is a tombstone if there is none.
-func (g *Group) Record() Record { return Record{groupKey(g.id), g.meta} }
+func (g *Group) Record() Record { return Record{Key: groupKey(g.id), Value: g.meta} }
 
 // value is the group as a value of __consumer_offsets.
 func (g *Group) value(assignment map[string][]byte) []byte {
@@ -194,6 +200,7 @@ func (g *Group) Replay(k Key, value []byte) error {
 		if err != nil {
 			return err
 		}
+		o.TopicID = k.TopicID
 		g.seq++
 		g.place(k.Partition, o, g.seq)
 	case k.Kind == GroupKind:
@@ -284,7 +291,7 @@ func (g *Group) Loaded(at Instant) Effects {
 
 // Snapshot calls yield with records that give the group as its newest appended records do, until that returns false.
 func (g *Group) Snapshot(yield func(Record) bool) {
-	if g.deleting || g.meta != nil && !yield(Record{groupKey(g.id), g.meta}) {
+	if g.deleting || g.meta != nil && !yield(Record{Key: groupKey(g.id), Value: g.meta}) {
 		return
 	}
 	g.Store.Snapshot(yield)
@@ -298,7 +305,7 @@ func (g *Store) Snapshot(yield func(Record) bool) {
 	for topic, parts := range g.offsets {
 		for n, e := range parts {
 			o, ok := e.latest()
-			if ok && !yield(Record{offsetKey(g.id, Partition{topic, n}), offsetValue(&o)}) {
+			if ok && !yield(g.offsetRecord(Partition{topic, n}, &o)) {
 				return
 			}
 		}

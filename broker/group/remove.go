@@ -108,11 +108,64 @@ func (g *Store) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 
 // RemoveTopic removes the offsets of a topic that was deleted.
 func (g *Store) RemoveTopic(at Instant, topic string) Effects {
+	return g.RemoveTopicFunc(at, topic, func([16]byte) bool { return true })
+}
+
+// RemoveTopicFunc is like RemoveTopic, but removes only the offsets for whose topic id deleted returns true. Readers
+// stop seeing them at once, because a deletion is final whether or not the tombstones become durable.
+func (g *Store) RemoveTopicFunc(at Instant, topic string, deleted func(id [16]byte) bool) Effects {
+	var gone []Partition
+	for _, p := range g.knownIn(topic) {
+		e := g.offsets[topic][p.Number]
+		if !g.hasOtherTopic(p, deleted) {
+			gone = append(gone, p)
+		} else if e.visible() && deleted(e.stored.TopicID) {
+			e.firstValid = e.place + 1 // a tombstone would also remove the offset that is about to replace this one
+		}
+	}
 	s := step{Instant: at}
+	next := g.seq + 1
 	if !g.deleting {
-		g.removeOffsets(&s, Removal{Partitions: g.knownIn(topic)})
+		g.removeOffsets(&s, Removal{Partitions: gone})
+	}
+	for _, p := range gone {
+		if e := g.offsets[topic][p.Number]; e != nil {
+			e.firstValid = next
+		}
 	}
 	return s.Effects
+}
+
+// hasOtherTopic reports whether a partition has an offset, durable or not, of a topic that is not deleted.
+func (g *Store) hasOtherTopic(p Partition, deleted func(id [16]byte) bool) bool {
+	if e := g.offsets[p.Topic][p.Number]; e != nil {
+		if o, ok := e.latest(); ok && !deleted(o.TopicID) {
+			return true
+		}
+	}
+	for _, offsets := range g.txns {
+		if slices.ContainsFunc(offsets[p], func(o txnOffset) bool { return !deleted(o.offset.TopicID) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// AllTopics calls yield with the topic's name and id for each offset that is visible or in an open transaction, until
+// that returns false.
+func (g *Store) AllTopics(yield func(name string, id [16]byte) bool) {
+	for p, o := range g.AllCommitted {
+		if !yield(p.Topic, o.TopicID) {
+			return
+		}
+	}
+	for _, offsets := range g.txns {
+		for p, list := range offsets {
+			if !yield(p.Topic, list[len(list)-1].offset.TopicID) {
+				return
+			}
+		}
+	}
 }
 
 func (g *Store) removeOffsets(s *step, r Removal) {

@@ -107,5 +107,5 @@ func (g *Group) Adopt(at Instant, r Roster, rebalance bool) Record {
 		g.history.Incident(at, downgraded)
 		g.endIfSettled(at)
 	}
-	return Record{groupKey(g.id), g.meta}
+	return Record{Key: groupKey(g.id), Value: g.meta}
 }

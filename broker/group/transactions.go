@@ -161,6 +161,7 @@ func (g *Group) ReplayTxn(producer int64, k Key, value []byte) error {
 	if err != nil {
 		return err
 	}
+	o.TopicID = k.TopicID
 	g.seq++
 	g.pend(producer, k.Partition, txnOffset{o, g.seq})
 	return nil

@@ -85,22 +85,29 @@ func (l *Log) IsCommitted(offset int64) bool {
 	return err == nil && high >= offset
 }
 
-// Record is the shape of group.Record and txn.Record.
+// Record is the shape of a record without headers, such as txn.Record.
 type Record = struct{ Key, Value []byte }
 
 // Append writes records to l as one batch. It returns the append and the size of the batch.
 func Append[R ~Record](l *Log, o batch.Options, records []R) (a log.Appended, size int, err error) {
+	return l.AppendBatch(o, func(w *batch.Builder, now int64) {
+		for _, r := range records {
+			w.Append(now, Record(r).Key, Record(r).Value)
+		}
+	})
+}
+
+// AppendBatch is like Append for the records that add gives to a builder, with now as their timestamp.
+func (l *Log) AppendBatch(o batch.Options, add func(w *batch.Builder, now int64)) (a log.Appended, size int, err error) {
 	w := l.loop.builders.Get().(*batch.Builder)
 	defer l.loop.builders.Put(w)
 	o.LeaderEpoch = -1
 	w.Reset(o)
-	now := l.loop.now().UnixMilli()
-	for _, r := range records {
-		w.Append(now, Record(r).Key, Record(r).Value)
-	}
+	add(w, l.loop.now().UnixMilli())
+	count := w.Len()
 	b, err := w.Finish(nil)
 	if err != nil {
-		return a, 0, fmt.Errorf("building a batch of %d records: %w", len(records), err)
+		return a, 0, fmt.Errorf("building a batch of %d records: %w", count, err)
 	}
 	h, err := batch.ReadHeader(b)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
@@ -20,6 +19,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
 )
 
 // Config is what a Coordinator needs.
@@ -36,8 +36,8 @@ type Config struct {
 	Peers cluster.Client
 	// Relay creates the internal topics of streams groups with the rights of a member.
 	Relay *relay.Registry
-	// LoadTopics reads topics from the metadata, and leaves out those that do not exist.
-	LoadTopics func(ctx context.Context, names ...string) ([]controller.Topic, error)
+	// Metadata decides which topic has a name where the catalog may be behind.
+	Metadata meta.Tree
 }
 
 // Coordinator is a broker's group coordinator.

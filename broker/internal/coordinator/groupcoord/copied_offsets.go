@@ -43,6 +43,9 @@ func (c *Coordinator) CommitCopied(
 				return group.Effects{}
 			}
 			o.Offset.LeaderEpoch, o.Offset.Committed, o.Offset.Expires = copiedEpoch, now, -1
+			if t := c.config.Catalog.ByName(o.Topic); t != nil {
+				o.TopicID = t.ID
+			}
 			commit.Offsets = append(commit.Offsets, o)
 		}
 		if len(commit.Offsets) == 0 {

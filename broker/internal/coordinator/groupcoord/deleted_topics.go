@@ -62,8 +62,8 @@ func (c *Coordinator) removeTopic(t *replica.Topic) {
 	}
 }
 
-// runRemovals also finishes when the broker stops, because the next load could not tell a new topic of the same name
-// from the deleted one.
+// runRemovals also finishes when the broker stops, because the next load could not tell whether an offset without a
+// topic id belongs to the deleted topic or to a new one of the same name.
 func (p *shard) runRemovals(context.Context) {
 	for ids := p.deleted.marked(); len(ids) > 0; ids = p.deleted.marked() {
 		for _, id := range ids {
@@ -103,9 +103,30 @@ func (p *shard) Read(id string, read func(*machine)) bool {
 
 // removeTopic removes what the group has stored about a topic that was deleted.
 func (m *machine) removeTopic(at group.Instant, t *replica.Topic) group.Effects {
-	e := m.RemoveTopic(at, t.Name)
+	e := m.RemoveTopicFunc(at, t.Name, func(id [16]byte) bool { return replica.SameID(id, t.ID) })
 	if g := m.share(); g != nil && m.Err() == nil {
 		e.Add(m.update(g.RemoveTopic(at, t.ID)))
+	}
+	return e
+}
+
+// commitTo runs commit, which gives c to the group, for topics that may have been deleted since the request was
+// checked. Such a deletion has not marked the group if these are its first offsets of the topic.
+func (m *machine) commitTo(
+	at group.Instant, topics []*replica.Topic, c *group.Commit, commit func() group.Effects,
+) group.Effects {
+	for _, t := range topics {
+		if t.Deleted() { // its offsets must not replace those of a new topic
+			c.Offsets = slices.DeleteFunc(c.Offsets, func(o group.PartitionOffset) bool {
+				return o.Topic == t.Name && o.TopicID == t.ID
+			})
+		}
+	}
+	e := commit()
+	for _, t := range topics {
+		if t.Deleted() { // a deletion after this point finds the group in the index
+			e.Add(m.removeTopic(at, t))
+		}
 	}
 	return e
 }

@@ -10,12 +10,13 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 
 // Load implements coordinator.Loadable.
 func (p *shard) Load(ctx context.Context, stop func() bool) (int, error) {
-	l := &loader{p: p, groups: make(map[string]*loadedGroup), open: make(openTxns), deleted: make(map[string]bool)}
+	l := &loader{p: p, groups: make(map[string]*loadedGroup), open: make(openTxns), topics: make(storedTopics)}
 	size, err := p.Replay(stop, func(h *batch.Header, rec *batch.Record) error {
 		if h.Magic == 2 && h.Control() {
 			l.marker(h.ProducerID, rec.Key)
@@ -39,7 +40,7 @@ type loader struct {
 	groups  map[string]*loadedGroup
 	open    openTxns
 	records int
-	deleted map[string]bool // for topics that are not in the catalog: whether the metadata lacks them too
+	topics  storedTopics
 }
 
 // loadedGroup is a group during the replay. The records of a modern group are only collected, because most of them
@@ -67,6 +68,7 @@ func (l *loader) record(h *batch.Header, rec *batch.Record) {
 	case key.Kind == group.OtherKind:
 		err = l.modernRecord(rec)
 	default:
+		key.TopicID = topicIDOf(rec)
 		l.classicRecord(h, key, rec.Value)
 	}
 	if err != nil {
@@ -167,44 +169,27 @@ func (l *loader) finish(ctx context.Context) {
 		if !g.Exists() {
 			continue
 		}
-		topics := committedTopics(g.Store)
+		topics := topicsOf(g.Store)
 		s := p.Restore(id, g.machine)
-		missing := l.missing(ctx, topics)
+		deleted := l.deletedAmong(ctx, topics)
 		s.Event(func(m *machine, at group.Instant) group.Effects {
 			p.apply(s, effects)
-			for _, topic := range missing {
-				p.apply(s, m.RemoveTopic(at, topic))
-			}
-			return group.Effects{}
+			return m.removeOffsetsOf(at, deleted)
 		})
 	}
 }
 
-func committedTopics(g *group.Store) map[string]bool {
-	topics := make(map[string]bool)
-	for p := range g.AllCommitted {
-		topics[p.Topic] = true
-	}
-	return topics
-}
-
-// missing returns the topics that were deleted. It asks the metadata about those that are not in the catalog, because
-// another broker may have created them.
-func (l *loader) missing(ctx context.Context, topics map[string]bool) []string {
-	var missing []string
-	for name := range topics {
-		if l.p.c.config.Catalog.ByName(name) != nil {
+// deletedAmong returns the topics that were deleted. It asks the metadata about those that are not in the catalog,
+// because another broker may have created them. If that fails, OffsetFetch asks again about a name that is in use.
+func (l *loader) deletedAmong(ctx context.Context, topics map[topicRef]bool) (deleted []topicRef) {
+	c := l.p.c
+	for t := range topics {
+		if known := c.config.Catalog.ByName(t.name); known != nil && replica.SameID(known.ID, t.id) {
 			continue
 		}
-		deleted, seen := l.deleted[name]
-		if !seen {
-			count, err := l.p.c.config.PartitionCount(ctx, name)
-			deleted = err == nil && count == 0
-			l.deleted[name] = deleted
-		}
-		if deleted {
-			missing = append(missing, name)
+		if gone, err := c.isDeleted(ctx, t, l.topics); err == nil && gone {
+			deleted = append(deleted, t)
 		}
 	}
-	return missing
+	return deleted
 }

@@ -22,6 +22,7 @@ type machine struct {
 	changes       []*change   // writes of such records that are in flight, oldest first
 	topicsVersion uint64      // of the topics at the modern group's last event
 	shareTopics   []string    // that a share group has in shard.topics
+	checkedTopics uint64      // the version of the topics when the offsets' topic ids were last checked, plus one
 
 	failedSeq uint64 // the newest write that could not be appended, until that is reported; otherwise 0
 	blocked   bool   // one of changes could not be appended, so no later write may be

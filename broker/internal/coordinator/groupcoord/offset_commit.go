@@ -42,7 +42,7 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 		w.deadline = time.Now().Add(c.config.Settings.OffsetsCommitTimeout)
 		p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
 			w.reset = c.detectReset(req, m, commit)
-			return m.Commit(at, w, commit)
+			return m.commitTo(at, w.topics, commit, func() group.Effects { return m.Commit(at, w, commit) })
 		})
 	}
 	if reply, ok := w.Poll(time.Time{}); ok {
@@ -80,6 +80,9 @@ func (c *Coordinator) commitOffsets(req api.Request, w *pendingCommit, denied *k
 		if denied == nil {
 			t, topicErr = c.readableTopic(req, r.Version >= topicIDVersion, in.Topic, in.TopicID)
 		}
+		if t != nil {
+			w.topics = append(w.topics, t)
+		}
 		for j := range in.Partitions {
 			p, res := &in.Partitions[j], &out.Partitions[j]
 			res.Partition = p.Partition
@@ -91,10 +94,10 @@ func (c *Coordinator) commitOffsets(req api.Request, w *pendingCommit, denied *k
 				continue
 			}
 			w.accepted = append(w.accepted, res)
-			offsets = append(offsets, group.PartitionOffset{
-				Partition: group.Partition{Topic: t.Name, Number: p.Partition},
-				Offset:    commitOffset(r, p, now),
-			})
+			o := commitOffset(r, p, now)
+			o.TopicID = t.ID
+			at := group.Partition{Topic: t.Name, Number: p.Partition}
+			offsets = append(offsets, group.PartitionOffset{Partition: at, Offset: o})
 		}
 	}
 	return offsets
@@ -137,6 +140,7 @@ type pendingCommit struct {
 	wake     func()
 	resp     *kmsg.OffsetCommitResponse
 	deadline time.Time
+	topics   []*replica.Topic
 	accepted []*kmsg.OffsetCommitResponseTopicPartition // given to the group
 	rejected []*kmsg.OffsetCommitResponseTopicPartition // for their metadata
 	reset    *reset                                     // nil for an ordinary commit

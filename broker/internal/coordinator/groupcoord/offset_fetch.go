@@ -24,10 +24,12 @@ type fetchedOffset = kmsg.OffsetFetchResponseGroupTopicPartition
 
 // handleOffsetFetch reports offset -1 without an error for whatever was never committed, even if the group, topic or
 // partition is unknown. It needs DESCRIBE on the group and the topics; a request for all topics leaves out the others.
-func (c *Coordinator) handleOffsetFetch(_ context.Context, req api.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
+func (c *Coordinator) handleOffsetFetch(
+	ctx context.Context, req api.Request, r *kmsg.OffsetFetchRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < fetchBatchedVersion {
-		c.fetchOneGroup(req, r, resp)
+		c.fetchOneGroup(ctx, req, r, resp)
 		return resp
 	}
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(r.Groups))
@@ -37,14 +39,14 @@ func (c *Coordinator) handleOffsetFetch(_ context.Context, req api.Request, r *k
 			continue
 		}
 		seen[r.Groups[i].Group] = true
-		resp.Groups = append(resp.Groups, c.fetchGroup(req, &r.Groups[i], r))
+		resp.Groups = append(resp.Groups, c.fetchGroup(ctx, req, &r.Groups[i], r))
 	}
 	return resp
 }
 
 // fetchGroup returns the result for one group, for version 8 and later.
 func (c *Coordinator) fetchGroup(
-	req api.Request, in *kmsg.OffsetFetchRequestGroup, r *kmsg.OffsetFetchRequest,
+	ctx context.Context, req api.Request, in *kmsg.OffsetFetchRequestGroup, r *kmsg.OffsetFetchRequest,
 ) kmsg.OffsetFetchResponseGroup {
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
@@ -53,6 +55,9 @@ func (c *Coordinator) fetchGroup(
 	p, err := findAuthorized(req, api.Describe, in.Group, c.Find)
 	if err == nil {
 		err = p.checkFetch(in)
+	}
+	if err == nil {
+		err = p.removeReplaced(ctx, in.Group)
 	}
 	if err != nil {
 		out.ErrorCode = err.Code
@@ -85,7 +90,7 @@ func (c *Coordinator) fetchGroup(
 		out.Topics = append(out.Topics, one)
 	}
 	if p.Resigned() {
-		return c.fetchGroup(req, in, r) // offsets that were unloaded meanwhile would look as if never committed
+		return c.fetchGroup(ctx, req, in, r) // offsets that were unloaded meanwhile would look as if never committed
 	}
 	return out
 }
@@ -101,9 +106,14 @@ func (p *shard) checkFetch(in *kmsg.OffsetFetchRequestGroup) (err *kerr.Error) {
 }
 
 // fetchOneGroup fills in the response for versions 0 to 7.
-func (c *Coordinator) fetchOneGroup(req api.Request, r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+func (c *Coordinator) fetchOneGroup(
+	ctx context.Context, req api.Request, r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse,
+) {
 	resp.Topics = []kmsg.OffsetFetchResponseTopic{}
 	p, err := findAuthorized(req, api.Describe, r.Group, c.Find)
+	if err == nil {
+		err = p.removeReplaced(ctx, r.Group)
+	}
 	if err != nil && r.Version >= fetchTopLevelErrorVersion {
 		resp.ErrorCode = err.Code
 		return
@@ -121,7 +131,7 @@ func (c *Coordinator) fetchOneGroup(req api.Request, r *kmsg.OffsetFetchRequest,
 		resp.Topics = append(resp.Topics, unbatchedTopic(t.Topic, offsets))
 	}
 	if err == nil && p.Resigned() {
-		c.fetchOneGroup(req, r, resp) // as in fetchGroup
+		c.fetchOneGroup(ctx, req, r, resp) // as in fetchGroup
 	}
 }
 

@@ -95,7 +95,7 @@ func (p *shard) appendWrite(id string, w group.Write) (a log.Appended, err error
 	p.foreign.Store(true)
 	sender := &batch.Producer{ID: w.Producer.ID, Epoch: w.Producer.Epoch} // sequence 0, as in Kafka
 	options := batch.Options{Codec: p.codec(), Producer: sender, Transactional: true}
-	if a, _, err = coordinator.Append(p.Log, options, w.Records); err != nil {
+	if a, _, err = p.appendBatch(options, w.Records); err != nil {
 		return a, err
 	}
 	p.openMu.Lock()
@@ -106,11 +106,24 @@ func (p *shard) appendWrite(id string, w group.Write) (a log.Appended, err error
 
 // appendRecords appends one batch outside any transaction.
 func (p *shard) appendRecords(records []group.Record) (log.Appended, error) {
-	a, size, err := coordinator.Append(p.Log, batch.Options{Codec: p.codec()}, records)
+	a, size, err := p.appendBatch(batch.Options{Codec: p.codec()}, records)
 	if err == nil && p.grown.Add(int64(size)) > p.compactAt.Load() {
 		p.requestCompaction()
 	}
 	return a, err
+}
+
+func (p *shard) appendBatch(options batch.Options, records []group.Record) (log.Appended, int, error) {
+	return p.AppendBatch(options, func(w *batch.Builder, now int64) {
+		for i := range records {
+			r := &records[i]
+			if r.TopicID == [16]byte{} {
+				w.Append(now, r.Key, r.Value)
+			} else {
+				w.Append(now, r.Key, r.Value, batch.RecordHeader{Key: topicIDHeader, Value: r.TopicID[:]})
+			}
+		}
+	})
 }
 
 func (p *shard) codec() batch.Codec { return batch.Codec(p.c.config.Settings.OffsetsTopicCodec) }

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
@@ -107,11 +106,11 @@ func (p *shard) removeDeletedTopics(ctx context.Context, id string, topics []sha
 		return
 	}
 	for _, t := range topics {
-		stored, err := p.c.config.LoadTopics(ctx, t.Name)
+		stored, err := p.c.readTopic(ctx, t.Name)
 		if err != nil {
 			return // keeping a topic does no harm, and the next load asks again
 		}
-		if slices.ContainsFunc(stored, func(s controller.Topic) bool { return s.ID == t.ID }) {
+		if stored.is(t.ID) {
 			continue
 		}
 		p.Event(id, func(m *machine, at group.Instant) group.Effects {

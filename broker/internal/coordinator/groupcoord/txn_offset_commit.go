@@ -56,6 +56,7 @@ type pendingTxnCommit struct {
 	resp     *kmsg.TxnOffsetCommitResponse
 	shard    *shard
 	guard    *txncoord.Guard
+	topics   []*replica.Topic
 	offsets  []group.PartitionOffset
 	accepted []*kmsg.TxnOffsetCommitResponseTopicPartition // the results of offsets
 
@@ -78,6 +79,9 @@ func (c *Coordinator) collectTxnOffsets(req api.Request, w *pendingTxnCommit, de
 		if denied == nil {
 			t, topicErr = c.readableTopic(req, r.Version >= txnTopicIDVersion, in.Topic, in.TopicID)
 		}
+		if t != nil {
+			w.topics = append(w.topics, t)
+		}
 		for j := range in.Partitions {
 			p, res := &in.Partitions[j], &out.Partitions[j]
 			res.Partition = p.Partition
@@ -86,6 +90,7 @@ func (c *Coordinator) collectTxnOffsets(req api.Request, w *pendingTxnCommit, de
 				continue
 			}
 			o := group.Offset{Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Committed: now, Expires: -1}
+			o.TopicID = t.ID
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
@@ -131,7 +136,9 @@ func (w *pendingTxnCommit) commit() {
 		return
 	}
 	defer w.guard.Leave(w.shard.Partition)
-	w.shard.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.CommitTxn(at, w, commit) })
+	w.shard.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+		return m.commitTo(at, w.topics, &commit.Commit, func() group.Effects { return m.CommitTxn(at, w, commit) })
+	})
 }
 
 func (w *pendingTxnCommit) receive(r group.Reply) {

@@ -335,6 +335,8 @@ func TestStuckMarkerDoesNotHoldBackTheResponse(t *testing.T) {
 
 func TestNewLeaderLoadsWhatItHasFetched(t *testing.T) {
 	from, l := startLeader(t), startLeader(t)
+	from.Replicas().Forget(from.Topic("t"))
+	announceTopic(from.Broker, l.Topic("t").ID) // as in one cluster
 	from.CommitOffset("a", "t", 9)
 	records := from.Fetch(offsets, partitionOfA, 0, 0).RecordBatches
 	if _, err := batch.ReadHeader(records); err != nil {
