@@ -19,7 +19,7 @@ import (
 func TestKillUnderOldProducers(t *testing.T) {
 	for _, kind := range []string{"scala", "new"} {
 		t.Run(kind, func(t *testing.T) {
-			b := harness.Start(t, harness.Config{})
+			b := harness.Start(t, harness.Config{Alone: true})
 			topic := harness.Topic("steady")
 			b.Create(t, 1, nil, topic)
 			acked := steady(t, b, kind, topic, 600)
