@@ -74,15 +74,15 @@ func (c *Coordinator) readTopic(ctx context.Context, name string) (storedTopic, 
 
 // isDeleted reports whether the metadata has no topic of that name, or another one.
 func (c *Coordinator) isDeleted(ctx context.Context, t topicRef, cache storedTopics) (deleted bool, err error) {
+	if c.config.Catalog.MayLackTopics() {
+		return false, nil // newer metadata may bring the topic back
+	}
 	stored, cached := cache[t.name]
 	if !cached {
 		if stored, err = c.readTopic(ctx, t.name); err != nil {
 			return false, err
 		}
 		cache[t.name] = stored
-	}
-	if stored.exists && c.config.Catalog.MayLackTopics() {
-		return false, nil // the metadata's topic may be the earlier of the two
 	}
 	return !stored.is(t.id), nil
 }

@@ -108,6 +108,14 @@ func TestOffsetOutlastsOldMetadata(t *testing.T) {
 	wantCommitted(t, c, "g", 100)
 }
 
+func TestOffsetOfATopicThatOldMetadataLacksIsKept(t *testing.T) {
+	b, c := startOneShard(t)
+	c.CommitOffset("g", "t", 100)
+	b.Replicas().Catalog().SetMayLackTopics()
+	whileUnloaded(b, func() { b.DeleteTopic("t") })
+	wantCommitted(t, c, "g", 100)
+}
+
 func TestTopicReplacedWithoutNoticeOfItsDeletion(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir())
 	announceTopic(b, [16]byte{1})
