@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+
+	"gregor/internal/tierlog"
 )
 
 // Forecast is what retention would do to a log now, and what it will do later if nothing is appended. Times are in
@@ -84,6 +86,13 @@ func (q *retaining) forecast(ctx context.Context) ([]SegmentForecast, error) {
 			f.Verdict = q.limits.keepFor
 		}
 		all[i] = f
+	}
+	gone := q.below
+	for gone < len(all) && all[gone].Verdict.Deletes() {
+		gone++
+	}
+	for i := q.spareSkipped(gone); i < gone; i++ {
+		all[i].Verdict, all[i].DueMs = tierlog.KeepSkipped, math.MaxInt64
 	}
 	return all, nil
 }

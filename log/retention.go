@@ -44,6 +44,7 @@ func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
 //
 // The age of a segment is that of its largest timestamp; it is read again from the batches, as far as the time index does not prove it, before a segment goes for it.
 // A segment without any timestamp has the age of its file. A timestamp in the future keeps its segment.
+// A segment with nothing but a million or more skipped offsets goes only with the next record.
 //
 // It waits for no sync and lets no append wait, but for the time of a roll. ctx ends the reading of batches.
 func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
@@ -62,7 +63,7 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 			return below > 0, failure
 		}
 	}
-	if q.gone == below {
+	if q.gone = q.spareSkipped(q.gone); q.gone == below {
 		return below > 0 || l.undeleted(), failure
 	}
 	start, err := q.start()

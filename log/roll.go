@@ -39,11 +39,12 @@ func (s *segment) ended(cfg *Config) bool {
 
 // exceeds reports whether e would make a segment of size bytes too large or too old. Age is counted in record time, from
 // the first batch, so that copied data is divided as it was; by the clock if the first batch has no timestamp.
+// Skipped offsets always begin a segment.
 func (w *segmentWriter) exceeds(cfg *Config, size int64, e *batch.Entry, now int64) bool {
 	if w.firstTime > noTime {
 		now = e.MaxTimestamp
 	}
-	return size > cfg.SegmentBytes-int64(e.Size) || now > w.rollsAfter(cfg)
+	return size > cfg.SegmentBytes-int64(e.Size) || now > w.rollsAfter(cfg) || skipsOffsets(e)
 }
 
 // rollsAfter is the time after which a batch is too late for the segment.

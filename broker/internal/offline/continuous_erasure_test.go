@@ -35,7 +35,8 @@ func TestErasureReachesTheSegmentsThatARestoreHasLeft(t *testing.T) {
 
 	b := s.restoreWith(restore.Options{At: at}, "log.initial.task.delay.ms", "0")
 	kafkatest.WaitFor(t, func() bool { return !brokertest.Part[*backup.Service](b).Status().Oldest.IsZero() })
-	s.want("kept for the past", []int{len(s.keys("deleted-")), len(s.keys("t-"))}, "[3 6]")
+	tieredtest.AwaitCopied(b, "t", 2) // the skipped offsets have closed the segment of b
+	s.want("kept for the past", []int{len(s.keys("deleted-")), len(s.keys("t-"))}, "[3 9]")
 	s.erase(b)
 	s.want("still in the bucket", []bool{s.has("secret"), s.has("undone")}, "[false false]")
 	s.want("records", s.values(s.drill(), "t"), "[a b]")

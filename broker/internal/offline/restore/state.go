@@ -2,6 +2,7 @@ package restore
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -81,10 +82,10 @@ func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err
 	return kept, nil
 }
 
-// caughtUp returns the offset of a group that has read all records. Before the skipped offsets it would seem to lag,
-// and be out of range once retention has deleted the old records. It stays there only if missing records may come back.
+// caughtUp returns the offset of a group that has read all records. Before the skipped offsets it would seem to lag.
+// It stays there only if missing records of the partition may come back.
 func (p *plan) caughtUp(part *partition) int64 {
-	if len(p.incomplete) > 0 {
+	if slices.Contains(p.incomplete, part.Partition.String()) {
 		return part.End
 	}
 	return max(part.End, part.next)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
@@ -102,14 +103,19 @@ func (s State) RetainedStart() int64 {
 	if r.Bytes >= 0 {
 		total = s.bytes()
 	}
+	next := start // differs from start after skipped offsets, which go only with the next record
 	for remote := range s.view().From(start) {
 		total -= s.counted(remote)
 		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
-		skips := remote.Start > start // offsets that are only local, or of which nothing is known
+		skips := remote.Start > next // offsets that are only local, or of which nothing is known
 		if !r.expired(remote) && !over || r.keeps(remote) || skips || remote.End >= s.Stable {
 			break
 		}
-		start = remote.End + 1
+		// Without copying, no later segment would come to release them.
+		spared := s.Copy && tierlog.OnlySkips(int64(remote.Size), remote.End+1-remote.Start, start < next)
+		if next = remote.End + 1; !spared {
+			start = next
+		}
 	}
 	return start
 }

@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/tiered/segments"
 	"gregor/log"
+	"gregor/log/batch"
 )
 
 // example has segments of 10 offsets and 100 bytes, each dated at its first offset. The offsets below 40 are copied,
@@ -112,6 +113,21 @@ func TestUnfinishedCopyStaysIfItIsTheOnlyOne(t *testing.T) {
 		c.change(&s)
 		if goes := slices.Contains(s.Obsolete([16]byte{}, nil, 10), s.Remote.Unfinished[0]); goes == c.stays {
 			t.Errorf("%s: deleted is %t", name, goes)
+		}
+	}
+}
+
+func TestSkippedOffsetsExpireWithTheNextSegment(t *testing.T) {
+	const next = 10 + 1<<20
+	s := example()
+	s.Remote = &segments.Set{Finished: slices.Clone(s.Remote.Finished[:3])}
+	skip, last := &s.Remote.Finished[1], &s.Remote.Finished[2]
+	skip.End, skip.Size = next-1, batch.HeaderSize
+	last.Start, last.End = next, next+9
+	s.Stable, s.Lineage.End, s.LocalStart = next+10, next+10, next+10
+	for asOf, want := range map[int64]int64{15: 10, 25: next + 10} {
+		if s.Retention = (Retention{Bytes: -1, AsOf: asOf}); s.RetainedStart() != want {
+			t.Errorf("at %d, the log starts at %d, want %d", asOf, s.RetainedStart(), want)
 		}
 	}
 }

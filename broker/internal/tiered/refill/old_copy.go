@@ -132,7 +132,7 @@ func (t target) passOver(storedEnd int64, reason string) error {
 	if err := t.log.ReportLoss(log.Loss{From: t.log.EndOffset(), To: log.UnknownEnd, Reason: reason}); err != nil {
 		return err
 	}
-	if err := seed.SkipTo(t.log, t.follower, seed.Beyond(storedEnd)); err != nil {
+	if err := seed.SkipLost(t.log, t.follower, seed.Beyond(storedEnd)); err != nil {
 		return err
 	}
 	return t.log.Flush()

@@ -202,7 +202,7 @@ func passUnknownEnd(l, old *log.Log) error {
 	if err := old.ReportLoss(log.Loss{From: end, To: log.UnknownEnd, Reason: reason}); err != nil {
 		return err
 	}
-	return seed.SkipTo(l, l.Follow(math.MaxInt32), seed.Beyond(end))
+	return seed.SkipLost(l, l.Follow(math.MaxInt32), seed.Beyond(end))
 }
 
 // hasLostAll reports whether a log has no record on the disk that a plan could overwrite.

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/protocol"
+	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
@@ -53,6 +54,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 			prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."
+	case tierlog.KeepSkipped:
+		return "It has only skipped offsets, and is kept until the next record is deleted."
 	case maintenance.KeepUntilRun:
 		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."
 	case maintenance.KeepForLeader:
