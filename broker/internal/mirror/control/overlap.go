@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -107,6 +108,9 @@ func (w *worker) resumable(ctx context.Context, topics []topic) (_ []topic, kept
 		why := reasons[t.name]
 		if err != nil && t.State == mirrorapi.Failed {
 			why = err.Error()
+			if errors.Is(err, remote.ErrOtherCluster) {
+				why += "; " + link.OtherClusterAdvice
+			}
 		}
 		if why != "" {
 			kept = append(kept, "topic "+t.name+" stays failed: "+why)

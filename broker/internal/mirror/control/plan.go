@@ -119,7 +119,7 @@ func (p *plan) checkSource(ctx context.Context) (err error) {
 	}
 	switch p.listing, err = p.source.Topics(ctx, nil); {
 	case errors.Is(err, remote.ErrOtherCluster):
-		return fmt.Errorf("%w; correct bootstrap.servers, or create another link for that cluster", err)
+		return fmt.Errorf("%w; %s", err, link.OtherClusterAdvice)
 	case err != nil:
 		return fmt.Errorf("broker %d cannot read the source: %w", p.manager.Self().Cluster().Self, err)
 	case p.source.ClusterID() == p.manager.Controller.ClusterID():

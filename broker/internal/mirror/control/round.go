@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/mirrorapi"
 )
@@ -71,7 +72,7 @@ func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *roun
 	}
 	if r.listing, err = source.Topics(ctx, nil); errors.Is(err, remote.ErrOtherCluster) {
 		err = cmp.Or(w.fail(ctx, topics, func(topic) string {
-			return err.Error() + "; correct the address with gregor mirror update and resume, or run gregor mirror failover"
+			return err.Error() + "; " + link.OtherClusterAdvice
 		}), err)
 	}
 	if err == nil {

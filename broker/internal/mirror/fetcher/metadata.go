@@ -67,8 +67,8 @@ func askMetadata(ctx context.Context, conn *peers.Conn, source *link.Source, top
 		if restored {
 			break
 		}
-		return nil, failf("another cluster answers at the source's address: its id is %.100q instead of %q; "+
-			"correct the address with gregor mirror update, and resume the topic", *id, source.ClusterID)
+		return nil, failf("another cluster answers at the source's address: its id is %.100q instead of %q; %s",
+			*id, source.ClusterID, link.OtherClusterAdvice)
 	}
 	m := &metadata{brokers: map[int32]string{}, topics: map[string]sourceTopic{}}
 	for _, b := range resp.Brokers {

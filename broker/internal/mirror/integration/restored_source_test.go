@@ -3,7 +3,11 @@ package integration_test
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/mirrorapi"
 )
 
@@ -28,9 +32,11 @@ func TestLinkGoesOnAfterARestoreThatLostNothing(t *testing.T) {
 
 	source.broker.Kill() // the copy may have more than the backup
 	source = start(t, settings...)
-	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "another cluster")
+	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "another cluster", link.OtherClusterAdvice)
+	mirror.refuses(mirrorapi.Update, linkTo(source.broker.Addr()), link.OtherClusterAdvice)
 
-	mirror = start(t)
+	kafkatest.Do[*kmsg.DeleteTopicsResponse](mirror.broker.Dial(), 4, kafkatest.DeleteTopicsRequest("t"))
+	mirror.must(mirrorapi.Delete, named())
 	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
 	source.write("t", "after the skipped offsets")
 	mirror.awaitValues("t", source.CommittedValues("t", 0)...)
