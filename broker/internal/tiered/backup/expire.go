@@ -90,6 +90,9 @@ func (r *recorder) collectExpiry() {
 		return
 	}
 	r.expiry = nil
+	if e.followsProbe && (e.err != nil || len(r.damage.lost) == 0) {
+		r.noteRepair(e.err)
+	}
 	if e.err != nil {
 		r.idle = false
 		r.expiredAt = time.Now().Add(rewriteRounds*r.interval() - expiryInterval)

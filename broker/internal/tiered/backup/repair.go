@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/extents"
+	"gregor/broker/internal/tiered/objectstore"
 )
 
 const repairQuestion relay.Question[repairRequest, struct{}] = "backup.repair"
@@ -46,6 +48,8 @@ type damage struct {
 	lostIndex bool
 	// unlisted lasts from a failed probe until a listing has shown what else is missing.
 	unlisted bool
+	// failure is why the last step of the repair has failed, or nil.
+	failure error
 
 	// wholeSince is the first whole moment after a repair, which awaitsWhole waits for. Earlier ones may be gone.
 	wholeSince  time.Time
@@ -53,7 +57,8 @@ type damage struct {
 
 	probedAt     time.Time
 	probedNumber int64
-	indexIsNext  bool // an idle backup has its pack and its index probed in turn
+	baseIsNext   bool // an idle backup has its pack and its base probed in turn
+	treeIsNext   bool // a busy one has its full index and its metadata probed in turn, beside the pack
 }
 
 func (d *damage) exists() bool { return len(d.lost) > 0 || d.lostIndex || d.unlisted }
@@ -135,12 +140,12 @@ func (r *recorder) acceptListing(e *expiry) {
 	}
 }
 
-// probe reads a byte of the oldest objects that the newest moment needs. Whatever empties the backup or expires objects
-// by their age takes those. With force, it does so even if no probe is due.
+// probe looks for the oldest objects that the newest moment needs, and for its metadata. Whatever empties the backup or
+// expires objects by their age takes those. With force, it looks for all of them, even if no probe is due.
 func (r *recorder) probe(ctx context.Context, force bool) {
 	d := &r.damage
-	both, interval := force || r.number != d.probedNumber, idleProbeInterval
-	if both {
+	busy, interval := force || r.number != d.probedNumber, idleProbeInterval
+	if busy {
 		interval = busyProbeInterval
 	}
 	if _, outage := r.config.Outage(); outage != nil || d.unlisted || !force && time.Since(d.probedAt) < interval {
@@ -150,13 +155,20 @@ func (r *recorder) probe(ctx context.Context, force bool) {
 	defer cancel()
 	pack, hasPack := r.oldestPack()
 	var errPack, errIndex error
-	if hasPack && (both || !d.indexIsNext) {
+	if hasPack && (busy || !d.baseIsNext) {
 		errPack = pack.Probe(ctx, r.config.Store)
 	}
-	if r.chained && (both || d.indexIsNext || !hasPack) {
-		errIndex = r.objects.probeIndex(ctx, r.last.Delta.Base)
+	switch {
+	case !r.chained:
+	case force, busy && time.Since(d.probedAt) >= 2*busyProbeInterval, !busy && (d.baseIsNext || !hasPack):
+		errIndex = r.objects.probeBase(ctx, r.last)
+	case busy && d.treeIsNext:
+		errIndex = r.objects.probe(ctx, r.last.Tree)
+	case busy:
+		errIndex = r.objects.probe(ctx, indexKey(r.last.Delta.Base))
 	}
-	d.probedAt, d.probedNumber, d.indexIsNext = time.Now(), r.number, !both && !d.indexIsNext
+	d.probedAt, d.probedNumber = time.Now(), r.number
+	d.baseIsNext, d.treeIsNext = busy || !d.baseIsNext, !d.treeIsNext
 	if unusable(errPack) {
 		r.noteUnreadable(pack)
 	}
@@ -178,8 +190,29 @@ func (r *recorder) oldestPack() (oldest extents.Pack, found bool) {
 	return oldest, found
 }
 
-func (o objects) probeIndex(ctx context.Context, number int64) error {
-	body, err := o.store.Get(ctx, indexKey(number), 0, 1)
+// probeBase looks for the full index and the metadata of x. They have the same number once the cluster has been idle for
+// fullInterval, and then one request shows both.
+func (o objects) probeBase(ctx context.Context, x *index) error {
+	base := indexKey(x.Delta.Base)
+	prefix := strings.TrimSuffix(base, ".index")
+	if !strings.HasPrefix(x.Tree, prefix) {
+		return errors.Join(o.probe(ctx, base), o.probe(ctx, x.Tree))
+	}
+	missing := map[string]bool{base: true, x.Tree: true}
+	for object, err := range o.store.List(ctx, prefix) {
+		if err != nil {
+			return err
+		}
+		delete(missing, object.Key)
+	}
+	if len(missing) > 0 {
+		return objectstore.ErrNotFound
+	}
+	return nil
+}
+
+func (o objects) probe(ctx context.Context, key string) error {
+	body, err := o.store.Get(ctx, key, 0, 1)
 	if err != nil {
 		return err
 	}
@@ -207,17 +240,34 @@ func (r *recorder) reportDamage() {
 		r.repairing.Report(jobs.Lasting(d.err()))
 		return
 	}
+	d.failure = nil
 	r.repairing.Report(nil)
 	if d.awaitsWhole && !r.wholeAt.IsZero() {
 		d.wholeSince, d.awaitsWhole = r.wholeAt, false
 	}
 }
 
-func (d *damage) err() error {
-	if len(d.lost) == 0 {
-		return errors.New("the store has lost some of its objects")
+// noteRepair takes the result of a rewrite or a listing. Their own jobs report a failure only after a long time.
+func (r *recorder) noteRepair(failure error) {
+	d := &r.damage
+	if !d.exists() {
+		return
 	}
-	return fmt.Errorf("the store has lost or damaged %s with its records", prose.Count(len(d.lost), "object"))
+	if failure != nil && d.failure == nil {
+		r.config.Logger.Error("the repair of the backup has failed, and is tried again", "error", failure)
+	}
+	d.failure = failure
+}
+
+func (d *damage) err() error {
+	err := errors.New("the store has lost some of its objects")
+	if len(d.lost) > 0 {
+		err = fmt.Errorf("the store has lost or damaged %s with its records", prose.Count(len(d.lost), "object"))
+	}
+	if d.failure != nil {
+		return fmt.Errorf("%w, and the repair fails: %v", err, d.failure)
+	}
+	return err
 }
 
 // checkRepaired keeps a broker that stops from taking a moment that cannot be restored for its last.

@@ -146,6 +146,7 @@ func (r *recorder) acceptRewrite(c *cut) {
 	}
 	r.rewrite = nil
 	r.rewriting.Report(failure)
+	r.noteRepair(failure)
 	if bytes >= busyBytes || bytes > 0 && len(r.damage.lost) > 0 {
 		r.rewriteDue = time.Time{}
 	}

@@ -1,7 +1,9 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,16 +54,18 @@ func isRestorable(t *testing.T, store objectstore.Store) bool {
 
 func TestEmptiedBackupIsNoticedAndRepaired(t *testing.T) {
 	for name, c := range map[string]struct {
-		prefix string
-		busy   bool
-		limit  time.Duration
+		keys  string // a regular expression
+		busy  bool
+		limit time.Duration
 	}{
-		"all idle":     {backup.Prefix, false, 2 * time.Minute},
-		"all busy":     {backup.Prefix, true, 40 * time.Second},
-		"packs idle":   {extents.Prefix, false, 4 * time.Minute},
-		"packs busy":   {extents.Prefix, true, 40 * time.Second},
-		"indexes idle": {backup.Prefix + "0", false, 4 * time.Minute},
-		"indexes busy": {backup.Prefix + "0", true, 40 * time.Second},
+		"all idle":      {backup.Prefix, false, 2 * time.Minute},
+		"all busy":      {backup.Prefix, true, 40 * time.Second},
+		"packs idle":    {extents.Prefix, false, 4 * time.Minute},
+		"packs busy":    {extents.Prefix, true, 40 * time.Second},
+		"indexes idle":  {`\.index$`, false, 4 * time.Minute},
+		"indexes busy":  {`\.index$`, true, 70 * time.Second},
+		"metadata idle": {`\.part$`, false, 4 * time.Minute},
+		"metadata busy": {`\.part$`, true, 70 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -78,7 +82,8 @@ func TestEmptiedBackupIsNoticedAndRepaired(t *testing.T) {
 				pass(20*time.Second, true)
 				pass(2*time.Minute, c.busy)
 				backups, checks := brokertest.Part[*backup.Service](b), brokertest.Part[*health.Checks](b)
-				keys := slices.DeleteFunc(store.Keys(), func(key string) bool { return !strings.HasPrefix(key, c.prefix) })
+				lost := regexp.MustCompile(c.keys)
+				keys := slices.DeleteFunc(store.Keys(), func(key string) bool { return !lost.MatchString(key) })
 				brokertest.Must(t, objectstore.DeleteAll(t.Context(), store, keys))
 				for began := time.Now(); !backups.Status().Newest.IsZero(); pass(5*time.Second, c.busy) {
 					if time.Since(began) >= c.limit {
@@ -137,6 +142,42 @@ func TestStopReportsItsUpload(t *testing.T) {
 		brokertest.Must(t, b.Shutdown(t.Context()))
 		if before != 0 || reports.Load() != 1 {
 			t.Errorf("%d reports before the stop, and %d in the end", before, reports.Load())
+		}
+	})
+}
+
+// refusesPacks denies their uploads once it is told to.
+type refusesPacks struct {
+	objectstore.Store
+	refuses atomic.Bool
+}
+
+func (s *refusesPacks) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if s.refuses.Load() && strings.HasPrefix(key, extents.Prefix) {
+		return fmt.Errorf("%w: AccessDenied", objectstore.ErrRejected)
+	}
+	return s.Store.Put(ctx, key, body, size)
+}
+
+func TestRefusedRepairNamesItsCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		objects := memstore.New()
+		store := &refusesPacks{Store: objects}
+		b, produce := startBackedUp(t, broker.Config{}, store)
+		produce()
+		time.Sleep(time.Minute)
+		store.refuses.Store(true)
+		keys := slices.DeleteFunc(objects.Keys(), func(key string) bool { return !strings.HasPrefix(key, backup.Prefix) })
+		brokertest.Must(t, objectstore.DeleteAll(t.Context(), objects, keys))
+		time.Sleep(3 * time.Minute)
+		checks := brokertest.Part[*health.Checks](b)
+		if problems := fmt.Sprint(checks.Problems()); !strings.Contains(problems, "AccessDenied") {
+			t.Errorf("health has %s", problems)
+		}
+		store.refuses.Store(false)
+		time.Sleep(2 * time.Minute)
+		if !isRestorable(t, objects) || len(checks.Problems()) > 0 {
+			t.Errorf("after the refusal has ended, health has %v", checks.Problems())
 		}
 	})
 }
