@@ -100,6 +100,15 @@ func (c *Copier) EndBatch(ctx context.Context) (err error) {
 	return c.sendIfFull(ctx)
 }
 
+// Skip continues the log at offset, after its last batch. The skipped offsets get a request of their own, with which
+// the broker can begin a segment.
+func (c *Copier) Skip(ctx context.Context, offset int64) error {
+	if err := c.Flush(ctx); err != nil {
+		return err
+	}
+	return c.skipTo(ctx, offset)
+}
+
 func (c *Copier) skipTo(ctx context.Context, offset int64) error {
 	for c.next < offset {
 		n := min(offset-c.next, requestOffsets)

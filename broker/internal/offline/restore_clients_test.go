@@ -1,7 +1,6 @@
 package offline_test
 
 import (
-	"encoding/json"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -18,7 +17,6 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/peers"
 	"gregor/internal/protocol"
 )
 
@@ -51,7 +49,7 @@ func TestRestoreUsesNoOffsetAgain(t *testing.T) {
 				}
 				b.Kill()
 				b = s.restoreWith(o, "gregor.remote.backup", strconv.FormatBool(round == 2))
-				s.wantText(&s.report, `is used again: "cache", "plain", "t", "table".`)
+				s.wantText(&s.report, `those of lost records: "cache", "plain", "t", "table".`)
 				for name, end := range used {
 					if got := endOf(b, name); got < end {
 						t.Errorf("after restore %d, %s continues at offset %d, but has had %d", round, name, got, end)
@@ -111,17 +109,7 @@ func TestRestoreOfOneTopicKeepsSkippedOffsetsAndIsAudited(t *testing.T) {
 		s.settings("gregor.backup.restore.if.empty", "force")...).MustStart()
 	s.put(b, "t", "b")
 	s.awaitBackup()
-	c, task := b.Dial(), protocol.BackupTask{ID: "task", Topic: "t", As: "copy"}
-	for progress := (protocol.BackupProgress{}); !progress.Finished; {
-		body, err := json.Marshal(task)
-		req := &peers.QuestionRequest{Name: string(protocol.RestoreTopic), Body: body}
-		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, req)
-		progress = protocol.BackupProgress{}
-		s.must(err, kerr.ErrorForCode(resp.ErrorCode), json.Unmarshal(resp.Body, &progress))
-		if progress.Result != nil {
-			task.Received++
-		}
-	}
+	s.restoreTopic(b, protocol.BackupTask{ID: "task", Topic: "t", As: "copy"})
 	s.want("the copy", []any{s.values(b, "copy"), endOf(b, "copy")}, []any{"[a b]", endOf(b, "t")})
 	s.wantText(logged.String(), `msg="topic created from the backup"`, "by.principal=User:ANONYMOUS",
 		"topic=copy source=t moment=2")

@@ -33,7 +33,10 @@ func (p *plan) findCleanStop(ctx context.Context) (err error) {
 	if o.ClusterID == "" {
 		o, err = owner.Inspect(ctx, p.store, setting.RemoteStore.Of(p.Settings))
 	}
-	p.cleanStop = hasStopped(p.backup.Summary, o)
+	// A restore that has taken the bucket over stores a backup before its cluster can start. So if the newest backup is
+	// still the old cluster's, that restore was interrupted.
+	p.cleanStop = hasStopped(p.backup.Summary, o) ||
+		o.Restored && o.ClusterID != p.backup.ClusterID && !o.LastRun.IsZero() && !o.LastRun.After(p.backup.Stored)
 	return err
 }
 

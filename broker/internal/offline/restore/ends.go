@@ -1,7 +1,11 @@
 package restore
 
 import (
+	"fmt"
+	"io"
+	"maps"
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -32,6 +36,35 @@ func (p *plan) noteEnds(b *backup.Backup) {
 			part.earlier = max(part.earlier, restored.Of(t.id, part.Index))
 			part.reach(part.earlier)
 		}
+	}
+}
+
+// noteNewerTopics finds the topics of which a later backup has partitions that the restore does not bring back.
+func (p *plan) noteNewerTopics(later *backup.Backup) error {
+	topics, err := later.Tree.Topics()
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		last := int32(len(topics[name].Replicas) - 1)
+		if systemtopic.Named(name) == nil && p.topic(name).partition(last) == nil {
+			p.newer = append(p.newer, name)
+		}
+	}
+	return err
+}
+
+// describeOffsets says which offsets are skipped, and where that may not be enough.
+func (p *plan) describeOffsets(out io.Writer) {
+	const consequence = "readers that keep their own position skip new records; reset those"
+	if len(p.skipping) > 0 {
+		fmt.Fprintf(out, "These topics skip at least a million offsets, to pass those of lost records: %s.\n",
+			listed(p.skipping))
+	}
+	if len(p.unknownEnds) > 0 {
+		fmt.Fprintf(out, "The backup does not know where these topics ended: %s. If a partition had more than %d "+
+			"offsets, %s.\n", listed(p.unknownEnds), seed.BeyondUnknown(0), consequence)
+	}
+	if len(p.newer) > 0 {
+		fmt.Fprintf(out, "These topics, or some of their partitions, are newer than the moment: %s. If you create "+
+			"them again, they begin at offset 0, and %s.\n", listed(p.newer), consequence)
 	}
 }
 
@@ -73,6 +106,7 @@ func (p *plan) passLostEnds() error {
 	p.noteOffsets()
 	ends := backup.Ends{}
 	for _, t := range p.topics {
+		unknown := !t.continuous && !t.tiered && systemtopic.Named(t.name) == nil
 		for _, part := range t.partitions {
 			if !p.mayLackEnd(t, part) {
 				continue
@@ -81,10 +115,17 @@ func (p *plan) passLostEnds() error {
 				ends[t.id] = make([]int64, len(t.partitions))
 			}
 			part.next = seed.Beyond(max(part.used, part.End))
+			if unknown {
+				part.next = seed.BeyondUnknown(max(part.used, part.End))
+			}
 			ends[t.id][part.Index] = part.next
 		}
-		if ends[t.id] != nil && systemtopic.Named(t.name) == nil {
-			p.skipping = append(p.skipping, t.name)
+		if ends[t.id] == nil || systemtopic.Named(t.name) != nil {
+			continue
+		}
+		p.skipping = append(p.skipping, t.name)
+		if unknown {
+			p.unknownEnds = append(p.unknownEnds, t.name)
 		}
 	}
 	p.backup.Tree.SetRestoredEnds(ends)

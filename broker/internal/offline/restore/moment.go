@@ -81,6 +81,9 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 	}
 	p.newest, p.present = newest.Summary, newest.At()
 	p.noteEnds(newest)
+	if err := p.noteNewerTopics(newest); err != nil {
+		return err
+	}
 	if err := p.inheritBackupSettings(newest.Tree); err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@ func (p *plan) notCarried() string {
 		fmt.Fprintf(&out, "Later changes are undone. Until they expire, --at %s restores them.\n",
 			backup.FormatTime(p.present))
 	} else if p.cleanStop {
-		out.WriteString("The broker stopped cleanly at that moment, so there are no later changes.\n")
+		out.WriteString("The broker stopped cleanly at that moment, so there are no later changes, " +
+			"unless it has run since without reaching the bucket.\n")
 	} else if p.backup.Moment != nil {
 		out.WriteString("Any later changes are not in the bucket, and are lost.\n")
 	}

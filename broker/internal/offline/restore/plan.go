@@ -48,6 +48,8 @@ type plan struct {
 	groups, rewound map[string]bool
 	streams         map[string]bool // the groups that are known to be Kafka Streams applications
 	skipping        []string        // the topics that continue at later offsets
+	unknownEnds     []string        // those of them whose records the backup has never had
+	newer           []string        // the topics that have got partitions after the moment
 	expiring        []string        // the topics that have records beyond their retention
 	subjects        int
 }

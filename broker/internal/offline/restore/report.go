@@ -50,10 +50,7 @@ func (p *plan) describe() string {
 		fmt.Fprintf(&out, "These groups had read further, and continue with the first new record: %s.\n",
 			listed(slices.Sorted(maps.Keys(p.rewound))))
 	}
-	if len(p.skipping) > 0 {
-		fmt.Fprintf(&out, "These topics skip at least a million offsets, so that no offset of a lost record is used again: %s.\n",
-			listed(p.skipping))
-	}
+	p.describeOffsets(&out)
 	out.WriteString(p.describeStreams())
 	if len(p.expiring) > 0 {
 		fmt.Fprintf(&out, "Retention may delete the oldest records of %s soon after the start. To keep them, "+

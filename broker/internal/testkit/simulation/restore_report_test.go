@@ -111,7 +111,7 @@ func (x *reportTest) checkTopics() {
 	x.check(errors.Join(errStarts, errStable, errEnds))
 	delete(ends, "_schemas")
 	x.want("topics", len(ends), len(regexp.MustCompile(`(?m)^\S+ +\d+ +\d+ `).FindAllString(x.report, -1)))
-	expiring, skipping := x.says(`Retention may delete the oldest records of (.*) soon`), x.says(`is used again: (.*)`)
+	expiring, skipping := x.says(`Retention may delete the oldest records of (.*) soon`), x.says(`those of lost records: (.*)`)
 	for topic, partitions := range ends {
 		x.want("partitions of "+topic, len(partitions), x.says(`(?m)^`+topic+` +(\d+) `))
 		quoted := fmt.Sprintf("%q", topic)

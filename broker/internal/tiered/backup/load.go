@@ -117,12 +117,8 @@ func (o objects) load(ctx context.Context, number int64) (*Backup, error) {
 		return b, err
 	}
 	b.Summary, b.index = x.Summary, x
-	nodes, err := o.readRecords(ctx, x.Tree)
-	if err != nil {
+	if b.Tree, err = o.loadTree(ctx, x.Tree); err != nil {
 		return b, err
-	}
-	for _, n := range nodes {
-		b.Tree[string(n.Key)] = n.Value
 	}
 	for _, l := range x.Logs {
 		if b.Logs[l.Partition], err = o.readRecords(ctx, l.Key); err != nil {
@@ -133,6 +129,15 @@ func (o objects) load(ctx context.Context, number int64) (*Backup, error) {
 		return b, o.readJSON(ctx, x.Tiered, &b.Tiered)
 	}
 	return b, o.loadPartitions(ctx, b)
+}
+
+func (o objects) loadTree(ctx context.Context, key string) (Tree, error) {
+	nodes, err := o.readRecords(ctx, key)
+	tree := Tree{}
+	for _, n := range nodes {
+		tree[string(n.Key)] = n.Value
+	}
+	return tree, err
 }
 
 func (o objects) loadPartitions(ctx context.Context, b *Backup) error {

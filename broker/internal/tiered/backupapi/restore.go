@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/seed"
 	"gregor/internal/admin"
 	"gregor/internal/protocol"
 )
@@ -92,6 +93,11 @@ func (r *topicRestorer) fill(ctx context.Context, c *admin.Copier, p *partitionR
 	})
 	if err != nil {
 		return err
+	}
+	if r.used != nil {
+		if err := c.Skip(ctx, seed.Beyond(r.used[p.plan.Index])); err != nil {
+			return err
+		}
 	}
 	if err := c.Flush(ctx); err != nil {
 		return err

@@ -27,6 +27,7 @@ type topicReader struct {
 	topic      protocol.BackupTopic
 	partitions []*partitionReader
 	faulty     map[extents.Pack]bool // nil until a pack cannot be read
+	used       map[int32]int64       // the ends that readers may have reached; nil unless the topic gets its old name
 }
 
 func (r *topicReader) verify(ctx context.Context) error {
@@ -51,6 +52,11 @@ func (r *topicReader) verify(ctx context.Context) error {
 	}
 	if err := r.findWhole(ctx, b); err != nil {
 		return err
+	}
+	if r.asked.As == r.asked.Topic {
+		if r.used, err = b.HighestEnds(ctx, r.store, r.asked.Topic); err != nil {
+			return err
+		}
 	}
 	return r.emit(ctx, protocol.BackupResult{Topic: &r.topic})
 }

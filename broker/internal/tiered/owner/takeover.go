@@ -17,6 +17,10 @@ type Ownership struct {
 	ClusterID string
 	// LastSeen is the last sign of life, by the store's clock. A cluster that runs gives the next before AliveUntil.
 	LastSeen, AliveUntil time.Time
+	// LastRun is the last sign of life that a broker has given. It leaves out a TakeOver.
+	LastRun time.Time
+	// Restored says that the owner has got the store by TakeOver.
+	Restored bool
 
 	object   []byte
 	schedule schedule
@@ -30,6 +34,7 @@ func Inspect(ctx context.Context, store objectstore.Store, location setting.Stor
 	}
 	current, _ := decode(data) // a damaged object can be replaced too
 	o := Ownership{ClusterID: current.ClusterID, object: data, schedule: scheduleFor(location)}
+	o.Restored = current.ClusterID != "" && current.Token == ""
 	for _, prefix := range []string{Key, markerPrefix} {
 		for object, err := range store.List(ctx, prefix) {
 			if err != nil {
@@ -37,6 +42,9 @@ func Inspect(ctx context.Context, store objectstore.Store, location setting.Stor
 			}
 			if object.Modified.After(o.LastSeen) {
 				o.LastSeen = object.Modified
+			}
+			if prefix == markerPrefix && object.Modified.After(o.LastRun) {
+				o.LastRun = object.Modified
 			}
 		}
 	}
