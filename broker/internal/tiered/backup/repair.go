@@ -190,13 +190,15 @@ func (r *recorder) oldestPack() (oldest extents.Pack, found bool) {
 	return oldest, found
 }
 
-// probeBase looks for the full index and the metadata of x. They have the same number once the cluster has been idle for
-// fullInterval, and then one request shows both.
+// probeBase looks for the full index and the metadata of x. Their numbers are close, so one listing usually shows both.
 func (o objects) probeBase(ctx context.Context, x *index) error {
 	base := indexKey(x.Delta.Base)
 	prefix := strings.TrimSuffix(base, ".index")
-	if !strings.HasPrefix(x.Tree, prefix) {
-		return errors.Join(o.probe(ctx, base), o.probe(ctx, x.Tree))
+	for dropped := 0; !strings.HasPrefix(x.Tree, prefix); dropped++ {
+		if dropped == 3 { // a shorter prefix could take many pages
+			return errors.Join(o.probe(ctx, base), o.probe(ctx, x.Tree))
+		}
+		prefix = prefix[:len(prefix)-1]
 	}
 	missing := map[string]bool{base: true, x.Tree: true}
 	for object, err := range o.store.List(ctx, prefix) {

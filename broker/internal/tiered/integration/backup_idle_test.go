@@ -48,7 +48,7 @@ func TestRewritesDoNotMakeAnIdleBrokerListItsBackup(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		var listings atomic.Int32
 		store.SetFaults(func(op memstore.Op, prefix string) memstore.Fault {
-			if op == memstore.List && !strings.HasPrefix(prefix, backup.Prefix+"00") { // a probe lists one number
+			if op == memstore.List && !strings.HasPrefix(prefix, backup.Prefix+"00") { // a probe lists only a few numbers
 				listings.Add(1)
 			}
 			return memstore.None
