@@ -1,7 +1,5 @@
 package tierlog
 
-import "gregor/log/batch"
-
 // A log that may have lost its end skips offsets. An empty batch spans them, and a second one ends a range that is too
 // wide for one. A consumer that has read all records before the range commits its first offset, and would be out of
 // range if the log started later. So the range begins a segment, which retention deletes only with the next record.
@@ -11,13 +9,15 @@ const (
 	MinSkipped = 1 << 20
 	// KeepSkipped is the verdict of retention on a segment that has only skipped offsets.
 	KeepSkipped = "skipped_offsets"
+
+	emptyBatch = 61 // the size of a batch without records
 )
 
 // OnlySkips reports whether a segment with that many bytes and offsets is part of a skipped range, and has no record.
 // continues says that the same holds for the segment before it.
 func OnlySkips(bytes, offsets int64, continues bool) bool {
 	if offsets < MinSkipped {
-		return continues && bytes == batch.HeaderSize
+		return continues && bytes == emptyBatch
 	}
-	return bytes == batch.HeaderSize || bytes == 2*batch.HeaderSize
+	return bytes == emptyBatch || bytes == 2*emptyBatch
 }
