@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/extents"
-	"gregor/broker/internal/tiered/objectstore"
 )
 
 const repairQuestion relay.Question[repairRequest, struct{}] = "backup.repair"
@@ -27,6 +26,14 @@ const (
 	maxReported = 1000
 	// maxReports is how many of them are kept for the next round.
 	maxReports = 64
+)
+
+// The objects that are probed.
+const (
+	probedTree = iota
+	probedIndex
+	probedPack
+	probeTargets
 )
 
 type repairRequest struct {
@@ -57,8 +64,7 @@ type damage struct {
 
 	probedAt     time.Time
 	probedNumber int64
-	baseIsNext   bool // an idle backup has its pack and its base probed in turn
-	treeIsNext   bool // a busy one has its full index and its metadata probed in turn, beside the pack
+	probed       [probeTargets]time.Time // when each was last probed
 }
 
 func (d *damage) exists() bool { return len(d.lost) > 0 || d.lostIndex || d.unlisted }
@@ -140,8 +146,8 @@ func (r *recorder) acceptListing(e *expiry) {
 	}
 }
 
-// probe looks for the oldest objects that the newest moment needs, and for its metadata. Whatever empties the backup or
-// expires objects by their age takes those. With force, it looks for all of them, even if no probe is due.
+// probe reads a byte of the oldest objects that the newest moment needs, and of its metadata. Whatever empties the backup
+// or expires objects by their age takes those. With force, it reads all of them, even if no probe is due.
 func (r *recorder) probe(ctx context.Context, force bool) {
 	d := &r.damage
 	busy, interval := force || r.number != d.probedNumber, idleProbeInterval
@@ -154,25 +160,22 @@ func (r *recorder) probe(ctx context.Context, force bool) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	pack, hasPack := r.oldestPack()
-	var errPack, errIndex error
-	if hasPack && (busy || !d.baseIsNext) {
+	due := d.nextProbes(busy, force)
+	var errPack, errIndex, errTree error
+	if hasPack && due[probedPack] {
 		errPack = pack.Probe(ctx, r.config.Store)
 	}
-	switch {
-	case !r.chained:
-	case force, busy && time.Since(d.probedAt) >= 2*busyProbeInterval, !busy && (d.baseIsNext || !hasPack):
-		errIndex = r.objects.probeBase(ctx, r.last)
-	case busy && d.treeIsNext:
-		errIndex = r.objects.probe(ctx, r.last.Tree)
-	case busy:
+	if r.chained && (due[probedIndex] || !busy && !hasPack && due[probedPack]) {
 		errIndex = r.objects.probe(ctx, indexKey(r.last.Delta.Base))
 	}
+	if r.chained && due[probedTree] {
+		errTree = r.objects.probe(ctx, r.last.Tree)
+	}
 	d.probedAt, d.probedNumber = time.Now(), r.number
-	d.baseIsNext, d.treeIsNext = busy || !d.baseIsNext, !d.treeIsNext
 	if unusable(errPack) {
 		r.noteUnreadable(pack)
 	}
-	if unusable(errPack) || unusable(errIndex) {
+	if unusable(errPack) || unusable(errIndex) || unusable(errTree) {
 		d.unlisted = true
 		r.beginRepair()
 	}
@@ -190,27 +193,19 @@ func (r *recorder) oldestPack() (oldest extents.Pack, found bool) {
 	return oldest, found
 }
 
-// probeBase looks for the full index and the metadata of x. Their numbers are close, so one listing usually shows both.
-func (o objects) probeBase(ctx context.Context, x *index) error {
-	base := indexKey(x.Delta.Base)
-	prefix := strings.TrimSuffix(base, ".index")
-	for dropped := 0; !strings.HasPrefix(x.Tree, prefix); dropped++ {
-		if dropped == 3 { // a shorter prefix could take many pages
-			return errors.Join(o.probe(ctx, base), o.probe(ctx, x.Tree))
+// nextProbes chooses the object that has waited longest. A busy backup always has its pack probed beside that.
+func (d *damage) nextProbes(busy, all bool) (due [probeTargets]bool) {
+	candidates := d.probed[:]
+	if busy {
+		candidates, due[probedPack] = d.probed[:probedPack], true
+	}
+	due[slices.Index(candidates, slices.MinFunc(candidates, time.Time.Compare))] = true
+	for target := range due {
+		if due[target] = due[target] || all; due[target] {
+			d.probed[target] = time.Now()
 		}
-		prefix = prefix[:len(prefix)-1]
 	}
-	missing := map[string]bool{base: true, x.Tree: true}
-	for object, err := range o.store.List(ctx, prefix) {
-		if err != nil {
-			return err
-		}
-		delete(missing, object.Key)
-	}
-	if len(missing) > 0 {
-		return objectstore.ErrNotFound
-	}
-	return nil
+	return due
 }
 
 func (o objects) probe(ctx context.Context, key string) error {

@@ -2,8 +2,6 @@ package integration_test
 
 import (
 	"fmt"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/log/batch"
 )
 
@@ -46,16 +43,10 @@ func TestRewritesDoNotMakeAnIdleBrokerListItsBackup(t *testing.T) {
 			time.Sleep(interval)
 		}
 		time.Sleep(2 * time.Minute)
-		var listings atomic.Int32
-		store.SetFaults(func(op memstore.Op, prefix string) memstore.Fault {
-			if op == memstore.List && !strings.HasPrefix(prefix, backup.Prefix+"00") { // a probe lists only a few numbers
-				listings.Add(1)
-			}
-			return memstore.None
-		})
+		before := store.Calls(memstore.List)
 		time.Sleep(retention)
-		if listings.Load() != 2 {
-			t.Errorf("%d listings, want one of the indexes and one of the packs", listings.Load())
+		if listings := store.Calls(memstore.List) - before; listings != 2 {
+			t.Errorf("%d listings, want one of the indexes and one of the packs", listings)
 		}
 	})
 }

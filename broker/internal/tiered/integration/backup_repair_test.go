@@ -60,11 +60,11 @@ func TestEmptiedBackupIsNoticedAndRepaired(t *testing.T) {
 	}{
 		"all idle":      {backup.Prefix, false, 2 * time.Minute},
 		"all busy":      {backup.Prefix, true, 40 * time.Second},
-		"packs idle":    {extents.Prefix, false, 4 * time.Minute},
+		"packs idle":    {extents.Prefix, false, 6 * time.Minute},
 		"packs busy":    {extents.Prefix, true, 40 * time.Second},
-		"indexes idle":  {`\.index$`, false, 4 * time.Minute},
+		"indexes idle":  {`\.index$`, false, 6 * time.Minute},
 		"indexes busy":  {`\.index$`, true, 70 * time.Second},
-		"metadata idle": {`\.part$`, false, 4 * time.Minute},
+		"metadata idle": {`\.part$`, false, 6 * time.Minute},
 		"metadata busy": {`\.part$`, true, 70 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
