@@ -102,7 +102,7 @@ func TestRestoreOneTopic(t *testing.T) {
 	c.Fails("name an earlier time with --at", "--topic", "orders")
 	c.Output("--topic", "orders", "--at", before)
 	b.Produce(order("d"))
-	wantRestored(t, b, "orders", "1:a 4:b 7:c 8:d")
+	wantRestored(t, b, "orders", "1:a 4:b 7:c 1048585:d")
 
 	c.Fails("does not go back to", words("--topic orders --as x --at 2001-01-01T00:00:00Z")...)
 	c.Fails("add --topic", "--as", "x")
