@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 type contents struct {
 	start, end int64  // the log start and the recovery point
 	epochs     uint32 // the checksum of the leader epochs between them
+	encoded    string // the spans that come before segments, if they are encoded already
 	segments   []segmentSpan
 	tier       *tierMark // nil unless the log is tiered
 	losses     []Loss    // repeats LossFile, whose older copy would hide the later ones
@@ -47,8 +49,16 @@ func (l *Log) Contents() string {
 	c := contents{start: l.StartOffset(), end: end.offset, losses: l.Losses()}
 	epochs := l.epochs().between(c.start, c.end)
 	c.epochs = epochs.checksum()
-	c.segments = make([]segmentSpan, 0, len(list))
-	for i := max(list.find(c.start), 0); i < len(list) && (i == 0 || list[i].base < c.end); i++ {
+	first := max(list.find(c.start), 0)
+	if last := list.find(c.end); last-first >= minEncodedSpans && changing == (baseRange{}) {
+		spans := l.spans.Load().update(list[first : last+1])
+		l.spans.Store(spans)
+		c.encoded, first = spans.text, last
+	} else {
+		l.spans.Store(nil)
+	}
+	c.segments = make([]segmentSpan, 0, len(list)-first)
+	for i := first; i < len(list) && (i == 0 || list[i].base < c.end); i++ {
 		s := list[i]
 		span := segmentSpan{segmentFile{base: s.base}, max(c.end, s.base)}
 		if i+1 < len(list) && list[i+1].base <= c.end {
@@ -119,14 +129,10 @@ func (l *Log) reinstate() {
 // semicolon. A log with losses adds "|" and LossFile in hexadecimal. Frozen: this is on disk.
 func (c *contents) encode() string {
 	b := make([]byte, 0, 32*(1+len(c.segments)))
-	add := func(numbers ...int64) {
-		for _, n := range numbers {
-			b = strconv.AppendInt(append(b, ' '), n, 10)
-		}
-	}
-	add(c.start, c.end, int64(c.epochs))
+	b = appendNumbers(b, c.start, c.end, int64(c.epochs))
+	head := len(b)
 	for _, s := range c.segments {
-		add(s.base, s.size, s.next)
+		b = appendNumbers(b, s.base, s.size, s.next)
 	}
 	if c.tier != nil {
 		b = append(b, ';')
@@ -135,7 +141,48 @@ func (c *contents) encode() string {
 	if len(c.losses) > 0 {
 		b = hex.AppendEncode(append(b, '|'), encodeLosses(c.losses))
 	}
-	return string(b[1:])
+	return string(b[1:head]) + c.encoded + string(b[head:])
+}
+
+func appendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = strconv.AppendInt(append(b, ' '), n, 10)
+	}
+	return b
+}
+
+// minEncodedSpans keeps short logs, which are cheap to encode, from holding their text twice.
+const minEncodedSpans = 64
+
+// encodedSpans saves a long log from visiting all segments whenever one is added or deleted. The size of a sealed
+// segment never changes: truncation, compaction and repair put another *segment in its place.
+type encodedSpans struct {
+	list segments
+	text string // the spans of all but the last of list
+}
+
+// update returns the spans of list. It reuses e, which may be nil, if segments were only deleted at the start of the
+// log or added at its end.
+func (e *encodedSpans) update(list segments) *encodedSpans {
+	known, text := 0, ""
+	if e != nil {
+		deleted := max(e.list.find(list[0].base), 0)
+		if kept := e.list[deleted:]; len(kept) > 1 && len(kept) <= len(list) && slices.Equal(kept, list[:len(kept)]) {
+			known, text = len(kept)-1, e.text
+			const numbersPerSpan = 3
+			for range deleted * numbersPerSpan {
+				text = text[1+strings.IndexByte(text[1:], ' '):]
+			}
+		}
+	}
+	var added []byte
+	for i := known; i+1 < len(list); i++ {
+		added = appendNumbers(added, list[i].base, list[i].size.Load(), list[i+1].base)
+	}
+	if len(added) > 0 {
+		text += string(added)
+	}
+	return &encodedSpans{list, text}
 }
 
 var errContents = errors.New("not a result of Log.Contents")

@@ -67,6 +67,8 @@ type Log struct {
 	undecided atomic.Int64
 	// changing are the segments that Contents leaves out, or nil. Stored under files.
 	changing atomic.Pointer[baseRange]
+	// spans is what Contents has last encoded of a long log, or nil.
+	spans atomic.Pointer[encodedSpans]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 	// producerCount and expiredBelow are those of producers. Stored under mu.
