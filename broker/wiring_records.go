@@ -79,7 +79,7 @@ func (b *Broker) serveFetch(s *services) {
 // serveLogOffsets serves the requests about offsets, two of which also carry questions between brokers.
 func (b *Broker) serveLogOffsets(s *services) {
 	catalog := b.replicas.Catalog()
-	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetention, b.logger)
+	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetentionOf, b.logger)
 	handler.Workspace, handler.Settings = workspace.For(b.conf), b.settings.Current
 	handler.BeforeDelete = s.records.unfinished.Watch
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)

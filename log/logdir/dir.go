@@ -59,6 +59,7 @@ type Dir struct {
 		onDisk  checkpointSet
 		created bool                  // see createRecoveryPoints
 		unsure  [checkpointFiles]bool // a write failed, so the file may or may not be what onDisk says
+		waiting waitingStarts
 	}
 	mu struct {
 		sync.RWMutex

@@ -27,25 +27,11 @@ func (s *Set) FollowStart(tp TopicPartition, f *log.Follower, leadersStart int64
 	if !moved {
 		return err
 	}
-	if p, d := s.find(tp); d != nil {
-		d.retryCheckpoints(d.checkpointStart(p)) // a full disk must not stop what frees it
+	if _, d := s.find(tp); d != nil && d.begin() == nil { // otherwise closing writes the checkpoints
+		defer d.end()
+		d.retryCheckpoints(d.checkpointStartsOf([]TopicPartition{tp})) // a full disk must not stop what frees it
 	}
 	return nil
-}
-
-// checkpointStart makes the log start of p durable, unless a checkpoint for another partition has done so.
-func (d *Dir) checkpointStart(p *Partition) error {
-	if d.begin() != nil {
-		return nil // closing writes the checkpoints
-	}
-	defer d.end()
-	d.checkpoints.Lock()
-	defer d.checkpoints.Unlock()
-	stored := d.checkpoints.onDisk[logStarts]
-	if start, _ := p.checkpointEntry(logStarts, stored); start <= stored[p.id] {
-		return nil
-	}
-	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk, logStarts))
 }
 
 // withCeiling runs a truncation. The directory is looked up in prepare, when the log is locked and cannot be moved.

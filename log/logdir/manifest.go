@@ -139,6 +139,14 @@ func (d *Dir) noteOffsets(set, old checkpointSet) {
 				note(tp)
 			}
 		}
+		if !d.checkpoints.unsure[file] { // then the manifest has no offset that the file lacks
+			for tp := range old[file] {
+				if _, stays := listed[tp]; !stays {
+					note(tp)
+				}
+			}
+			continue
+		}
 		for key, e := range d.manifest.All() {
 			if tp := TopicPartition(key); e.Offsets[file] != noOffset(listed, tp) {
 				note(tp)

@@ -341,7 +341,7 @@ func (h *history) deleteRecords(r *replica, n int64) {
 	h.t.Helper()
 	start := max(r.log.HighWatermark()-n, r.log.StartOffset())
 	h.removal(fmt.Sprint("delete below ", start), r, func(s *stored) bool { return s.offset < start }, func() error {
-		return errors.Join(r.log.MoveStart(start), h.set.CheckpointStarts(), r.log.DeleteBelowStart())
+		return errors.Join(r.log.MoveStart(start), h.set.CheckpointStartsOf(r.tp), r.log.DeleteBelowStart())
 	})
 }
 
@@ -350,7 +350,7 @@ func (h *history) retain(r *replica, bytes int64) {
 	h.t.Helper()
 	h.removal(fmt.Sprint("retain ", bytes), r, everything, func() error {
 		_, err := r.log.Retain(h.t.Context(), log.Retention{Ms: -1, Bytes: bytes})
-		return errors.Join(err, h.set.CheckpointStarts(), r.log.DeleteBelowStart())
+		return errors.Join(err, h.set.CheckpointStartsOf(r.tp), r.log.DeleteBelowStart())
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
 )
 
 // leastAllocated returns the bytes that the process allocates in the cheapest of some calls.
@@ -64,4 +65,24 @@ func TestDeletedLogLeavesTheHeap(t *testing.T) {
 		runtime.GC()
 		return deleted.Value() == nil
 	})
+}
+
+func TestDeleteRecordsDoesNotVisitOtherTopics(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir(), "log.initial.task.delay.ms", "86400000")
+	c := b.Dial()
+	c.CreateTopic("t", 1)
+	cost := func(other string, partitions int32) uint64 {
+		c.CreateTopic(other, partitions)
+		return leastAllocated(func(int) {
+			c.Produce("t", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
+			l := b.Partition("t", 0).Log
+			b.Call(2, kafkatest.DeleteRecordsRequest("t", 0, -1)).Response()
+			if l.StartOffset() != l.EndOffset() {
+				t.Fatalf("the log starts at %d and ends at %d", l.StartOffset(), l.EndOffset())
+			}
+		})
+	}
+	if few, many := cost("few", 150), cost("many", 1350); 4*many > 5*few {
+		t.Errorf("%d bytes are allocated beside 1,500 partitions, and %d beside 150", many, few)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/log/logdir"
 	"gregor/wire"
 )
 
@@ -90,7 +91,8 @@ func (d recordDeletion) setError(err error) {
 
 // deleteRecords moves the log starts of the partitions that have no error, and makes them durable.
 func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
-	moved := false
+	var moved []logdir.TopicPartition
+	topics := map[*replica.Topic]bool{}
 	for _, d := range deletions {
 		if err := d.partition.CheckLeader(); err != nil && d.result.ErrorCode == 0 {
 			d.setError(err) // leadership moved while another partition was waited for
@@ -104,22 +106,26 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 			d.setError(err)
 			continue
 		}
-		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
+		d.result.LowWatermark = d.partition.Log.StartOffset()
+		moved = append(moved, d.partition.ID())
+		topics[d.partition.Topic] = true
 		if d.start > before {
 			d.partition.Log.WakeAll() // fetch sessions, and the waiting fetches of followers, pass the new start on
 			h.logger.Info("records deleted", "topic", d.partition.Topic.Name, "partition", d.partition.Index,
 				"from_offset", before, "log_start_offset", d.start, req.Sender())
 		}
 	}
-	if !moved {
+	if len(moved) == 0 {
 		return
 	}
-	if err := h.dirs.CheckpointStarts(); err != nil {
+	if err := h.dirs.CheckpointStartsOf(moved...); err != nil {
 		h.logger.Error("log start offsets cannot be written: records that were deleted may come back after a crash",
 			"error", err)
 		failDeletes(resp)
 	}
-	h.startsMoved()
+	for t := range topics {
+		h.startsMoved(t)
+	}
 }
 
 // newLogStart checks one partition of a request and returns where its log is to start. The offset is fixed when the

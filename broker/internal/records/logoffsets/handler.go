@@ -16,7 +16,7 @@ import (
 type Handler struct {
 	catalog     *replica.Catalog
 	dirs        *logdir.Set
-	startsMoved func()
+	startsMoved func(*replica.Topic)
 	logger      *slog.Logger
 	// Workspace, if set, bounds the memory of searches by time, each of which reads and decompresses a batch.
 	Workspace *workspace.Pool
@@ -27,8 +27,8 @@ type Handler struct {
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords
-// may have left segments to delete.
-func New(catalog *replica.Catalog, dirs *logdir.Set, startsMoved func(), logger *slog.Logger) *Handler {
+// may have left segments of a topic to delete.
+func New(catalog *replica.Catalog, dirs *logdir.Set, startsMoved func(*replica.Topic), logger *slog.Logger) *Handler {
 	return &Handler{catalog: catalog, dirs: dirs, startsMoved: startsMoved, logger: logger}
 }
 

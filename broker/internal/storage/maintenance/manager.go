@@ -117,6 +117,11 @@ func (m *Manager) TopicConfigChanged(t *replica.Topic) {
 	if t.HasOrHad(func(c *config.Topic) bool { return needsTicks(c, maxTickInterval) }) {
 		m.TopicsChanged()
 	}
+	m.CheckRetentionOf(t)
+}
+
+// CheckRetentionOf is CheckRetention for one topic. It checks the others only if that topic's retention needs it.
+func (m *Manager) CheckRetentionOf(t *replica.Topic) {
 	if t.HasOrHad(needsFullCheck) || m.checks.failed() {
 		m.CheckRetention()
 		return

@@ -16,12 +16,13 @@ import (
 	"gregor/internal/problem"
 	"gregor/internal/syserr"
 	"gregor/log"
+	"gregor/log/logdir"
 )
 
 // Retention deletes whole segments of topics with delete in cleanup.policy. All partitions are checked every
-// log.retention.check.interval.ms, and those that a new configuration concerns at once. A check advances the log start
-// offsets in memory, then writes them to their checkpoint in one go, and then renames the segment files to .deleted.
-// The files are removed after file.delete.delay.ms.
+// log.retention.check.interval.ms, and those that a new configuration or DeleteRecords concerns at once. A check
+// advances the log start offsets in memory, then writes them to their checkpoint in one go, and then renames the segment
+// files to .deleted. The files are removed after file.delete.delay.ms.
 
 // Producers wait for the same disk, so after rolling or deleting segments of a partition, retention pauses for
 // pauseFactor times as long as that took, within these bounds.
@@ -33,6 +34,9 @@ const (
 
 // A check that is asked for waits this long after the last one, so that changing n topics does not cause n checks of all.
 const restPerTopic, maxRest = 200 * time.Microsecond, time.Second
+
+// sweepRest lets files that become due one after the other share a sweep, which visits all logs.
+const sweepRest = time.Second
 
 // A check that has failed is repeated after a delay that doubles from firstRecheck to lastRecheck.
 const firstRecheck, lastRecheck = 15 * time.Second, time.Minute
@@ -73,15 +77,15 @@ func (m *Manager) runRetention(ctx context.Context) {
 		}
 		swept = false
 		if !nextSweep.IsZero() {
-			wait = min(wait, max(nextSweep.Sub(m.now()), time.Second))
+			wait = min(wait, max(nextSweep.Sub(m.now()), sweepRest))
 		}
 		timer.Reset(wait)
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.alteredDue:
-			deleted := m.retainAltered(ctx)
-			swept = !deleted && (nextSweep.IsZero() || m.now().Before(nextSweep))
+			nextSweep = earlier(nextSweep, m.retainAltered(ctx))
+			swept = nextSweep.IsZero() || m.now().Before(nextSweep.Add(sweepRest))
 		case <-m.retentionDue:
 			if ctxtime.Sleep(ctx, time.Until(rested)) != nil {
 				return
@@ -127,8 +131,8 @@ func needsFullCheck(c *config.Topic) bool {
 		setting.RemoteStorageEnable.Of(c) || setting.RemoteDeleteOnDisable.Of(c)
 }
 
-// retainAltered checks the topics whose overrides have changed, and reports whether any had segments to delete.
-func (m *Manager) retainAltered(ctx context.Context) bool {
+// retainAltered checks the topics of CheckRetentionOf, and returns when the files of their deleted segments are due.
+func (m *Manager) retainAltered(ctx context.Context) (nextSweep time.Time) {
 	defer m.retention.Begin()()
 	var topics []*replica.Topic
 	for key := range m.altered.Range {
@@ -143,7 +147,18 @@ func (m *Manager) retainAltered(ctx context.Context) bool {
 	if firstFailure(failures) != nil {
 		m.CheckRetention() // which reports the failure, and is repeated
 	}
-	return len(due) > 0
+	for _, e := range due {
+		nextSweep = earlier(nextSweep, e.partition.Log.Sweep())
+	}
+	return nextSweep
+}
+
+// earlier takes the zero time for never.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
 
 // advanceStarts moves the log start offsets of topics in memory, and returns the logs that have segments to delete.
@@ -192,7 +207,11 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 	if len(due) == 0 || ctx.Err() != nil {
 		return nil
 	}
-	if err := m.dirs.CheckpointStarts(); err != nil {
+	ids := make([]logdir.TopicPartition, len(due))
+	for i, e := range due {
+		ids[i] = e.partition.ID()
+	}
+	if err := m.dirs.CheckpointStartsOf(ids...); err != nil {
 		if !syserr.NoSpace(err) {
 			for _, e := range due {
 				failures[e.partition] = fmt.Errorf("the log start offsets cannot be written: %w", err)
@@ -338,9 +357,7 @@ func (m *Manager) sweep(ctx context.Context) (next time.Time) {
 	var failure error
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		m.sweeping.Progress()
-		if due := p.Log.Sweep(); !due.IsZero() && (next.IsZero() || due.Before(next)) {
-			next = due
-		}
+		next = earlier(next, p.Log.Sweep())
 		failure = cmp.Or(failure, p.Log.SweepError())
 	})
 	m.sweeping.Report(failure)
