@@ -59,17 +59,31 @@ func roleOf(p *replica.Partition) role {
 	return role{l.Epoch, l.IsLeader, enabled, !enabled && setting.RemoteDeleteOnDisable.Of(conf)}
 }
 
+// takeChanges reports whether one of the topics that have changed has partitions to track, or had them.
+func (s *Service) takeChanges() (concerned bool) {
+	for key := range s.changed.Range {
+		s.changed.Delete(key)
+		t := key.(*replica.Topic)
+		concerned = concerned || s.trackedTopics[t.Name] || slices.ContainsFunc(t.Partitions(), needsTracking)
+	}
+	return concerned
+}
+
+func needsTracking(r *replica.Partition) bool {
+	conf := r.Topic.Config()
+	return r.Log != nil &&
+		(setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf) || hasRemoteOnly(r))
+}
+
 // track brings the partitions in line with the catalog. A topic that is merely not tiered keeps what it has in the
 // store, because its configuration may be wrong or not read yet.
 func (s *Service) track() {
 	before, now := *s.partitions.Load(), map[*replica.Partition]*partition{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		conf := t.Config()
-		tiered := setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf)
 		for _, r := range t.Partitions() {
 			if p := before[r]; p != nil && p.Err() == nil {
 				now[r] = p
-			} else if r.Log != nil && (tiered || hasRemoteOnly(r)) {
+			} else if needsTracking(r) {
 				now[r] = s.newPartition(r, p)
 			}
 		}
@@ -78,6 +92,10 @@ func (s *Service) track() {
 		if now[r] != p {
 			p.ended.Store(true)
 		}
+	}
+	s.trackedTopics = map[string]bool{}
+	for r := range now {
+		s.trackedTopics[r.Topic.Name] = true
 	}
 	s.partitions.Store(&now)
 	s.polls.Check()

@@ -63,7 +63,9 @@ type Service struct {
 
 	partitions    atomic.Pointer[map[*replica.Partition]*partition] // replaced by the plan of reviews
 	topicsChanged atomic.Bool
+	changed       sync.Map // its keys are the topics that may need topicsChanged
 	startsMoved   atomic.Bool
+	trackedTopics map[string]bool                   // the names in partitions; belongs to the plan of reviews
 	removers      map[segments.Partition]*partition // belongs to the plan of deletions
 	wasAway       bool                              // the store was, at the last plan of confirmations
 	failures      [steps]atomic.Int64
@@ -145,17 +147,17 @@ func (s *Service) Register(r *relay.Registry) {
 
 // Follow makes the service observe the replicas of this broker.
 func (s *Service) Follow(replicas *replica.Manager) {
-	changed := func() {
-		s.topicsChanged.Store(true)
+	changed := func(t *replica.Topic) {
+		s.changed.Store(t, nil)
 		s.reviews.Check()
 	}
 	replicas.Observe(s.metadata.Observer())
 	replicas.Observe(replica.Observer{
-		TopicAdded:        func(*replica.Topic, bool) { changed() },
-		TopicRemoved:      func(*replica.Topic, bool) { changed() },
-		PartitionsChanged: func(*replica.Topic) { changed() },
-		ConfigChanged:     func(*replica.Topic) { changed() },
-		LeadershipChanged: func(*replica.Partition) { changed() },
-		ReplicaChanged:    func(*replica.Partition) { changed() },
+		TopicAdded:        func(t *replica.Topic, _ bool) { changed(t) },
+		TopicRemoved:      func(t *replica.Topic, _ bool) { changed(t) },
+		PartitionsChanged: changed,
+		ConfigChanged:     changed,
+		LeadershipChanged: func(p *replica.Partition) { changed(p.Topic) },
+		ReplicaChanged:    func(p *replica.Partition) { changed(p.Topic) },
 	})
 }

@@ -37,7 +37,7 @@ func (s *Service) leaders(match func(*partition) bool) (found []*partition) {
 }
 
 func (s *Service) planReviews(context.Context) ([]*partition, error) {
-	if s.topicsChanged.Swap(false) {
+	if concerned := s.takeChanges(); s.topicsChanged.Swap(false) || concerned {
 		s.track()
 	}
 	if s.startsMoved.Swap(false) { // one checkpoint for all partitions
