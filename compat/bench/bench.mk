@@ -14,7 +14,7 @@ bench-summary: ## Measure the table and the chart of docs/reference/benchmarks.m
 	$(RUN_BENCH) -suite summary -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
 
 bench-growth: ## Check that one change costs the same beside ten times as many topics, groups, users and so on
-	cd compat/bench && go build -o ../../bin/growth ./growth && exec ../../bin/growth $(BENCH)
+	@cd compat/bench && go build -o ../../bin/growth ./growth && exec ../../bin/growth $(BENCH)
 
 # The benchmark's own parts: batches, answers, quantiles, table.
 bench-test: ## Test the benchmark's own code

@@ -26,12 +26,12 @@ type benchmark struct {
 	port              int
 
 	// bulk has a token for each trial that starts, fills or empties its brokers. Many of those at once could starve the
-	// heartbeats of the others.
+	// heartbeats of the others. There are more tokens than cores, because a start mostly waits for elections.
 	bulk chan struct{}
 }
 
 func main() {
-	b := benchmark{bulk: make(chan struct{}, runtime.NumCPU())}
+	b := benchmark{bulk: make(chan struct{}, 2*runtime.NumCPU())}
 	flag.StringVar(&b.dir, "dir", "/dev/shm", "folder for the brokers' data")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
 	flag.StringVar(&b.only, "run", "", "only the rows that match this expression, such as 'topics/3|users'")
@@ -72,12 +72,34 @@ func (b *benchmark) run() error {
 			}
 		}
 	}
-	var running sync.WaitGroup
-	for _, t := range trials {
-		running.Go(func() { t.err = t.run() })
+	for i, t := range trials {
+		t.delay = b.idle / rounds * time.Duration(i) / time.Duration(len(trials))
 	}
-	running.Wait()
+	runPhases(trials)
 	return report(os.Stdout, trials)
+}
+
+// runPhases takes all trials through each phase together, so that no bulk work disturbs a measurement, and N and 10 N
+// are measured under the same load.
+func runPhases(trials []*trial) {
+	all := phases()
+	for i, phase := range all {
+		began := time.Now()
+		var running sync.WaitGroup
+		for _, t := range trials {
+			if t.err != nil {
+				continue
+			}
+			running.Go(func() {
+				if t.err = phase.run(t); t.err != nil || i == len(all)-1 {
+					t.disconnect()
+					t.err = errors.Join(t.err, t.cluster.Remove())
+				}
+			})
+		}
+		running.Wait()
+		fmt.Fprintf(os.Stderr, "%d of %d, %s: %v\n", i+1, len(all), phase.name, time.Since(began).Round(time.Second))
+	}
 }
 
 // figures are what is measured at one size. An operation that a kind does not have is 0.
@@ -146,9 +168,13 @@ func report(w io.Writer, trials []*trial) (err error) {
 	return err
 }
 
+// format gives a bound for a figure that is too small to tell from the noise, which can even make it negative.
 func format(v float64) string {
-	if v >= 10 {
-		return fmt.Sprintf("%.0f", v)
+	switch {
+	case v < 0.1:
+		return "< 0.1"
+	case v < 9.95:
+		return fmt.Sprintf("%.1f", v)
 	}
-	return fmt.Sprintf("%.1f", max(v, 0))
+	return fmt.Sprintf("%.0f", v)
 }

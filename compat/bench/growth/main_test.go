@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
@@ -21,6 +22,25 @@ func TestReportFailsWhatExceedsItsLimit(t *testing.T) {
 	}
 	if want := "| topics | 100 | 1 | 1.0 / 2.0 | 1.0 / 2.5 | none | 10 / 120 |"; !strings.Contains(table.String(), want) {
 		t.Errorf("the table lacks %s:\n%s", want, &table)
+	}
+}
+
+func TestFigureInTheNoiseIsABound(t *testing.T) {
+	for v, want := range map[float64]string{-0.2: "< 0.1", 0.04: "< 0.1", 0.1: "0.1", 9.96: "10"} {
+		if got := format(v); got != want {
+			t.Errorf("%v is printed as %s, want %s", v, got, want)
+		}
+	}
+}
+
+func TestManualHasTheColumnsOfTheTable(t *testing.T) {
+	var header strings.Builder
+	page, err := os.ReadFile("../../../docs/reference/benchmarks.md")
+	if err := errors.Join(err, report(&header, nil)); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(page), header.String()) {
+		t.Errorf("the page lacks\n%s", &header)
 	}
 }
 

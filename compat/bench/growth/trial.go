@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,7 +17,7 @@ import (
 )
 
 const (
-	// Each round adds, changes and deletes so many things. An operation's figure is the lower quartile of the rounds,
+	// Each round adds, changes and deletes so many things. An operation's figure is the median of the rounds,
 	// because periodic jobs, such as checkpoints and scrubbing, fall into some of them.
 	rounds, perRound = 7, 20
 	idleSlice        = 500 * time.Millisecond
@@ -37,6 +36,7 @@ type trial struct {
 	*benchmark
 	kind
 	nodes int
+	delay time.Duration // before the first round, so that the rounds of the trials take turns
 
 	ctx     context.Context
 	cluster target.Cluster
@@ -50,9 +50,22 @@ type trial struct {
 
 func (t *trial) String() string { return fmt.Sprintf("%s/%d", t.name, t.nodes) }
 
-func (t *trial) run() (err error) {
-	defer func() { err = errors.Join(err, t.cluster.Remove()) }()
-	defer t.disconnect()
+type phase struct {
+	name string
+	run  func(*trial) error
+}
+
+func phases() []phase {
+	return []phase{
+		{"adding N", (*trial).begin},
+		{"measuring beside N", func(t *trial) error { return t.measureRounds(t.n, &t.small) }},
+		{"deleting, restarting and adding 10 N", (*trial).grow},
+		{"measuring beside 10 N", func(t *trial) error { return t.measureRounds(10*t.n, &t.large) }},
+		{"deleting and restarting", func(t *trial) error { return t.measureHeapAndStart(10*t.n, &t.large) }},
+	}
+}
+
+func (t *trial) begin() error {
 	if err := t.inBulk(t.startBrokers); err != nil {
 		return err
 	}
@@ -61,30 +74,21 @@ func (t *trial) run() (err error) {
 			return err
 		}
 	}
-	if err := t.measure(t.n, &t.small); err != nil {
+	return t.fill(t.n)
+}
+
+func (t *trial) grow() error {
+	if err := t.measureHeapAndStart(t.n, &t.small); err != nil {
 		return err
 	}
 	if err := t.empty(t.n); err != nil {
-		return err
+		return fmt.Errorf("deleting %d again: %w", t.n, err)
 	}
-	defer fmt.Fprintln(os.Stderr, t, "has ended")
-	return t.measure(10*t.n, &t.large)
+	return t.fill(10 * t.n)
 }
 
-// measure starts without things and leaves n. The heap is read before the restart, which would hide a leak.
-func (t *trial) measure(n int, f *figures) (err error) {
-	if err := t.fill(n); err != nil {
-		return fmt.Errorf("adding %d: %w", n, err)
-	}
-	logged := t.logBytes()
-	background, err := t.measureIdle(f)
-	if err != nil {
-		return err
-	}
-	if err := t.measureOperations(n, background, f); err != nil {
-		return err
-	}
-	f.log = float64(t.logBytes()-logged) / 1e3
+// measureHeapAndStart finds n things and leaves as many. The heap is read before the restart, which would hide a leak.
+func (t *trial) measureHeapAndStart(n int, f *figures) (err error) {
 	if err := t.empty(n); err != nil {
 		return fmt.Errorf("deleting %d: %w", n, err)
 	}
@@ -92,7 +96,7 @@ func (t *trial) measure(n int, f *figures) (err error) {
 		return err
 	}
 	if err := t.fill(n); err != nil {
-		return fmt.Errorf("adding %d again: %w", n, err)
+		return err
 	}
 	if err := t.restart(); err != nil {
 		return err
@@ -102,25 +106,9 @@ func (t *trial) measure(n int, f *figures) (err error) {
 	return err
 }
 
-// measureIdle also returns the ms of CPU in a minute without the periodic jobs, which few of its slices have.
-func (t *trial) measureIdle(f *figures) (background float64, err error) {
-	var rates []float64
-	var total float64
-	began := time.Now()
-	for len(rates) == 0 || time.Since(began) < t.idle {
-		sliceBegan := time.Now()
-		cost, err := t.cost(0, func() error { return t.sleep(idleSlice) })
-		if err != nil {
-			return 0, err
-		}
-		total += cost
-		rates = append(rates, cost/time.Since(sliceBegan).Minutes())
-	}
-	f.idle = total / time.Since(began).Minutes()
-	return stats.Median(rates), nil
-}
-
-func (t *trial) measureOperations(n int, background float64, f *figures) error {
+// measureRounds puts a part of the idle time before each round. What idle brokers use changes with the load of the
+// machine, so only a recent figure can be subtracted from the cost of an operation.
+func (t *trial) measureRounds(n int, f *figures) error {
 	operations := []struct {
 		do     operation
 		result *float64
@@ -129,29 +117,57 @@ func (t *trial) measureOperations(n int, background float64, f *figures) error {
 	if t.addOne != nil {
 		operations[0].do = t.addOne
 	}
+	if err := t.sleep(t.delay); err != nil {
+		return err
+	}
+	logged := t.logBytes()
 	for round := range rounds {
+		mean, background, err := t.measureIdle(t.idle / rounds)
+		if err != nil {
+			return err
+		}
+		f.idle += mean / rounds
 		for i := range operations {
 			op := &operations[i]
 			if op.do == nil {
 				continue
 			}
-			cost, err := t.cost(background, func() error {
-				for _, id := range numbers(n+round*perRound, perRound) {
-					if err := errors.Join(op.do(t, []int{id}), t.sleep(pause)); err != nil {
-						return err
-					}
-				}
-				return t.sleep(afterwork)
-			})
+			cost, err := t.cost(background, func() error { return t.oneByOne(op.do, numbers(n+round*perRound, perRound)) })
 			if err != nil {
 				return err
 			}
 			op.costs = append(op.costs, cost/perRound)
-			slices.Sort(op.costs)
-			*op.result = op.costs[len(op.costs)/4]
+			*op.result = stats.Median(op.costs)
 		}
 	}
+	f.log = float64(t.logBytes()-logged) / 1e3
 	return nil
+}
+
+// measureIdle returns ms of CPU in a minute. The median leaves out the periodic jobs, which few of the slices have.
+func (t *trial) measureIdle(d time.Duration) (mean, median float64, err error) {
+	var rates []float64
+	var total float64
+	began := time.Now()
+	for len(rates) == 0 || time.Since(began) < d {
+		sliceBegan := time.Now()
+		cost, err := t.cost(0, func() error { return t.sleep(idleSlice) })
+		if err != nil {
+			return 0, 0, err
+		}
+		total += cost
+		rates = append(rates, cost/time.Since(sliceBegan).Minutes())
+	}
+	return total / time.Since(began).Minutes(), stats.Median(rates), nil
+}
+
+func (t *trial) oneByOne(op operation, ids []int) error {
+	for _, id := range ids {
+		if err := errors.Join(op(t, []int{id}), t.sleep(pause)); err != nil {
+			return err
+		}
+	}
+	return t.sleep(afterwork)
 }
 
 // cost returns the ms of CPU that the brokers use during work, less what they would have used if idle.
@@ -170,7 +186,10 @@ func (t *trial) fill(n int) error {
 			return err
 		}
 	}
-	return t.inChunks(t.add, n)
+	if err := t.inChunks(t.add, n); err != nil {
+		return fmt.Errorf("adding %d: %w", n, err)
+	}
+	return nil
 }
 
 func (t *trial) empty(n int) error {
