@@ -128,7 +128,7 @@ func TestSlowBrokerNeitherFailsAChangeNorKeepsAName(t *testing.T) {
 	release := sync.OnceFunc(func() { close(released) })
 	defer release()
 	c.Sessions[2].Intercept(func(call brokertest.Call) error {
-		if call.Method == "Sync" { // which precedes the creation of a replica, and so holds up all control requests
+		if call.Path == meta.TopicConfigPath("a") { // which precedes the creation of a replica, and so holds up all control requests
 			<-released
 		}
 		return nil

@@ -103,7 +103,7 @@ func (m *Manager) readMissingConfigs(ctx context.Context, updates []Update) erro
 		}
 	}
 	// The controller's request can overtake its write, and a topic that is not found would get the default retention.
-	if len(missing) > 0 && m.catchUp != nil {
+	if m.catchUp != nil && slices.ContainsFunc(missing, func(u *Update) bool { return !m.seesCreation(ctx, u) }) {
 		if err := m.catchUp(ctx); err != nil {
 			return fmt.Errorf("reading the configuration of topic %s: %w", missing[0].Name, err)
 		}
@@ -119,6 +119,25 @@ func (m *Manager) readMissingConfigs(ctx context.Context, updates []Update) erro
 		}
 		return nil
 	})
+}
+
+// seesCreation reports whether an update is for a new topic that this broker can read in the metadata. It can then read
+// the configuration too, which is written first, and need not pay a replicated write to catch up.
+func (m *Manager) seesCreation(ctx context.Context, u *Update) bool {
+	for _, p := range u.Partitions {
+		if p.Existed || p.LeaderEpoch != 0 {
+			return false
+		}
+	}
+	if m.tombstones == nil || u.ID == [16]byte{} {
+		return false
+	}
+	data, _, err := m.tombstones.Get(ctx, meta.TopicPath(u.Name))
+	if err != nil {
+		return false
+	}
+	node, err := meta.DecodeTopic(data)
+	return err == nil && node.ID == u.ID
 }
 
 // topicFor returns the topic of the catalog that an update is for, or a new one.
