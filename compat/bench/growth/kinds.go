@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -282,13 +283,27 @@ func register(fieldType string) operation {
 
 func deleteSubjects(t *trial, ids []int) error {
 	for _, id := range ids {
-		_, soft := t.call("DELETE", t.registry, "/subjects/"+name(id), "")
-		_, hard := t.call("DELETE", t.registry, "/subjects/"+name(id)+"?permanent=true", "")
-		if err := errors.Join(soft, hard); err != nil {
+		if err := deleteSubject(t, "/subjects/"+name(id)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// deleteSubject tries again for a while, because the other rows can starve a node until its leaders move.
+func deleteSubject(t *trial, path string) error {
+	const attempts, subjectNotFound = 10, `"error_code":40401`
+	for attempt := 1; ; attempt++ {
+		_, soft := t.call("DELETE", t.registry, path, "")
+		_, hard := t.call("DELETE", t.registry, path+"?permanent=true", "")
+		if hard == nil || attempt > 1 && strings.Contains(hard.Error(), subjectNotFound) {
+			return nil
+		}
+		if attempt == attempts {
+			return errors.Join(soft, hard)
+		}
+		time.Sleep(time.Second)
+	}
 }
 
 func connect(t *trial, ids []int) error {
