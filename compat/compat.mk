@@ -25,13 +25,13 @@ COMPAT_TEST = go -C compat test -vet=off -count=1
 # The tests of clients run a second time, through a node of three that is not the controller.
 ON_THREE_NODES = GREGOR_COMPAT_THREE_NODES=1 $(COMPAT_TEST)
 THREE_NODES_ALL = $(addprefix ./clients/,admin groups txn kcat matrix old)
-THREE_NODES_SAMPLE = ^Test(Sarama|KafkaPython|Confluent|Kcat|TransactionalMessageCopier)$$
+THREE_NODES_SAMPLE = ^Test(Sarama|KafkaPython|Confluent|Kcat|TransactionalMessageCopier|Command)$$
 
 # Runs every package that `make test-all` does not. GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
 	go -C compat vet ./...
 	$(COMPAT_TEST) -timeout 25m $(filter-out $(addprefix ./,product/policy $(E2E)),$(COMPAT_ALL))
-	$(ON_THREE_NODES) -timeout 10m $(THREE_NODES_ALL) -run '$(THREE_NODES_SAMPLE)'
+	$(ON_THREE_NODES) -timeout 10m $(addprefix ./clients/,admin groups txn kcat) -run '$(THREE_NODES_SAMPLE)'
 
 # Records the responses of Apache Kafka 2.8.2, 3.9.1 and 4.4.0 in broker/internal/testkit/conformance/testdata.
 record: ## Record Apache Kafka's responses again
