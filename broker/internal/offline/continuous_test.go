@@ -124,7 +124,9 @@ func TestCleanStopLeavesNothingOut(t *testing.T) {
 	s.want("records of the topic that has opted out", s.has("left out"), false)
 
 	for range 2 { // the second relies on what the first has stored
-		b := s.restore("gregor.remote.backup", "false", "gregor.registry.listener", "127.0.0.1:0", "log.retention.ms", "1")
+		// Skipped offsets close the segment before them, which the cleaner would compact at once.
+		b := s.restore("gregor.remote.backup", "false", "gregor.registry.listener", "127.0.0.1:0", "log.retention.ms", "1",
+			"log.cleaner.threads", "0")
 		s.wantText(&s.report, "empty: gregor.backup.enable=false")
 		s.want("records", [][]string{s.values(b, "plain"), s.values(b, "table"), s.values(b, "cache")}, "[[b c] [k=1 k=2] []]")
 		s.want("offsets", []int64{s.committed(b, "g", "plain"), s.committed(b, "g", "cache")}, []int64{2, endOf(b, "cache")})
