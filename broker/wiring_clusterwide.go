@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 )
 
-// startClusterwide lets every broker of a cluster serve every administrative request, and respond when all have applied it.
+// startClusterwide lets every broker serve every administrative request, and respond when all have applied it.
 func (b *Broker) startClusterwide(_ context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
 	if !inCluster {

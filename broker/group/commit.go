@@ -11,7 +11,7 @@ type entry struct {
 	stored Offset // durable
 	has    bool   // there is a stored one
 	place  uint64 // of the stored one's record in the log: later ones have larger numbers
-	// Offsets with a place below firstValid belong to a deleted topic. They are hidden even without a durable tombstone.
+	// Offsets with a place below firstValid belong to a deleted topic. They are hidden even without a tombstone.
 	firstValid uint64
 
 	progress grouphistory.Tracker // of the stored ones

@@ -13,7 +13,7 @@ type Request struct {
 	Principal Principal
 	// Authenticated reports whether the sender proved its identity, by SASL or with a certificate.
 	Authenticated bool
-	// FromBroker reports whether a broker of this cluster sends the request for itself. No limit for clients applies then.
+	// FromBroker reports whether a broker of this cluster sends the request for itself, free of the clients' limits.
 	FromBroker bool
 
 	authorizer Authorizer

@@ -76,7 +76,7 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 	return answer.(R), nil
 }
 
-// Forward is Send for a client's own request. It keeps a version of 0, and never sends the request in this broker's name.
+// Forward is Send for a client's own request. It keeps a version of 0, and never sends it in this broker's name.
 func Forward(ctx context.Context, c Caller, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	encoded, err := encode(req)
 	if err != nil {

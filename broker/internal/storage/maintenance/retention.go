@@ -21,8 +21,8 @@ import (
 
 // Retention deletes whole segments of topics with delete in cleanup.policy. All partitions are checked every
 // log.retention.check.interval.ms, and those that a new configuration or DeleteRecords concerns at once. A check
-// advances the log start offsets in memory, then writes them to their checkpoint in one go, and then renames the segment
-// files to .deleted. The files are removed after file.delete.delay.ms.
+// advances the log start offsets in memory, then writes them to their checkpoint in one go, and then renames the
+// segment files to .deleted. The files are removed after file.delete.delay.ms.
 
 // Producers wait for the same disk, so after rolling or deleting segments of a partition, retention pauses for
 // pauseFactor times as long as that took, within these bounds.

@@ -18,7 +18,7 @@ import (
 const repairQuestion relay.Question[repairRequest, struct{}] = "backup.repair"
 
 const (
-	// A backup that changes has two objects probed at a time. An idle one has one, to stay below four requests a minute.
+	// A backup that changes has two objects probed at once. An idle one has one, to stay below four requests a minute.
 	busyProbeInterval, idleProbeInterval = 30 * time.Second, 110 * time.Second
 	// probeTimeout keeps a store that hangs from holding up a stop that has nothing to store.
 	probeTimeout = 3 * time.Second
@@ -146,8 +146,8 @@ func (r *recorder) acceptListing(e *expiry) {
 	}
 }
 
-// probe reads a byte of the oldest objects that the newest moment needs, and of its metadata. Whatever empties the backup
-// or expires objects by their age takes those. With force, it reads all of them, even if no probe is due.
+// probe reads a byte of the oldest objects that the newest moment needs, and of its metadata. Whatever empties the
+// backup or expires objects by their age takes those. With force, it reads all of them, even if no probe is due.
 func (r *recorder) probe(ctx context.Context, force bool) {
 	d := &r.damage
 	busy, interval := force || r.number != d.probedNumber, idleProbeInterval
