@@ -1,0 +1,70 @@
+package consequence
+
+import "slices"
+
+// Operation is a dangerous change other than that of a setting. Its value is its name in the manual.
+type Operation string
+
+// The operations that have a row.
+const (
+	DeleteTopic            Operation = "Delete a topic"
+	TrimTopic              Operation = "Trim a topic"
+	AddPartitions          Operation = "Add partitions"
+	AddCompactedPartitions Operation = "Add partitions to a compacted topic"
+	LowerReplicationFactor Operation = "Lower the replication factor"
+	ElectUnclean           Operation = "Elect an unclean leader"
+	RemoveNode             Operation = "Remove a node"
+	DeleteGroup            Operation = "Delete a group"
+	ResetGroup             Operation = "Reset a group"
+	AbortTransaction       Operation = "Abort a transaction"
+	DeleteSubject          Operation = "Delete a subject or version permanently"
+	DeleteUser             Operation = "Delete a user"
+	PromoteMirror          Operation = "Promote a mirror"
+	FailOverMirror         Operation = "Fail over a mirror"
+	DeleteLink             Operation = "Delete a mirror link"
+	CopyBack               Operation = "Copy back to a mirror's source"
+)
+
+type operationRow struct {
+	operation Operation
+	harm      Harm
+	text      string
+}
+
+func operationRows() []operationRow {
+	return []operationRow{
+		{DeleteTopic, DeletesRecords | Irreversible, "deleting a topic deletes all its records"},
+		{TrimTopic, DeletesRecords | Irreversible, "trimmed records are deleted even if a group has not read them"},
+		{AddPartitions, Irreversible, "keys will map to other partitions, and partitions cannot be removed"},
+		{AddCompactedPartitions, Irreversible, "keys will map to other partitions, so compaction will never remove " +
+			"their old values, and partitions cannot be removed"},
+		{LowerReplicationFactor, WeakensDurability, "with fewer replicas, records survive fewer lost disks"},
+		{ElectUnclean, DeletesRecords | Irreversible, "records that the new leader lacks are lost"},
+		{RemoveNode, Irreversible, "a removed node cannot rejoin with its data"},
+		{DeleteGroup, Irreversible, "a deleted group loses its committed offsets"},
+		{ResetGroup, Irreversible, "a reset group skips records or reads them again"},
+		{AbortTransaction, DeletesRecords | Irreversible,
+			"consumers with read_committed never get the records of an aborted transaction"},
+		{DeleteSubject, Irreversible, "records that use a permanently deleted schema can no longer be decoded"},
+		{DeleteUser, Irreversible, "the password of a deleted user cannot be recovered"},
+		{PromoteMirror, Irreversible, "the copy ends, and this cannot be undone"},
+		{FailOverMirror, Irreversible, "records that have not been copied will be missing, and this cannot be undone"},
+		{DeleteLink, Irreversible, "gregor mirror copy-back cannot work without the link"},
+		{CopyBack, Irreversible, "records that are written to the source cannot be taken back"},
+	}
+}
+
+// Of returns the consequence of an operation.
+func Of(operation Operation) Consequence {
+	rows := operationRows()
+	row := rows[slices.IndexFunc(rows, func(r operationRow) bool { return r.operation == operation })]
+	return Consequence{Harm: row.harm, Text: row.text}
+}
+
+// OfAddingPartitions returns the consequence of more partitions for a topic with the given settings in force.
+func OfAddingPartitions(settings map[string]string) Consequence {
+	if hasAll(settings[policyKey], "compact") {
+		return Of(AddCompactedPartitions)
+	}
+	return Of(AddPartitions)
+}
