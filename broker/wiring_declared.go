@@ -48,6 +48,9 @@ func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 	if state == nil {
 		return nil
 	}
+	if skipped := state.Skipped(); skipped != "" {
+		b.logger.Warn("--dev skips the parts of the declared state that it cannot provide", "skipped", skipped)
+	}
 	config := startstate.Config{
 		NodeID: b.store.NodeID, Settings: b.conf, State: state, Relay: s.inspection.questions, Peers: b.newPeerPool(),
 		Tree: b.store.Tree, Secrets: b.settings.Secrets(), Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,

@@ -25,21 +25,29 @@ import (
 
 // ReadFile reads a file, and the passwords and schemas that it names.
 func ReadFile(path string, getenv func(string) string) (*State, error) {
+	return (&reader{getenv: getenv}).readFile(path)
+}
+
+func (r *reader) readFile(path string) (*State, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the declared state: %w", err)
 	}
 	defer f.Close()
-	return Read(f, path, getenv)
+	return r.read(f, path)
 }
 
 // Read is ReadFile for a stream with that name.
 func Read(in io.Reader, name string, getenv func(string) string) (*State, error) {
+	return (&reader{getenv: getenv}).read(in, name)
+}
+
+func (r *reader) read(in io.Reader, name string) (*State, error) {
 	text, err := textfile.Read(in, maxFileBytes)
 	if err != nil {
 		return nil, place(name).wrap(err)
 	}
-	r := &reader{name: name, getenv: getenv, seen: map[string]int{}}
+	r.name, r.seen = name, map[string]int{}
 	roots, err := documents(text)
 	if err != nil { // YAML allows tabs in lines that have no more than a comment, but the library does not
 		text = regexp.MustCompile(`(?m)^ *\t[ \t]*(#.*)?$`).ReplaceAllString(text, "")
@@ -162,6 +170,9 @@ func (r *reader) readUser(n *yaml.Node) {
 		// The error does not repeat the name, which may be the password by mistake.
 		value := r.getenv(e.text("password-env"))
 		u.password, err = admin.ReadPassword(strings.NewReader(value), "the variable that password-env names")
+	}
+	if r.optionalPasswords && e.passwordIsAbsent(err) {
+		err = nil
 	}
 	r.check(cmp.Or(e.values["password-env"], e.values["password-file"]), err)
 	if u.password != "" {

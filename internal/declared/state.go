@@ -22,7 +22,8 @@ type State struct {
 	acls    []acl
 	quotas  []limit
 
-	given map[Grant]bool // see AfterGiving
+	given   map[Grant]bool // see AfterGiving
+	skipped []omission     // see ReadFileForDev
 }
 
 // SetsPassword reports whether s has a password for a user.

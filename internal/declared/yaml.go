@@ -38,6 +38,8 @@ type reader struct {
 	seen     map[string]int // the lines of what must be declared only once
 	state    State
 	err      error
+
+	optionalPasswords bool // see ReadFileForDev
 }
 
 func (r *reader) at(line int) place { return place(r.name + ":" + strconv.Itoa(line)) }

@@ -33,11 +33,24 @@ func Read(settings *config.Server) (state *declared.State, err error) {
 	}
 	state = new(declared.State)
 	if file != "" {
-		if state, err = declared.ReadFile(file, os.Getenv); err != nil {
+		if state, err = readFile(file, settings); err != nil {
 			return nil, err
 		}
 	}
 	return state, state.AddTopics(setting.ApplyTopics.Name+" (KAFKA_CREATE_TOPICS)", topics)
+}
+
+func readFile(path string, settings *config.Server) (*declared.State, error) {
+	if !setting.DevMode.Of(settings) {
+		return declared.ReadFile(path, os.Getenv)
+	}
+	return declared.ReadFileForDev(path, os.Getenv, declared.DevBroker{
+		Authorizer: settings.Authorization.Enabled,
+		Registry:   settings.Registry.Address != "",
+		Tiering:    setting.Tiering.Of(settings),
+		Backup:     setting.RemoteBackup.Of(settings),
+		Archive:    settings.Archive.Dir != "",
+	})
 }
 
 // DefaultWait is the usual Config.Wait.
