@@ -30,7 +30,7 @@ func httpKeys() []key {
 			doc: "Refuse every change through the web console and the HTTP API, including produced records."},
 		{name: httpHosts, typ: List,
 			doc: "Further host names under which the web console is reached, such as that of a proxy. IP addresses, " +
-				"localhost and the names in its certificate are always allowed."},
+				"localhost, the advertised names and those in its certificate are always allowed."},
 		{name: httpAnonymous, typ: Boolean, def: "false",
 			doc: "Let everyone who can reach the web console use it without a login, as User:ANONYMOUS. Has an effect " +
 				"only while no listener authenticates, and a Kafka listener is open to the same machines."},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/operate/console/web"
 )
 
@@ -29,12 +30,24 @@ func (h *handler) checkHost(r *http.Request) error {
 	host := strings.ToLower(strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), "."))
 	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" ||
 		strings.EqualFold(host, h.settings.Listener.Host) || slices.Contains(h.settings.AllowedHosts, host) ||
-		h.certificate != nil && h.certificate.Chain()[0].VerifyHostname(host) == nil {
+		h.advertises(host) || h.certificate != nil && h.certificate.Chain()[0].VerifyHostname(host) == nil {
 		return nil
 	}
 	return web.Errorf(http.StatusMisdirectedRequest,
 		"the %s does not answer to the host name %.255q; use its IP address, or add the name to "+
 			"gregor.http.allowed.hosts", h.site.name, host)
+}
+
+// advertises reports whether the operator has given the broker this name on any of its Kafka listeners.
+func (h *handler) advertises(host string) bool {
+	conf := h.config.Settings()
+	listeners := conf.Advertised
+	if len(listeners) == 0 {
+		listeners = conf.Listeners
+	}
+	return host != "" && slices.ContainsFunc(listeners, func(l config.Listener) bool {
+		return strings.EqualFold(host, strings.TrimSuffix(l.Host, "."))
+	})
 }
 
 // checkOrigin lets other sites link to the console, and nothing more. They could not read a response, but they could
