@@ -2,10 +2,14 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
+	"strconv"
+	"strings"
+	"syscall"
 
 	"gregor/broker/config"
 )
@@ -13,17 +17,36 @@ import (
 const (
 	consoleKey  = "gregor.http.listener"
 	registryKey = "gregor.registry.listener"
+
+	// devVariable stands for --dev where only variables can be set. GREGOR_DEV_MODE is the key gregor.dev.mode, which
+	// neither moves the data nor opens a port.
+	devVariable = "GREGOR_DEV"
 )
 
 // devMode is what --dev adds to the user's settings. Without the flag it is the zero value.
 type devMode struct {
-	defaults  config.Layer // the weakest layer
-	temporary string       // the directory that was made for this run, if the user has named none
+	defaults  config.Layer      // the weakest layer
+	busy      map[string]string // the usual addresses that were in use, by key
+	temporary string            // the directory that was made for this run, if the user has named none
+}
+
+// devInEnvironment reads devVariable.
+func devInEnvironment(environ []string) (bool, error) {
+	for _, entry := range environ {
+		if value, ok := strings.CutPrefix(entry, devVariable+"="); ok && value != "" {
+			on, err := strconv.ParseBool(value)
+			if err != nil {
+				return false, fmt.Errorf("%s=%.40q: must be true or false", devVariable, value)
+			}
+			return on, nil
+		}
+	}
+	return false, nil
 }
 
 // newDevMode chooses the defaults that suit the given settings. The caller must call removeData.
 func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devMode, error) {
-	d := devMode{defaults: config.Layer{Origin: "--dev", Values: devSettings()}}
+	d := devMode{defaults: config.Layer{Origin: "--dev", Values: devSettings()}, busy: map[string]string{}}
 	conf, _, err := config.NewServer(append(given, d.defaults)...)
 	if err != nil {
 		return devMode{}, err
@@ -34,6 +57,7 @@ func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devM
 		d.defaults.Values = devSettings()
 	}
 	settings := config.Merge(given...)
+	d.avoidBusyPorts(settings)
 	if cmp.Or(settings["log.dirs"], settings["log.dir"], settings["metadata.log.dir"]) != "" { // metadata needs its logs
 		return d, nil
 	}
@@ -76,6 +100,40 @@ func (d devMode) addHTTP(kafka config.Listener, container bool) {
 	}
 	d.defaults.Values[consoleKey] = net.JoinHostPort(host, console)
 	d.defaults.Values[registryKey] = net.JoinHostPort(host, registry)
+}
+
+// avoidBusyPorts lets the console and the registry take a free port if their usual one is in use. An address that the
+// user has given stays, and so does Kafka's: a test that expects port 9092 would write to the other broker.
+func (d devMode) avoidBusyPorts(given map[string]string) {
+	for _, key := range []string{consoleKey, registryKey} {
+		address := d.defaults.Values[key]
+		if _, chosen := given[key]; chosen || address == "" || !inUse(address) {
+			continue
+		}
+		host, _, _ := net.SplitHostPort(address) // addHTTP has joined it
+		d.defaults.Values[key] = net.JoinHostPort(host, "0")
+		d.busy[key] = address
+	}
+}
+
+func inUse(address string) bool {
+	l, err := net.Listen("tcp", address)
+	if err == nil {
+		_ = l.Close() // nothing has been accepted
+	}
+	return errors.Is(err, syscall.EADDRINUSE)
+}
+
+// warnOfBusyPorts says where the console and the registry are instead.
+func (d devMode) warnOfBusyPorts(console, registry string, logger *slog.Logger) {
+	if usual := d.busy[consoleKey]; usual != "" {
+		logger.Warn("the console has taken a free port, because its usual one is in use",
+			"address", console, "usual", usual)
+	}
+	if usual := d.busy[registryKey]; usual != "" {
+		logger.Warn("the schema registry has taken a free port, because its usual one is in use",
+			"address", registry, "usual", usual)
+	}
 }
 
 func (d devMode) removeData(logger *slog.Logger) {

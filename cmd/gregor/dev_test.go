@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"maps"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -138,10 +140,65 @@ func TestDevAddresses(t *testing.T) {
 		dev, err := newDevMode(layers, o.kafkaEnv, logger)
 		noError(t, err)
 		dev.removeData(logger)
+		maps.Copy(dev.defaults.Values, dev.busy) // other programs may have the usual ports
 		settings := config.Merge(append(layers, dev.defaults)...)
 		if got := settings[consoleKey] + " " + settings[registryKey]; got != want {
 			t.Errorf("the console and the registry are at %q, want %q", got, want)
 		}
+	}
+}
+
+func TestDevAvoidsOnlyItsOwnBusyPorts(t *testing.T) {
+	other, err := net.Listen("tcp", "127.0.0.1:0")
+	noError(t, err)
+	defer other.Close()
+	busy := other.Addr().String()
+	dev := devMode{busy: map[string]string{}}
+	dev.defaults.Values = map[string]string{consoleKey: busy, registryKey: busy}
+	dev.avoidBusyPorts(map[string]string{consoleKey: "7"})
+	var log strings.Builder
+	dev.warnOfBusyPorts("console:7", "registry:8", slog.New(slog.NewTextHandler(&log, nil)))
+	if dev.defaults.Values[registryKey] != "127.0.0.1:0" || strings.Contains(log.String(), "console") ||
+		!strings.Contains(log.String(), "address=registry:8 usual="+busy) {
+		t.Errorf("want only the registry on a free port: %v\n%s", dev.defaults.Values, &log)
+	}
+	code, _, errs := call(nil, append([]string{"serve"}, devFlags("--registry", busy)...)...)
+	if code != 1 || !strings.Contains(errs, "the port is in use") {
+		t.Errorf("with a given port that is in use, serve has ended with %d:\n%s", code, errs)
+	}
+}
+
+func TestDevByVariables(t *testing.T) {
+	sh := newShell(t)
+	sh.write("state.yaml", `schemas: [{subject: s, schema: '"int"'}]`)
+	s := startServe(t, []string{
+		"GREGOR_DEV=true", "GREGOR_APPLY_FILE=state.yaml", "GREGOR_LISTENERS=A://127.0.0.1:0,B://127.0.0.1:0",
+		"GREGOR_ADVERTISED_LISTENERS=A://kafka:9092,B://Second.Example:9093",
+		"GREGOR_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,B:PLAINTEXT",
+	}, "--format", "json")
+	var at addresses
+	noError(t, json.Unmarshal([]byte(s.line), &at))
+	for _, url := range []string{at.Console + "/topics", at.Registry + "/subjects/s/versions"} {
+		for host, want := range map[string]int{
+			"kafka:8081": 200, "second.example": 200, "kafka.example": 421, "x.second.example": 421,
+		} {
+			req, err := http.NewRequest(http.MethodGet, url, nil)
+			noError(t, err)
+			req.Host = host
+			resp, err := http.DefaultClient.Do(req)
+			noError(t, err)
+			resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("%s as %s: %s, want %d", url, host, resp.Status, want)
+			}
+		}
+	}
+	s.end(t, 0)
+	if strings.Contains(s.log.String(), "are ignored") {
+		t.Errorf("a variable is reported as ignored:\n%s", s.log)
+	}
+	if _, err := devInEnvironment([]string{"GREGOR_DEV=maybe"}); err == nil {
+		t.Error("GREGOR_DEV=maybe is accepted")
 	}
 }
 

@@ -19,10 +19,9 @@ func (parentExit) Signal()        {}
 func (parentExit) String() string { return "the parent process has ended" }
 
 // withParentExit passes signals on until ctx ends, and adds one when the parent process has ended.
-func withParentExit(ctx context.Context, signals <-chan os.Signal) <-chan os.Signal {
+func withParentExit(ctx context.Context, parent int, signals <-chan os.Signal) <-chan os.Signal {
 	// The parent may be the reader of the log, and writing to its pipe must not kill the broker in the middle of a stop.
 	signal.Ignore(syscall.SIGPIPE)
-	parent := os.Getppid()
 	merged := make(chan os.Signal)
 	go func() {
 		checks := time.Tick(parentInterval)

@@ -21,3 +21,6 @@ func notify() (<-chan os.Signal, func()) {
 
 // hangUp cannot be done where there is no such signal.
 func hangUp(int) error { return errors.ErrUnsupported }
+
+// adoptedBy cannot tell where there are no sessions.
+func adoptedBy(int) bool { return false }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // fewFiles is a number of open files that a broker with some hundred partitions and connections gets short of.
@@ -40,3 +42,18 @@ func notify() (<-chan os.Signal, func()) {
 
 // hangUp sends SIGHUP.
 func hangUp(pid int) error { return syscall.Kill(pid, syscall.SIGHUP) }
+
+// adoptedBy reports whether parent has taken this process over from one that has ended. The number cannot tell: PID 1
+// may be the real parent in a container, and a subreaper has any number. But a process is in the session of the one
+// that started it, unless it leads its own. In doubt, the parent counts as the real one.
+func adoptedBy(parent int) bool {
+	if parent == 0 { // it is outside the PID namespace
+		return false
+	}
+	own, err := unix.Getsid(0)
+	if err != nil || own == os.Getpid() {
+		return false
+	}
+	parents, err := unix.Getsid(parent)
+	return err == nil && parents != own
+}

@@ -17,6 +17,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/durability"
+	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -61,6 +62,9 @@ func announceReady(b *broker.Broker, layers []config.Layer, o *options, out io.W
 		logger.Warn("standard output cannot be written", "error", err)
 	}
 	notifySystemd(daemon.SdNotifyReady, logger)
+	if o.kafkaEnv && o.format != terminal.JSON {
+		fmt.Fprintln(out, kafkaenv.ReadyLine(config.Merge(layers...)))
+	}
 }
 
 // addresses is the ready line as JSON. It says where a client on this machine finds each part that is on.

@@ -18,7 +18,6 @@ import (
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/serve/logwriter"
 	"gregor/cmd/gregor/internal/serve/sysmon"
-	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -65,13 +64,21 @@ func serveCommand(s streams) *cobra.Command {
 			}
 			return nil
 		},
-		RunE: func(*cobra.Command, []string) error { return serve(&o, s) },
+		RunE: func(c *cobra.Command, _ []string) (err error) {
+			if !c.Flags().Changed("dev") {
+				if o.dev, err = devInEnvironment(s.environ); err != nil {
+					return err
+				}
+			}
+			return serve(&o, s)
+		},
 	}
 	o.flags(c)
 	return c
 }
 
 func serve(o *options, s streams) error {
+	parent := os.Getppid() // before anything that can wait, such as a configuration file that is a pipe
 	var logger *slog.Logger
 	output := logwriter.New(s.err, func(lines int) {
 		logger.Warn("log lines were dropped, because standard error did not take them; check its disk or its reader",
@@ -81,6 +88,10 @@ func serve(o *options, s streams) error {
 	logger, err := o.logger(output)
 	if err != nil {
 		return err
+	}
+	if o.exitWithParent && adoptedBy(parent) {
+		logger.Warn("the broker does not start, because of --exit-with-parent: the parent process has ended")
+		return nil
 	}
 	if !o.kafkaEnv {
 		kafkaenv.WarnUnused(s.environ, logger)
@@ -100,7 +111,7 @@ func serve(o *options, s streams) error {
 	if o.exitWithParent {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		signals = withParentExit(ctx, signals)
+		signals = withParentExit(ctx, parent, signals)
 	}
 	if o.dev {
 		if dev, err = newDevMode(layers, o.kafkaEnv, logger); err != nil {
@@ -134,10 +145,8 @@ func serve(o *options, s streams) error {
 	o.advice.aim(b.Addrs()[0], layers)
 	close(reloads.started)
 	status.clear()
+	dev.warnOfBusyPorts(b.HTTPAddr(), b.RegistryAddr(), logger)
 	announceReady(b, layers, o, s.out, logger)
-	if o.kafkaEnv && o.format != terminal.JSON {
-		fmt.Fprintln(s.out, kafkaenv.ReadyLine(config.Merge(layers...)))
-	}
 	if !hasVariable(s.environ, "GOGC") {
 		stopPacing := gcpace.Start() // only now, or the start would count as load
 		defer stopPacing()

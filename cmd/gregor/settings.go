@@ -70,7 +70,8 @@ func (o *options) flags(c *cobra.Command) {
 		"act as Kafka's container images do: read KAFKA_* variables, and listen on every interface by default")
 	f.StringVar(&o.addressFile, "address-file", "", "file to write the broker's HOST:PORT to once it is ready")
 	f.BoolVar(&o.dev, "dev", false,
-		"for tests: temporary data, the console and the registry, any replication factor, and groups that do not wait")
+		"for tests: temporary data, the console and the registry, any replication factor, and groups that do not wait; "+
+			"also "+devVariable+"=true")
 	f.BoolVar(&o.exitWithParent, "exit-with-parent", false, "stop when the process that started the broker has ended")
 	o.format.AddFlag(c)
 	c.Flag("format").Usage = "text or json, for the line with the addresses that says that the broker is ready"
@@ -114,7 +115,8 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["gregor.backup.restore.if.empty"] = o.restoreIfEmpty
 	}
 	env, unknown := config.Environment(environ)
-	if unknown = slices.DeleteFunc(unknown, connect.IsVariable); len(unknown) > 0 {
+	unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == devVariable || connect.IsVariable(name) })
+	if len(unknown) > 0 {
 		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(unknown, " "))
 	}
 	layers := []config.Layer{flags, set, env}
