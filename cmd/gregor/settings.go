@@ -115,8 +115,8 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["gregor.backup.restore.if.empty"] = o.restoreIfEmpty
 	}
 	env, unknown := config.Environment(environ)
-	unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == devVariable || connect.IsVariable(name) })
-	if len(unknown) > 0 {
+	namesAFlag := func(name string) bool { return name == devVariable || connect.IsVariable(name) }
+	if unknown = slices.DeleteFunc(unknown, namesAFlag); len(unknown) > 0 {
 		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(unknown, " "))
 	}
 	layers := []config.Layer{flags, set, env}
