@@ -47,7 +47,7 @@ func ReadReplication(ctx context.Context, c Cluster, from Target, topics []strin
 // Setting is the value that a key has.
 type Setting struct {
 	Value string
-	Own   bool // the topic or group does not inherit it
+	Own   bool // the topic, group or broker does not inherit it
 }
 
 // DescribeSettings returns settings by resource and key. It omits the topics that do not exist.
@@ -75,7 +75,8 @@ func DescribeSettings(
 		}
 		all[r.ResourceName] = make(map[string]Setting, len(keys))
 		for _, e := range r.Configs {
-			own := e.Source == kmsg.ConfigSourceDynamicTopicConfig || e.Source == kmsg.ConfigSourceGroupConfig
+			own := e.Source == kmsg.ConfigSourceDynamicTopicConfig || e.Source == kmsg.ConfigSourceGroupConfig ||
+				e.Source == kmsg.ConfigSourceDynamicBrokerConfig && kind == kmsg.ConfigResourceTypeBroker
 			all[r.ResourceName][e.Name] = Setting{*cmp.Or(e.Value, new("")), own}
 		}
 	}

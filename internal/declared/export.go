@@ -8,23 +8,24 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.yaml.in/yaml/v3"
 
 	"gregor/broker/quota"
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/admin/queues"
+	"gregor/internal/inventory"
 	"gregor/internal/protocol"
 )
 
-// Export returns the state of a cluster as a file, without passwords. The warnings name what a file cannot say.
+// Export returns the state of a cluster as a file that an empty cluster accepts. The warnings name what it leaves out.
 func Export(ctx context.Context, target Target) (file []byte, warnings []string, err error) {
-	e := &exporter{Target: target, sections: map[string][]fields{}}
-	for _, read := range []step{e.readTopics, e.readSchemas, e.readUsers, e.readACLs, e.readQuotas} {
+	e := &exporter{Target: target, sections: map[string][]fields{}, omitted: map[string][]string{}}
+	for _, read := range []step{e.readTopics, e.readACLs, e.readSchemas, e.readUsers, e.readQuotas, e.findOtherSettings} {
 		if err := read(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -35,71 +36,56 @@ func Export(ctx context.Context, target Target) (file []byte, warnings []string,
 			root = append(root, field{name, entries})
 		}
 	}
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	if err := encoder.Encode(nodeOf(root)); err != nil {
+	if file, err = encode(root); err != nil {
 		return nil, nil, err
 	}
-	err = encoder.Close()
-	return out.Bytes(), e.warnings, err
+	if len(file) > maxFileBytes {
+		e.warnf("the file has %d bytes, and apply reads at most %d from one; split it into several", len(file), maxFileBytes)
+	}
+	for _, what := range slices.Sorted(maps.Keys(e.omitted)) {
+		e.warnf("left out %s: %s", what, strings.Join(e.omitted[what], ", "))
+	}
+	return file, append(e.warnings, inventory.Notices(inventory.StateFile)...), nil
 }
 
 type exporter struct {
 	Target
 	sections map[string][]fields
+	omitted  map[string][]string // names, by what has been left out of them
 	warnings []string
+
+	topics      map[string][]admin.Partition // all that the user may describe
+	queueGroups map[string]bool
+	rules       []acls.Rule
+	authorizes  bool // the cluster has an authorizer
 }
 
-// fields is a map that keeps its order.
-type fields []field
-
-type field struct {
-	key   string
-	value any
+func (e *exporter) warnf(format string, args ...any) {
+	e.warnings = append(e.warnings, fmt.Sprintf(format, args...))
 }
 
-// add leaves out the fields that are empty or false.
-func (e *exporter) add(section string, entry fields) {
-	e.sections[section] = append(e.sections[section], slices.DeleteFunc(entry, func(f field) bool {
+func (e *exporter) omit(what, name string) {
+	e.omitted[what] = append(e.omitted[what], strconv.Quote(name))
+}
+
+// add drops the fields that are empty or false. It leaves out an entry that [Read] refuses, since one such entry would
+// make the whole file useless.
+func (e *exporter) add(section string, entry fields) (added bool) {
+	entry = slices.DeleteFunc(entry, func(f field) bool {
 		n := nodeOf(f.value)
 		return f.value == false || n.Value == "" && len(n.Content) == 0
-	}))
-}
-
-func nodeOf(value any) *yaml.Node {
-	n := &yaml.Node{Kind: yaml.SequenceNode}
-	switch value := value.(type) {
-	case fields:
-		n.Kind = yaml.MappingNode
-		for _, f := range value {
-			n.Content = append(n.Content, nodeOf(f.key), nodeOf(f.value))
-		}
-	case []fields:
-		for _, entry := range value {
-			n.Content = append(n.Content, nodeOf(entry))
-		}
-	case []string:
-		n.Style = yaml.FlowStyle
-		for _, text := range value {
-			n.Content = append(n.Content, nodeOf(text))
-		}
-	case string:
-		n.SetString(value)
-		if strings.TrimLeft(value, " \t\n") != value { // the library would indent such a block wrongly
-			n.Style = yaml.DoubleQuotedStyle
-		}
-	default:
-		n.Kind, n.Value = yaml.ScalarNode, fmt.Sprint(value)
+	})
+	text, err := encode(fields{{section, []fields{entry}}})
+	if err == nil {
+		_, err = Read(bytes.NewReader(text), section, nil)
 	}
-	return n
-}
-
-func configOf(values map[string]string) (config fields) {
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		config = append(config, field{key, values[key]})
+	if err != nil {
+		_, cause, _ := strings.Cut(err.Error(), ": ")
+		e.warnf("left out %s %q from the %s, because a file cannot declare it: %s", entry[0].key, entry[0].value, section, cause)
+		return false
 	}
-	return config
+	e.sections[section] = append(e.sections[section], entry)
+	return true
 }
 
 // isPassing reports whether a key records what is being done to a topic, which another cluster must not inherit.
@@ -109,42 +95,55 @@ func isPassing(key string) bool {
 	}, key)
 }
 
-func (e *exporter) readTopics(ctx context.Context) error {
-	topics, err := admin.DescribeTopics(ctx, e.Cluster, admin.Target{}, nil)
-	if err != nil {
+func (e *exporter) readTopics(ctx context.Context) (err error) {
+	if e.topics, err = admin.DescribeTopics(ctx, e.Cluster, admin.Target{}, nil); err != nil {
 		return err
 	}
-	maps.DeleteFunc(topics, func(name string, all []admin.Partition) bool { return all[0].Internal || name == schemasTopic })
-	names := slices.Sorted(maps.Keys(topics))
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(e.topics)), func(name string) bool {
+		return e.topics[name][0].Internal || name == schemasTopic
+	})
 	settings, err := admin.DescribeSettings(ctx, e.Cluster, admin.Target{}, kmsg.ConfigResourceTypeTopic, names)
 	if err != nil {
 		return err
 	}
+	e.queueGroups = map[string]bool{}
 	for _, name := range names {
-		own := map[string]string{}
-		for key, s := range settings[name] {
-			if s.Own && !isPassing(key) {
-				own[key] = s.Value
-			}
-		}
+		own := e.lastingSettings(name, settings[name])
 		e.add("topics", fields{
-			{"name", name}, {"partitions", len(topics[name])},
-			{"replication-factor", admin.ReplicationFactor(topics[name])}, {"config", configOf(own)},
+			{"name", name}, {"partitions", len(e.topics[name])},
+			{"replication-factor", admin.ReplicationFactor(e.topics[name])}, {"config", configOf(own)},
 		})
-		if err := e.readQueues(ctx, name, own[admin.RetentionGroupsKey], topics); err != nil {
+		if err := e.readQueues(ctx, name, own[admin.RetentionGroupsKey]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// lastingSettings returns the topic's own settings that another cluster should and can have.
+func (e *exporter) lastingSettings(topic string, settings map[string]admin.Setting) map[string]string {
+	own := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		switch s := settings[key]; {
+		case !s.Own:
+		case isPassing(key):
+			e.omit("the setting "+key+" of the topics", topic)
+		case key == deliverKey && s.Value != "" && e.topics[s.Value] == nil:
+			e.omit("the setting "+key+", whose target is missing, of the topics", topic)
+		default:
+			own[key] = s.Value
+		}
+	}
+	return own
+}
+
 // readQueues finds the queues of a dead-letter topic by the groups for whose replays its retention waits.
-func (e *exporter) readQueues(ctx context.Context, letters, keptFor string, topics map[string][]admin.Partition) error {
+func (e *exporter) readQueues(ctx context.Context, letters, keptFor string) error {
 	described := map[string]bool{}
 	for _, holder := range admin.ListItems(keptFor) {
 		rest, isReplay := strings.CutPrefix(holder, protocol.ReplayGroupPrefix)
 		jobs, group, _ := strings.Cut(rest, ":")
-		if !isReplay || topics[jobs] == nil {
+		if !isReplay || e.topics[jobs] == nil {
 			continue
 		}
 		settings, err := queues.ReadGroup(ctx, e.Cluster, group)
@@ -155,7 +154,7 @@ func (e *exporter) readQueues(ctx context.Context, letters, keptFor string, topi
 			continue
 		}
 		maps.DeleteFunc(settings, func(_ string, s admin.Setting) bool { return !s.Own || described[group] })
-		described[group] = true
+		described[group], e.queueGroups[group] = true, true
 		e.add("queues", fields{
 			{"name", jobs}, {"group", group}, {"dead-letter-topic", settings[queues.DeadLetterTopicKey].Value},
 			{"deliveries", settings[queues.DeliveriesKey].Value}, {"lock", durationOf(settings[queues.LockKey])},
@@ -176,7 +175,8 @@ func durationOf(millis admin.Setting) string {
 func (e *exporter) readUsers(ctx context.Context) error {
 	names, err := listUsers(ctx, e.Cluster)
 	for _, name := range names {
-		e.add("users", fields{{"name", name}})
+		e.add("users", fields{{"name", name}, {"optional", true}})
+		e.omit("the passwords of the users", name)
 	}
 	return err
 }
@@ -186,12 +186,12 @@ func (e *exporter) readACLs(ctx context.Context) error {
 	if errors.Is(err, acls.ErrNoAuthorizer) {
 		return nil
 	}
+	e.rules, e.authorizes = rules, true
 	var grants []acls.Rule // without their operations
 	operations := map[acls.Rule][]string{}
 	for _, r := range rules {
 		if !strings.HasPrefix(r.Principal, "User:") || !r.HostCanMatch() || r.CheckUseful() != nil {
-			e.warnings = append(e.warnings,
-				fmt.Sprintf("left out an ACL that a file cannot declare: %s %s", r.Principal, describeACL(r)))
+			e.warnf("left out an ACL that a file cannot declare: %s %s", r.Principal, describeACL(r))
 			continue
 		}
 		word := r.Operation.Word()
@@ -225,6 +225,10 @@ func nameOf(name string) any {
 
 func (e *exporter) readQuotas(ctx context.Context) error {
 	all, err := listQuotas(ctx, e.Cluster)
+	if all[quota.Entity{}] != nil {
+		e.warnf("left out the quotas for an empty user name or client id, which a file cannot declare")
+		delete(all, quota.Entity{})
+	}
 	byPath := func(a, b quota.Entity) int { return cmp.Compare(a.Path(), b.Path()) }
 	for _, entity := range slices.SortedFunc(maps.Keys(all), byPath) {
 		e.add("quotas", fields{

@@ -123,7 +123,7 @@ func (r *reader) readQueue(n *yaml.Node) {
 var levels = []string{"NONE", "BACKWARD", "FORWARD", "FULL", "BACKWARD_TRANSITIVE", "FORWARD_TRANSITIVE", "FULL_TRANSITIVE"}
 
 func (r *reader) readSchema(n *yaml.Node) {
-	e := r.entry(n, "a schema", "subject", "file", "schema", "type", "reference", "compatibility")
+	e := r.entry(n, "a schema", "subject", "file", "schema", "type", "reference", "compatibility", "version", "breaking")
 	v := version{place: e.place(), level: strings.ToUpper(e.text("compatibility"))}
 	var err error
 	switch {
@@ -133,9 +133,15 @@ func (r *reader) readSchema(n *yaml.Node) {
 		v.Schema, err = schemaclient.ReadFile(e.path("file"), e.text("type"), nil)
 		r.charge(n, len(v.Text))
 	default:
-		v.Schema, err = schemaclient.FromText(e.text("schema"), e.text("type"))
+		text := e.text("schema")
+		if v.Schema, err = schemaclient.FromText(text, e.text("type")); strings.HasPrefix(text, v.Text) {
+			v.Text = text // with its last newline, since a schema's GUID depends on every byte
+		}
 	}
-	v.Subject = e.required("subject")
+	v.Subject, v.number, v.breaking = e.required("subject"), e.count("version", math.MaxInt32), e.flag("breaking")
+	if v.number > 0 {
+		e.once("version %d of %q", v.number, v.Subject)
+	}
 	if err != nil {
 		r.failf(cmp.Or(e.values["file"], e.values["schema"], n), "the schema of %.200q: %w", v.Subject, inKeys{err})
 	}
@@ -156,8 +162,8 @@ func (r *reader) readSchema(n *yaml.Node) {
 }
 
 func (r *reader) readUser(n *yaml.Node) {
-	e := r.entry(n, "a user", "name", "password-env", "password-file")
-	u := user{place: e.place(), name: e.required("name")}
+	e := r.entry(n, "a user", "name", "password-env", "password-file", "optional")
+	u := user{place: e.place(), name: e.required("name"), optional: e.flag("optional")}
 	e.once("user %q", u.name)
 	var err error
 	switch {

@@ -36,7 +36,7 @@ func (p *Plan) planQuotas(ctx context.Context) error {
 	return nil
 }
 
-// listQuotas returns the values by entity and key. It omits those for an empty name, which a file cannot declare.
+// listQuotas returns the values by entity and key. Those for an empty name are under the zero entity.
 func listQuotas(ctx context.Context, c admin.Cluster) (map[quota.Entity]map[string]string, error) {
 	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, admin.To(c, admin.AnyBroker))
 	if err == nil {
@@ -56,9 +56,10 @@ func listQuotas(ctx context.Context, c admin.Cluster) (map[quota.Entity]map[stri
 		for _, v := range e.Values {
 			values[v.Key] = formatNumber(v.Value)
 		}
-		if len(names) == len(e.Entity) {
-			all[quota.Entity{User: names["user"], Client: names["client-id"], IP: canonicalIP(names["ip"])}] = values
+		if len(names) < len(e.Entity) {
+			clear(names)
 		}
+		all[quota.Entity{User: names["user"], Client: names["client-id"], IP: canonicalIP(names["ip"])}] = values
 	}
 	return all, nil
 }

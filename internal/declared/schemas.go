@@ -3,7 +3,9 @@ package declared
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -28,11 +30,13 @@ type schemaPlanner struct {
 type subject struct {
 	level    string
 	newLevel bool
+	hasLevel bool // the file declares it
 	writable bool
 	versions []int                       // stored and planned
 	highest  int                         // of all versions, also deleted ones
 	planned  map[int]schemaclient.Schema // by the numbers that they are expected to get
 	assigned map[int]int                 // the numbers that they have got instead
+	numbers  map[int]int                 // the versions of the entries, by the numbers that the file gives them
 	declared int                         // the version of the latest entry in the file so far
 	entries  int                         // how many the file has
 	older    int                         // how many of the next entries precede one that is registered
@@ -74,7 +78,8 @@ func (p *schemaPlanner) readSubject(ctx context.Context, name string) (*subject,
 		return nil, err
 	}
 	s := &subject{
-		level: level, writable: mode == "READWRITE", planned: map[int]schemaclient.Schema{}, assigned: map[int]int{},
+		level: level, writable: mode == "READWRITE",
+		planned: map[int]schemaclient.Schema{}, assigned: map[int]int{}, numbers: map[int]int{},
 	}
 	if s.versions, err = p.registry.SubjectVersions(ctx, name); err != nil && !schemaclient.Missing(err) {
 		return nil, err
@@ -100,6 +105,7 @@ func (p *schemaPlanner) planSubject(ctx context.Context, v version) (err error) 
 		}
 	}
 	s.entries++
+	s.hasLevel = s.hasLevel || v.level != ""
 	if v.level == "" || v.level == s.level || p.skipsReadOnly(v) {
 		return nil
 	}
@@ -122,13 +128,16 @@ func (p *schemaPlanner) skipsReadOnly(v version) bool {
 
 func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	s := p.subjects[v.Subject]
+	if v.breaking && !s.hasLevel { // after an interruption, nothing else would say what the level was
+		return errors.New("a breaking version needs the subject's compatibility in the file; add that key to one entry")
+	}
 	precedesRegistered := s.older > 0
 	s.older--
 	v.References = slices.Clone(v.References)
 	needsPlanned, err := p.pinReferences(ctx, v)
 	if err == nil && !needsPlanned {
 		if found, err := p.registry.Find(ctx, v.Subject, v.Schema); !schemaclient.Missing(err) {
-			s.declared = found.Version
+			s.declared, s.numbers[v.number] = found.Version, found.Version
 			return err
 		}
 	}
@@ -151,7 +160,12 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	s.highest++
 	number := s.highest
 	s.versions, s.planned[number], s.declared = append(s.versions, number), v.Schema, number
-	p.add(v.place, Change{Kind: "schema", Name: v.Subject, New: fmt.Sprintf("version %d (%s)", number, v.Type)})
+	s.numbers[v.number] = number
+	details := fmt.Sprintf("version %d (%s)", number, v.Type)
+	if v.breaking {
+		details += ", without a check of its compatibility"
+	}
+	p.add(v.place, Change{Kind: "schema", Name: v.Subject, New: details})
 	p.steps = append(p.steps, func(ctx context.Context) error { return v.failure(p.register(ctx, v, number)) })
 	return nil
 }
@@ -174,11 +188,22 @@ func (p *schemaPlanner) register(ctx context.Context, v version, expected int) (
 			v.References[i].Version = cmp.Or(s.assigned[r.Version], r.Version)
 		}
 	}
-	_, p.subjects[v.Subject].assigned[expected], err = p.registry.Register(ctx, v.Subject, v.Schema)
-	return err
+	s := p.subjects[v.Subject]
+	if !v.breaking || s.level == "NONE" {
+		_, s.assigned[expected], err = p.registry.Register(ctx, v.Subject, v.Schema)
+		return err
+	}
+	if err = p.registry.SetLevel(ctx, v.Subject, "NONE"); err == nil {
+		_, s.assigned[expected], err = p.registry.Register(ctx, v.Subject, v.Schema)
+	}
+	if schemaclient.Code(err) == http.StatusConflict { // another run has restored the level in between
+		err = errOvertaken
+	}
+	return cmp.Or(p.registry.SetLevel(ctx, v.Subject, s.level), err)
 }
 
-// pinReferences gives a reference without a version that of the subject's previous entry, or else its latest.
+// pinReferences gives a reference without a version that of the subject's previous entry, or else its latest. One
+// with a version means the entry that has this number, if there is one.
 func (p *schemaPlanner) pinReferences(ctx context.Context, v version) (needsPlanned bool, err error) {
 	for i := range v.References {
 		r := &v.References[i]
@@ -187,7 +212,11 @@ func (p *schemaPlanner) pinReferences(ctx context.Context, v version) (needsPlan
 			if r.Version <= 0 && s.declared == 0 {
 				return false, fmt.Errorf("it refers to %q, which is declared after it; move that entry up", name)
 			}
-			r.Version = cmp.Or(max(r.Version, 0), s.declared)
+			if r.Version <= 0 {
+				r.Version = s.declared
+			} else {
+				r.Version = cmp.Or(s.numbers[r.Version], r.Version)
+			}
 			_, planned := s.planned[r.Version]
 			needsPlanned = needsPlanned || planned
 		} else if r.Version <= 0 {
@@ -215,7 +244,7 @@ func (p *schemaPlanner) SchemaByVersion(ctx context.Context, name string, number
 func (p *schemaPlanner) check(ctx context.Context, v version, followsChanges bool) (err error) {
 	var reasons []string
 	s := p.subjects[v.Subject]
-	if followsChanges || len(s.versions) == 0 {
+	if followsChanges || v.breaking || len(s.versions) == 0 {
 		if reasons, err = p.compare(ctx, v, s); err != nil || len(reasons) == 0 {
 			return err
 		}
@@ -233,25 +262,42 @@ func (p *schemaPlanner) check(ctx context.Context, v version, followsChanges boo
 // compare is lenient where registries differ, since they have the last word.
 func (p *schemaPlanner) compare(ctx context.Context, v version, s *subject) (reasons []string, err error) {
 	next, err := schemaclient.Parse(ctx, p, v.Subject, v.Schema)
-	if err != nil || s.level == "NONE" {
+	if err != nil || v.breaking {
 		return nil, err
 	}
-	direction, transitive := strings.CutSuffix(s.level, "_TRANSITIVE")
-	for _, number := range slices.Backward(s.versions) {
+	for _, number := range slices.Backward(comparedAt(s.level, s.versions)) {
 		text, err := p.SchemaByVersion(ctx, v.Subject, number)
 		if err != nil {
 			return nil, err
 		}
 		old, err := schemaclient.Parse(ctx, p, v.Subject, text)
-		if err == nil && direction != "FORWARD" {
-			reasons, err = next.CanRead(old, schema.Options{Lenient: true})
+		if err == nil {
+			reasons, err = incompatibilities(s.level, old, next, schema.Options{Lenient: true})
 		}
-		if err == nil && len(reasons) == 0 && direction != "BACKWARD" {
-			reasons, err = old.CanRead(next, schema.Options{Lenient: true})
-		}
-		if err != nil || len(reasons) > 0 || !transitive {
+		if err != nil || len(reasons) > 0 {
 			return reasons, err
 		}
 	}
 	return nil, nil
+}
+
+// comparedAt returns those of a subject's versions with which a level compares the next one.
+func comparedAt[V any](level string, versions []V) []V {
+	switch {
+	case level == "NONE":
+		return nil
+	case strings.HasSuffix(level, "_TRANSITIVE"):
+		return versions
+	}
+	return versions[max(0, len(versions)-1):]
+}
+
+func incompatibilities(level string, old, next *schema.Schema, opts schema.Options) (reasons []string, err error) {
+	if !strings.HasPrefix(level, "FORWARD") {
+		reasons, err = next.CanRead(old, opts)
+	}
+	if err == nil && len(reasons) == 0 && !strings.HasPrefix(level, "BACKWARD") {
+		reasons, err = old.CanRead(next, opts)
+	}
+	return reasons, err
 }

@@ -101,13 +101,16 @@ type queue struct {
 type version struct {
 	place
 	schemaclient.Schema
-	level string // of the subject's compatibility, if it is declared
+	level    string // of the subject's compatibility, if it is declared
+	number   int    // by which references in the file know it, if it is declared
+	breaking bool   // it is registered without a check of its compatibility
 }
 
 type user struct {
 	place
 	name, password string // without a password, the user must exist
 	passwordFile   string
+	optional       bool // without a password, it is skipped if it does not exist
 }
 
 type acl struct {

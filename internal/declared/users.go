@@ -37,6 +37,9 @@ func (p *Plan) planUsers(ctx context.Context) error {
 		switch {
 		case u.password == "" && exists:
 			continue
+		case u.password == "" && u.optional:
+			p.warnf(u.place, "user %q is not created; give its password with password-env or password-file", u.name)
+			continue
 		case u.password == "":
 			return u.errorf("user %q does not exist; give its password with password-env or password-file", u.name)
 		case exists:

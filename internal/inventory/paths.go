@@ -18,12 +18,15 @@ const (
 	Export        Path = "Export"
 	Grow          Path = "Grow" // from one broker to a cluster
 
+	StateFile       Path = "State file" // which gregor apply --export writes
 	ImportZooKeeper Path = "Import (ZooKeeper)"
 )
 
 // Paths returns all paths, in the order of the manual.
 func Paths() []Path {
-	return []Path{Promote, Failover, FromKafka, CopyBack, RestoreMoment, Restore, Import, ImportZooKeeper, Export, Grow}
+	return []Path{
+		Promote, Failover, FromKafka, CopyBack, RestoreMoment, Restore, Import, ImportZooKeeper, Export, Grow, StateFile,
+	}
 }
 
 // Fate is what a path does with a kind. The zero value is no answer.
@@ -87,6 +90,8 @@ func Of(k Kind, p Path) Cell {
 		return onExport(k)
 	case Grow:
 		return onGrow(k)
+	case StateFile:
+		return inStateFile(k)
 	}
 	return Cell{}
 }

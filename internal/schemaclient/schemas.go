@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -124,12 +125,36 @@ func (c Client) Check(ctx context.Context, v sr.SubjectVersion, s Schema) (sr.Ch
 	return call[sr.CheckCompatibilityResult](sr.WithParams(ctx, sr.Verbose), c, http.MethodPost, path, s.content())
 }
 
+// Rules are the settings that apply to a subject.
+type Rules struct {
+	Level     string `json:"compatibilityLevel"`
+	Policy    string `json:"compatibilityPolicy"`
+	Normalize bool   `json:"normalize"`
+	Mode      string `json:"mode"`
+}
+
+// String lists the settings that have a value.
+func (r Rules) String() string {
+	all := []string{"compatibility=" + r.Level, "compatibilityPolicy=" + r.Policy, "mode=" + r.Mode}
+	if r.Normalize {
+		all = append(all, "normalize=true")
+	}
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return strings.HasSuffix(s, "=") }), " ")
+}
+
+// Rules returns the settings that apply to a subject, or the defaults for "".
+func (c Client) Rules(ctx context.Context, subject string) (r Rules, err error) {
+	ctx = sr.WithParams(ctx, sr.DefaultToGlobal)
+	for _, route := range []string{"/config/", "/mode/"} {
+		if err := c.Do(ctx, http.MethodGet, strings.TrimSuffix(route+segment(subject), "/"), nil, &r); err != nil {
+			return r, err
+		}
+	}
+	return r, nil
+}
+
 // Settings returns the compatibility level and the mode that apply to a subject.
 func (c Client) Settings(ctx context.Context, subject string) (level, mode string, err error) {
-	var both struct{ CompatibilityLevel, Mode string }
-	ctx = sr.WithParams(ctx, sr.DefaultToGlobal)
-	if err = c.Do(ctx, http.MethodGet, "/config/"+segment(subject), nil, &both); err == nil {
-		err = c.Do(ctx, http.MethodGet, "/mode/"+segment(subject), nil, &both)
-	}
-	return both.CompatibilityLevel, both.Mode, err
+	r, err := c.Rules(ctx, subject)
+	return r.Level, r.Mode, err
 }

@@ -17,8 +17,8 @@ func mayImport() map[string][]string {
 
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
 			"internal/txnabort", "internal/admin", "internal/protocol", "log/batch"},
-		"internal/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/backoff", "internal/protocol",
-			"internal/registryapi", "internal/schema", "internal/schemaclient", "internal/textfile", "internal/units"},
+		"internal/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/backoff", "internal/inventory",
+			"internal/protocol", "internal/registryapi", "internal/schema", "internal/schemaclient", "internal/textfile", "internal/units"},
 
 		"internal/apptest":                  {"broker/peers", "internal/inventory", "internal/problem", "internal/protocol", "internal/registryapi"},
 		brokerAreas + "/testkit/simulation": {"broker", "log", "internal"},

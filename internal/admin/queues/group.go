@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -132,14 +133,20 @@ func (q Queue) GroupSettings() map[string]*string {
 	return values
 }
 
+func groupDefaults() map[string]string {
+	return map[string]string{"share.auto.offset.reset": "earliest", IsolationKey: "read_committed", copyKey: "true"}
+}
+
+// Sets reports whether a Queue can give a new group this setting.
+func Sets(key, value string) bool {
+	options := []string{DeadLetterTopicKey, DeliveriesKey, LockKey, BackoffKey, MaxBackoffKey}
+	return slices.Contains(options, key) || value != "" && groupDefaults()[key] == value
+}
+
 // planGroup adds a queue's defaults for the keys that the group has not set.
 func (p *Plan) planGroup(ctx context.Context) (err error) {
 	wanted := p.GroupSettings()
-	for key, value := range map[string]string{
-		"share.auto.offset.reset": "earliest",
-		IsolationKey:              "read_committed",
-		copyKey:                   "true",
-	} {
+	for key, value := range groupDefaults() {
 		if !p.groupSettings[key].Own {
 			wanted[key] = &value
 		}
