@@ -62,7 +62,7 @@ func main() {
 }
 
 // run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed,
-// and find.ExitNone for a search without a result.
+// find.ExitNone for a search without a result, and apply.ExitDiffers for a failed check.
 func run(args []string, s streams) int {
 	root := rootCommand(s)
 	root.SetArgs(args)
@@ -75,6 +75,9 @@ func run(args []string, s streams) int {
 	}
 	if errors.Is(err, find.ErrNone) {
 		return find.ExitNone
+	}
+	if errors.Is(err, apply.ErrDiffers) {
+		return apply.ExitDiffers
 	}
 	return 1
 }

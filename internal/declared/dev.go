@@ -17,7 +17,9 @@ type DevBroker struct {
 // ReadFileForDev is ReadFile for a file that was written for production. It leaves out what the broker cannot provide,
 // and the users whose passwords are not on this machine. State.Skipped says what that is.
 func ReadFileForDev(path string, getenv func(string) string, broker DevBroker) (*State, error) {
-	s, err := (&reader{getenv: getenv, optionalPasswords: true}).readFile(path)
+	r := newReader(getenv)
+	r.optionalPasswords = true
+	s, err := r.readAll([]string{path}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -3,10 +3,8 @@ package declared
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"math"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,41 +21,23 @@ import (
 	"gregor/internal/textfile"
 )
 
-// ReadFile reads a file, and the passwords and schemas that it names.
-func ReadFile(path string, getenv func(string) string) (*State, error) {
-	return (&reader{getenv: getenv}).readFile(path)
-}
-
-func (r *reader) readFile(path string) (*State, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the declared state: %w", err)
-	}
-	defer f.Close()
-	return r.read(f, path)
-}
-
-// Read is ReadFile for a stream with that name.
-func Read(in io.Reader, name string, getenv func(string) string) (*State, error) {
-	return (&reader{getenv: getenv}).read(in, name)
-}
-
-func (r *reader) read(in io.Reader, name string) (*State, error) {
+// read adds the entries of one file to the state.
+func (r *reader) read(in io.Reader, name string) error {
+	r.name = name
 	text, err := textfile.Read(in, maxFileBytes)
 	if err != nil {
-		return nil, place(name).wrap(err)
+		return place(name).wrap(err)
 	}
-	r.name, r.seen = name, map[string]int{}
 	roots, err := documents(text)
 	if err != nil { // YAML allows tabs in lines that have no more than a comment, but the library does not
 		text = regexp.MustCompile(`(?m)^ *\t[ \t]*(#.*)?$`).ReplaceAllString(text, "")
 		roots, err = documents(text)
 	}
 	if err != nil {
-		return nil, r.syntaxError(text, err)
+		return r.syntaxError(text, err)
 	}
 	if len(roots) == 0 {
-		return nil, r.at(1).errorf("the file is empty; to declare nothing, write topics: []")
+		return r.at(1).errorf("the file is empty; to declare nothing, write topics: []")
 	}
 	for _, root := range roots {
 		file := r.entry(root, "the file", "topics", "queues", "schemas", "users", "acls", "quotas")
@@ -68,10 +48,7 @@ func (r *reader) read(in io.Reader, name string) (*State, error) {
 		file.each("acls", r.readACL)
 		file.each("quotas", r.readQuota)
 	}
-	if r.err != nil {
-		return nil, r.err
-	}
-	return &r.state, nil
+	return r.err
 }
 
 func (r *reader) readTopic(n *yaml.Node) {
@@ -88,7 +65,9 @@ func (r *reader) addTopic(e entry) {
 	r.check(e.values["name"], controller.CheckName(t.Name))
 	e.once("topic %q", t.Name)
 	for _, p := range r.pairs(e.values["config"], "config", 0) {
-		t.Settings[p.key.Value] = new(r.setting(p))
+		if value := r.setting(p); value != resetValue {
+			t.Settings[p.key.Value] = &value
+		}
 		t.keys[p.key.Value] = r.at(p.key.Line)
 	}
 	r.state.topics = append(r.state.topics, t)
@@ -98,6 +77,13 @@ func (r *reader) readQueue(n *yaml.Node) {
 	e := r.entry(n, "a queue", "name", "group", "partitions", "replication-factor", "config",
 		"dead-letter-topic", "deliveries", "lock", "backoff", "max-backoff")
 	name := e.required("name")
+	var reset []string
+	for _, k := range groupKeys() {
+		if e.text(k.name) == resetValue {
+			reset = append(reset, k.setting)
+			delete(e.values, k.name)
+		}
+	}
 	q := queues.Queue{
 		Jobs:            admin.NewTopic{Name: name, Partitions: -1, Replicas: -1},
 		Group:           cmp.Or(e.text("group"), name),
@@ -105,6 +91,7 @@ func (r *reader) readQueue(n *yaml.Node) {
 		Lock:            e.duration("lock"),
 		Backoff:         e.duration("backoff"),
 		MaxBackoff:      e.duration("max-backoff"),
+		Reset:           reset,
 	}
 	if e.has("deliveries") {
 		q.Deliveries = new(e.count("deliveries", math.MaxInt16))
@@ -124,7 +111,10 @@ var levels = []string{"NONE", "BACKWARD", "FORWARD", "FULL", "BACKWARD_TRANSITIV
 
 func (r *reader) readSchema(n *yaml.Node) {
 	e := r.entry(n, "a schema", "subject", "file", "schema", "type", "reference", "compatibility", "version", "breaking")
-	v := version{place: e.place(), level: strings.ToUpper(e.text("compatibility"))}
+	v := version{place: e.place(), level: e.text("compatibility")}
+	if v.level != resetValue {
+		v.level = strings.ToUpper(v.level)
+	}
 	var err error
 	switch {
 	case e.has("file") == e.has("schema"):
@@ -154,7 +144,7 @@ func (r *reader) readSchema(n *yaml.Node) {
 	}
 	if v.level != "" {
 		e.once("the compatibility of %q", v.Subject)
-		if !slices.Contains(levels, v.level) {
+		if v.level != resetValue && !slices.Contains(levels, v.level) {
 			r.failf(e.values["compatibility"], "compatibility is %.40q; use %s", v.level, strings.Join(levels, ", "))
 		}
 	}
@@ -237,9 +227,14 @@ func (r *reader) readQuota(n *yaml.Node) {
 			r.failf(p.key, "there is no quota %.100q; gregor quota --help lists them", p.key.Value)
 			return
 		}
-		value, err := admin.ParseQuota(kind, r.setting(p))
-		r.check(p.key, cmp.Or(entity.CheckKind(kind), err))
+		r.check(p.key, entity.CheckKind(kind))
+		l := limit{place: r.at(p.key.Line), entity: entity, key: p.key.Value}
+		if text := r.setting(p); text != resetValue {
+			value, err := admin.ParseQuota(kind, text)
+			r.check(p.key, err)
+			l.value = &value
+		}
 		e.once("%v of %v", kind, entity)
-		r.state.quotas = append(r.state.quotas, limit{r.at(p.key.Line), entity, p.key.Value, value})
+		r.state.quotas = append(r.state.quotas, l)
 	}
 }

@@ -55,6 +55,7 @@ type Plan struct {
 	// Withheld are the changes that delete records and were not allowed. No other setting of their topics changes.
 	// They are followed by those that would give back revoked access: see State.AfterGiving.
 	Withheld []Change
+	Drift    []Drift
 	Warnings []string
 	// Topics are those that exist once the plan is applied, and NewACLs those that it adds.
 	Topics  []string

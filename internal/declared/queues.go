@@ -14,6 +14,19 @@ type preparedQueue struct {
 	*queues.Plan
 }
 
+// groupKey is a key of a queue's entry that stands for a setting of its share group.
+type groupKey struct {
+	name, setting string
+	isDuration    bool
+}
+
+func groupKeys() []groupKey {
+	return []groupKey{
+		{"dead-letter-topic", queues.DeadLetterTopicKey, false}, {"deliveries", queues.DeliveriesKey, false},
+		{"lock", queues.LockKey, true}, {"backoff", queues.BackoffKey, true}, {"max-backoff", queues.MaxBackoffKey, true},
+	}
+}
+
 // prepareQueues adds the topics that the queues lack to the missing ones.
 func (p *topicPlanner) prepareQueues(ctx context.Context) (prepared []preparedQueue, err error) {
 	deadLetterTopics := map[string]string{} // a group has one for all its queues
@@ -37,6 +50,9 @@ func (p *topicPlanner) prepareQueues(ctx context.Context) (prepared []preparedQu
 		deadLetterTopics[q.Group] = plan.DeadLetterTopic
 		for _, t := range plan.Topics {
 			p.require(q.place, t.NewTopic)
+		}
+		for _, name := range plan.TopicNames() {
+			p.queuesOf[name] = append(p.queuesOf[name], plan)
 		}
 		prepared = append(prepared, preparedQueue{q.place, plan})
 	}
@@ -72,7 +88,8 @@ func (p *topicPlanner) addQueues(prepared []preparedQueue) {
 			p.warnf(q.place, "%s", warning)
 		}
 		for _, d := range q.Differences {
-			p.add(q.place, Change{Kind: "queue", Name: q.Jobs.Name, Key: d.Key, Old: *cmp.Or(d.Old, new("")), New: *d.New})
+			old, value := *cmp.Or(d.Old, new("")), *cmp.Or(d.New, new(resetValue))
+			p.add(q.place, Change{Kind: "queue", Name: q.Jobs.Name, Key: d.Key, Old: old, New: value})
 		}
 		p.steps = append(p.steps, func(ctx context.Context) error {
 			if _, err := q.ConfigureTopics(ctx); err != nil {

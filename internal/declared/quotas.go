@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,8 +23,12 @@ func (p *Plan) planQuotas(ctx context.Context) error {
 		return p.state.quotas[0].wrap(err)
 	}
 	for _, l := range p.state.quotas {
-		old, value := existing[l.entity][l.key], formatNumber(l.value)
-		if old == value {
+		old, value := existing[l.entity][l.key], resetValue
+		delete(existing[l.entity], l.key)
+		if l.value != nil {
+			value = formatNumber(*l.value)
+		}
+		if cmp.Or(old, resetValue) == value {
 			continue
 		}
 		p.add(l.place, Change{Kind: "quota", Name: l.entity.String(), Key: l.key, Old: old, New: value})
@@ -32,6 +38,12 @@ func (p *Plan) planQuotas(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+	}
+	for _, l := range p.state.quotas { // what is left of their entities
+		for _, key := range slices.Sorted(maps.Keys(existing[l.entity])) {
+			p.undeclared(l.place, Drift{Kind: "quota", Name: l.entity.String(), Key: key, Cluster: existing[l.entity][key]})
+		}
+		delete(existing, l.entity)
 	}
 	return nil
 }
@@ -65,7 +77,8 @@ func listQuotas(ctx context.Context, c admin.Cluster) (map[quota.Entity]map[stri
 }
 
 func (l limit) set(ctx context.Context, c admin.Cluster, validateOnly bool) error {
-	e := kmsg.AlterClientQuotasRequestEntry{Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: l.key, Value: l.value}}}
+	op := kmsg.AlterClientQuotasRequestEntryOp{Key: l.key, Value: *cmp.Or(l.value, new(0.0)), Remove: l.value == nil}
+	e := kmsg.AlterClientQuotasRequestEntry{Ops: []kmsg.AlterClientQuotasRequestEntryOp{op}}
 	for kind, name := range map[string]string{"user": l.entity.User, "client-id": l.entity.Client, "ip": l.entity.IP} {
 		if name == quota.Default {
 			e.Entity = append(e.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind})

@@ -61,7 +61,7 @@ func (p *Plan) planSchemas(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	return planner.findUndeclaredLevels(ctx)
 }
 
 // failure returns nil for nil.
@@ -105,23 +105,16 @@ func (p *schemaPlanner) planSubject(ctx context.Context, v version) (err error) 
 		}
 	}
 	s.entries++
-	s.hasLevel = s.hasLevel || v.level != ""
-	if v.level == "" || v.level == s.level || p.skipsReadOnly(v) {
-		return nil
-	}
-	p.add(v.place, Change{Kind: "schema", Name: v.Subject, Key: "compatibility", Old: s.level, New: v.level})
-	p.steps = append(p.steps, func(ctx context.Context) error {
-		return v.failure(p.registry.SetLevel(ctx, v.Subject, v.level))
-	})
-	s.level, s.newLevel = v.level, true
-	return nil
+	s.hasLevel = s.hasLevel || v.level != "" && v.level != resetValue
+	return p.planLevel(ctx, v)
 }
 
 // skipsReadOnly warns of a subject that cannot change, as in the registry of a mirror.
-func (p *schemaPlanner) skipsReadOnly(v version) bool {
+func (p *schemaPlanner) skipsReadOnly(v version, key, present, declared string) bool {
 	if p.subjects[v.Subject].writable && !p.mirrored {
 		return false
 	}
+	p.unchangeable(v.place, Drift{Kind: "schema", Name: v.Subject, Key: key, Cluster: present, File: declared})
 	p.warnf(v.place, "subject %q differs, but is left alone; it is a mirror, or its mode is not READWRITE", v.Subject)
 	return true
 }
@@ -129,7 +122,7 @@ func (p *schemaPlanner) skipsReadOnly(v version) bool {
 func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	s := p.subjects[v.Subject]
 	if v.breaking && !s.hasLevel { // after an interruption, nothing else would say what the level was
-		return errors.New("a breaking version needs the subject's compatibility in the file; add that key to one entry")
+		return errors.New("a breaking version needs the subject's compatibility in the file; name a level in one entry")
 	}
 	precedesRegistered := s.older > 0
 	s.older--
@@ -142,10 +135,11 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 		}
 	}
 	if precedesRegistered || p.wasRetired(ctx, v) { // registering it would make it the latest
+		p.unchangeable(v.place, Drift{Kind: "schema", Name: v.Subject, Key: "schema", File: v.Text})
 		p.warnf(v.place, "this schema is skipped, because subject %q has a later version; remove the entry", v.Subject)
 		return nil
 	}
-	if p.skipsReadOnly(v) {
+	if p.skipsReadOnly(v, "schema", "", v.Text) {
 		return nil
 	}
 	if err != nil {

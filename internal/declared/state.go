@@ -13,7 +13,7 @@ import (
 	"gregor/internal/schemaclient"
 )
 
-// State is what a file declares, with its passwords and schemas read. The zero value declares nothing.
+// State is what the files declare, with their passwords and schemas read. The zero value declares nothing.
 type State struct {
 	topics  []topic
 	queues  []queue
@@ -87,7 +87,7 @@ func (s *State) Remainder(withheld []Change) *State {
 type topic struct {
 	place
 	admin.NewTopic
-	keys       map[string]place // where each of Settings is
+	keys       map[string]place // where each key is; one that Settings lacks is reset
 	onlyCreate bool             // leave the topic alone if it exists
 	onlyChange bool             // do not create it
 }
@@ -123,7 +123,7 @@ type limit struct {
 	place
 	entity quota.Entity
 	key    string
-	value  float64
+	value  *float64 // nil removes the quota
 }
 
 // place is where something is declared, such as "state.yaml:12".

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin"
+	"gregor/internal/admin/queues"
 )
 
 const (
@@ -30,6 +31,7 @@ type topicPlanner struct {
 	partitions map[string][]admin.Partition        // of the topics that exist
 	settings   map[string]map[string]admin.Setting // likewise
 	missing    map[string]topic
+	queuesOf   map[string][]*queues.Plan // by the names of their topics
 
 	// The changes of settings: as they are made, and as far as they can be validated before that.
 	updates, trials []admin.SettingsChange
@@ -39,7 +41,9 @@ func (p *Plan) planTopics(ctx context.Context) error {
 	if len(p.state.topics) == 0 && len(p.state.queues) == 0 {
 		return nil
 	}
-	planner := &topicPlanner{Plan: p, declared: map[string]topic{}, missing: map[string]topic{}}
+	planner := &topicPlanner{
+		Plan: p, declared: map[string]topic{}, missing: map[string]topic{}, queuesOf: map[string][]*queues.Plan{},
+	}
 	return planner.plan(ctx)
 }
 
@@ -65,11 +69,7 @@ func (p *topicPlanner) plan(ctx context.Context) error {
 		return err
 	}
 	for _, t := range p.state.topics {
-		if p.partitions[t.Name] == nil || t.onlyCreate || p.skipsCopy(t.place, t.Name) {
-			continue
-		}
-		p.planSettings(t)
-		if err := p.planPartitions(ctx, t); err != nil {
+		if err := p.planChanges(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -77,6 +77,7 @@ func (p *topicPlanner) plan(ctx context.Context) error {
 		return err
 	}
 	p.addQueues(prepared)
+	p.findUndeclaredOfQueues(prepared)
 	p.Topics = slices.AppendSeq(slices.Collect(maps.Keys(p.partitions)), maps.Keys(p.missing))
 	return nil
 }
@@ -87,29 +88,40 @@ func needsCompaction(name string) bool {
 	return name == "__consumer_offsets" || name == "__transaction_state" || name == schemasTopic
 }
 
-// read takes two requests for any number of topics.
+// read keeps only the settings that a topic has of its own or that its entry names, which are few of all.
 func (p *topicPlanner) read(ctx context.Context) (err error) {
-	names, keys := map[string]bool{}, map[string]bool{mirrorKey: true, restoringKey: true}
-	for _, t := range p.state.topics {
-		names[t.Name] = true
-		for key := range t.Settings {
-			keys[key] = true
-		}
-	}
+	const topicsPerRequest = 1000
+	keys := map[string]map[string]place{}
 	for _, q := range p.state.queues {
-		names[q.Jobs.Name] = true
+		keys[q.Jobs.Name] = nil
+	}
+	for _, t := range p.state.topics {
+		keys[t.Name] = t.keys
 	}
 	from := admin.Target{Role: admin.Controller}
-	p.partitions, err = admin.DescribeTopics(ctx, p.target.Cluster, from, slices.Collect(maps.Keys(names)))
+	p.partitions, err = admin.DescribeTopics(ctx, p.target.Cluster, from, slices.Collect(maps.Keys(keys)))
 	if err != nil {
 		return err
 	}
-	p.settings, err = admin.DescribeSettings(ctx, p.target.Cluster, from, kmsg.ConfigResourceTypeTopic,
-		slices.Collect(maps.Keys(p.partitions)), slices.Collect(maps.Keys(keys))...)
-	if err == nil && len(p.settings) < len(p.partitions) {
+	p.settings = map[string]map[string]admin.Setting{}
+	for names := range slices.Chunk(slices.Collect(maps.Keys(p.partitions)), topicsPerRequest) {
+		described, err := admin.DescribeSettings(ctx, p.target.Cluster, from, kmsg.ConfigResourceTypeTopic, names)
+		if err != nil {
+			return err
+		}
+		for name, all := range described {
+			p.settings[name] = map[string]admin.Setting{}
+			for key, s := range all {
+				if s.Own || keys[name][key] != "" {
+					p.settings[name][key] = s
+				}
+			}
+		}
+	}
+	if len(p.settings) < len(p.partitions) {
 		return errOvertaken
 	}
-	return err
+	return nil
 }
 
 // skipsCopy warns of a topic whose shape a mirror link or a restore decides.
@@ -158,23 +170,57 @@ func (p *topicPlanner) planCreations(ctx context.Context) error {
 	})
 }
 
-func (p *topicPlanner) planSettings(t topic) {
-	var changes, withheld []Change
-	values := map[string]*string{}
-	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+// planChanges plans what differs in a topic that exists.
+func (p *topicPlanner) planChanges(ctx context.Context, t topic) error {
+	for _, key := range slices.Sorted(maps.Keys(t.keys)) {
+		if t.Settings[key] == nil && p.isImplied(t.Name, key) {
+			return t.keys[key].errorf("topic %q needs its own %s, which cannot be reset; remove the key", t.Name, key)
+		}
+	}
+	if p.partitions[t.Name] == nil || t.onlyCreate {
+		return nil
+	}
+	if p.skipsCopy(t.place, t.Name) {
+		p.findDriftOfCopy(t)
+		return nil
+	}
+	p.findUndeclared(t)
+	p.planSettings(t)
+	return p.planPartitions(ctx, t)
+}
+
+// differingSettings returns the declared settings that a topic does not have.
+func (p *topicPlanner) differingSettings(t topic) (changes []Change) {
+	for _, key := range slices.Sorted(maps.Keys(t.keys)) {
 		old, value := p.settings[t.Name][key], t.setting(key)
 		if key == admin.RetentionGroupsKey && value != "" { // queues add their groups to the list
 			value = joinLists(old.Value, value)
 		}
-		if old.Own && sameValue(key, old.Value, value) {
-			continue
+		same := old.Own && sameValue(key, old.Value, value)
+		if t.Settings[key] == nil {
+			value, same = resetValue, !old.Own
 		}
-		c := Change{"topic", t.Name, key, old.Value, value, admin.DeletesRecords(key, old.Value, value), string(t.keys[key])}
+		if !same {
+			changes = append(changes,
+				Change{Kind: "topic", Name: t.Name, Key: key, Old: old.Value, New: value, Place: string(t.keys[key])})
+		}
+	}
+	return changes
+}
+
+func (p *topicPlanner) planSettings(t topic) {
+	var changes, withheld []Change
+	values := map[string]*string{}
+	for _, c := range p.differingSettings(t) {
+		values[c.Key] = &c.New
+		c.DeletesRecords = admin.DeletesRecords(c.Key, c.Old, c.New)
+		if c.New == resetValue {
+			values[c.Key], c.DeletesRecords = nil, true
+		}
 		if c.DeletesRecords && !p.allow(c) {
 			withheld = append(withheld, c)
 		}
 		changes = append(changes, c)
-		values[key] = &value
 	}
 	change := admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, t.Name, values)
 	if _, later := p.missing[t.setting(deliverKey)]; later { // the broker would not find the target yet
@@ -204,10 +250,12 @@ func (p *topicPlanner) changeSettings(ctx context.Context, validateOnly bool) er
 func (p *topicPlanner) planPartitions(ctx context.Context, t topic) error {
 	count, replicas := len(p.partitions[t.Name]), admin.ReplicationFactor(p.partitions[t.Name])
 	if t.Replicas > 0 && int(t.Replicas) != replicas {
+		p.unchangeable(t.place, t.countDrift("replication-factor", replicas, int(t.Replicas)))
 		p.warnf(t.place, "topic %q keeps its replication factor of %d, not %d; change that with gregor replicas",
 			t.Name, replicas, t.Replicas)
 	}
 	if t.Partitions > 0 && int(t.Partitions) < count {
+		p.unchangeable(t.place, t.countDrift("partitions", count, int(t.Partitions)))
 		p.warnf(t.place, "topic %q cannot shrink to %d partitions; write partitions: %d", t.Name, t.Partitions, count)
 	}
 	if int(t.Partitions) <= count {

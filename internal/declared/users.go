@@ -38,6 +38,7 @@ func (p *Plan) planUsers(ctx context.Context) error {
 		case u.password == "" && exists:
 			continue
 		case u.password == "" && u.optional:
+			p.unchangeable(u.place, Drift{Kind: "user", Name: u.name, Key: "password"})
 			p.warnf(u.place, "user %q is not created; give its password with password-env or password-file", u.name)
 			continue
 		case u.password == "":

@@ -30,16 +30,26 @@ const (
 	maxMergeDepth    = 8
 )
 
+// resetValue returns a key to the value that it inherits. YAML's null is refused instead, because a template also
+// writes that for a value which somebody forgot.
+const resetValue = "<default>"
+
 // reader keeps its first error, and returns zero values from then on.
 type reader struct {
-	name     string
+	name     string // of the file that is being read
 	getenv   func(string) string
 	expanded int
-	seen     map[string]int // the lines of what must be declared only once
+	seen     map[string]position // what must be declared only once
+	opened   map[string]bool     // absolute paths
 	state    State
 	err      error
 
 	optionalPasswords bool // see ReadFileForDev
+}
+
+type position struct {
+	file string
+	line int
 }
 
 func (r *reader) at(line int) place { return place(r.name + ":" + strconv.Itoa(line)) }
@@ -96,7 +106,8 @@ func isNull(n *yaml.Node) bool { return n.Tag == "!!null" }
 func (r *reader) charge(n *yaml.Node, size int) {
 	r.expanded += size
 	if r.expanded > maxExpandedBytes {
-		r.failf(n, "with its aliases, files and ACLs written out, the state exceeds %d MiB; split it", maxExpandedBytes>>20)
+		r.failf(n, "with its aliases, files and ACLs written out, the state exceeds %d MiB; apply it in parts",
+			maxExpandedBytes>>20)
 	}
 }
 
@@ -223,10 +234,12 @@ func (e entry) each(key string, read func(*yaml.Node)) {
 // once refuses a second declaration of a thing.
 func (e entry) once(format string, args ...any) {
 	thing := fmt.Sprintf(format, args...)
-	if line := e.seen[thing]; line > 0 {
-		e.failf(e.node, "%.300s is already declared in line %d; keep one of the two", thing, line)
+	if first, ok := e.seen[thing]; ok && first.file == e.name {
+		e.failf(e.node, "%.300s is already declared in line %d; keep one of the two", thing, first.line)
+	} else if ok {
+		e.failf(e.node, "%.300s is already declared at %s:%d; keep one of the two", thing, first.file, first.line)
 	}
-	e.seen[thing] = e.node.Line
+	e.seen[thing] = position{e.name, e.node.Line}
 }
 
 func (e entry) text(key string) string {
@@ -313,8 +326,9 @@ func (e entry) duration(key string) *time.Duration {
 func (e entry) path(key string) string {
 	path := e.text(key)
 	if !filepath.IsAbs(path) {
-		path, _ = filepath.Abs(filepath.Join(filepath.Dir(e.name), path)) // if this fails, so does opening it
+		path = absolute(filepath.Join(filepath.Dir(e.name), path))
 	}
+	e.opened[path] = true
 	return path
 }
 
@@ -322,6 +336,9 @@ func (e entry) path(key string) string {
 func (r *reader) setting(p pair) string {
 	var items []string
 	for _, item := range r.oneOrMany(p.value) {
+		if isNull(item) {
+			r.failf(item, "%.100s has no value; give one, \"\" for an empty one, or %s to reset it", p.key.Value, resetValue)
+		}
 		text := r.scalar(item, p.key.Value)
 		// Helm writes large numbers with an exponent.
 		if n, err := strconv.ParseFloat(text, 64); err == nil && strings.Contains(text, "e+") {

@@ -69,6 +69,8 @@ func (p *Plan) checkGroup(ctx context.Context) error {
 	backoff := time.Duration(numberOf(p.groupSettings[BackoffKey].Value)) * time.Millisecond
 	if p.Backoff != nil {
 		backoff = *p.Backoff
+	} else if slices.Contains(p.Reset, BackoffKey) {
+		backoff = 0
 	}
 	if limit := p.MaxBackoff; limit != nil && *limit > 0 && (backoff == 0 || *limit < backoff) {
 		return fmt.Errorf("--max-backoff %v needs a --backoff that is more than 0 and not longer", *limit)
@@ -90,7 +92,11 @@ func (p *Plan) checkGroup(ctx context.Context) error {
 // nameDeadLetterTopic checks the name itself, because the broker does so only when it has a dead letter to write.
 func (p *Plan) nameDeadLetterTopic(ctx context.Context) error {
 	prefix, jobs := p.readPrefix(ctx), p.Jobs.Name
-	name := cmp.Or(p.DeadLetterTopic, p.groupSettings[DeadLetterTopicKey].Value, cmp.Or(prefix, "dlq.")+jobs)
+	p.defaultDeadLetterTopic = cmp.Or(prefix, "dlq.") + jobs
+	name := cmp.Or(p.DeadLetterTopic, p.groupSettings[DeadLetterTopicKey].Value, p.defaultDeadLetterTopic)
+	if p.DeadLetterTopic == "" && slices.Contains(p.Reset, DeadLetterTopicKey) {
+		name = p.defaultDeadLetterTopic
+	}
 	p.DeadLetterTopic = name
 	switch {
 	case name == jobs || name+protocol.ReplayTopicSuffix == jobs:
@@ -116,9 +122,12 @@ func (p *Plan) readPrefix(ctx context.Context) string {
 	return all[name][prefixKey].Value
 }
 
-// GroupSettings returns the keys of the group for which q has a value.
+// GroupSettings returns the keys of the group for which q has a value, which is nil for a reset.
 func (q Queue) GroupSettings() map[string]*string {
 	values := map[string]*string{}
+	for _, key := range q.Reset {
+		values[key] = nil
+	}
 	if q.DeadLetterTopic != "" {
 		values[DeadLetterTopicKey] = &q.DeadLetterTopic
 	}

@@ -19,6 +19,8 @@ type Queue struct {
 	DeadLetterTopic           string
 	Deliveries                *int
 	Lock, Backoff, MaxBackoff *time.Duration
+	// Reset has the keys of the group that return to their defaults.
+	Reset []string
 }
 
 // Difference is the change of one key of a topic or of the group.
@@ -40,6 +42,7 @@ type Plan struct {
 
 	cluster                   admin.Cluster
 	groupSettings             settings
+	defaultDeadLetterTopic    string
 	holds                     []hold // to add to topics that exist
 	letterChange, groupChange admin.SettingsChange
 }
@@ -101,7 +104,12 @@ func (p *Plan) ConfigureGroup(ctx context.Context) error {
 func (p *Plan) planSettings(
 	ctx context.Context, kind kmsg.ConfigResourceType, name string, present settings, wanted map[string]*string,
 ) (admin.SettingsChange, error) {
-	maps.DeleteFunc(wanted, func(key string, value *string) bool { return present[key].Value == *value })
+	maps.DeleteFunc(wanted, func(key string, value *string) bool {
+		if value == nil {
+			return !present[key].Own
+		}
+		return present[key].Value == *value
+	})
 	change := admin.NewSettingsChange(kind, name, wanted)
 	for _, c := range change.Configs {
 		p.Differences = append(p.Differences, Difference{c.Name, lookUp(present, c.Name), c.Value})

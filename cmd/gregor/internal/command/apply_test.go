@@ -56,6 +56,7 @@ func TestApplyRepeatsAndExports(t *testing.T) {
 	}
 	c.Prints("create schema unit version 2", "-f", "-")
 	c.Prints("Nothing to change.", "-f", "-")
+	wantDrift(t, c)
 	exported := c.Output("--export")
 	for _, want := range []string{"billing,senders,auditors", "backoff: 5s", "Unit=unit:2", "deny: true", "1048576"} {
 		if !strings.Contains(exported, want) {
@@ -67,6 +68,7 @@ func TestApplyRepeatsAndExports(t *testing.T) {
 	}
 	other := startForApply(t, exported)
 	other.Output("-f", "-")
+	wantDrift(t, other)
 	if got := other.Output("--export"); got != exported {
 		t.Errorf("the copy has\n%s\nand the original\n%s", got, exported)
 	}
@@ -139,6 +141,7 @@ func TestApplyLeavesMirrorsAlone(t *testing.T) {
 	c := local.Command(apply.Command)
 	c.Stdin = "queues: [{name: orders, partitions: 9, config: {retention.ms: 1}}]"
 	c.Prints("Nothing to change.", "-f", "-")
+	c.Fails(apply.ErrDiffers.Error(), "-f", "-", "--check")
 	if exported := c.Output("--export"); strings.Contains(exported, "gregor.mirror") {
 		t.Errorf("the state of the link is in\n%s", exported)
 	}

@@ -16,6 +16,8 @@ type Change struct {
 	// Plan is the list of what changes, for JSON, and Show prints it as text.
 	Plan any
 	Show func(*terminal.Page)
+	// Drift, if set, is the list of differences that the change leaves, for JSON.
+	Drift any
 	// Time is what a time or an age was understood as, if there was one. Like Warnings, it goes to standard error.
 	Time     time.Time
 	Warnings []string // whole sentences
@@ -34,6 +36,9 @@ type Change struct {
 func (s *Session) AddDryRunFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
 }
+
+// DryRun has the effect of --dry-run.
+func (s *Session) DryRun() { s.dryRun = true }
 
 // Destructive adds --dry-run and --yes to a command that calls Execute with a question, and returns the command.
 func (s *Session) Destructive(c *cobra.Command) *cobra.Command {
@@ -64,7 +69,8 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 	result := struct {
 		DryRun  bool `json:"dry_run"`
 		Changes any  `json:"changes"`
-	}{s.dryRun, change.Plan}
+		Drift   any  `json:"drift,omitempty"`
+	}{s.dryRun, change.Plan, change.Drift}
 	return s.Print(result, func(p *terminal.Page) {
 		if !ask {
 			change.Show(p)

@@ -20,10 +20,17 @@ import (
 	"gregor/internal/schemaclient"
 )
 
+// ErrDiffers is the result of --check for a cluster that is not as the files say.
+var ErrDiffers = errors.New("the cluster differs from the declared state")
+
+// ExitDiffers is the exit code for ErrDiffers. A Go program that crashes exits with 2.
+const ExitDiffers = 3
+
 type session struct {
 	*admin.Session
 	registry   registry.Options
 	connection *registry.Connection // nil until it is needed
+	check      bool
 }
 
 // Command returns "gregor apply".
@@ -34,6 +41,9 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Long: `Brings topics, queues, schemas, users, ACLs and quotas to the state in a file. It
 deletes none of them, and is safe to run again. A change that deletes records,
 such as a shorter retention, needs a confirmation or --yes.
+
+A setting that the file lacks stays, with a warning. The value <default> resets
+it. With --check, the exit code is 3 if anything differs, and 1 for an error.
 
 The keys of an entry are the flags of the command for the same thing:
 
@@ -51,22 +61,27 @@ The keys of an entry are the flags of the command for the same thing:
     - {user: alice, config: {producer_byte_rate: 10MiB}}`,
 		Example: `  gregor apply -f state.yaml --dry-run
   gregor apply -f state.yaml
+  gregor apply -f base.yaml -f teams/ --check
   gregor apply --export > state.yaml`,
 		Args: usage.Args,
 	}
 	s := &session{Session: admin.NewSession(c, streams)}
 	s.registry.AddFlag(c)
-	files := c.Flags().StringArrayP("file", "f", nil, "the YAML `FILE`, or - for standard input")
+	files := c.Flags().StringArrayP("file", "f", nil, "a YAML `FILE`, a folder of them, or - for standard input (repeatable)")
+	c.Flags().BoolVar(&s.check, "check", false, "like --dry-run, but exit with 3 if anything differs")
 	export := c.Flags().Bool("export", false, "print the cluster's state as such a file")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		defer s.closeRegistry()
-		if *export && len(*files) == 0 {
+		if *export && len(*files) == 0 && !s.check {
 			return question.Run(s.Session, s.export)(c, args)
 		}
-		if *export || len(*files) != 1 {
-			return errors.New("give either one file with -f FILE, or --export")
+		if *export || len(*files) == 0 {
+			return errors.New("give either the files to apply or check with -f FILE, or --export")
 		}
-		state, err := s.read((*files)[0])
+		if s.check {
+			s.DryRun()
+		}
+		state, err := declared.ReadFiles(*files, s.In, s.Connection.Getenv)
 		if err != nil {
 			return err
 		}
@@ -76,13 +91,6 @@ The keys of an entry are the flags of the command for the same thing:
 		})(c, args)
 	}
 	return s.Destructive(c)
-}
-
-func (s *session) read(path string) (*declared.State, error) {
-	if path == "-" {
-		return declared.Read(s.In, "stdin", s.Connection.Getenv)
-	}
-	return declared.ReadFile(path, s.Connection.Getenv)
 }
 
 func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bool) error {
@@ -97,9 +105,21 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 	for _, warning := range plan.Warnings {
 		s.Warnf("%s", warning)
 	}
-	if len(plan.Changes) == 0 {
-		return s.Execute(ctx, admin.NothingToChange())
+	change := admin.NothingToChange()
+	if len(plan.Changes) > 0 {
+		change = s.changeOf(ctx, plan)
 	}
+	change.Drift = append([]declared.Drift{}, plan.Drift...)
+	if err := s.Execute(ctx, change); err != nil {
+		return err
+	}
+	if n := len(plan.Changes) + len(plan.Drift); s.check && n > 0 {
+		return fmt.Errorf("%w in %s", ErrDiffers, terminal.Count(n, "place"))
+	}
+	return nil
+}
+
+func (s *session) changeOf(ctx context.Context, plan *declared.Plan) admin.Change {
 	change := admin.Change{
 		Plan:  plan.Changes,
 		Show:  func(p *terminal.Page) { show(p, plan.Changes) },
@@ -114,7 +134,7 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 	if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.DeletesRecords }) {
 		change.Question = "This can delete records at once. Apply it?"
 	}
-	return s.Execute(ctx, change)
+	return change
 }
 
 func (s *session) carryOut(ctx context.Context, plan *declared.Plan) error {
