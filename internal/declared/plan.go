@@ -28,12 +28,15 @@ type Target struct {
 
 // Change is one line of a plan. Without a Key, it creates something, and New describes that.
 type Change struct {
-	Kind           string `json:"kind"` // topic, queue, schema, user, acl or quota
-	Name           string `json:"name"`
-	Key            string `json:"key,omitempty"`
-	Old            string `json:"old,omitempty"`
-	New            string `json:"new"`
+	Kind string `json:"kind"` // topic, queue, schema, user, acl or quota
+	Name string `json:"name"`
+	Key  string `json:"key,omitempty"`
+	Old  string `json:"old,omitempty"`
+	New  string `json:"new"`
+	// DeletesRecords means that the change is made only with consent.
 	DeletesRecords bool   `json:"deletes_records,omitempty"`
+	Harm           Harm   `json:"harm,omitempty"`
+	Consequence    string `json:"consequence,omitempty"`
 	Place          string `json:"place"`
 }
 
@@ -110,9 +113,13 @@ func (p *Plan) Apply(ctx context.Context) error {
 	})
 }
 
+// add warns of a change that is dangerous.
 func (p *Plan) add(at place, c Change) {
 	c.Place = string(at)
 	p.Changes = append(p.Changes, c)
+	if c.Harm != 0 {
+		p.warnf(at, "%s %q: %s", c.Kind, c.Name, c.Consequence)
+	}
 }
 
 func (p *Plan) warnf(at place, format string, args ...any) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/queues"
 )
 
@@ -89,7 +90,11 @@ func (p *topicPlanner) addQueues(prepared []preparedQueue) {
 		}
 		for _, d := range q.Differences {
 			old, value := *cmp.Or(d.Old, new("")), *cmp.Or(d.New, new(resetValue))
-			p.add(q.place, Change{Kind: "queue", Name: q.Jobs.Name, Key: d.Key, Old: old, New: value})
+			c := Change{Kind: "queue", Name: q.Jobs.Name, Key: d.Key, Old: old, New: value}
+			if p.partitions[q.Jobs.Name] != nil || q.Present()[queues.DeadLetterTopicKey].Own { // the group may have jobs
+				c = c.judged(consequence.Group, valuesOf(q.Present()))
+			}
+			p.add(q.place, c)
 		}
 		p.steps = append(p.steps, func(ctx context.Context) error {
 			if _, err := q.ConfigureTopics(ctx); err != nil {

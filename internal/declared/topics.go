@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/queues"
 )
 
@@ -88,7 +89,7 @@ func needsCompaction(name string) bool {
 	return name == "__consumer_offsets" || name == "__transaction_state" || name == schemasTopic
 }
 
-// read keeps only the settings that a topic has of its own or that its entry names, which are few of all.
+// read keeps only the settings that a topic has of its own, that its entry names, or that affect a consequence.
 func (p *topicPlanner) read(ctx context.Context) (err error) {
 	const topicsPerRequest = 1000
 	keys := map[string]map[string]place{}
@@ -104,6 +105,7 @@ func (p *topicPlanner) read(ctx context.Context) (err error) {
 		return err
 	}
 	p.settings = map[string]map[string]admin.Setting{}
+	judged := consequence.Keys(consequence.Topic)
 	for names := range slices.Chunk(slices.Collect(maps.Keys(p.partitions)), topicsPerRequest) {
 		described, err := admin.DescribeSettings(ctx, p.target.Cluster, from, kmsg.ConfigResourceTypeTopic, names)
 		if err != nil {
@@ -112,7 +114,7 @@ func (p *topicPlanner) read(ctx context.Context) (err error) {
 		for name, all := range described {
 			p.settings[name] = map[string]admin.Setting{}
 			for key, s := range all {
-				if s.Own || keys[name][key] != "" {
+				if s.Own || keys[name][key] != "" || slices.Contains(judged, key) {
 					p.settings[name][key] = s
 				}
 			}
@@ -163,7 +165,8 @@ func (p *topicPlanner) planCreations(ctx context.Context) error {
 				return t.placeOf(result.Err).errorf("topic %q: %w", t.Name, result.Err)
 			}
 			if validateOnly {
-				p.add(t.place, Change{Kind: "topic", Name: t.Name, New: describeTopic(t.As(result))})
+				c := Change{Kind: "topic", Name: t.Name, New: describeTopic(t.As(result))}
+				p.add(t.place, c.marked(consequence.OfValues(consequence.Topic, t.given())...))
 			}
 		}
 		return nil
@@ -211,12 +214,10 @@ func (p *topicPlanner) differingSettings(t topic) (changes []Change) {
 func (p *topicPlanner) planSettings(t topic) {
 	var changes, withheld []Change
 	values := map[string]*string{}
+	current := valuesOf(p.settings[t.Name])
 	for _, c := range p.differingSettings(t) {
-		values[c.Key] = &c.New
-		c.DeletesRecords = admin.DeletesRecords(c.Key, c.Old, c.New)
-		if c.New == resetValue {
-			values[c.Key], c.DeletesRecords = nil, true
-		}
+		c = c.judged(consequence.Topic, current)
+		values[c.Key] = c.value()
 		if c.DeletesRecords && !p.allow(c) {
 			withheld = append(withheld, c)
 		}
@@ -229,7 +230,9 @@ func (p *topicPlanner) planSettings(t topic) {
 	p.trials = append(p.trials, admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, t.Name, values))
 	p.Withheld = append(p.Withheld, withheld...)
 	if len(withheld) == 0 {
-		p.Changes = append(p.Changes, changes...)
+		for _, c := range changes {
+			p.add(t.keys[c.Key], c)
+		}
 		p.updates = append(p.updates, change)
 	}
 }
@@ -265,8 +268,10 @@ func (p *topicPlanner) planPartitions(ctx context.Context, t topic) error {
 		return t.errorf("topic %q is internal, and brokers would not find its records in %d partitions; write partitions: %d",
 			t.Name, t.Partitions, count)
 	}
-	p.add(t.place, Change{Kind: "topic", Name: t.Name, Key: "partitions", Old: fmt.Sprint(count), New: fmt.Sprint(t.Partitions)})
-	p.warnf(t.place, "with more partitions, the keys of topic %q map to other ones", t.Name)
+	settings := valuesOf(p.settings[t.Name])
+	maps.Copy(settings, t.given())
+	c := Change{Kind: "topic", Name: t.Name, Key: "partitions", Old: fmt.Sprint(count), New: fmt.Sprint(t.Partitions)}
+	p.add(t.place, c.marked(consequence.OfAddingPartitions(settings)))
 	return p.validateAndAdd(ctx, func(ctx context.Context, validateOnly bool) error {
 		return t.wrap(p.grow(ctx, t, validateOnly))
 	})

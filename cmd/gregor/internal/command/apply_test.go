@@ -117,6 +117,33 @@ func TestApplyAsksBeforeDeletingRecords(t *testing.T) {
 	c.Prints("Nothing to change.", "-f", file)
 }
 
+func TestApplyAsksAboutOtherDangersOnlyOnATerminal(t *testing.T) {
+	t.Parallel()
+	c := startForApply(t, "{topics: [{name: a, config: {cleanup.policy: compact, retention.ms: 1h}}], queues: [{name: q}]}")
+	c.Output("-f", "-")
+	file := filepath.Join(t.TempDir(), "state.yaml")
+	for _, step := range []struct{ state, mark, warning string }{
+		{"topics: [{name: a, partitions: 2}]", "(cannot be undone)", "compaction will never remove"},
+		{"topics: [{name: a, config: {flush.messages: 5}}]", "(weakens durability)", "power cut"},
+		{"topics: [{name: b, config: {flush.messages: 9223372036854775807}}]", "(weakens durability)", "power cut"},
+		{"topics: [{name: c, config: {unclean.leader.election.enable: true}}]", "(deletes records, weakens", "leader"},
+		{"queues: [{name: q, deliveries: 2}]", "(cannot be undone)", "fewer deliveries"},
+	} {
+		clitest.Check(t, os.WriteFile(file, []byte(step.state), 0o600))
+		c.Previews("-f", file)
+		c.Prints(`"harm"`, "-f", file, "--dry-run", "--format", "json")
+		stdout, stderr, err := c.Run("-f", file)
+		if err != nil || !strings.Contains(stdout, step.mark) || !strings.Contains(stderr, step.warning) {
+			t.Errorf("%s: %v\n%s%s", step.state, err, stdout, stderr)
+		}
+	}
+
+	c.Stdin = "topics: [{name: a, config: {retention.ms: <default>}}]"
+	c.Fails("add --yes", "-f", "-")
+	c.Terminal, c.Stdin = true, "{topics: [{name: d, config: {retention.ms: 1s}}], queues: [{name: r, deliveries: 2}]}"
+	c.Prints("Made", "-f", "-")
+}
+
 func TestApplyChangesOnlyPasswordsThatDiffer(t *testing.T) {
 	t.Parallel()
 	c, dir := startForApply(t, ""), t.TempDir()

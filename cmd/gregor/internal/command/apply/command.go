@@ -40,7 +40,8 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Short: "Create and change what a YAML file declares",
 		Long: `Brings topics, queues, schemas, users, ACLs and quotas to the state in a file. It
 deletes none of them, and is safe to run again. A change that deletes records,
-such as a shorter retention, needs a confirmation or --yes.
+such as a shorter retention, needs a confirmation or --yes. Any other dangerous
+change asks on a terminal, and only warns without one.
 
 A setting that the file lacks stays, with a warning. The value <default> resets
 it. With --check, the exit code is 3 if anything differs, and 1 for an error.
@@ -133,6 +134,8 @@ func (s *session) changeOf(ctx context.Context, plan *declared.Plan) admin.Chang
 	}
 	if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.DeletesRecords }) {
 		change.Question = "This can delete records at once. Apply it?"
+	} else if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.Harm != 0 }) {
+		change.Question = "The plan has dangerous changes. Apply it?"
 	}
 	return change
 }
@@ -159,6 +162,8 @@ func show(p *terminal.Page, changes []declared.Change) {
 		}
 		if c.DeletesRecords {
 			details += " (can delete records)"
+		} else if c.Harm != 0 {
+			details += " (" + c.Harm.String() + ")"
 		}
 		p.Row(action, c.Kind, c.Name, details)
 	}
