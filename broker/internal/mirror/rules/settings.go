@@ -85,7 +85,11 @@ func (s Settings) Apply(local map[string]string) (next map[string]string, refuse
 	if maps.Equal(all, local) || s.Check(all) == nil {
 		return all, refused, nil
 	}
-	if err := s.Check(next); err != nil {
+	if err = s.Check(next); err != nil {
+		next = s.baseWithoutGroups(local, refused, err)
+		err = s.Check(next)
+	}
+	if err != nil {
 		return nil, nil, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(groups)) {
@@ -100,6 +104,17 @@ func (s Settings) Apply(local map[string]string) (next map[string]string, refuse
 		next = candidate
 	}
 	return next, refused, nil
+}
+
+// baseWithoutGroups is base for a cluster that refuses gregor.retention.groups, as it does until its last broker is
+// upgraded. That must not hold up the records or the other keys.
+func (s Settings) baseWithoutGroups(local map[string]string, refused map[string]error, why error) map[string]string {
+	if groups, ok := s.Source[groupsKey]; ok && s.Copies(groupsKey) && groups != local[groupsKey] {
+		refused[groupsKey] = why
+	}
+	s.Source = maps.Clone(s.Source)
+	delete(s.Source, groupsKey)
+	return s.base(local, refused)
 }
 
 // Leftovers returns the keys of a topic that the link would copy, but that the source's topic does not have.

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -81,6 +82,29 @@ func TestSettings(t *testing.T) {
 		}
 		if again, _, _ := s.Apply(got); !maps.Equal(again, got) {
 			t.Errorf("%s: the next round changes %v to %v", name, got, again)
+		}
+	}
+}
+
+func TestRefusedRetentionGroupsHoldUpNothing(t *testing.T) {
+	for groups, retention := range map[string]string{"workers": "-1", "": "5"} {
+		s := Settings{
+			Source: keysOf("retention.ms=5 segment.ms=7000 " + groupsKey + "=" + groups),
+			Check: func(keys map[string]string) error {
+				if _, set := keys[groupsKey]; set {
+					return errors.New("a broker is older")
+				}
+				return nil
+			},
+			Excludes: func(string) bool { return false }, Includes: func(string) bool { return false },
+		}
+		got, refused, err := s.Apply(keysOf("gregor.mirror=old/mirroring/AAAAAAAAAAAAAAAAAAAAAQ/7/1"))
+		_, set := got[groupsKey]
+		if err != nil || set || got["retention.ms"] != retention || got["segment.ms"] != "7000" {
+			t.Errorf("groups %q: got %v, %v", groups, got, err)
+		}
+		if reported := refused[groupsKey] != nil; reported != (groups != "") {
+			t.Errorf("groups %q: refused %v", groups, refused)
 		}
 	}
 }
