@@ -62,6 +62,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 	})
 	b.router.Add(s.server.turnAway.GuardController(admin.Routes())...)
 	b.checks.Add(admin.InternalTopicProblems)
+	b.checks.Add(admin.ValidationProblems)
 	s.controlPlane = controlPlaneParts{peers: peers, topics: admin, compared: b.newComparer()}
 	testhook.Visit(ctx, &admin, &s.controlPlane.member)
 	if b.conf.InCluster() {

@@ -73,7 +73,12 @@ type Problem struct {
 // FailsReadiness reports whether a problem that a broker reports takes that broker out of service. It leaves out the
 // failures that concern partitions or another node, because all brokers can report those at once while they serve.
 func (p Problem) FailsReadiness() bool {
-	return p.Fails && p.Kind != DisputedRecords && p.Kind != MetadataDiverged && p.Kind != UnderMinISR
+	return p.Fails && p.Kind != DisputedRecords && p.Kind != MetadataDiverged && !p.FailsCluster()
+}
+
+// FailsCluster reports whether a problem of one broker makes gregor health fail at every broker.
+func (p Problem) FailsCluster() bool {
+	return p.Kind == UnderMinISR || p.Kind == RegistryMissing
 }
 
 // String returns the problem as "cause: detail; fix: command". It omits a command that the fix already contains.

@@ -7,3 +7,10 @@ package problem
 var AmbiguousSchema = Kind{
 	Name: "ambiguous_schema", Impact: AtRisk, Page: "reference/schema-formats.md#message-indexes",
 }
+
+// RegistryMissing means that a broker holds topics that validate schemas, but runs without the schema registry.
+// Symptom: writes.
+// Fix: restart it with `--registry` or `gregor.registry.listener`.
+var RegistryMissing = Kind{
+	Name: "registry_missing", Impact: ClientsFail, Page: "reference/registry-api.md#validation-at-produce",
+}

@@ -13,3 +13,12 @@ func CheckArchivable(settings *config.Server, c *config.Topic) error {
 	}
 	return nil
 }
+
+// checkArchive lets a link keep an archive that is on already, so that the mirror still follows its source.
+func (a *Admin) checkArchive(c *change) error {
+	err := CheckArchivable(a.settings(), c.next)
+	if err == nil || c.by == byLink && c.previous.Archive {
+		return nil
+	}
+	return invalidConfig("%v", err)
+}

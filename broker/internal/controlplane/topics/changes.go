@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 
@@ -88,7 +88,7 @@ func (a *Admin) grow(
 	if err := a.protected(name).CheckGrow(); err != nil {
 		return err
 	}
-	if setting.RemoteStorageEnable.Of(t.Config()) {
+	if setting.RemoteStorageEnable.Of(t.Config()) && a.settings().InCluster() {
 		if err := a.checkClusterTiers(ctx, name); err != nil {
 			return err
 		}
@@ -121,11 +121,11 @@ func (a *Admin) LogCreated(t *controller.Topic, before int, by ...any) {
 	}
 }
 
-// AlterConfig changes the overrides of a topic. The function change gets the stored ones and returns the new set; it
+// AlterConfig changes the overrides of a topic. The function edit gets the stored ones and returns the new set; it
 // is called again if another broker changes them meanwhile.
 func (a *Admin) AlterConfig(
 	ctx context.Context, req api.Request, name string, validateOnly bool,
-	change func(map[string]string) (map[string]string, error),
+	edit func(map[string]string) (map[string]string, error),
 ) error {
 	defer a.replicas.Locks().Lock(name)()
 	t := a.catalog.ByName(name)
@@ -133,8 +133,7 @@ func (a *Admin) AlterConfig(
 		return fmt.Errorf("topic %q does not exist: %w", name, kerr.UnknownTopicOrPartition)
 	}
 	update := func(stored map[string]string, read controller.ReadTopicConfig, store controller.StoreConfig) error {
-		before := config.DeliveryOf(stored)
-		overrides, err := change(maps.Clone(stored))
+		overrides, err := edit(maps.Clone(stored))
 		if err == nil {
 			overrides, err = keepMirrorHistory(stored, overrides)
 		}
@@ -145,31 +144,18 @@ func (a *Admin) AlterConfig(
 			return err
 		}
 		validated, err := a.settings().Topic(overrides)
-		if err == nil {
-			err = CheckArchivable(a.settings(), &validated)
-		}
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
-		if err := a.protected(name).CheckAlter(a.settings(), stored, overrides); err != nil {
+		previous, err := replica.EffectiveConfig(a.settings(), stored) // the stored keys may be ahead of the catalog
+		if err != nil {
 			return err
 		}
-		if err := a.checkDeliveryChange(ctx, req, t, before, &validated, read); err != nil {
-			return err
-		}
-		if err := a.checkSchemaSettings(ctx, req, name, t.Config(), &validated); err != nil {
-			return err
-		}
-		if err := a.checkNewerKeys(ctx, name, stored, overrides); err != nil {
-			return err
-		}
-		if err := a.checkRetentionGroups(ctx, name, stored, overrides); err != nil {
-			return err
-		}
-		if err := a.checkTiering(ctx, name, stored, &validated); err != nil {
-			return err
-		}
-		if err := checkFormatChange(t, &validated); err != nil || validateOnly {
+		err = a.checkChange(ctx, &change{
+			topic: name, by: byAlteration, req: req, before: stored, after: overrides,
+			previous: &previous, next: &validated, others: a.existing(read),
+		})
+		if err != nil || validateOnly {
 			return err
 		}
 		if err := store(overrides); err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
@@ -39,14 +40,8 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if err == nil {
 			err = a.prepareInternal(&t)
 		}
-		if err == nil {
-			err = a.checkNewSchemaSettings(ctx, req, t)
-		}
-		if err == nil {
-			err = a.checkNewTiering(ctx, t)
-		}
-		if err == nil {
-			err = a.checkRetentionGroups(ctx, t.Name, nil, givenKeys(t))
+		if err == nil && !delivers(t) { // checkNewSources checks the others
+			err = a.checkNew(ctx, req, t, nil)
 		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, failedCreation(name, err))
@@ -58,7 +53,7 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		wanted = a.chargeTopics(ctx, &quota, wanted, resp)
 	}
 	var results []controller.CreateResult
-	wanted, err := a.checkNewRoutes(ctx, req, wanted, resp)
+	wanted, err := a.checkNewSources(ctx, req, wanted, resp)
 	if err == nil {
 		results, err = a.create(ctx, wanted, r.ValidateOnly, originOf(req, r)...)
 	}
@@ -74,6 +69,23 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 	}
 	resp.ThrottleMillis = quota.millis()
 	return resp
+}
+
+// checkNew applies the rules to a topic that a client creates. For others, see change.
+func (a *Admin) checkNew(
+	ctx context.Context, req api.Request, t controller.NewTopic, others func(string) (map[string]string, error),
+) error {
+	keys := givenKeys(t)
+	if len(keys) == 0 {
+		return nil
+	}
+	next, err := a.settings().Topic(keys)
+	if err != nil {
+		return nil // the creation reports it
+	}
+	return a.checkChange(ctx, &change{
+		topic: t.Name, by: byCreation, req: req, after: keys, previous: new(config.Topic), next: &next, others: others,
+	})
 }
 
 // chargeTopics charges new topics to the quota and returns those that fit. It adds the others to resp. A topic that

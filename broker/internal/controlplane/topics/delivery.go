@@ -13,13 +13,11 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 )
 
 // This file has the rules of delayed delivery that involve more than one topic.
-
-// DeliveryCapability is what a broker that delivers records registers; see meta.BrokerNode.
-const DeliveryCapability = "delivery"
 
 // maxDeliveryHops limits how many topics a record may pass after the one that is being configured.
 const maxDeliveryHops = 16
@@ -34,9 +32,9 @@ type route struct {
 
 // checkRoute checks that the sender may set up r, and that records would arrive. The rights come first, so that the
 // sender learns nothing about a target that is hidden from them.
-func (a *Admin) checkRoute(ctx context.Context, r route) error {
+func (a *Admin) checkRoute(r route) error {
 	if err := controller.CheckName(r.target); err != nil {
-		return invalidRoute("gregor.deliver.to=%.300q is not a valid topic name: give one existing topic", r.target)
+		return invalidConfig("gregor.deliver.to=%.300q is not a valid topic name: give one existing topic", r.target)
 	}
 	if err := r.req.Check(api.Read, api.Topic(r.source)); err != nil {
 		return err
@@ -46,7 +44,7 @@ func (a *Admin) checkRoute(ctx context.Context, r route) error {
 	}
 	for _, name := range []string{r.source, r.target} {
 		if controller.IsInternal(name) {
-			return invalidRoute("topic %s is internal: gregor.deliver.to works only between ordinary topics", name)
+			return invalidConfig("topic %s is internal: gregor.deliver.to works only between ordinary topics", name)
 		}
 	}
 	if err := r.checkLoop(); err != nil {
@@ -57,16 +55,16 @@ func (a *Admin) checkRoute(ctx context.Context, r route) error {
 		return err
 	}
 	if keys == nil {
-		return invalidRoute("gregor.deliver.to=%s names a topic that does not exist: create it first", r.target)
+		return invalidConfig("gregor.deliver.to=%s names a topic that does not exist: create it first", r.target)
 	}
 	if target, err := a.settings().Topic(keys); err == nil && target.Magic < 2 {
-		return invalidRoute("gregor.deliver.to=%s names a topic with message format %d, which has no headers: "+
+		return invalidConfig("gregor.deliver.to=%s names a topic with message format %d, which has no headers: "+
 			"set its message.format.version to 0.11.0 or later", r.target, target.Magic)
 	} else if validatesSchemas(&target) {
-		return invalidRoute("gregor.deliver.to=%s names a topic that validates schemas, where a rejected record "+
+		return invalidConfig("gregor.deliver.to=%s names a topic that validates schemas, where a rejected record "+
 			"would hold up the others: validate on %s instead", r.target, r.source)
 	}
-	return a.checkBrokersDeliver(ctx)
+	return nil
 }
 
 // checkLoop follows the records from the target on.
@@ -75,11 +73,11 @@ func (r route) checkLoop() error {
 	for next := r.target; next != ""; {
 		path = append(path, nameFor(r.req, next))
 		if next == r.source {
-			return invalidRoute("gregor.deliver.to=%s would deliver records in a loop (%s): choose another target",
+			return invalidConfig("gregor.deliver.to=%s would deliver records in a loop (%s): choose another target",
 				r.target, strings.Join(path, " -> "))
 		}
 		if len(path) > 1+maxDeliveryHops {
-			return invalidRoute("gregor.deliver.to=%s would pass records through more than %d topics: "+
+			return invalidConfig("gregor.deliver.to=%s would pass records through more than %d topics: "+
 				"choose a target nearer to the end", r.target, maxDeliveryHops)
 		}
 		keys, err := r.overrides(next)
@@ -91,20 +89,11 @@ func (r route) checkLoop() error {
 	return nil
 }
 
-// checkBrokersDeliver rejects a cluster with a broker that would not deliver from the partitions that it leads, and
-// would let retention delete their records.
-func (a *Admin) checkBrokersDeliver(ctx context.Context) error {
-	brokers, err := a.control.Brokers(ctx)
-	if err != nil {
-		return err
-	}
-	for _, id := range slices.Sorted(maps.Keys(brokers)) {
-		if !slices.Contains(brokers[id].Capabilities, DeliveryCapability) {
-			return invalidRoute("broker %d runs Apache Kafka or an older gregor, and would not deliver records: "+
-				"replace it before you set gregor.deliver.to", id)
-		}
-	}
-	return nil
+// cannotDeliver is the refusal for a broker that would not deliver from the partitions that it leads, and would let
+// retention delete their records.
+func cannotDeliver(_ *change, broker int32) error {
+	return invalidConfig("broker %d runs Apache Kafka or an older gregor, and would not deliver records: "+
+		"replace it before you set gregor.deliver.to", broker)
 }
 
 // existing turns a function that reads stored keys into route.overrides.
@@ -117,34 +106,62 @@ func (a *Admin) existing(read controller.ReadTopicConfig) func(string) (map[stri
 	}
 }
 
-// checkDeliveryChange checks the next configuration of t, as a source and as a target. Stopping delivery is always
-// allowed, and so is a change of other keys while the route is broken.
-func (a *Admin) checkDeliveryChange(
-	ctx context.Context, req api.Request, t *replica.Topic, before config.Delivery, next *config.Topic,
-	read controller.ReadTopicConfig,
-) error {
-	if next.Magic < 2 && t.Config().Magic >= 2 {
-		for _, source := range a.catalog.Delivering() {
-			if source.Config().Delivery.To == t.Name {
-				return invalidRoute("topic %s cannot have message format %d while %s delivers to it: "+
-					"remove gregor.deliver.to there first", t.Name, next.Magic, nameFor(req, source.Name))
-			}
-		}
+// setsRoute reports whether a change starts or changes delivery. A link copies a new delay without a check.
+func setsRoute(c *change) bool {
+	before, next := config.DeliveryOf(c.before), c.next.Delivery
+	if c.by == byLink {
+		return next.To != "" && next.To != before.To
 	}
-	if next.Delivery.To == "" || next.Delivery == before {
-		return nil
-	}
-	return a.checkRoute(ctx, route{req: req, source: t.Name, target: next.Delivery.To, overrides: a.existing(read)})
+	return next.To != "" && next != before
 }
 
-// checkNewRoutes returns the new topics that do not deliver or whose route is good, and adds the others to resp. A
-// target may be one of the new topics; if it delivers too, it must come first.
-func (a *Admin) checkNewRoutes(
+// checkDelivery checks the next configuration of a topic, as a source and as a target. Stopping delivery is always
+// allowed, and so is a change of other keys while the route is broken.
+func (a *Admin) checkDelivery(c *change) error {
+	if c.by == byAlteration && c.next.Magic < 2 && c.previous.Magic >= 2 {
+		if source, found := a.sourceOf(c); found {
+			return invalidConfig("topic %s cannot have message format %d while %s delivers to it: "+
+				"remove gregor.deliver.to there first", c.topic, c.next.Magic, source)
+		}
+	}
+	if !setsRoute(c) {
+		return nil
+	}
+	target := c.next.Delivery.To
+	if c.by == byLink {
+		// A link acts without a user, so it may deliver only to its own mirrors: the source decides their records anyway.
+		keys, err := c.others(target)
+		if err != nil {
+			return err
+		}
+		if keys == nil || systemtopic.Named(target) != nil {
+			return invalidConfig("its target %.300q is not a mirror of the same link: add that to --topics", target)
+		}
+	}
+	return a.checkRoute(route{req: c.req, source: c.topic, target: target, overrides: c.others})
+}
+
+// sourceOf returns a topic that delivers to the one that changes, as the sender may know it.
+func (a *Admin) sourceOf(c *change) (name string, found bool) {
+	for _, source := range a.catalog.Delivering() {
+		if source.Config().Delivery.To == c.topic {
+			return nameFor(c.req, source.Name), true
+		}
+	}
+	return "", false
+}
+
+func delivers(t controller.NewTopic) bool {
+	target := t.Config["gregor.deliver.to"]
+	return target != nil && *target != ""
+}
+
+// checkNewSources applies the rules to the new topics that deliver. It returns all that may be created, and adds the
+// others to resp. A target may be one of the new topics; if it delivers too, it must come first.
+func (a *Admin) checkNewSources(
 	ctx context.Context, req api.Request, wanted []controller.NewTopic, resp *kmsg.CreateTopicsResponse,
 ) (left []controller.NewTopic, err error) {
-	if !slices.ContainsFunc(wanted, func(t controller.NewTopic) bool {
-		return t.Config["gregor.deliver.to"] != nil
-	}) {
+	if !slices.ContainsFunc(wanted, delivers) {
 		return wanted, nil
 	}
 	planned, err := a.create(ctx, wanted, true)
@@ -153,7 +170,7 @@ func (a *Admin) checkNewRoutes(
 	}
 	accepted := map[string]map[string]string{}
 	for i, p := range planned {
-		if p.Err == nil && config.DeliveryOf(p.Topic.Config).To == "" {
+		if p.Err == nil && !delivers(wanted[i]) {
 			accepted[wanted[i].Name] = map[string]string{}
 			maps.Copy(accepted[wanted[i].Name], p.Topic.Config)
 		}
@@ -167,8 +184,8 @@ func (a *Admin) checkNewRoutes(
 	}
 	for i, p := range planned {
 		name, err := wanted[i].Name, p.Err
-		if to := config.DeliveryOf(p.Topic.Config).To; err == nil && to != "" {
-			if err = a.checkRoute(ctx, route{req: req, source: name, target: to, overrides: overrides}); err == nil {
+		if err == nil && delivers(wanted[i]) {
+			if err = a.checkNew(ctx, req, wanted[i], overrides); err == nil {
 				accepted[name] = p.Topic.Config
 			}
 		}
@@ -213,8 +230,4 @@ func nameFor(req api.Request, topic string) string {
 		return topic
 	}
 	return "another topic"
-}
-
-func invalidRoute(format string, args ...any) error {
-	return kafkaerr.New(kerr.InvalidConfig, format, args...)
 }

@@ -2,10 +2,7 @@ package topics
 
 import (
 	"errors"
-	"fmt"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -23,12 +20,23 @@ func CheckReplicable(name string, c *config.Topic) error {
 		"format has no leader epochs; use 0.11 or later, which old clients can still produce to and consume from")
 }
 
-// checkFormatChange rejects a configuration that would give a replicated topic a format without leader epochs.
-func checkFormatChange(t *replica.Topic, next *config.Topic) error {
-	err := CheckReplicable(t.Name, next)
-	replicated := func(p *replica.Partition) bool { return len(p.Leadership().Replicas) > 1 }
-	if err == nil || next.Magic == t.Config().Magic || !slices.ContainsFunc(t.Partitions(), replicated) {
+// checkFormat rejects a configuration that would give a replicated topic a format without leader epochs.
+func (a *Admin) checkFormat(c *change) error {
+	err := CheckReplicable(c.topic, c.next)
+	if err == nil || c.next.Magic == c.previous.Magic || !a.isReplicated(c) {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
+	return invalidConfig("%v", err)
+}
+
+func (a *Admin) isReplicated(c *change) bool {
+	switch c.by {
+	case byCreation:
+		return false // the controller calls CheckReplicable when it has chosen the replicas
+	case byLink:
+		return a.settings().InCluster() // the mirror may have no replicas yet
+	}
+	t := a.catalog.ByName(c.topic)
+	replicated := func(p *replica.Partition) bool { return len(p.Leadership().Replicas) > 1 }
+	return t != nil && slices.ContainsFunc(t.Partitions(), replicated)
 }

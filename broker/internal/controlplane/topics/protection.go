@@ -37,6 +37,17 @@ func (a *Admin) prepareInternal(t *controller.NewTopic) error {
 	return nil
 }
 
+// checkProtection keeps the settings that an internal topic depends on.
+func (a *Admin) checkProtection(c *change) error {
+	switch c.by {
+	case byCreation:
+		return nil // prepareInternal has checked and completed them
+	case byLink: // the copy is protected even while its feature is off here
+		return systemtopic.Named(c.topic).CheckAlter(a.settings(), withoutMirrored(c.before), withoutMirrored(c.after))
+	}
+	return a.protected(c.topic).CheckAlter(a.settings(), c.before, c.after)
+}
+
 // keepInternal takes the internal topics off the list that are still in use after the request.
 func (d *deleteRequest) keepInternal() {
 	going := make(map[*replica.Topic]bool, len(d.topics))

@@ -1,26 +1,16 @@
 package topics
 
 import (
-	"context"
-	"maps"
+	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/broker/config"
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 )
 
 // This file has the rules for topics that validate schemas.
-
-// RegistryCapability is what a broker registers while its schema registry is on; see meta.BrokerNode.
-const RegistryCapability = "registry"
-
-// StrategiesCapability is what a broker that knows the settings for subject name strategies registers.
-const StrategiesCapability = "subject-name-strategies"
 
 // holdsRegistry reports whether a topic belongs to a registry that is on.
 func (a *Admin) holdsRegistry(name string) bool {
@@ -29,45 +19,58 @@ func (a *Admin) holdsRegistry(name string) bool {
 
 func validatesSchemas(c *config.Topic) bool { return c.KeySchemaValidation || c.ValueSchemaValidation }
 
-// checkNewSchemaSettings is checkSchemaSettings for a topic that a client creates.
-func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t controller.NewTopic) error {
-	if len(t.Config) == 0 {
-		return nil
-	}
-	conf, err := a.settings().Topic(givenKeys(t))
-	if err != nil {
-		return nil // the creation reports it
-	}
-	if err := a.checkNewerKeys(ctx, t.Name, nil, givenKeys(t)); err != nil {
-		return err
-	}
-	return a.checkSchemaSettings(ctx, req, t.Name, new(config.Topic), &conf)
+func startsValidation(c *change) bool {
+	return validatesSchemas(c.next) && !validatesSchemas(c.previous)
 }
 
 // checkSchemaSettings checks the next configuration of a topic. What was wrong before does not stop other changes.
-func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name string, before, next *config.Topic) error {
-	refuse := func(format string, args ...any) error { return kafkaerr.New(kerr.InvalidConfig, format, args...) }
-	switch {
-	case a.holdsRegistry(next.Delivery.To):
-		return refuse("only the schema registry writes to %s: choose another gregor.deliver.to", next.Delivery.To)
-	case validatesSchemas(next) && next.AcceptsDeadLetters:
-		return refuse("topic %s cannot validate schemas, because it must take any dead letter: "+
-			"remove the validation or errors.deadletterqueue.group.enable", name)
-	case !validatesSchemas(next) || validatesSchemas(before):
+func (a *Admin) checkSchemaSettings(c *change) error {
+	switch target := c.next.Delivery.To; {
+	case a.holdsRegistry(target):
+		return invalidConfig("only the schema registry writes to %s: choose another gregor.deliver.to", target)
+	case validatesSchemas(c.next) && c.next.AcceptsDeadLetters:
+		return invalidConfig("topic %s cannot validate schemas, because it must take any dead letter: "+
+			"remove the validation or errors.deadletterqueue.group.enable", c.topic)
+	case !startsValidation(c):
 		return nil
 	}
-	for _, source := range a.catalog.Delivering() {
-		if source.Config().Delivery.To == name {
-			return refuse("topic %s cannot validate schemas while %s delivers to it, because a rejected record would "+
-				"hold up the others: validate there instead", name, nameFor(req, source.Name))
+	if source, found := a.sourceOf(c); found {
+		return invalidConfig("topic %s cannot validate schemas while %s delivers to it, because a rejected record "+
+			"would hold up the others: validate there instead", c.topic, source)
+	}
+	return nil
+}
+
+func cannotValidate(_ *change, broker int32) error {
+	return invalidConfig("schema validation needs the schema registry, which is off on broker %d: "+
+		"start every broker with --registry or gregor.registry.listener", broker)
+}
+
+// ValidationProblems is the health check for a broker that holds topics whose schemas it cannot validate. No rule can
+// prevent that, because a broker can restart with other settings. Tiered storage has its own check for a missing store,
+// and this release has all other capabilities.
+func (a *Admin) ValidationProblems() []problem.Problem {
+	if slices.Contains(Capabilities(a.settings()), RegistryCapability) {
+		return nil
+	}
+	var names []string
+	for _, t := range a.catalog.Unsorted() {
+		if validatesSchemas(t.Config()) && slices.ContainsFunc(t.Partitions(), (*replica.Partition).IsLocal) {
+			names = append(names, t.Name)
 		}
 	}
-	brokers, err := a.control.Brokers(ctx)
-	for _, id := range slices.Sorted(maps.Keys(brokers)) {
-		if !slices.Contains(brokers[id].Capabilities, RegistryCapability) {
-			return refuse("schema validation needs the schema registry, which is off on broker %d: "+
-				"start every broker with --registry or gregor.registry.listener", id)
-		}
+	if len(names) == 0 {
+		return nil
 	}
-	return err
+	detail := slices.Min(names)
+	if len(names) > 1 {
+		detail += fmt.Sprintf(" and %d more", len(names)-1)
+	}
+	self := a.cluster.Snapshot().Self
+	return []problem.Problem{{
+		Kind: problem.RegistryMissing, Subject: problem.Broker(self), Fails: true,
+		Cause:  fmt.Sprintf("broker %d has no schema registry, so it takes no records for topics that validate schemas", self),
+		Detail: detail,
+		Fix:    "restart it with --registry or gregor.registry.listener",
+	}}
 }

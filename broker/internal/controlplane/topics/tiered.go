@@ -7,69 +7,61 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 
 // This file has the rules for requests that configure tiered storage. Those that Kafka has too use its messages.
 
-// TieredCapability is what a broker with a remote store registers; see meta.BrokerNode.
-const TieredCapability = "tiered"
-
-// TieredLogsCapability is registered, with or without a store, by a broker that knows of records below its first segment.
-const TieredLogsCapability = "tiered-logs"
-
-func invalidTiering(format string, args ...any) error {
-	return kafkaerr.New(kerr.InvalidConfig, format, args...)
+func startsTiering(c *change) bool {
+	return setting.RemoteStorageEnable.Of(c.next) && !setting.RemoteStorageEnable.Of(c.previous)
 }
 
-// checkNewTiering is checkTiering for a topic that a client creates.
-func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) error {
-	if t.Config["remote.storage.enable"] == nil {
-		return nil
-	}
-	conf, err := a.settings().Topic(givenKeys(t))
-	if err != nil {
-		return nil // the creation reports it
-	}
-	return a.checkTiering(ctx, t.Name, nil, &conf)
+func startsTieredTopic(c *change) bool { return startsTiering(c) && !startsTieredMirror(c) }
+
+func startsTieredMirror(c *change) bool {
+	return startsTiering(c) && (c.by == byLink || c.next.Mirror != "")
 }
 
-// checkTiering checks the next configuration of a topic against its stored keys, which may be ahead of the catalog.
-func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string]string, next *config.Topic) error {
-	before, err := replica.EffectiveConfig(a.settings(), stored)
-	wasTiered, isTiered := setting.RemoteStorageEnable.Of(&before), setting.RemoteStorageEnable.Of(next)
+// checkTiering checks the next configuration of a topic that is tiered, or was.
+func (a *Admin) checkTiering(c *change) error {
+	if c.by == byLink {
+		return a.checkCopiedTiering(c)
+	}
+	name, next := c.topic, c.next
+	wasTiered, isTiered := setting.RemoteStorageEnable.Of(c.previous), setting.RemoteStorageEnable.Of(next)
 	switch {
-	case err != nil:
-		return err
 	case wasTiered && !isTiered && next.Mirror != "":
-		return invalidTiering("topic %s is a mirror, and would not copy again what it has in the store: turn tiering "+
+		return invalidConfig("topic %s is a mirror, and would not copy again what it has in the store: turn tiering "+
 			"off after gregor mirror promote", name)
 	case wasTiered && !isTiered && !setting.RemoteDeleteOnDisable.Of(next):
-		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
+		return invalidConfig("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
 	case !isTiered:
 		return nil
 	case !wasTiered && !setting.Tiering.Of(a.settings()):
-		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
+		return invalidConfig("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
 	}
 	if why := whyNotTiered(name, next); why != "" {
-		return invalidTiering("topic %s cannot have remote.storage.enable=true, because %s", name, why)
+		return invalidConfig("topic %s cannot have remote.storage.enable=true, because %s", name, why)
 	}
-	if err := checkLocalRetention(next); err != nil || wasTiered {
-		return err
+	return checkLocalRetention(next)
+}
+
+// checkCopiedTiering does not check the local retention, which may be the user's and must not hold up the source's.
+func (a *Admin) checkCopiedTiering(c *change) error {
+	switch why := whyNotTiered(c.topic, c.next); {
+	case setting.RemoteStorageEnable.Of(c.next) && why != "":
+		return invalidConfig("the topic cannot be tiered, because %s", why)
+	case startsTiering(c) && !setting.Tiering.Of(a.settings()):
+		return invalidConfig("this cluster has no remote store, so all records stay on its disks: set gregor.remote.url")
 	}
-	if next.Mirror != "" {
-		return a.checkTieredMirror(ctx, name)
-	}
-	return a.checkClusterTiers(ctx, name)
+	return nil
 }
 
 func whyNotTiered(name string, c *config.Topic) string {
@@ -102,14 +94,14 @@ func checkLocalRetention(c *config.Topic) error {
 		total, local := "retention."+limit.unit, "local.retention."+limit.unit
 		switch {
 		case limit.total >= 0 && limit.local < 0:
-			return invalidTiering(invalid+"-1 as %s value is set as %d.", limit.local, local, total, limit.total)
+			return invalidConfig(invalid+"-1 as %s value is set as %d.", limit.local, local, total, limit.total)
 		case limit.total >= 0 && limit.local > limit.total:
-			return invalidTiering(invalid+"more than %s property value: %d", limit.local, local, total, limit.total)
+			return invalidConfig(invalid+"more than %s property value: %d", limit.local, local, total, limit.total)
 		case limit.local >= 0 && limit.lag > limit.local:
-			return invalidTiering(invalid+"more than %s property value: %d",
+			return invalidConfig(invalid+"more than %s property value: %d",
 				limit.lag, "remote.copy.lag."+limit.unit, local, limit.local)
 		case setting.RemoteCopyDisable.Of(c) && limit.local != limit.total:
-			return invalidTiering("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
+			return invalidConfig("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
 				"the identical value because there will be no more logs copied to the remote storage.", local, total)
 		}
 	}
@@ -146,6 +138,14 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 		}
 	}
 	return nil
+}
+
+func cannotTierTopic(c *change, broker int32) error {
+	return cannotTier(kerr.InvalidConfig, broker, c.topic)
+}
+
+func cannotTierMirror(_ *change, broker int32) error {
+	return invalidConfig("broker %d cannot hold a tiered mirror: start it with this version and gregor.remote.url", broker)
 }
 
 func cannotTier(code *kerr.Error, broker int32, topic string) error {

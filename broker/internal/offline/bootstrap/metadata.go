@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/knownbrokers"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
@@ -119,17 +118,9 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if !s.config.Initial.InCluster() {
 		maxReplication = 1
 	}
-	capabilities := []string{
-		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
-		topics.TieredLogsCapability, features.StreamsGroups, knownbrokers.CordonCapability, topics.RetentionGroupsCapability,
-		topics.StrategiesCapability, topics.BackupCapability, link.ForksCapability, clustersettings.Capability,
-	}
-	if s.config.Initial.Registry.Address != "" {
-		capabilities = append(capabilities, topics.RegistryCapability)
-	}
-	if setting.Tiering.Of(s.config.Initial) {
-		capabilities = append(capabilities, topics.TieredCapability, topics.TieredMirrorCapability)
-	}
+	capabilities := append(topics.Capabilities(s.config.Initial),
+		features.GroupProtocols, features.StreamsGroups, election.Capability, tombstone.Capability,
+		link.Capability, link.ForksCapability, knownbrokers.CordonCapability, clustersettings.Capability)
 	return controller.Config{
 		BrokerID:        s.NodeID,
 		ClusterID:       d.ClusterID(),

@@ -99,7 +99,7 @@ func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all 
 	}
 	addSilent(view, append(silent, silentOlder...))
 	for i, p := range all {
-		all[i].Fails = p.Kind == problem.UnderMinISR
+		all[i].Fails = p.FailsCluster()
 	}
 	return all, err
 }

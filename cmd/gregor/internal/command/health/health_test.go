@@ -167,7 +167,8 @@ func TestReadyFailsOnlyForOwnFaults(t *testing.T) {
 	}
 	for kind, want := range map[problem.Kind]bool{
 		problem.UnderMinISR: true, problem.DisputedRecords: true, problem.MetadataDiverged: true,
-		problem.DiskFailing: false, problem.CutOff: false, problem.FilesVanished: false,
+		problem.RegistryMissing: true,
+		problem.DiskFailing:     false, problem.CutOff: false, problem.FilesVanished: false,
 	} {
 		broker := reporting{{Kind: kind, Fails: true, Cause: "a fault"}}
 		r, err := examine(t.Context(), broker, metadata, criteria{ready: true}, time.Hour)

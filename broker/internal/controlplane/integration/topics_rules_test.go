@@ -1,0 +1,203 @@
+package integration_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+	"gregor/internal/problem"
+)
+
+const validationKey = "gregor.value.schema.validation"
+
+// settingPaths tries a topic's settings on each path, without storing them. Its functions return the refusal, or "".
+type settingPaths struct {
+	broker *brokertest.Broker
+	client *kafkatest.Client
+}
+
+func (s settingPaths) create(topic string, keys []string) string {
+	r := kafkatest.CreateTopicsRequest(kafkatest.NewTopic(topic, 1, 1, keys...))
+	r.ValidateOnly = true
+	if got := kafkatest.Do[*kmsg.CreateTopicsResponse](s.client, 7, r).Topics[0]; got.ErrorCode != 0 {
+		return kafkatest.Text(got.ErrorMessage)
+	}
+	return ""
+}
+
+func (s settingPaths) alter(topic string, keys []string) string {
+	var ops []kmsg.IncrementalAlterConfigsRequestResourceConfig
+	for pair := range slices.Chunk(keys, 2) {
+		ops = append(ops, kafkatest.Set(pair[0], pair[1]))
+	}
+	return strings.TrimPrefix(s.client.IncrementalAlter(kafkatest.TopicResource, topic, true, ops...), kafkatest.Altered)
+}
+
+func (s settingPaths) link(topic string, keys []string) string {
+	c := topics.CopiedChange{Topic: topic, After: map[string]string{}, Sibling: func(name string) map[string]string {
+		return map[string]map[string]string{"target": {}}[name]
+	}}
+	for pair := range slices.Chunk(keys, 2) {
+		c.After[pair[0]] = pair[1]
+	}
+	if err := brokertest.Part[*topics.Admin](s.broker).CheckCopied(s.broker.T.Context(), c); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// register registers broker 7, waits until it is recorded, and returns its session.
+func (s settingPaths) register(zk *brokertest.ZooKeeper, capabilities []string) *brokertest.Session {
+	t, session := s.broker.T, zk.Session()
+	node := meta.BrokerNode{
+		Endpoints:    []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "127.0.0.1"}},
+		Capabilities: capabilities,
+	}
+	brokertest.Must(t, session.Multi(t.Context(), meta.CreateOp(meta.BrokerPath(7), node.Encode(), meta.Ephemeral)))
+	kafkatest.WaitFor(t, func() bool {
+		known, err := knownbrokers.Read(t.Context(), session)
+		return err == nil && slices.Equal(known[7].Capabilities, capabilities)
+	})
+	return session
+}
+
+func wantRefusal(t *testing.T, what, got, want string) {
+	t.Helper()
+	if !strings.Contains(got, want) || want == "" && got != "" {
+		t.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+func TestEveryRuleOnEveryPath(t *testing.T) {
+	zk := brokertest.NewZooKeeper(t)
+	b := brokertest.NewMember(t, zk.Session(), broker.Config{}, t.TempDir(), "gregor.remote.url", "file://"+t.TempDir(),
+		"gregor.remote.backup", "false", "gregor.registry.listener", "127.0.0.1:0").MustStart()
+	s := settingPaths{b, b.Dial()}
+	s.client.CreateTopic("plain", 1)
+	s.client.CreateTopic("target", 1)
+	s.client.CreateTopic("mirror", 1)
+	brokertest.Must(t, brokertest.Part[*topics.Admin](b).ConfigureMirrors(t.Context(), []string{"mirror"},
+		func(_ string, keys map[string]string) {
+			keys["gregor.mirror"] = "old/paused/AAAAAAAAAAAAAAAAAAAAAQ/7/1"
+		}))
+	b.Change(brokertest.ToolTopic("replicated", `"0":[0,7]`)) // makes broker 7 a member
+	kafkatest.WaitFor(t, func() bool { return b.Topic("replicated") != nil })
+
+	t.Run("checks", func(t *testing.T) { tryChecks(t, s) })
+	live, err := b.Controller().Brokers(t.Context())
+	brokertest.Must(t, err)
+	all := live[0].Capabilities
+	for _, lacking := range append([]string{"nothing"}, all...) {
+		session := s.register(zk, slices.DeleteFunc(slices.Clone(all), func(c string) bool { return c == lacking }))
+		tryCapabilities(t, s, lacking, "up")
+		brokertest.Must(t, session.Expire())
+		tryCapabilities(t, s, lacking, "down")
+	}
+}
+
+func tryChecks(t *testing.T, s settingPaths) {
+	for _, row := range []struct{ keys, user, link string }{
+		{"gregor.archive true", "needs a folder", "needs a folder"},
+		{"gregor.deliver.to absent gregor.deliver.after.ms 1", "does not exist", "not a mirror of the same link"},
+		{validationKey + " true errors.deadletterqueue.group.enable true", "any dead letter", "any dead letter"},
+		{tieredKey + " true gregor.key.index true", "remove gregor.key.index", "remove gregor.key.index"},
+		{tieredKey + " true local.retention.ms -1", "must not be -1", "broker 7 cannot hold a tiered mirror"},
+	} {
+		keys := strings.Fields(row.keys)
+		wantRefusal(t, "create with "+row.keys, s.create("new", keys), row.user)
+		wantRefusal(t, "alter to "+row.keys, s.alter("replicated", keys), row.user)
+		wantRefusal(t, "copy "+row.keys, s.link("replicated", keys), row.link)
+	}
+	format := []string{"message.format.version", "0.10.2"}
+	wantRefusal(t, "create with one replica", s.create("new", format), "")
+	wantRefusal(t, "alter with one replica", s.alter("plain", format), "")
+	wantRefusal(t, "alter with two replicas", s.alter("replicated", format), "no leader epochs")
+	wantRefusal(t, "copy the format", s.link("new", format), "no leader epochs")
+
+	const internal = "__consumer_offsets"
+	unclean := []string{"unclean.leader.election.enable", "true"}
+	wantRefusal(t, "create an internal topic", s.create(internal, unclean), internal)
+	s.client.AutoCreate(internal)
+	wantRefusal(t, "alter an internal topic", s.alter(internal, unclean), internal)
+	wantRefusal(t, "copy an internal topic", s.link(internal, unclean), internal)
+}
+
+// tryCapabilities expects a refusal only where a setting needs the capability that broker 7 lacks.
+func tryCapabilities(t *testing.T, s settingPaths, lacking, state string) {
+	const all, older = "create alter link", "broker 7 runs Apache Kafka or an older gregor"
+	for _, row := range []struct{ capability, keys, paths, refusal string }{
+		{topics.DeliveryCapability, "gregor.deliver.to target gregor.deliver.after.ms 1", all, "would not deliver"},
+		{topics.RegistryCapability, validationKey + " true", all, "off on broker 7"},
+		{topics.StrategiesCapability, "gregor.key.subject.name.strategy RecordNameStrategy", all, older},
+		{topics.StrategiesCapability, "gregor.value.subject.name.strategy RecordNameStrategy", all, older},
+		{topics.BackupCapability, "gregor.backup.enable false", all, older},
+		{topics.RetentionGroupsCapability, "gregor.retention.groups workers", all, "would delete unfinished records"},
+		{topics.TieredCapability, tieredKey + " true", "create alter", "broker 7 cannot hold the tiered topic"},
+		{topics.TieredMirrorCapability, tieredKey + " true", "alter-mirror link", "broker 7 cannot hold a tiered mirror"},
+	} {
+		keys, want := strings.Fields(row.keys), ""
+		if row.capability == lacking {
+			want = row.refusal
+		}
+		for path := range strings.FieldsSeq(row.paths) {
+			var got string
+			switch path {
+			case "create":
+				got = s.create("new", keys)
+			case "alter":
+				got = s.alter("plain", keys)
+			case "alter-mirror":
+				got = s.alter("mirror", keys)
+			case "link":
+				got = s.link("new", keys)
+			}
+			wantRefusal(t, fmt.Sprintf("%s %s, while broker 7 is %s and lacks %s", path, row.keys, state, lacking), got, want)
+		}
+	}
+}
+
+func TestNodeThatRestartsWithoutTheRegistry(t *testing.T) {
+	registry := []string{"gregor.registry.listener", "127.0.0.1:0"}
+	q := brokertest.NewQuorum(t, 3)
+	q.Settings = [][]string{registry, registry, registry}
+	q.StartAll()
+	q.CreateTopic("orders", []int32{0, 1, 2}, validationKey, "true")
+	q.CreateTopic("plain", []int32{0})
+	s := settingPaths{q.Brokers[0], q.Brokers[0].Dial()}
+	missing := func() problem.List {
+		question := &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")}
+		var all problem.List
+		brokertest.Must(t, json.Unmarshal(kafkatest.Do[*peers.QuestionResponse](s.client, 0, question).Body, &all))
+		return all.Where(func(p problem.Problem) bool { return p.Kind == problem.RegistryMissing })
+	}
+
+	q.Brokers[2].Stop()
+	q.Settings[2] = nil
+	q.Start(2)
+	kafkatest.WaitFor(t, func() bool { return len(missing()) > 0 })
+	if p := missing()[0]; !p.Fails || p.FailsReadiness() || p.Subject != problem.Broker(2) || p.Detail != "orders" {
+		t.Errorf("another broker reports %#v", p)
+	}
+
+	q.Brokers[2].Stop()
+	kafkatest.WaitFor(t, func() bool { return !s.broker.Cluster().Snapshot().IsLive(2) })
+	wantRefusal(t, "while the node is down", s.alter("plain", []string{validationKey, "true"}), "off on broker 2")
+
+	q.Settings[2] = registry
+	q.Start(2)
+	kafkatest.WaitFor(t, func() bool { return s.alter("plain", []string{validationKey, "true"}) == "" })
+	if left := missing(); len(left) > 0 {
+		t.Errorf("after the fix: %v", left)
+	}
+}
