@@ -108,7 +108,7 @@ func (p *topicPlanner) findUndeclaredOfQueues(prepared []preparedQueue) {
 	p.findUndeclaredOfGroups(prepared)
 }
 
-// findUndeclaredOfGroups names the settings that no queue of a share group declares, as far as a file has keys for them.
+// findUndeclaredOfGroups names the settings of share groups that a queue could declare, and none does.
 func (p *topicPlanner) findUndeclaredOfGroups(prepared []preparedQueue) {
 	covered := map[[2]string]bool{} // by group and key
 	for _, q := range p.state.queues {

@@ -25,6 +25,9 @@ const (
 	restoringKey = "gregor.restoring"
 )
 
+// topicsPerRequest keeps each request well within its timeout.
+const topicsPerRequest = 1000
+
 // topicPlanner plans topics and queues together, because a queue may consist of declared topics.
 type topicPlanner struct {
 	*Plan
@@ -91,7 +94,6 @@ func needsCompaction(name string) bool {
 
 // read keeps only the settings that a topic has of its own, that its entry names, or that affect a consequence.
 func (p *topicPlanner) read(ctx context.Context) (err error) {
-	const topicsPerRequest = 1000
 	keys := map[string]map[string]place{}
 	for _, q := range p.state.queues {
 		keys[q.Jobs.Name] = nil
@@ -154,23 +156,28 @@ func (p *topicPlanner) planCreations(ctx context.Context) error {
 		slices.Reverse(chain)
 		ordered = append(ordered, chain...)
 	}
-	return p.validateAndAdd(ctx, func(ctx context.Context, validateOnly bool) error {
-		results, err := admin.CreateTopics(ctx, p.target.Cluster, validateOnly, ordered...)
-		if err != nil {
-			return fmt.Errorf("creating topics: %w", err)
+	for some := range slices.Chunk(ordered, topicsPerRequest) {
+		p.steps = append(p.steps, func(ctx context.Context) error { return p.create(ctx, some, false) })
+	}
+	return p.create(ctx, ordered, true) // in one request, so that the broker knows the targets of deliveries
+}
+
+func (p *topicPlanner) create(ctx context.Context, topics []admin.NewTopic, validateOnly bool) error {
+	results, err := admin.CreateTopics(ctx, p.target.Cluster, validateOnly, topics...)
+	if err != nil {
+		return fmt.Errorf("creating topics: %w", err)
+	}
+	for _, sent := range topics {
+		t, result := p.missing[sent.Name], results[sent.Name]
+		if result.Err != nil {
+			return t.placeOf(result.Err).errorf("topic %q: %w", t.Name, result.Err)
 		}
-		for _, sent := range ordered {
-			t, result := p.missing[sent.Name], results[sent.Name]
-			if result.Err != nil {
-				return t.placeOf(result.Err).errorf("topic %q: %w", t.Name, result.Err)
-			}
-			if validateOnly {
-				c := Change{Kind: "topic", Name: t.Name, New: describeTopic(t.As(result))}
-				p.add(t.place, c.marked(consequence.OfValues(consequence.Topic, t.given())...))
-			}
+		if validateOnly {
+			c := Change{Kind: "topic", Name: t.Name, New: describeTopic(t.As(result))}
+			p.add(t.place, c.marked(consequence.OfValues(consequence.Topic, t.given())...))
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // planChanges plans what differs in a topic that exists.
