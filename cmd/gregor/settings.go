@@ -62,7 +62,8 @@ func (o *options) flags(c *cobra.Command) {
 	f.StringVar(&o.restoreIfEmpty, "restore-if-empty", "",
 		"restore the backup if the data directory is empty; =force does not wait for a former broker that crashed")
 	f.Lookup("restore-if-empty").NoOptDefVal = "true"
-	f.StringVar(&o.apply, "apply", "", "YAML `FILE` to apply before health passes, as gregor.apply.file; see gregor apply")
+	f.StringVar(&o.apply, "apply", "",
+		"YAML `FILE` or folder to apply before health passes, as gregor.apply.file; see gregor apply")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
