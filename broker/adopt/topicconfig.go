@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/kraft"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/tierlog"
 )
 
@@ -28,6 +29,7 @@ func (in *inspection) configure() {
 			guessed++
 		}
 	}
+	in.noteConsequences()
 	if guessed > 0 && in.metadataLost {
 		in.plan.Notes = append(in.plan.Notes, fmt.Sprintf("the configurations of %d topics were in gregor's metadata: "+
 			"they keep all records (retention.ms=-1, no compaction) until you configure them again", guessed))
@@ -41,6 +43,23 @@ func (in *inspection) configure() {
 			continue
 		}
 		in.plan.Notes = append(in.plan.Notes, fmt.Sprintf("the file with configurations names topic %s, which is not here", name))
+	}
+}
+
+// noteConsequences adds one note for each dangerous setting, however many topics bring it.
+func (in *inspection) noteConsequences() {
+	topics := map[string][]string{}
+	for _, t := range in.plan.Topics {
+		for _, c := range consequence.OfValues(consequence.Topic, t.Config) {
+			topics[c.Text] = append(topics[c.Text], t.Name)
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(topics)) {
+		where := "topic " + topics[text][0]
+		if others := len(topics[text]) - 1; others > 0 {
+			where += fmt.Sprintf(" and %d more", others)
+		}
+		in.plan.Notes = append(in.plan.Notes, where+": "+text)
 	}
 }
 

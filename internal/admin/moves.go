@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/admin/consequence"
 	"gregor/internal/placement"
 )
 
@@ -67,6 +68,14 @@ func CheckRacks(brokers []placement.Broker) error {
 	}
 	return fmt.Errorf("some brokers have a rack, but broker %d has none; set broker.rack on all brokers or on none",
 		rackless[0].ID)
+}
+
+// MoveConsequences returns what makes a reassignment dangerous.
+func MoveConsequences(moves []placement.Move) []consequence.Consequence {
+	if slices.ContainsFunc(moves, func(m placement.Move) bool { return len(m.To) < len(m.From) }) {
+		return []consequence.Consequence{consequence.Of(consequence.LowerReplicationFactor)}
+	}
+	return nil
 }
 
 // RackWarnings warns of moves that put more replicas into one rack than the racks of the brokers make necessary.

@@ -14,11 +14,6 @@ import (
 	"gregor/broker/quota"
 )
 
-// MayDeleteRecords reports whether a change of a topic or broker key can make the brokers delete records.
-func MayDeleteRecords(key string) bool {
-	return strings.Contains(key, "retention") || strings.HasSuffix(key, "cleanup.policy")
-}
-
 // CheckNotPrincipal refuses a principal such as User:alice where a password or a quota needs the name of a user.
 func CheckNotPrincipal(name string) error {
 	if bare, ok := strings.CutPrefix(name, "User:"); ok {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin/consequence"
 )
 
 // The keys of a topic that concern replication.
@@ -81,6 +83,17 @@ func DescribeSettings(
 		}
 	}
 	return all, err
+}
+
+// ScopeOf returns the scope of the settings of a topic, a group or a broker.
+func ScopeOf(kind kmsg.ConfigResourceType) consequence.Scope {
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		return consequence.Topic
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return consequence.Group
+	}
+	return consequence.Broker
 }
 
 // SettingsChange is the part of an IncrementalAlterConfigs request for one topic, group or broker.

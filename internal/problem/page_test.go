@@ -34,7 +34,7 @@ func TestPage(t *testing.T) {
 	var text strings.Builder
 	for _, s := range symptoms {
 		fmt.Fprintf(&text, "\n## %s\n\n| Problem | Impact | Meaning | What to do |\n| --- | --- | --- | --- |\n", s.heading)
-		for _, impact := range []problem.Impact{problem.ClientsFail, problem.WorkStalled, problem.AtRisk} {
+		for _, impact := range []problem.Impact{problem.ClientsFail, problem.WorkStalled, problem.AtRisk, problem.Note} {
 			text.WriteString(rows[s.name][impact])
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Impact says what a problem means for the users of a cluster. Each has one alert.
+// Impact says what a problem means for the users of a cluster. Each but Note has one alert.
 type Impact string
 
 // The impacts.
@@ -13,6 +13,7 @@ const (
 	ClientsFail Impact = "clients_fail" // requests are refused, or records cannot be read; only this one pages
 	AtRisk      Impact = "at_risk"      // everything works, but time or one more fault will end that
 	WorkStalled Impact = "work_stalled" // work in the background does not advance
+	Note        Impact = "note"         // a choice that may be meant; it fails no check and has no alert
 )
 
 // Kind is a class of problems.
@@ -68,6 +69,14 @@ type Problem struct {
 	Fails bool
 	// Imminent says that a risk will soon make clients fail.
 	Imminent bool
+}
+
+// Label returns the word with which a problem that fails no check is printed.
+func (p Problem) Label() string {
+	if p.Kind.Impact == Note {
+		return "note"
+	}
+	return "warning"
 }
 
 // FailsReadiness reports whether a problem that a broker reports takes that broker out of service. It leaves out the

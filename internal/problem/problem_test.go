@@ -18,7 +18,11 @@ func TestEachKindHasAnAlert(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range problemtest.Declarations(t) {
-		if n := strings.Count(string(alerts), fmt.Sprintf("gregor_problem{impact=%q}", k.Impact)); n != 1 {
+		want := 1
+		if k.Impact == problem.Note {
+			want = 0
+		}
+		if n := strings.Count(string(alerts), fmt.Sprintf("gregor_problem{impact=%q}", k.Impact)); n != want {
 			t.Errorf("%s has %d alerts", k.Name, n)
 		}
 	}

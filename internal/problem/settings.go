@@ -12,3 +12,8 @@ var (
 	// Fix: start the other brokers, and allow brokers DescribeConfigs on the cluster.
 	SettingsUnknown = Kind{Name: "settings_unknown", Impact: AtRisk, Page: "reference/settings.md#settings-that-differ"}
 )
+
+// UnsyncedTopics means that topics acknowledge records before they are on disk, as in Kafka.
+// Symptom: other.
+// Fix: unless that is meant, set `flush.messages=1`.
+var UnsyncedTopics = Kind{Name: "unsynced_topics", Impact: Note, Page: "operations/configuration.md#durability"}

@@ -46,7 +46,8 @@ func mayImport() map[string][]string {
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/lockout", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "internal/atomicfile", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log", "internal/inventory", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
+		"broker/adopt": {"broker/", "log", "internal/admin/consequence",
+			"internal/inventory", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
 
 		"cmd":        {"broker", "internal/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},

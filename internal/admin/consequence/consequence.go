@@ -5,9 +5,14 @@
 // and [Of] an operation. The package does no I/O.
 package consequence
 
+//go:generate go test -run ^TestPage$ -update .
+
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"gregor/broker/config"
 )
 
 // Harm is a set of the ways in which a change is dangerous.
@@ -47,6 +52,14 @@ type Consequence struct {
 	NeedsConsent bool
 }
 
+// Sentence returns Text with its period and, unless it starts with a key, its capital letter.
+func (c Consequence) Sentence() string {
+	if c.Key != "" {
+		return c.Text + "."
+	}
+	return strings.ToUpper(c.Text[:1]) + c.Text[1:] + "."
+}
+
 // Scope is what has a setting.
 type Scope int
 
@@ -69,7 +82,7 @@ func OfSettings(scope Scope, current map[string]string, values map[string]*strin
 		if key == "" || !changed {
 			continue
 		}
-		if value == nil && !r.inherits(scope) {
+		if value == nil && r.keys[Broker] == "" { // there is nothing to inherit
 			value = &r.initial
 		}
 		c := change{scope: scope, old: r.valueIn(scope, current), next: r.worst, others: current}
@@ -77,6 +90,9 @@ func OfSettings(scope Scope, current map[string]string, values map[string]*strin
 		if value != nil {
 			c.next = strings.TrimSpace(*value)
 			cause = key + "=" + c.next + " will"
+		}
+		if c.next == "" {
+			cause = "removing " + key + " will"
 		}
 		if r.worse(c) {
 			found = append(found, Consequence{key, r.harm, cause + " " + r.effect, r.needsConsent && scope == Topic})
@@ -116,6 +132,15 @@ func Keys(scope Scope) (keys []string) {
 		}
 	}
 	return keys
+}
+
+// BrokerValues returns the values that a broker has for the [Keys]. That of a key without a value is empty.
+func BrokerValues(s *config.Server) map[string]string {
+	values := map[string]string{}
+	for _, e := range s.DescribeBroker(Keys(Broker)) {
+		values[e.Name] = *cmp.Or(e.Value, new(""))
+	}
+	return values
 }
 
 // Texts returns the text of each consequence.

@@ -33,15 +33,16 @@ type operationRow struct {
 
 func operationRows() []operationRow {
 	return []operationRow{
-		{DeleteTopic, DeletesRecords | Irreversible, "deleting a topic deletes all its records"},
+		{DeleteTopic, DeletesRecords | Irreversible, "the records of a deleted topic are gone for good"},
 		{TrimTopic, DeletesRecords | Irreversible, "trimmed records are deleted even if a group has not read them"},
 		{AddPartitions, Irreversible, "keys will map to other partitions, and partitions cannot be removed"},
 		{AddCompactedPartitions, Irreversible, "keys will map to other partitions, so compaction will never remove " +
 			"their old values, and partitions cannot be removed"},
 		{LowerReplicationFactor, WeakensDurability, "with fewer replicas, records survive fewer lost disks"},
-		{ElectUnclean, DeletesRecords | Irreversible, "records that the new leader lacks are lost"},
-		{RemoveNode, Irreversible, "a removed node cannot rejoin with its data"},
-		{DeleteGroup, Irreversible, "a deleted group loses its committed offsets"},
+		{ElectUnclean, DeletesRecords | Irreversible, "an unclean election loses every acknowledged record that the " +
+			"new leader lacks; starting a broker of the ISR or ELR instead loses none"},
+		{RemoveNode, Irreversible, "a node is removed from the cluster for good"},
+		{DeleteGroup, Irreversible, "a deleted group loses its offsets, so it may skip records or read them again"},
 		{ResetGroup, Irreversible, "a reset group skips records or reads them again"},
 		{AbortTransaction, DeletesRecords | Irreversible,
 			"consumers with read_committed never get the records of an aborted transaction"},
@@ -49,7 +50,7 @@ func operationRows() []operationRow {
 		{DeleteUser, Irreversible, "the password of a deleted user cannot be recovered"},
 		{PromoteMirror, Irreversible, "the copy ends, and this cannot be undone"},
 		{FailOverMirror, Irreversible, "records that have not been copied will be missing, and this cannot be undone"},
-		{DeleteLink, Irreversible, "gregor mirror copy-back cannot work without the link"},
+		{DeleteLink, Irreversible, "without the link, gregor mirror copy-back cannot work"},
 		{CopyBack, Irreversible, "records that are written to the source cannot be taken back"},
 	}
 }

@@ -10,6 +10,7 @@ import (
 const FlushMessagesKey = "flush.messages"
 
 const (
+	policyKey             = "cleanup.policy"
 	maxLong               = "9223372036854775807"
 	defaultRetentionHours = "168"
 )
@@ -17,7 +18,7 @@ const (
 // keys has the name of one setting in each scope.
 type keys [Group + 1]string
 
-// settingRow is the row of a setting whose change can be dangerous.
+// settingRow is the row of a setting whose change can be dangerous. The other keys are in testdata/harmless.txt.
 type settingRow struct {
 	keys keys
 	harm Harm
@@ -31,9 +32,6 @@ type settingRow struct {
 	needsConsent   bool // of the topic key
 }
 
-// inherits reports whether a removed key takes its value from elsewhere, rather than its built-in default.
-func (r settingRow) inherits(scope Scope) bool { return r.keys[Broker] != "" && r.keys[scope] != "" }
-
 func (r settingRow) valueIn(scope Scope, settings map[string]string) string {
 	if value := strings.TrimSpace(settings[r.keys[scope]]); value != "" {
 		return value
@@ -43,8 +41,6 @@ func (r settingRow) valueIn(scope Scope, settings map[string]string) string {
 	}
 	return r.initial
 }
-
-const policyKey = "cleanup.policy"
 
 var settingRows = sync.OnceValue(func() []settingRow {
 	return slices.Concat(retentionRows(), holdRows(), durabilityRows(), brokerRows(), groupRows())
@@ -63,7 +59,7 @@ func retentionRows() []settingRow {
 			when: "lowered", worse: lowered, initial: "-1", worst: "0",
 			effect: "delete the oldest records of larger partitions at once, where cleanup.policy includes delete"},
 		{keys: keys{policyKey, "log.cleanup.policy"}, harm: DeletesRecords, needsConsent: true,
-			when: "gains a policy", worse: itemAdded, initial: "delete", worst: "compact,delete",
+			when: "given another policy", worse: itemAdded, initial: "delete", worst: "compact,delete",
 			effect: "delete the records that the added policy does not keep"},
 		{keys: keys{"delete.retention.ms", "log.cleaner.delete.retention.ms"}, harm: DeletesRecords, needsConsent: true,
 			when: "lowered", worse: lowered, initial: "86400000", worst: "0",
@@ -81,7 +77,7 @@ func retentionRows() []settingRow {
 func holdRows() []settingRow {
 	return []settingRow{
 		{keys: keys{Topic: "gregor.retention.groups"}, harm: DeletesRecords, needsConsent: true,
-			when: "loses a group", worse: itemRemoved,
+			when: "missing a group that it had", worse: itemRemoved,
 			effect: "let retention delete records that a removed group has not finished"},
 		{keys: keys{Topic: "gregor.retention.schedule"}, harm: DeletesRecords, needsConsent: true,
 			when: "changed or removed", worse: replaced,
@@ -113,6 +109,9 @@ func durabilityRows() []settingRow {
 		{keys: keys{Topic: "gregor.backup.enable"}, harm: WeakensDurability, needsConsent: true,
 			when: "turned off", worse: turnedOff, lasting: isFalse, initial: "true", worst: "false",
 			effect: "leave the topic's records out of the continuous backup"},
+		{keys: keys{Topic: "remote.log.copy.disable"}, harm: WeakensDurability,
+			when: "turned on", worse: turnedOn, initial: "false",
+			effect: "keep new segments of a tiered topic only on the brokers"},
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 var impacts = map[string]problem.Impact{
 	"ClientsFail": problem.ClientsFail, "AtRisk": problem.AtRisk, "WorkStalled": problem.WorkStalled,
+	"Note": problem.Note,
 }
 
 // OneOfEach returns a problem of each kind. No cause or fix is part of another text.

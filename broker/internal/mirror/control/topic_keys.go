@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -64,6 +65,15 @@ func (p *keyPlanner) plan(
 			gap.Level = inventory.Missing
 		}
 		gaps = append(gaps, gap)
+	}
+	for _, c := range consequence.OfValues(consequence.Topic, next) {
+		if s.Copies(c.Key) && next[c.Key] == source.Values[c.Key] {
+			gaps = append(gaps, inventory.Gap{
+				Level: inventory.Notice, Name: name, Topic: name,
+				What: "the copied setting " + c.Text + ", in these topics",
+				Fix:  "to do without it, name it in --exclude-settings and unset it here",
+			})
+		}
 	}
 	if rules.StoppedDelivering(next) {
 		gaps = append(gaps, inventory.Gap{

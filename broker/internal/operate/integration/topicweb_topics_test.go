@@ -202,13 +202,13 @@ func TestSettings(t *testing.T) {
 	f.Get(page+"?name=segment.ms").Want(200, `value="60000"`, "Reset to 604800000", "(1 min)")
 	f.Form(page, "action", "set", "name", "segment.ms", "value", `"><b>`).
 		Want(400, "Invalid value", "&gt;&lt;b&gt;").Without("<b>")
-	policy := []string{"action", "set", "name", "cleanup.policy", "value", ""}
-	plan := planOf(f.Form(page, policy...).Want(200, "deleted at once"))
+	policy := []string{"action", "set", "name", "cleanup.policy", "value", "compact,delete"}
+	plan := planOf(f.Form(page, policy...).Want(200, "will delete the records"))
 	f.want(f.Broker.Topic("t").Overrides(), "map[segment.ms:60000]")
 	f.Form(page, "action", "set", "name", "cleanup.policy", "value", "compact", "plan", plan).Want(409)
 	f.Form(page, append(policy, "plan", plan)...).Follow().Want(200, "Changed cleanup.policy.")
 	f.Form(page, "action", "reset", "name", "segment.ms").Follow().Want(200, "Reset segment.ms.")
-	f.want(f.Broker.Topic("t").Overrides(), "map[cleanup.policy:]")
+	f.want(f.Broker.Topic("t").Overrides(), "map[cleanup.policy:compact,delete]")
 }
 
 func TestReadOnlyTopicPagesHaveNoChanges(t *testing.T) {

@@ -270,7 +270,7 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 	}
 	fmt.Fprintln(w, "ready")
 	for _, p := range problem.Join(sources.Problems()) {
-		fmt.Fprintln(w, "warning:", p)
+		fmt.Fprintln(w, p.Label()+":", p)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/server/listeners"
+	"gregor/internal/admin/consequence"
 )
 
 // Manager owns the configuration of one broker.
@@ -77,6 +78,7 @@ func (m *Manager) Load(ctx context.Context, control *controller.Controller, node
 	}
 	if err == nil {
 		m.logged = stored
+		m.logDangerousValues(next)
 		m.apply(next)
 	}
 	return err
@@ -121,6 +123,7 @@ func (m *Manager) switchTo(ctx context.Context, next *config.Server, store func(
 	return m.listeners.Change(ctx, next, func() error {
 		err := store()
 		if err == nil {
+			m.logDangerousChanges(next, consequence.Keys(consequence.Broker))
 			m.apply(next)
 		}
 		return err

@@ -68,6 +68,7 @@ func (m *Manager) Reload(ctx context.Context, layers ...config.Layer) (Reloaded,
 		return len(overrides) > 0
 	})
 	m.LogWarnings(report.Warnings)
+	m.logDangerousChanges(read, r.Restart)
 	return r, nil
 }
 

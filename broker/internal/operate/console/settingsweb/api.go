@@ -65,6 +65,10 @@ func changeSettings(w http.ResponseWriter, r *web.Request, s subject) error {
 	if len(changes) == 0 {
 		return web.BadRequest(`the body names no setting; send, for example, {"settings": {"retention.ms": "60000"}}`)
 	}
+	if err := convertUnits(changes); err != nil {
+		return err
+	}
+	before, _ := s.settings(r) // the change fails for the same reasons, and is audited
 	if err := s.change(r, changes, dryRun || body.DryRun); err != nil {
 		return err
 	}
@@ -72,6 +76,7 @@ func changeSettings(w http.ResponseWriter, r *web.Request, s subject) error {
 	if err != nil {
 		return err
 	}
+	settings.Warnings = s.Consequences(before, changes)
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		if warning := s.Warning(key); warning != "" && changes[key] != nil {
 			settings.Warnings = append(settings.Warnings, warning)

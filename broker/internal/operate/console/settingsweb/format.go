@@ -8,7 +8,6 @@ import (
 
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/inspect/configview"
-	"gregor/internal/admin"
 )
 
 // table is the argument of the template "settings table".
@@ -29,13 +28,14 @@ func valueHint(name string, value *string) string {
 		return ""
 	}
 	millis, bytes := strings.HasSuffix(name, ".ms"), strings.HasSuffix(name, ".bytes")
+	retention := strings.Contains(name, "retention")
 	switch n, err := strconv.ParseInt(*value, 10, 64); {
 	case err != nil:
 	case n == math.MaxInt64, n == -1 && (millis || bytes):
 		return "no limit"
-	case millis && n >= 1000, millis && n > 0 && admin.MayDeleteRecords(name):
+	case millis && n >= 1000, millis && n > 0 && retention:
 		return ui.Millis(float64(n))
-	case bytes && n >= 1024, bytes && n > 0 && admin.MayDeleteRecords(name):
+	case bytes && n >= 1024, bytes && n > 0 && retention:
 		return ui.Bytes(float64(n))
 	}
 	return ""

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/configview"
-	"gregor/internal/admin"
 )
 
 // maxOpenDefaults is the number of defaults above which their list starts closed.
@@ -32,10 +31,11 @@ type pageData struct {
 	Preview *preview
 }
 
-// preview is a valid change that may delete records, and has not been made yet.
+// preview is a valid but dangerous change that has not been made yet.
 type preview struct {
 	Action, Plan string
 	New          configview.Setting // its Value is nil for a reset to a value that is not known
+	Consequences []string
 }
 
 func (p pages) show(w http.ResponseWriter, r *web.Request, s subject) error {
@@ -110,7 +110,7 @@ func (p pages) submit(w http.ResponseWriter, r *web.Request, s subject) error {
 	return web.Redirect(w, r, withSearch(r, r.URL.EscapedPath()), message)
 }
 
-// carryOut makes the change of a form. If it may delete records and was not confirmed, it returns a preview instead.
+// carryOut makes the change of a form. If it is dangerous and was not confirmed, it returns a preview instead.
 func (s subject) carryOut(r *web.Request) (planned *preview, message string, err error) {
 	all, err := s.settings(r)
 	if err != nil {
@@ -132,13 +132,17 @@ func (s subject) carryOut(r *web.Request) (planned *preview, message string, err
 	default:
 		changes[name], message = new(strings.TrimSpace(value)), fmt.Sprintf("Changed %s.", name)
 	}
-	if admin.MayDeleteRecords(name) && !now.Sensitive {
+	if err := convertUnits(changes); err != nil {
+		return nil, "", err
+	}
+	if consequences := s.Consequences(all, changes); len(consequences) > 0 {
 		if err := s.change(r, changes, true); err != nil {
 			return nil, "", err
 		}
 		plan := web.Fingerprint(s.name, name, now.Value, now.Inherited, changes[name])
 		if r.Param("plan") == "" {
-			return &preview{action, plan, configview.Setting{Name: name, Value: cmp.Or(changes[name], now.Inherited)}}, "", nil
+			next := configview.Setting{Name: name, Value: cmp.Or(changes[name], now.Inherited)}
+			return &preview{action, plan, next, consequences}, "", nil
 		}
 		if err := web.CheckPlan(r.Param("plan"), plan); err != nil {
 			return nil, "", err

@@ -66,8 +66,8 @@ func (s subject) settings(r *web.Request) (configview.Settings, error) {
 	return s.Describe(r.Context(), r.Caller)
 }
 
-// change applies changes, in which it first replaces values such as 7d by plain numbers.
-func (s subject) change(r *web.Request, changes map[string]*string, dryRun bool) error {
+// convertUnits replaces values such as 7d by plain numbers.
+func convertUnits(changes map[string]*string) error {
 	for name, value := range changes {
 		if value == nil {
 			continue
@@ -78,6 +78,11 @@ func (s subject) change(r *web.Request, changes map[string]*string, dryRun bool)
 		}
 		changes[name] = &plain
 	}
+	return nil
+}
+
+// change applies changes, or only validates them.
+func (s subject) change(r *web.Request, changes map[string]*string, dryRun bool) error {
 	err := s.Change(r.Context(), r.Caller, changes, dryRun)
 	if dryRun {
 		return err

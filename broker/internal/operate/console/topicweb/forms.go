@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/admin/consequence"
 )
 
 // action carries out a form. It returns the page to go to, and the message for it.
@@ -20,12 +21,36 @@ func form(act action, again renderer) web.Handler {
 		if err := r.ReadForm(web.MaxBody); err != nil {
 			return err
 		}
-		path, message, err := act(r)
-		if err != nil {
-			return again(w, r, web.ProblemOf(err))
-		}
-		return web.Redirect(w, r, path, message)
+		return carryOut(w, r, act, again)
 	}
+}
+
+func carryOut(w http.ResponseWriter, r *web.Request, act action, again renderer) error {
+	path, message, err := act(r)
+	if err != nil {
+		return again(w, r, web.ProblemOf(err))
+	}
+	return web.Redirect(w, r, path, message)
+}
+
+// submitNew shows the form of a new topic again, with a warning, until its dangerous settings have been confirmed.
+func (h *handlers) submitNew(w http.ResponseWriter, r *web.Request) error {
+	if err := r.ReadForm(web.MaxBody); err != nil {
+		return err
+	}
+	if warnings, plan := judgeNew(r); len(warnings) > 0 && r.Param("plan") != plan {
+		return h.listPage(w, r, nil)
+	}
+	return carryOut(w, r, createForm, h.listPage)
+}
+
+// judgeNew returns the consequences of the settings in the form of a new topic, and the token that confirms them.
+func judgeNew(r *web.Request) (warnings []string, plan string) {
+	settings, _ := parseSettings(r.PostForm.Get("settings")) // createForm reports the error
+	for _, c := range consequence.OfValues(consequence.Topic, settings) {
+		warnings = append(warnings, c.Sentence())
+	}
+	return warnings, web.Fingerprint(warnings)
 }
 
 func createForm(r *web.Request) (path, message string, err error) {

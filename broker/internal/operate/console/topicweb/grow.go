@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/admin/consequence"
 )
 
 // grow gives the request's topic a total number of partitions. A total, unlike a number to add, can be sent twice.
@@ -36,6 +37,14 @@ func addPartitions(w http.ResponseWriter, r *web.Request) error {
 type growData struct {
 	topicview.Detail
 	Total *int32 // nil unless it has been checked
+}
+
+// Consequence returns the sentence about more partitions for this topic.
+func (d growData) Consequence() string {
+	if d.Retention != nil && d.Retention.Compact {
+		return consequence.Of(consequence.AddCompactedPartitions).Sentence()
+	}
+	return consequence.Of(consequence.AddPartitions).Sentence()
 }
 
 func (h *handlers) growPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) (err error) {

@@ -32,10 +32,15 @@ type listData struct {
 	Creating bool
 	Mirrors  bool // there are mirror links
 	Form     url.Values
+	// Warnings are about the settings in Form, and Plan confirms them.
+	Warnings []string
+	Plan     string
 }
 
 func (h *handlers) listPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) (err error) {
 	d := listData{Creating: refused != nil || r.Param("create") != "", Form: r.PostForm}
+	d.Warnings, d.Plan = judgeNew(r)
+	d.Creating = d.Creating || len(d.Warnings) > 0
 	if d.Internal, err = r.Bool("internal"); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func Routes() []web.Route {
 		web.Get(web.API+topic+"/explain", explainTopic),
 
 		web.Get("/topics", page(h.listPage)),
-		web.Post("/topics", form(createForm, h.listPage)),
+		web.Post("/topics", h.submitNew),
 		web.Get(topic+"/delete", page(h.deletePage)),
 		web.Post(topic+"/delete", form(deleteForm, h.deletePage)),
 		web.Get(topic+"/partitions", page(h.partitionsPage)),

@@ -29,6 +29,7 @@ type placement struct {
 	fewReplicas problem.Partitions
 	wanted      int
 	nextFailure *redundancy.Survey
+	unsynced    unsyncedTopics
 }
 
 func (a *Reporter) placement(req api.Request) placement {
@@ -50,6 +51,9 @@ func (a *Reporter) placement(req api.Request) placement {
 		if !hidden && !t.Internal && len(partitions) > 0 {
 			out.Topics++
 			out.Partitions += len(partitions)
+		}
+		if len(partitions) > 0 && t.Config().FlushMessages > 1 {
+			out.unsynced.add(t.Name, hidden)
 		}
 		factor := int(settings.DefaultReplicationFactor)
 		if system := systemtopic.Protected(settings, t.Name); system != nil {
@@ -99,7 +103,7 @@ func failure(p *replica.Partition) error {
 func (p placement) redundancyProblems() []problem.Problem {
 	few := p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
 		fmt.Sprintf("unless that is intended, add more with gregor replicas %d TOPIC", p.wanted))
-	return append(few, p.nextFailure.Problems()...)
+	return slices.Concat(few, p.nextFailure.Problems(), p.unsynced.problems())
 }
 
 func ownPlacement(ctx context.Context, c relay.Caller) (placement, error) {

@@ -39,6 +39,7 @@ var consequences = map[problem.Impact]string{
 	problem.ClientsFail: "some clients fail until this is put right",
 	problem.AtRisk:      "this can lead to an outage or to a loss of records",
 	problem.WorkStalled: "work waits until this is put right",
+	problem.Note:        "nothing needs to be done if this is meant",
 }
 
 func warningOf(p problem.Problem) Warning {

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 )
 
 // Resource is something that has settings.
@@ -158,6 +159,27 @@ func (r Resource) Change(ctx context.Context, c relay.Caller, changes map[string
 		return err
 	}
 	return relay.ErrorOf(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// Consequences returns a sentence for each dangerous one among changes, which are as for [Resource.Change].
+func (r Resource) Consequences(all Settings, changes map[string]*string) (sentences []string) {
+	current, next := map[string]string{}, maps.Clone(changes)
+	for _, s := range all.Items {
+		if s.Value != nil {
+			current[s.Name] = *s.Value
+		}
+		switch value, changed := changes[s.Name]; {
+		case !changed, value != nil:
+		case s.Source == r.Own:
+			next[s.Name] = s.Inherited
+		default:
+			next[s.Name] = s.Value
+		}
+	}
+	for _, c := range consequence.OfSettings(admin.ScopeOf(r.kind), current, next) {
+		sentences = append(sentences, c.Sentence())
+	}
+	return sentences
 }
 
 // Lookup is all.Find for a key that a user has named, which need not be listed. A broker key that nobody knows is

@@ -75,6 +75,9 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 	}
 	plan := newPlan(ctx, c, moves)
 	plan.Warnings = append(plan.Warnings, admin.RackWarnings(brokersExcept(c, nil), moves)...)
+	for _, found := range admin.MoveConsequences(moves) {
+		plan.Warnings = append(plan.Warnings, found.Sentence())
+	}
 	if err := admin.CheckRacks(brokers); err != nil && len(t.Replicas) == 0 {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("The replicas may share a rack: %v.", err))
 	}

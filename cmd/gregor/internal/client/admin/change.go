@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/admin/consequence"
 )
 
 // Change is a change that has been checked but not yet made.
@@ -21,6 +22,8 @@ type Change struct {
 	// Time is what a time or an age was understood as, if there was one. Like Warnings, it goes to standard error.
 	Time     time.Time
 	Warnings []string // whole sentences
+	// Consequences are what makes the change dangerous. They are warnings too, for a terminal and a script alike.
+	Consequences []consequence.Consequence
 	// Recheck, if set, runs after the user has answered Question, because the cluster may have changed meanwhile.
 	Recheck func(context.Context) error
 	// Question is asked on a terminal. It is empty for a change that destroys nothing.
@@ -87,6 +90,9 @@ func (s *Session) printNotes(change Change) {
 		fmt.Fprintf(s.Err, "Time: %s\n", t.Local().Format("2006-01-02 15:04:05 -07:00"))
 	}
 	s.WarnAll(change.Warnings)
+	for _, c := range change.Consequences {
+		s.Warnf("%s", c.Text)
+	}
 }
 
 func (s *Session) confirm(ctx context.Context, change Change) error {
@@ -143,4 +149,9 @@ func (s *Session) WarnAll(sentences []string) {
 		first, rest, _ := strings.Cut(strings.TrimSuffix(sentence, "."), " ")
 		s.Warnf("%s %s", strings.ToLower(first), rest)
 	}
+}
+
+// Consequences returns Change.Consequences for an operation.
+func Consequences(operation consequence.Operation) []consequence.Consequence {
+	return []consequence.Consequence{consequence.Of(operation)}
 }

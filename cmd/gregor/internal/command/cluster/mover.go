@@ -133,13 +133,14 @@ func (m *mover) change(ctx context.Context, moves []placement.Move, done string)
 		}
 	}
 	return admin.Change{
-		Plan:     plan,
-		Show:     func(p *terminal.Page) { m.show(p, plan) },
-		Warnings: append(m.usage.Warnings(moves), changes.RackWarnings(m.running, moves)...),
-		Question: "Reassign " + terminal.Count(len(moves), "partition") + "?",
-		Apply:    func(ctx context.Context) error { return reassign.Run(ctx, m.Session, m.rate, internal, others) },
-		Long:     true,
-		Done:     done,
+		Plan:         plan,
+		Show:         func(p *terminal.Page) { m.show(p, plan) },
+		Warnings:     append(m.usage.Warnings(moves), changes.RackWarnings(m.running, moves)...),
+		Consequences: changes.MoveConsequences(moves),
+		Question:     "Reassign " + terminal.Count(len(moves), "partition") + "?",
+		Apply:        func(ctx context.Context) error { return reassign.Run(ctx, m.Session, m.rate, internal, others) },
+		Long:         true,
+		Done:         done,
 	}, nil
 }
 

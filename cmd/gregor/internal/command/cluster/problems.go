@@ -80,6 +80,8 @@ func (st *status) judge(reported []problem.Problem) {
 	for _, p := range own {
 		if p.Fails || p.Kind.Strict && (p.Kind.DataMissing || p.Kind.Impact == problem.ClientsFail) {
 			st.Problems = append(st.Problems, p.String())
+		} else if p.Kind.Impact == problem.Note {
+			st.Notes = append(st.Notes, p.String())
 		} else {
 			st.Warnings = append(st.Warnings, p.String())
 		}

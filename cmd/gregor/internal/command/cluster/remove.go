@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 func removeCommand(s *admin.Session) *cobra.Command {
@@ -72,9 +73,10 @@ func remove(ctx context.Context, s *admin.Session, id int32) error {
 			p.Row("NODE", "QUORUM-ROLE")
 			p.Row(id, removed.Role)
 		},
-		Question: fmt.Sprintf("Remove node %d from the cluster for good?", id),
-		Apply:    func(ctx context.Context) error { return unregister(ctx, otherBroker(s, c, id), id) },
-		Done:     fmt.Sprintf("Removed node %d.", id),
+		Consequences: admin.Consequences(consequence.RemoveNode),
+		Question:     fmt.Sprintf("Remove node %d?", id),
+		Apply:        func(ctx context.Context) error { return unregister(ctx, otherBroker(s, c, id), id) },
+		Done:         fmt.Sprintf("Removed node %d.", id),
 	})
 }
 

@@ -34,6 +34,7 @@ type status struct {
 	Verdict         string               `json:"verdict"`
 	Problems        []string             `json:"problems"`
 	Warnings        []string             `json:"warnings,omitempty"`
+	Notes           []string             `json:"notes,omitempty"`
 	ClusterID       string               `json:"cluster_id"`
 	Controller      *int32               `json:"controller"`
 	Brokers         []brokerStatus       `json:"brokers"`
@@ -226,6 +227,9 @@ func (st *status) show(p *terminal.Page) {
 	p.Linef("")
 	st.Automatic.show(p)
 	st.showAdvice(p)
+	for _, note := range st.Notes {
+		p.Advicef("Note: %s", note)
+	}
 	for _, w := range st.Warnings {
 		isCommand := func(found problem.Problem) bool { return found.Command != "" && strings.HasSuffix(w, found.Command) }
 		if !slices.ContainsFunc(st.List, isCommand) { // a full stop would be copied with the command

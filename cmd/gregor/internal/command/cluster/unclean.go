@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/placement"
 	"gregor/internal/protocol"
 )
@@ -71,8 +72,7 @@ func (e *elector) electUnclean(ctx context.Context, c *topology.Cluster, partiti
 	if e.leader >= 0 {
 		change.Apply = func(ctx context.Context) error { return e.electNamed(ctx, c.Controller, offline) }
 	}
-	e.Warnf("an unclean election loses every acknowledged record that the new leader lacks; " +
-		"starting a broker of the ISR or ELR instead loses none")
+	change.Consequences = admin.Consequences(consequence.ElectUnclean)
 	change.Question = "Give up those records of " + terminal.Count(len(elections), "partition") + "?"
 	return e.Execute(ctx, change)
 }

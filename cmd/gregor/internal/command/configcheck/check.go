@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 // Settings gathers a broker's settings from a file, the flags that it adds, and the environment.
@@ -27,6 +28,9 @@ type verdict struct {
 	Errors   []string `json:"errors"`
 	Warnings []string `json:"warnings"`
 	Notes    []string `json:"notes"`
+
+	// consequences are of dangerous values that may well be meant, so they do not fail --strict.
+	consequences []consequence.Consequence
 }
 
 // Command returns "gregor config check".
@@ -50,6 +54,9 @@ where it writes, reads and deletes a small object.`,
 	strict := c.Flags().Bool("strict", false, "also fail on warnings, such as unknown keys")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		v := check(c.Context(), settings, args[0])
+		for _, found := range v.consequences {
+			fmt.Fprintln(streams.Err, "gregor: warning: "+terminal.Escape(found.Text))
+		}
 		v.Valid = len(v.Errors) == 0 && (!*strict || len(v.Warnings) == 0)
 		if err := format.Print(streams.Out, v, v.show); err != nil || v.Valid {
 			return err
@@ -69,7 +76,11 @@ func check(ctx context.Context, settings Settings, path string) verdict {
 	if slices.ContainsFunc(layers, func(l config.Layer) bool { return l.Origin == path && len(l.Values) == 0 }) {
 		r.Warnings = append(r.Warnings, "the file has no settings")
 	}
-	return verdict{File: path, Errors: r.Errors, Warnings: r.Warnings, Notes: r.Notes}
+	v := verdict{File: path, Errors: r.Errors, Warnings: r.Warnings, Notes: r.Notes}
+	if conf, _, err := config.NewServer(layers...); err == nil {
+		v.consequences = consequence.OfValues(consequence.Broker, consequence.BrokerValues(conf))
+	}
+	return v
 }
 
 func (v verdict) show(p *terminal.Page) {

@@ -126,11 +126,12 @@ are unset.`,
 		}
 		subject := fmt.Sprintf("%s of %v", terminal.Count(len(values), "setting"), resource)
 		return s.Execute(ctx, admin.Change{
-			Plan:     update.Differences,
-			Show:     func(p *terminal.Page) { ShowDifferences(p, update.Differences) },
-			Question: "Change " + subject + "?",
-			Apply:    func(ctx context.Context) error { return update.Apply(ctx, s) },
-			Done:     "Changed " + subject + ".",
+			Plan:         update.Differences,
+			Show:         func(p *terminal.Page) { ShowDifferences(p, update.Differences) },
+			Consequences: update.Consequences,
+			Question:     "Change " + subject + "?",
+			Apply:        func(ctx context.Context) error { return update.Apply(ctx, s) },
+			Done:         "Changed " + subject + ".",
 		})
 	})
 	return s.Destructive(c)

@@ -59,7 +59,19 @@ type Setting struct {
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
 
-	secret bool
+	secret     bool
+	afterUnset *string // the value once the resource does not set the key; nil if that is not known
+}
+
+// ByKey returns the values of the settings that have one.
+func ByKey(settings []Setting) map[string]string {
+	values := make(map[string]string, len(settings))
+	for _, s := range settings {
+		if s.Value != nil {
+			values[s.Key] = *s.Value
+		}
+	}
+	return values
 }
 
 // IsDefault reports whether nobody has set the key.
@@ -67,26 +79,28 @@ func (s Setting) IsDefault() bool { return s.Source == "default" }
 
 // Describe returns the settings in force, sorted by key. One broker answers for all brokers.
 func (r Resource) Describe(ctx context.Context, s *admin.Session) ([]Setting, error) {
+	asked := r
 	if r == allBrokers() {
 		broker, err := kadm.FirstE(s.Admin.ListBrokers(ctx))
 		if err != nil {
 			return nil, err
 		}
-		r = oneBroker(broker.NodeID)
+		asked = oneBroker(broker.NodeID)
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: r.kind, ResourceName: r.name}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: asked.kind, ResourceName: asked.name}}
+	req.IncludeSynonyms = true
 	resp, err := req.RequestWith(ctx, s.Client)
 	if err != nil {
 		return nil, err
 	}
 	settings := []Setting{}
 	for _, resource := range resp.Resources {
-		if err := r.failure(resource.ErrorCode, resource.ErrorMessage); err != nil {
+		if err := asked.failure(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return nil, err
 		}
 		for _, c := range resource.Configs {
-			setting := Setting{c.Name, c.Value, sourceName(c), c.IsSensitive || config.IsSecret(c.Name)}
+			setting := Setting{c.Name, c.Value, sourceName(c), c.IsSensitive || config.IsSecret(c.Name), r.afterUnset(c)}
 			if setting.secret && !setting.IsDefault() {
 				setting.Value = new(hidden)
 			}
@@ -95,6 +109,35 @@ func (r Resource) Describe(ctx context.Context, s *admin.Session) ([]Setting, er
 	}
 	slices.SortFunc(settings, func(a, b Setting) int { return cmp.Compare(a.Key, b.Key) })
 	return settings, nil
+}
+
+// ownSource returns the source of the keys that the resource sets itself.
+func (r Resource) ownSource() kmsg.ConfigSource {
+	switch {
+	case r.kind == kmsg.ConfigResourceTypeTopic:
+		return kmsg.ConfigSourceDynamicTopicConfig
+	case r.kind == kmsg.ConfigResourceTypeGroupConfig:
+		return kmsg.ConfigSourceGroupConfig
+	case r == allBrokers():
+		return kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	}
+	return kmsg.ConfigSourceDynamicBrokerConfig
+}
+
+func (r Resource) afterUnset(c kmsg.DescribeConfigsResponseResourceConfig) *string {
+	chain := c.ConfigSynonyms
+	own := slices.IndexFunc(chain, func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool {
+		return s.Source == r.ownSource() && s.Name == c.Name
+	})
+	switch {
+	case own < 0 && c.Source != r.ownSource():
+		return c.Value
+	case own < 0, own == len(chain)-1:
+		return nil
+	case r.isBroker() && chain[own+1].Name != c.Name: // it may have another unit, as log.retention.hours has
+		return nil
+	}
+	return chain[own+1].Value
 }
 
 func sourceName(c kmsg.DescribeConfigsResponseResourceConfig) string {

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/units"
 )
 
@@ -35,7 +36,8 @@ func ShowDifferences(p *terminal.Page, differences []Difference) {
 // Update is a change of settings that the broker has validated.
 type Update struct {
 	// Differences are for display: secrets are hidden.
-	Differences []Difference
+	Differences  []Difference
+	Consequences []consequence.Consequence
 
 	resource Resource
 	values   map[string]*string
@@ -92,9 +94,6 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		case r == allBrokers() && old.Source == "broker":
 			warnings = append(warnings, key+" is also set for a single broker, which takes precedence; see --broker")
 		}
-		if s.Previews() && changes.MayDeleteRecords(key) {
-			warnings = append(warnings, "records that the new value of "+key+" does not keep are deleted at once")
-		}
 		update.add(key, old.Value, values[key], old.secret || !known && r.isBroker())
 	}
 	if err := update.send(ctx, s, true); err != nil {
@@ -103,7 +102,18 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 	for _, warning := range warnings {
 		s.Warnf("%s", warning)
 	}
+	update.Consequences = r.judge(settings, values)
 	return update, nil
+}
+
+func (r Resource) judge(settings []Setting, values map[string]*string) []consequence.Consequence {
+	next := maps.Clone(values)
+	for _, s := range settings {
+		if value, changed := values[s.Key]; changed && value == nil {
+			next[s.Key] = s.afterUnset
+		}
+	}
+	return consequence.OfSettings(changes.ScopeOf(r.kind), ByKey(settings), next)
 }
 
 func (u *Update) add(key string, old, value *string, maybeSecret bool) {

@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 // Command returns "gregor group".
@@ -163,9 +164,10 @@ func deleteGroups(ctx context.Context, s *admin.Session, names []string) error {
 	}
 	subject := terminal.Count(len(groups), "group")
 	return s.Execute(ctx, admin.Change{
-		Plan:     summaries(groups),
-		Show:     table(groups...),
-		Question: "Delete " + subject + " with all committed offsets?",
+		Plan:         summaries(groups),
+		Show:         table(groups...),
+		Consequences: admin.Consequences(consequence.DeleteGroup),
+		Question:     "Delete " + subject + " with all committed offsets?",
 		Apply: func(ctx context.Context) error {
 			responses, err := s.Admin.DeleteGroups(ctx, names...)
 			errs := []error{err}

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 )
 
 type reset struct {
@@ -90,9 +91,10 @@ func (o *reset) run(ctx context.Context, args []string) error {
 				p.Row(m.Topic, m.Partition, m.Old, m.New, m.Lag)
 			}
 		},
-		Time:     plan.Time,
-		Warnings: plan.Warnings,
-		Question: "Reset " + subject + "?",
+		Time:         plan.Time,
+		Warnings:     plan.Warnings,
+		Consequences: admin.Consequences(consequence.ResetGroup),
+		Question:     "Reset " + subject + "?",
 		Recheck: func(ctx context.Context) error {
 			current, err := o.readGroup(ctx, g.ID)
 			if err != nil {

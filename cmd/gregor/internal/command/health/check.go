@@ -39,6 +39,7 @@ type report struct {
 	Failed          []string `json:"failed_partitions,omitempty"`
 	UnderReplicated []string `json:"under_replicated_partitions,omitempty"`
 	Warnings        []string `json:"warnings,omitempty"`
+	Notes           []string `json:"notes,omitempty"`
 	// Impairment says what is wrong although the check may have passed.
 	Impairment string       `json:"impairment,omitempty"`
 	List       problem.List `json:"problem_list,omitempty"`
@@ -67,7 +68,7 @@ func (r report) show(p *terminal.Page) {
 		case found.Fails:
 			p.Advicef("problem: %s", found)
 		default:
-			p.Advicef("warning: %s", found)
+			p.Advicef("%s: %s", found.Label(), found)
 		}
 	}
 }
@@ -190,6 +191,10 @@ func (r *report) judge(all problem.List, strict bool) error {
 	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), cmp.Or(all.Impairment(), all.Fragility())
 	failing := all.Where(func(p problem.Problem) bool { return p.Fails })
 	for _, p := range all.Where(func(p problem.Problem) bool { return !p.Fails }) {
+		if p.Kind.Impact == problem.Note {
+			r.Notes = append(r.Notes, p.String())
+			continue
+		}
 		r.Warnings = append(r.Warnings, p.String())
 		if strict && p.Kind.Strict {
 			failing = append(failing, p)

@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -81,8 +82,9 @@ func (b *copyBack) run(ctx context.Context, groups *string) (err error) {
 	b.warnAll(inventory.Notices(inventory.CopyBack))
 	return b.Execute(ctx, admin.Change{
 		Plan: b, Show: b.print, Apply: b.apply, Long: true,
-		Question: fmt.Sprintf("Write these records and offsets to the source of link %s?", b.link.Name),
-		Done:     "The source has every record. Restart the clients with its address.",
+		Consequences: admin.Consequences(consequence.CopyBack),
+		Question:     fmt.Sprintf("Write these records and offsets to the source of link %s?", b.link.Name),
+		Done:         "The source has every record. Restart the clients with its address.",
 	})
 }
 

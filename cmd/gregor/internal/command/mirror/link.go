@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -185,7 +186,8 @@ a mirror. verify and copy-back need the link, so keep it while you may go back.`
 			}
 			return s.Execute(ctx, admin.Change{
 				Plan: link, Show: func(p *terminal.Page) { printHeading(p, link) },
-				Question: "Delete the link? gregor mirror copy-back cannot work without it.",
+				Consequences: admin.Consequences(consequence.DeleteLink),
+				Question:     "Delete the link?",
 				Apply: func(ctx context.Context) error {
 					result, err := ask[mirrorapi.Result](ctx, s, mirrorapi.Delete, s.selection)
 					s.warnAll(result.Warnings)

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 )
@@ -81,12 +82,14 @@ func (o *stopping) command(c *cobra.Command) *cobra.Command {
 func (o *stopping) run(ctx context.Context) (err error) {
 	change := admin.Change{
 		Plan: &o.link, Show: func(p *terminal.Page) { printTopics(p, o.link.Topics) },
-		Question: "Fail over? Records that have not been copied will be missing, and this cannot be undone.",
-		Apply:    o.apply, Long: true,
+		Consequences: admin.Consequences(consequence.FailOverMirror),
+		Question:     "Fail over?",
+		Apply:        o.apply, Long: true,
 		Done: "The topics are writable. Restart the clients with the address of this cluster.",
 	}
 	if o.question == mirrorapi.Promote {
-		change.Question = "Promote these topics? The copy ends, and this cannot be undone."
+		change.Question = "Promote these topics?"
+		change.Consequences = admin.Consequences(consequence.PromoteMirror)
 		if o.quiet < time.Millisecond || o.quiet >= o.wait {
 			return fmt.Errorf("--quiet-period %v must be at least 1ms, and shorter than --wait %v", o.quiet, o.wait)
 		}

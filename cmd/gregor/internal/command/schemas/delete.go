@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/schemaclient"
 )
 
@@ -35,16 +36,17 @@ VERSION is a number, latest or all, which is the default.`,
 			return err
 		}
 		what := terminal.Count(len(rows), "version")
-		question := "Delete " + what + "?"
+		var consequences []consequence.Consequence
 		if *permanent {
 			what += " permanently"
-			question = "Delete " + what + ", although records may need them to be decoded?"
+			consequences = admin.Consequences(consequence.DeleteSubject)
 		}
 		if target, _ := s.Connection.Target(); s.InIsTerminal || target.Origin != "" { // connecting has read the target
 			fmt.Fprintln(s.Err, "Registry: "+terminal.Escape(s.registry.Name))
 		}
 		return s.Execute(ctx, admin.Change{
-			Plan: rows, Show: table(rows), Question: question, Done: "Deleted " + what + ".",
+			Plan: rows, Show: table(rows), Consequences: consequences,
+			Question: "Delete " + what + "?", Done: "Deleted " + what + ".",
 			Apply: func(ctx context.Context) (err error) {
 				if slices.ContainsFunc(rows, func(r row) bool { return !r.Deleted }) {
 					err = s.delete(ctx, v, sr.SoftDelete)

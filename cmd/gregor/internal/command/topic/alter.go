@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 type alteration struct {
@@ -62,7 +63,7 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 	if err != nil {
 		return err
 	}
-	plan, question := update.Differences, fmt.Sprintf("Alter topic %q?", name)
+	plan, consequences := update.Differences, update.Consequences
 	if resize {
 		if err := resizeError(o.Admin.ValidateUpdatePartitions(ctx, newCount, name)); err != nil {
 			return err
@@ -70,15 +71,16 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 		plan = append(plan, configs.Difference{
 			Key: "partitions", Old: new(strconv.Itoa(oldCount)), New: new(strconv.Itoa(newCount)),
 		})
-		question = "Keys will map to other partitions, and partitions cannot be removed. " + question
+		consequences = append(consequences, o.judgeGrowth(ctx, name, values))
 	}
 	if len(plan) == 0 {
 		return o.Execute(ctx, admin.NothingToChange())
 	}
 	return o.Execute(ctx, admin.Change{
-		Plan:     plan,
-		Show:     func(p *terminal.Page) { configs.ShowDifferences(p, plan) },
-		Question: question,
+		Plan:         plan,
+		Show:         func(p *terminal.Page) { configs.ShowDifferences(p, plan) },
+		Consequences: consequences,
+		Question:     fmt.Sprintf("Alter topic %q?", name),
 		Apply: func(ctx context.Context) error {
 			if err := update.Apply(ctx, o.Session); err != nil || !resize {
 				return err
@@ -93,6 +95,16 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 		},
 		Done: fmt.Sprintf("Altered topic %q.", name),
 	})
+}
+
+// judgeGrowth does without the topic's settings if it cannot read them, because adding partitions needs no right to.
+func (o *alteration) judgeGrowth(ctx context.Context, topic string, values map[string]*string) consequence.Consequence {
+	settings, _ := configs.Topic(topic).Describe(ctx, o.Session)
+	next := configs.ByKey(settings)
+	for key, value := range values {
+		next[key] = *cmp.Or(value, new(""))
+	}
+	return consequence.OfAddingPartitions(next)
 }
 
 func resizeError(responses kadm.CreatePartitionsResponses, err error) error {

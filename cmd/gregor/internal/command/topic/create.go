@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 // brokerDefault as the number of partitions or replicas leaves the choice to the broker.
@@ -71,7 +72,7 @@ func (o *creation) run(ctx context.Context, names []string) error {
 		return o.Execute(ctx, admin.NothingToChange())
 	}
 	return o.Execute(ctx, admin.Change{
-		Plan: plan,
+		Plan: plan, Consequences: judgeNew(settings),
 		Show: func(p *terminal.Page) {
 			p.Row("TOPIC", "PARTITIONS", "REPLICAS")
 			for _, t := range plan {
@@ -87,6 +88,15 @@ func (o *creation) run(ctx context.Context, names []string) error {
 		},
 		Done: "Created " + terminal.Count(len(plan), "topic") + ".",
 	})
+}
+
+// judgeNew only leads to warnings. A question would stop scripts that run on a terminal, since create has no --yes.
+func judgeNew(settings map[string]*string) []consequence.Consequence {
+	values := make(map[string]string, len(settings))
+	for key, value := range settings {
+		values[key] = *value
+	}
+	return consequence.OfValues(consequence.Topic, values)
 }
 
 // accepted returns the topics that the broker accepts, and an error for each of the others.

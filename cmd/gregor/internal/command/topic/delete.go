@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/admin/consequence"
 )
 
 func deleteCommand(s *admin.Session) *cobra.Command {
@@ -40,9 +41,10 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 		}
 		subject := terminal.Count(len(names), "topic")
 		return s.Execute(ctx, admin.Change{
-			Plan:     topics,
-			Show:     inventory.Table(topics),
-			Question: "Delete " + subject + " with all records?",
+			Plan:         topics,
+			Show:         inventory.Table(topics),
+			Consequences: admin.Consequences(consequence.DeleteTopic),
+			Question:     "Delete " + subject + " with all records?",
 			Apply: func(ctx context.Context) error {
 				responses, err := s.Admin.DeleteTopics(ctx, names...)
 				errs := []error{err}

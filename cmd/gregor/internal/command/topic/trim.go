@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 )
 
 type trimming struct {
@@ -94,8 +95,9 @@ func describeTrim(topic string, plan changes.TrimPlan) admin.Change {
 				p.Row(c.Partition, c.OldStart, c.NewStart, c.End)
 			}
 		},
-		Warnings: plan.Warnings,
-		Question: "Delete " + subject + "?",
-		Done:     "Deleted " + subject + ".",
+		Warnings:     plan.Warnings,
+		Consequences: admin.Consequences(consequence.TrimTopic),
+		Question:     "Delete " + subject + "?",
+		Done:         "Deleted " + subject + ".",
 	}
 }

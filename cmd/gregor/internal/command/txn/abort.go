@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 )
 
 func abortCommand(s *admin.Session) *cobra.Command {
@@ -58,10 +59,11 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 	}
 	plan := []transaction{newTransaction(shown)}
 	return s.Execute(ctx, admin.Change{
-		Plan:     plan,
-		Show:     table(plan),
-		Warnings: warnings,
-		Question: "Abort this transaction and fence its producer?",
+		Plan:         plan,
+		Show:         table(plan),
+		Warnings:     warnings,
+		Consequences: admin.Consequences(consequence.AbortTransaction),
+		Question:     "Abort this transaction and fence its producer?",
 		Apply: func(ctx context.Context) error {
 			// Apache Kafka does not check this itself.
 			current, err := describeOne(ctx, s.Admin, id)

@@ -11,6 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/placement"
 	"gregor/internal/protocol"
 	"gregor/internal/txnabort"
@@ -139,9 +140,10 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 	}
 	plan := []openInLog{shown}
 	return s.Execute(ctx, admin.Change{
-		Plan:     plan,
-		Show:     hangingTable(plan),
-		Question: "Abort this hanging transaction?",
+		Plan:         plan,
+		Show:         hangingTable(plan),
+		Consequences: admin.Consequences(consequence.AbortTransaction),
+		Question:     "Abort this hanging transaction?",
 		Apply: func(ctx context.Context) error {
 			t, err := hangingAt(ctx, s, at)
 			if err != nil {

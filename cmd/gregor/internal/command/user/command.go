@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/admin/consequence"
 	"gregor/internal/protocol"
 )
 
@@ -254,7 +255,8 @@ do their open connections until they have to log in again.`,
 		count := terminal.Count(len(toDelete), "user")
 		return s.Execute(ctx, admin.Change{
 			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Warnings: question.AccessWarnings(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}),
+			Consequences: admin.Consequences(consequence.DeleteUser),
+			Warnings:     question.AccessWarnings(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}),
 			Apply: func(ctx context.Context) error {
 				for _, a := range toDelete {
 					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {
