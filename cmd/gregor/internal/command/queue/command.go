@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"time"
 
@@ -12,8 +10,6 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	changes "gregor/internal/admin"
-	"gregor/internal/admin/queues"
 )
 
 const retryInterval = 100 * time.Millisecond
@@ -29,8 +25,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 // queue is what create and replay work on.
 type queue struct {
 	*admin.Session
-	topic, group string
-	settings     map[string]changes.Setting // of the group
+	group string
 }
 
 func (q *queue) addFlags(c *cobra.Command) {
@@ -41,15 +36,4 @@ func (q *queue) addFlags(c *cobra.Command) {
 		return nil
 	})
 	_ = c.RegisterFlagCompletionFunc("group", q.Connection.CompleteGroups) // the flag exists
-}
-
-// open reads the settings of the group, which need not exist.
-func (q *queue) open(ctx context.Context, topic string) (err error) {
-	q.topic, q.group = topic, cmp.Or(q.group, topic)
-	q.settings, err = queues.ReadGroup(ctx, q.Transport(), q.group)
-	return err
-}
-
-func (q *queue) describe(ctx context.Context, topic string) (map[string]changes.Setting, error) {
-	return queues.ReadTopic(ctx, q.Transport(), topic)
 }

@@ -1,11 +1,12 @@
 package queue
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -22,24 +23,6 @@ type replay struct {
 	queue
 	from                                 changes.Position
 	dryRun, skipMissing, allowDuplicates bool
-
-	letters   kadm.TopicDetail
-	bounds    []changes.Partition         // of the dead-letter topic when the replay began
-	starts    []int64                     // where --from is
-	origins   map[string]protocol.Origins // by topic
-	originals originals
-	writer    *writer // nil in a dry run
-	outcome   outcome
-}
-
-// outcome counts the dead letters that a replay has dealt with.
-type outcome struct {
-	DryRun   bool  `json:"dry_run"`
-	Replayed int64 `json:"replayed"`
-	Repeated int64 `json:"repeated"` // second copies
-	Missing  int64 `json:"missing"`
-	Others   int64 `json:"others"` // of other groups or topics
-	Older    int64 `json:"older"`  // before --from
 }
 
 func replayCommand(s *admin.Session) *cobra.Command {
@@ -68,80 +51,54 @@ to run again, also after it was interrupted.`,
 	return c
 }
 
-func (r *replay) run(ctx context.Context, args []string) (err error) {
-	if err := r.findTopics(ctx, args[0]); err != nil {
+func (r *replay) run(ctx context.Context, args []string) error {
+	if _, err := connect.Topic(ctx, r.Admin, args[0]); err != nil { // which suggests a similar name
 		return err
 	}
-	if r.outcome.DryRun = r.dryRun; !r.dryRun {
-		if err := r.ensureProgressTopic(ctx); err != nil {
-			return err
-		}
-		ctx, cancel := r.RenewTimeout(ctx)
-		defer cancel()
-		if r.writer, err = r.newWriter(ctx); err != nil {
-			return err
-		}
-		defer r.writer.close()
-		if err := r.awaitProgress(ctx); err != nil {
-			return err
-		}
+	options := queues.ReplayOptions{
+		Cluster: r.Transport(), Records: records{r.Session}, Timeout: r.Connection.Timeout,
+		Topic: args[0], Group: cmp.Or(r.group, args[0]), From: r.from,
+		DryRun: r.dryRun, SkipMissing: r.skipMissing, AllowDuplicates: r.allowDuplicates,
 	}
-	ctx, stop := r.UntilInterrupted()
-	defer stop()
-	stored, err := r.readProgress(ctx)
-	if err != nil {
-		return err
-	}
-	for partition := range int32(len(r.bounds)) {
-		if err := r.replayPartition(ctx, partition, stored); err != nil {
-			// The cause is not wrapped, because the session would replace the whole message of a timeout.
-			return fmt.Errorf("%v (%s replayed; run the command again for the rest)",
-				r.Connection.Explain(err), terminal.Count(r.outcome.Replayed, "job"))
-		}
-	}
-	if !r.dryRun {
-		r.releaseReplayed(ctx)
-	}
-	return r.Print(r.outcome, r.show)
-}
-
-// findTopics also fixes where the replay ends. A job that fails again meanwhile is left for the next one.
-func (r *replay) findTopics(ctx context.Context, topic string) (err error) {
-	if r.originals.topic, err = connect.Topic(ctx, r.Admin, topic); err != nil {
-		return err
-	}
-	_, err = question.Ask(ctx, r.Session, protocol.TopicOrigins, struct{}{}, &r.origins)
+	_, err := question.Ask(ctx, r.Session, protocol.TopicOrigins, struct{}{}, &options.Origins)
 	if err != nil && !question.IsUnknown(err) {
 		return err
 	}
-	r.originals.client, r.originals.origins = r.Client, r.origins[topic]
-	if err := r.open(ctx, topic); err != nil {
-		return err
+	running, err := queues.BeginReplay(ctx, options)
+	if err != nil {
+		return withFix(err)
 	}
-	name := r.settings[queues.DeadLetterTopicKey].Value
-	if name == "" {
-		return fmt.Errorf("group %q has no dead-letter topic; name the share group of the workers with --group", r.group)
+	defer running.Close()
+	ctx, stop := r.UntilInterrupted()
+	defer stop()
+	err = running.Run(ctx)
+	for _, warning := range running.Warnings {
+		r.Warnf("%s", warning)
 	}
-	if r.settings[queues.IsolationKey].Value != "read_committed" && !r.allowDuplicates && !r.dryRun {
-		return fmt.Errorf("group %q reads uncommitted jobs, so it would get some twice if the replay is interrupted; "+
-			"set %s=read_committed with gregor config set --group, or add --allow-duplicates",
-			r.group, queues.IsolationKey)
+	if err != nil {
+		// The cause is not wrapped, because the session would replace the whole message of a timeout.
+		return fmt.Errorf("%v (%s replayed; run the command again for the rest)",
+			withFix(r.Connection.Explain(err)), terminal.Count(running.Outcome.Replayed, "job"))
 	}
-	if r.letters, err = connect.Topic(ctx, r.Admin, name); err != nil {
-		return err
+	return r.Print(running.Outcome, func(p *terminal.Page) { showReplay(p, running) })
+}
+
+// withFix names the flag that lifts a refusal.
+func withFix(err error) error {
+	switch {
+	case errors.Is(err, queues.ErrNoDeadLetters):
+		return fmt.Errorf("%w; name the share group of the workers with --group", err)
+	case errors.Is(err, queues.ErrUncommitted):
+		return fmt.Errorf("%w; set %s=read_committed with gregor config set --group, or add --allow-duplicates",
+			err, queues.IsolationKey)
+	case errors.Is(err, queues.ErrJobGone):
+		return fmt.Errorf("%w; add --skip-missing to pass over such dead letters", err)
 	}
-	if r.bounds, err = r.Select(ctx, changes.Selection{name: nil}); err != nil {
-		return err
-	}
-	if err := changes.ReadBounds(ctx, r.Transport(), r.bounds, true); err != nil {
-		return err
-	}
-	r.starts, err = r.from.Resolve(ctx, r.Transport(), r.bounds)
 	return err
 }
 
-func (r *replay) show(p *terminal.Page) {
-	o := r.outcome
+func showReplay(p *terminal.Page, r *queues.Replay) {
+	o := r.Outcome
 	if o.Repeated > 0 {
 		p.Linef("Passed over %s that the broker had written twice.", terminal.Count(o.Repeated, "dead letter"))
 	}
@@ -158,5 +115,5 @@ func (r *replay) show(p *terminal.Page) {
 	if o.DryRun {
 		verb = "Dry run: would replay"
 	}
-	p.Linef("%s %s from %s to %s.", verb, terminal.Count(o.Replayed, "job"), r.letters.Topic, r.topic)
+	p.Linef("%s %s from %s to %s.", verb, terminal.Count(o.Replayed, "job"), r.DeadLetterTopic, r.Topic)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,27 +11,22 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/rejection"
+	"gregor/internal/admin/queues"
 )
 
 // A transaction that a killed replay leaves open holds the workers up until it times out.
 const minTransactionTimeout, maxTransactionTimeout = 30 * time.Second, 15 * time.Minute
 
-// writer writes records in transactions.
+// writer implements queues.Writer.
 type writer struct {
+	explain    func(error) error
 	client     *kgo.Client
 	abort      context.CancelFunc // ends the requests of client
 	rejections rejection.Log
 }
 
-// newWriter fences every earlier replay from the dead-letter topic, and waits until its last transaction has ended.
-// The progress that is read afterwards is therefore final.
-func (r *replay) newWriter(ctx context.Context) (*writer, error) {
-	batchBytes := 1000012 // the smallest default of max.message.bytes, for a user who may not read the setting
-	settings, _ := r.describe(ctx, r.topic)
-	if n, err := strconv.Atoi(settings["max.message.bytes"].Value); err == nil {
-		batchBytes = min(max(n, 512), 64<<20)
-	}
-	w, id := new(writer), "gregor-replay-"+r.letters.Topic
+func (r records) NewWriter(ctx context.Context, id string, batchBytes int) (queues.Writer, error) {
+	w := &writer{explain: r.Connection.Explain}
 	lifetime, abort := context.WithCancel(context.WithoutCancel(ctx))
 	client, err := r.Connection.Client(ctx, append(w.rejections.ClientOptions(r.Client),
 		kgo.WithContext(lifetime),
@@ -48,13 +42,16 @@ func (r *replay) newWriter(ctx context.Context) (*writer, error) {
 	}
 	w.client, w.abort = client, abort
 	if _, _, err := client.ProducerID(ctx); err != nil {
-		w.close()
-		return nil, fmt.Errorf("starting transactions with the ID %q: %w", id, err)
+		w.Close()
+		return nil, err
 	}
 	return w, nil
 }
 
-// write stores all of the records or none. After an error, the writer can only be closed.
+func (w *writer) Write(ctx context.Context, records []*kgo.Record) error {
+	return w.explain(w.write(ctx, records))
+}
+
 func (w *writer) write(ctx context.Context, records []*kgo.Record) error {
 	defer context.AfterFunc(ctx, w.abort)() // the client would not give up on records that are in flight
 	err := w.client.BeginTransaction()
@@ -80,7 +77,7 @@ func (w *writer) write(ctx context.Context, records []*kgo.Record) error {
 	return admin.BrokerError(err, w.rejections.Reason(err))
 }
 
-func (w *writer) close() {
+func (w *writer) Close() {
 	w.abort()
 	w.client.Close()
 }

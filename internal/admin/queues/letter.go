@@ -1,4 +1,4 @@
-package queue
+package queues
 
 import (
 	"crypto/sha256"

@@ -1,16 +1,11 @@
-package queue
+package queues
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/command/consume"
-	changes "gregor/internal/admin"
 )
 
 // These limit a transaction, and with it the memory and the time for which the workers wait for it.
@@ -21,35 +16,32 @@ const (
 
 // partitionReplay replays one partition of the dead-letter topic.
 type partitionReplay struct {
-	*replay
+	*Replay
 	index int32
 	seen  recent
 
 	// stored is the committed progress. The next transaction commits jobs, next and pending.
 	stored, next progress
-	pending      outcome
+	pending      Outcome
 	jobs         []*kgo.Record
 	bytes        int
 }
 
-func (r *replay) replayPartition(ctx context.Context, index int32, stored map[string]progress) error {
-	p := partitionReplay{replay: r, index: index, pending: r.outcome}
-	bounds := r.bounds[index]
+func (r *Replay) replayPartition(ctx context.Context, index int32, stored map[string]progress) error {
+	p := partitionReplay{Replay: r, index: index, pending: r.Outcome}
+	bounds := r.letters[index]
 	var resumed bool
 	if p.stored, resumed = stored[r.progressKey(index)]; resumed && p.stored.Next < bounds.Start {
-		r.Warnf("offsets %d to %d of %s-%d were deleted before they were replayed",
-			p.stored.Next, bounds.Start-1, r.letters.Topic, index)
+		r.warnf("offsets %d to %d of %s-%d were deleted before they were replayed",
+			p.stored.Next, bounds.Start-1, r.DeadLetterTopic, index)
 	}
 	if p.next = p.stored; p.next.Next < r.starts[index] {
 		p.pending.Older += max(r.starts[index]-max(p.next.Next, bounds.Start), 0)
 		p.next = progress{Next: r.starts[index], Began: r.starts[index]}
 	}
 	if p.next.Next < bounds.End {
-		selection := consume.Selection{
-			Topics: []string{r.letters.Topic}, Partitions: []string{strconv.Itoa(int(index))},
-			From: changes.AtOffset(p.next.Began), To: changes.AtOffset(bounds.End),
-		}
-		if err := r.read(ctx, selection, func(records []*kgo.Record) error { return p.handle(ctx, records) }); err != nil {
+		handle := func(records []*kgo.Record) error { return p.handle(ctx, records) }
+		if err := r.read(ctx, bounds, p.next.Began, handle); err != nil {
 			return err
 		}
 	}
@@ -70,6 +62,7 @@ func (p *partitionReplay) handle(ctx context.Context, records []*kgo.Record) err
 			return errors.Join(p.commit(ctx), err)
 		}
 		p.next.Next = max(p.next.Next, record.Offset+1)
+		p.next.Began = max(p.next.Began, p.next.Next-recentLetters) // or each interrupted replay would read more again
 		if len(p.jobs) >= transactionJobs || p.bytes >= transactionBytes {
 			if err := p.commit(ctx); err != nil {
 				return err
@@ -83,7 +76,7 @@ func (p *partitionReplay) handle(ctx context.Context, records []*kgo.Record) err
 func (p *partitionReplay) add(ctx context.Context, record *kgo.Record) error {
 	l := parseLetter(record)
 	// Whoever may write to the dead-letter topic chooses the headers, so they never choose a topic.
-	ours := l.topic == p.topic && l.group == p.group && l.offset >= 0
+	ours := l.topic == p.Topic && l.group == p.Group && l.offset >= 0
 	switch isNew := ours && p.seen.add(&l); {
 	case record.Offset < p.next.Next:
 		return nil
@@ -96,22 +89,22 @@ func (p *partitionReplay) add(ctx context.Context, record *kgo.Record) error {
 	}
 	job := l.job
 	if !l.isCopy() {
-		original, err := admin.Within(ctx, p.Session, func(ctx context.Context) (*kgo.Record, error) {
-			return p.originals.read(ctx, &l)
-		})
-		switch gone := errors.Is(err, errGone); {
-		case gone && p.skipMissing:
+		ctx, cancel := context.WithTimeout(ctx, p.Timeout)
+		defer cancel()
+		original, err := p.originals.read(ctx, &l)
+		switch gone := errors.Is(err, ErrJobGone); {
+		case gone && p.SkipMissing:
 			p.pending.Missing++
 			return nil
 		case gone:
-			return fmt.Errorf("the dead letter is not a copy, and %w; add --skip-missing to pass over such dead letters", err)
+			return fmt.Errorf("the dead letter is not a copy, and %w", err)
 		case err != nil:
 			return err
 		}
 		job = jobOf(original)
 		p.bytes += originalBytes // the job keeps its whole fetch in memory
 	}
-	job.Topic, job.Partition = p.topic, l.partition%int32(len(p.originals.topic.Partitions))
+	job.Topic, job.Partition = p.Topic, l.partition%int32(len(p.originals.partitions))
 	p.jobs, p.bytes = append(p.jobs, &job), p.bytes+len(job.Key)+len(job.Value)
 	p.pending.Replayed++
 	return nil
@@ -120,12 +113,12 @@ func (p *partitionReplay) add(ctx context.Context, record *kgo.Record) error {
 // commit goes on after an interrupt, so that it leaves no transaction open.
 func (p *partitionReplay) commit(ctx context.Context) error {
 	if p.writer != nil && p.next != p.stored {
-		ctx, cancel := p.RenewTimeout(ctx)
+		ctx, cancel := p.renewTimeout(ctx)
 		defer cancel()
-		if err := p.writer.write(ctx, append(p.jobs, p.progressRecord(p.index, p.next))); err != nil {
-			return fmt.Errorf("writing to topic %q: %w", p.topic, p.Connection.Explain(err))
+		if err := p.writer.Write(ctx, append(p.jobs, p.progressRecord(p.index, p.next))); err != nil {
+			return fmt.Errorf("writing to topic %q: %w", p.Topic, err)
 		}
 	}
-	p.stored, p.outcome, p.jobs, p.bytes = p.next, p.pending, nil, 0
+	p.stored, p.Outcome, p.jobs, p.bytes = p.next, p.pending, nil, 0
 	return nil
 }

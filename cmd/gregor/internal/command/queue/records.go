@@ -1,0 +1,62 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/fetch"
+	"gregor/cmd/gregor/internal/command/consume"
+	changes "gregor/internal/admin"
+	"gregor/internal/admin/queues"
+)
+
+// records implements queues.Records with Kafka clients.
+type records struct{ *admin.Session }
+
+func (r records) Read(ctx context.Context, p changes.Partition, from, to int64, handle func([]*kgo.Record) error) error {
+	selection := consume.Selection{
+		Topics: []string{p.Topic}, Partitions: []string{strconv.Itoa(int(p.Partition))},
+		From: changes.AtOffset(from), To: changes.AtOffset(to),
+	}
+	reader, err := consume.NewReader(ctx, &r.Connection, selection, r.Err)
+	if err != nil {
+		return err
+	}
+	return reader.Run(ctx, handle)
+}
+
+func (r records) Fetch(ctx context.Context, p changes.Partition, offset int64, maxBytes int32) ([]*kgo.Record, error) {
+	source := fetch.Partition{
+		Leader: r.Client.Broker(int(p.Leader)), Topic: p.Topic, TopicID: p.TopicID, Index: p.Partition, MaxBytes: maxBytes,
+	}
+	var pending error // says more than the timeout that follows it
+	for ctx.Err() == nil {
+		fetched, next, err := source.Read(ctx, offset)
+		switch {
+		case next > offset, errors.Is(err, kerr.OffsetOutOfRange):
+			return fetched, nil
+		case errors.Is(err, fetch.ErrUnreadable), errors.Is(err, kerr.CorruptMessage):
+			return nil, fmt.Errorf("%w in a form that can be read (%v)", queues.ErrJobGone, err)
+		case errors.Is(err, fetch.ErrPending):
+			if queues.EndsBefore(ctx, r.Transport(), p, offset) {
+				return nil, nil
+			}
+			pending = err
+		case err != nil && ctx.Err() == nil:
+			return nil, err
+		}
+		select {
+		case <-time.After(retryInterval):
+		case <-ctx.Done():
+		}
+	}
+	return nil, cmp.Or(pending, ctx.Err())
+}
