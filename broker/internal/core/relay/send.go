@@ -48,8 +48,9 @@ func forwardable(key kmsg.Key) bool {
 		kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DeleteGroups,
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets,
 		kmsg.DescribeProducers, kmsg.DescribeTransactions, kmsg.ListTransactions,
-		kmsg.CreatePartitions, kmsg.DeleteRecords, kmsg.InitProducerID, kmsg.WriteTxnMarkers,
-		kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments, kmsg.ElectLeaders, kmsg.UpdateFeatures:
+		kmsg.CreatePartitions, kmsg.DeleteRecords, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.EndTxn,
+		kmsg.WriteTxnMarkers, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments, kmsg.ElectLeaders,
+		kmsg.UpdateFeatures:
 		return true
 	}
 	return false
