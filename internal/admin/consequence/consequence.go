@@ -95,28 +95,28 @@ func OfSettings(scope Scope, current map[string]string, values map[string]*strin
 			cause = "removing " + key + " will"
 		}
 		if r.worse(c) {
-			found = append(found, Consequence{key, r.harm, cause + " " + r.effect, r.needsConsent && scope == Topic})
+			text := cause + " " + r.effect + unitHint(key, c.next)
+			found = append(found, Consequence{key, r.harm, text, r.needsConsent && scope == Topic})
 		}
 	}
-	return sorted(append(found, unitMistakes(scope, values)...))
+	return sorted(found)
 }
 
 // OfValues judges settings by themselves: those of a new or copied topic, or of a broker that starts. It reports only
 // the values that stay dangerous, which an ordinary retention is not.
 func OfValues(scope Scope, settings map[string]string) (found []Consequence) {
-	values := map[string]*string{}
 	for _, r := range settingRows() {
 		key := r.keys[scope]
 		value, given := settings[key]
 		if value = strings.TrimSpace(value); key == "" || !given {
 			continue
 		}
-		values[key] = &value
 		if r.lasting != nil && r.lasting(value) {
-			found = append(found, Consequence{Key: key, Harm: r.harm, Text: key + "=" + value + " will " + r.effect})
+			text := key + "=" + value + " will " + r.effect + unitHint(key, value)
+			found = append(found, Consequence{Key: key, Harm: r.harm, Text: text})
 		}
 	}
-	return sorted(append(found, unitMistakes(scope, values)...))
+	return sorted(found)
 }
 
 func sorted(all []Consequence) []Consequence {

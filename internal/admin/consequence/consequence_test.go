@@ -79,7 +79,7 @@ func TestValuesWithoutAPredecessor(t *testing.T) {
 	if len(got) != 1 || got[0].Key != FlushMessagesKey || got[0].Harm != WeakensDurability {
 		t.Errorf("a new topic: %+v", got)
 	}
-	for value, want := range map[string]string{"7": "Set it to 604800000", "0": "will erase", "86400": "will erase"} {
+	for value, want := range map[string]string{"7": "set it to 604800000", "0": "will erase", "86400": "will erase"} {
 		got := Texts(OfValues(Broker, map[string]string{backupRetentionKey: value}))
 		if len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("a backup retention of %s: %q", value, got)

@@ -118,8 +118,8 @@ func durabilityRows() []settingRow {
 func brokerRows() []settingRow {
 	return []settingRow{
 		{keys: keys{Broker: backupRetentionKey}, harm: ErasesHistory,
-			when: "lowered", worse: historyLowered, lasting: historyIsShort, initial: "86400000", worst: "0",
-			effect: "erase the moments of the backup that are older than this many milliseconds"},
+			when: "lowered", worse: lowered, lasting: historyIsShort, initial: "86400000", worst: "0",
+			effect: "erase the restore points of the backup that are older than this many milliseconds"},
 		{keys: keys{Broker: "gregor.backup.scope"}, harm: WeakensDurability,
 			when: "set to `tiered`", worse: func(c change) bool { return c.old != "tiered" && c.next == "tiered" },
 			initial: "auto", worst: "tiered",

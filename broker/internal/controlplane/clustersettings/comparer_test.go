@@ -110,15 +110,6 @@ func TestLongestRetentionOfTopics(t *testing.T) {
 	}
 }
 
-func TestBackupRetentionWithoutItsUnitCountsAsDays(t *testing.T) {
-	const week = "gregor.backup.retention.ms=7"
-	for _, w := range [][2]string{{week, ""}, {"", week}, {week, week}} {
-		if got := compared(t, "", w[0], w[1]).BackupRetention(); got != 7*day {
-			t.Errorf("%q: got %v", w, got)
-		}
-	}
-}
-
 func TestLongestRetentionOfState(t *testing.T) {
 	w := compared(t, "", "offsets.retention.minutes=1440 gregor.archive.retention.ms=1 gregor.backup.retention.ms=0 "+
 		"producer.id.expiration.ms=1 transactional.id.expiration.ms=1", "")

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
-	"gregor/internal/admin/consequence"
 )
 
 // limits holds the values of retentionKeys. A negative number is no limit.
@@ -31,15 +30,11 @@ func limitsOf(s *config.Server) limits {
 		producersMs:     s.ProducerIDExpiration.Milliseconds(),
 		transactionsMs:  s.TransactionIDExpiration.Milliseconds(),
 		archiveMs:       s.Archive.Retention.Milliseconds(),
-		backupMs:        backupRetentionMs(s),
+		backupMs:        setting.BackupRetention.Of(s).Milliseconds(),
 		diskPercent:     s.Disk.DeletePercent,
 		diskKeepMs:      s.Disk.DeleteKeepMs,
 		policy:          s.Defaults.CleanupPolicy,
 	}
-}
-
-func backupRetentionMs(s *config.Server) int64 {
-	return consequence.BackupRetentionMs(setting.BackupRetention.Of(s).Milliseconds())
 }
 
 // extend raises the limits to keep all that a broker with the given effective values keeps.
@@ -47,14 +42,11 @@ func (l *limits) extend(v values) {
 	for key, limit := range map[string]*int64{
 		retentionMs: &l.retentionMs, retentionBytes: &l.retentionBytes, tombstonesMs: &l.tombstonesMs,
 		compactionLagMs: &l.compactionLagMs, offsetsMinutes: &l.offsetsMinutes, producersMs: &l.producersMs,
-		transactionsMs: &l.transactionsMs, archiveMs: &l.archiveMs, diskKeepMs: &l.diskKeepMs,
+		transactionsMs: &l.transactionsMs, archiveMs: &l.archiveMs, backupMs: &l.backupMs, diskKeepMs: &l.diskKeepMs,
 	} {
 		if n, err := strconv.ParseInt(v[key], 10, 64); err == nil {
 			*limit = longer(*limit, n)
 		}
-	}
-	if n, err := strconv.ParseInt(v[backupMs], 10, 64); err == nil {
-		l.backupMs = longer(l.backupMs, consequence.BackupRetentionMs(n))
 	}
 	if n, err := strconv.ParseInt(v[diskPercent], 10, 64); err == nil {
 		if n == 0 || l.diskPercent != 0 && n > l.diskPercent {

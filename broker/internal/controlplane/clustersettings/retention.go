@@ -69,7 +69,7 @@ func (c *Comparer) KeepsTransactionalID(updatedMs int64) bool {
 
 // BackupRetention returns the longest gregor.backup.retention.ms.
 func (c *Comparer) BackupRetention() time.Duration {
-	return setting.Milliseconds(max(backupRetentionMs(c.settings()), c.current().longest.backupMs))
+	return max(setting.BackupRetention.Of(c.settings()), setting.Milliseconds(c.current().longest.backupMs))
 }
 
 // BackupTime returns the time by which moments expire under BackupRetention.

@@ -20,8 +20,7 @@ var (
 			"auto is all for a new store, and otherwise what the store has."}
 	BackupRetention = Broker[time.Duration]{
 		Name: "gregor.backup.retention.ms", Default: "86400000", Dynamic: true,
-		Doc: "Milliseconds for which past moments can be restored. 0 keeps only the newest, " +
-			"and erases deleted records. 1 to 999 count as days."}
+		Doc: "Milliseconds for which past moments can be restored. 0 keeps only the newest, and erases deleted records."}
 	RestoreIfEmpty = Broker[string]{
 		Name: "gregor.backup.restore.if.empty", Default: "false", OneOf: []string{"false", "true", "force"},
 		Doc: "Whether a single broker with an empty data directory restores the backup at its start. " +
