@@ -74,6 +74,7 @@ func (b *Broker) startSteps() []step {
 		b.startReplication,
 		b.startMirror,
 		b.startInspection,
+		b.answerRepairs,
 		b.startClusterwide,
 
 		// All routes and observers are in place, so the broker can be given partitions and requests.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/log/logdir"
 )
@@ -25,6 +26,8 @@ type lifecycle struct {
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
+
+	salvages repair.Salvages // what a clean stop does after it has closed the logs
 }
 
 func newLifecycle() *lifecycle {
@@ -46,7 +49,15 @@ func (b *Broker) Done() <-chan struct{} { return b.life.done }
 // With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx, and fails
 // if the backup lacks records that no other broker is going to store.
 // A Start that has not returned yet is cancelled first.
-func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
+func (b *Broker) Shutdown(ctx context.Context) error {
+	return b.shutdown(ctx, func(dirs *logdir.Set) error {
+		if err := dirs.Close(); err != nil {
+			return err
+		}
+		b.life.salvages.Apply(b.fs, b.logger)
+		return nil
+	})
+}
 
 // kill implements testhook.Kill.
 func (b *Broker) kill() error {

@@ -53,6 +53,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 		Peers:      peers,
 		Quotas:     b.quotas,
 		Settings:   b.settings.Current,
+		Audit:      b.audit,
 		Logger:     b.logger,
 		Policy: topics.Policy{
 			AutoCreate: b.conf.AutoCreateTopics,

@@ -23,6 +23,7 @@ import (
 type replicationParts struct {
 	heartbeats *liveness.Monitor // also nil if heartbeats are turned off
 	fetchers   *follower.Manager
+	repairer   *repair.Repairer
 }
 
 // startReplication builds the parts that only a broker in a cluster has. The active controller and the membership are
@@ -44,6 +45,7 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 	b.replicas.SetCatchUp(session.Sync)
 	b.connectController(active, s)
 	repairer := b.newRepairer(session)
+	s.replication.repairer = repairer
 	s.storage.scrubber.Rebuild = repairer.Rebuild
 	s.storage.files.Rebuild = repairer.Rebuild
 	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)

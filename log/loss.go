@@ -145,7 +145,7 @@ func (l *Log) logLosses(all []Loss) {
 		return
 	}
 	l.logger.Error("log lacks records; unless another replica has them, stop the broker and put the files back, or "+
-		"accept the loss as gregor health describes", "dir", l.Dir(), "loss", DescribeLosses(all))
+		"accept the loss with gregor repair", "dir", l.Dir(), "loss", DescribeLosses(all))
 }
 
 // storeLosses replaces the list. Log.files must be held.

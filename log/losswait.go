@@ -29,5 +29,5 @@ func (l *Log) CheckComplete(from, to int64) error {
 	if len(within) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s; put the files back or accept the loss, as gregor health describes", DescribeLosses(within))
+	return fmt.Errorf("%s; put the files back, or accept the loss with gregor repair", DescribeLosses(within))
 }

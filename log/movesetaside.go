@@ -21,7 +21,7 @@ func (m *Move) copySetAside(ctx context.Context) error {
 			return err
 		}
 		if err := m.copyFile(e.Name()); err != nil {
-			return fmt.Errorf("copying %s to %s: %w; delete the file if you do not need it",
+			return fmt.Errorf("copying %s to %s: %w; if you do not need the file, delete it with gregor repair",
 				filepath.Join(m.log.Dir(), e.Name()), m.dir, err)
 		}
 	}

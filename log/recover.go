@@ -185,8 +185,8 @@ func (r *recovery) loadAll(logStart int64) error {
 	return err
 }
 
-const missingAdvice = "restore the missing data, or accept the loss: stop the broker and run " +
-	"gregor log salvage on the partition's directory"
+const missingAdvice = "restore the missing data, or accept the loss with gregor repair or, " +
+	"on a stopped broker, gregor log salvage"
 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")

@@ -106,7 +106,7 @@ func (r *recovery) keepDamaged(content io.Reader) error {
 	if err := r.copyAside(name, content); err != nil {
 		return err
 	}
-	r.logger.Warn("what is left of the missing records is kept in a file; delete it if you do not need it",
+	r.logger.Warn("what is left of the missing records is kept in a file; gregor repair prints or deletes it",
 		"file", filepath.Join(r.Dir(), name))
 	return nil
 }

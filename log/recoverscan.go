@@ -148,7 +148,7 @@ func (r *recovery) setAside(s *segment) error {
 	}
 	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
 	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
-		"a segment was deleted or truncated; delete the renamed file if you do not need it",
+		"a segment was deleted or truncated; gregor repair prints or deletes the renamed file",
 		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
 	return r.fs.Rename(s.path(logExt), kept)
 }

@@ -34,7 +34,7 @@ func (l *Log) saveCommitted(cut mark) {
 		return
 	}
 	logger.Warn("truncating committed records that the leader lacks, as after an unclean election; "+
-		"a copy is kept, delete it if you do not need it", "copy", path, "bytes", saved, "complete", whole)
+		"gregor repair prints or deletes their copy", "copy", path, "bytes", saved, "complete", whole)
 }
 
 // savedName returns a name for a copy of the records from offset on.

@@ -108,8 +108,7 @@ func (c *Cluster) whyNotLeading(p Partition) string {
 		return fmt.Sprintf("%s; if it did not stop cleanly, its log must first be compared with that of another of "+
 			"the brokers %v; it leads without that after ten seconds, unless it lacks committed records", text, members)
 	}
-	return text + ", of which it is the only in-sync replica; if it names missing offsets, follow that advice first; if " +
-		"its log says that the replica is damaged or an old copy, run gregor cluster elect --unclean for each offline topic"
+	return text + ", of which it is the only in-sync replica, so that replica is incomplete, damaged or an old copy"
 }
 
 // HideNames makes all partitions that were added count as hidden.
@@ -139,7 +138,7 @@ func (c *Cluster) Problems() List {
 	}
 	return slices.Concat(all,
 		c.Offline.Problems(OfflinePartitions, "no running leader for %s",
-			"start a broker that was in the ISR or ELR, or see gregor cluster elect --help"+c.waiting),
+			"start a broker that was in the ISR or ELR, or see the other choices with gregor repair"+c.waiting),
 		c.UnderMinISR.Problems(UnderMinISR,
 			"writes with acks=all fail on %s with fewer in-sync replicas than min.insync.replicas",
 			"bring the other replicas back"),

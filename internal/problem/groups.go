@@ -4,7 +4,7 @@ package problem
 var (
 	// UnreadDeleted means that retention has deleted records that a group had not read.
 	// Symptom: records.
-	// Fix: produce them again if they are needed, and run `gregor group accept-loss GROUP`.
+	// Fix: produce them again if they are needed, and accept the loss with `gregor repair`.
 	UnreadDeleted = Kind{
 		Name: "unread_deleted", Impact: AtRisk, DataMissing: true,
 		Page: "guides/groups.md#unread-records-and-retention",

@@ -37,7 +37,7 @@ var (
 
 	// CoordinatorFailed means that the state in a partition of an internal topic cannot be loaded.
 	// Symptom: reads.
-	// Fix: restore or repair the partition.
+	// Fix: restore the partition, or see `gregor repair`.
 	CoordinatorFailed = Kind{
 		Name: "coordinator_failed", Impact: ClientsFail, Page: "operations/recovery.md#damaged-records",
 	}

@@ -4,7 +4,7 @@ package problem
 var (
 	// SettingsLost means that the file with the settings of topics and groups was lost.
 	// Symptom: records.
-	// Fix: restore it, or set them again.
+	// Fix: restore it, or set them again and run `gregor repair`.
 	SettingsLost = Kind{
 		Name: "settings_lost", Impact: AtRisk, Strict: true, DataMissing: true,
 		Page: "reference/storage.md#where-the-metadata-is",
@@ -17,7 +17,7 @@ var (
 
 	// RecordsSetAside means that logs are newer than the metadata, and were set aside.
 	// Symptom: records.
-	// Fix: serve them again, or delete them.
+	// Fix: print or delete them with `gregor repair`.
 	RecordsSetAside = Kind{
 		Name: "records_set_aside", Impact: AtRisk, Strict: true, DataMissing: true,
 		Page: "reference/damage.md#getting-the-records-back",
@@ -25,7 +25,7 @@ var (
 
 	// UnservedLogs means that the metadata does not know some logs.
 	// Symptom: records.
-	// Fix: serve them again, or delete them.
+	// Fix: print or delete them with `gregor repair`.
 	UnservedLogs = Kind{
 		Name: "unserved_logs", Impact: AtRisk, Strict: true, DataMissing: true,
 		Page: "reference/damage.md#getting-the-records-back",
@@ -33,7 +33,7 @@ var (
 
 	// MovedReplicasKept means that logs of replicas that moved away were kept.
 	// Symptom: disks.
-	// Fix: delete them, unless the metadata was restored.
+	// Fix: delete them with `gregor repair`, unless the metadata was restored.
 	MovedReplicasKept = Kind{
 		Name: "moved_replicas_kept", Impact: AtRisk, Page: "reference/damage.md#after-a-move", Strict: true,
 	}

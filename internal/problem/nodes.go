@@ -24,7 +24,7 @@ var (
 
 	// OfflinePartitions means that partitions have no leader.
 	// Symptom: writes.
-	// Fix: start a broker that was in sync.
+	// Fix: start a broker that was in sync, or elect another with `gregor repair`.
 	OfflinePartitions = Kind{
 		Name: "offline_partitions", Impact: ClientsFail, Page: "operations/recovery.md#offline-partitions",
 	}

@@ -58,7 +58,7 @@ var (
 
 	// MissingOffsets means that a log lacks records that it once had.
 	// Symptom: records.
-	// Fix: put the files back, or accept the loss.
+	// Fix: put the files back, or accept the loss with `gregor repair`.
 	MissingOffsets = Kind{
 		Name: "missing_offsets", Impact: ClientsFail, Strict: true, DataMissing: true,
 		Page: "operations/recovery.md#missing-offsets",
@@ -66,7 +66,7 @@ var (
 
 	// PartitionsLost means that a log directory is gone, and partitions without another replica have started again empty.
 	// Symptom: records.
-	// Fix: Put the directory back if it still exists, and delete the note that the message names.
+	// Fix: put the directory back if it still exists, and accept the rest with `gregor repair`.
 	PartitionsLost = Kind{
 		Name: "partitions_lost", Impact: AtRisk, DataMissing: true,
 		Page: "reference/storage.md#missing-directories",
@@ -74,7 +74,7 @@ var (
 
 	// DamagedSegment means that a segment has damage that no replica could repair.
 	// Symptom: records.
-	// Fix: follow the advice for that file.
+	// Fix: restore the file, or choose what to give up with `gregor repair`.
 	DamagedSegment = Kind{
 		Name: "damaged_segment", Impact: ClientsFail, Strict: true, DataMissing: true,
 		Page: "operations/recovery.md#damaged-records",
@@ -89,7 +89,7 @@ var (
 
 	// DisputedRecords means that a replica has committed records that its leader lacks.
 	// Symptom: records.
-	// Fix: choose one of the two histories.
+	// Fix: set the replica's history aside with `gregor repair`.
 	DisputedRecords = Kind{
 		Name: "disputed_records", Impact: ClientsFail, Page: "reference/damage.md#two-histories", Strict: true,
 	}

@@ -303,10 +303,10 @@ func (d *Dir) list() ([]TopicPartition, error) {
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:
 			d.strays = append(d.strays, path)
-			d.opts.Logger.Warn("directory is left alone: its log was set aside; delete it if you do not need it", "dir", path)
+			d.opts.Logger.Warn("directory is left alone: its log was set aside; gregor repair prints or deletes it", "dir", path)
 		case oldQuorum:
 			d.opts.Logger.Warn("directory is left alone: it has metadata that this node no longer uses; "+
-				"delete it if you do not need it", "dir", path)
+				"gregor repair deletes it", "dir", path)
 		default:
 			d.opts.Logger.Warn("directory is left alone: its name is not <topic>-<partition>", "dir", path)
 		}

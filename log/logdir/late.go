@@ -114,7 +114,7 @@ func (s *Set) setAsideReplaced(d *Dir) error {
 		if err != nil {
 			return err
 		}
-		s.opts.Logger.Warn("directory of an earlier topic of the same name is set aside; delete it if you do not need it",
+		s.opts.Logger.Warn("directory of an earlier topic of the same name is set aside; gregor repair prints or deletes it",
 			"dir", path)
 	}
 	return nil

@@ -33,7 +33,7 @@ func (d *Dir) dropRecords(names []string) {
 				continue
 			} else if saved {
 				logger.Warn("the commit log has the newest records of a partition that is not in the directory; they are "+
-					"saved in a file, which gregor log dump reads; delete it if you do not need it", "file", file)
+					"saved in a file; gregor repair prints or deletes it", "file", file)
 			}
 		}
 		shared.Forget()

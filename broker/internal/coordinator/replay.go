@@ -25,7 +25,7 @@ const (
 func (l *Log) checkComplete() error {
 	stored := l.Partition.Log
 	if losses := stored.Losses(); len(losses) > 0 {
-		return fmt.Errorf("%s; put the files back, or accept the loss as gregor health describes",
+		return fmt.Errorf("%s; put the files back, or accept the loss with gregor repair",
 			log.DescribeLosses(losses))
 	}
 	return nil

@@ -28,7 +28,8 @@
 //	systemtopic  the internal topics, and the changes that they refuse
 //	diskwatch notices that a broker cannot store records
 //	shortage  reports a lack of file descriptors or inodes
-//	setaside  reports logs that were set aside and may be the only copy
+//	decision  what waits for a person, with its choices
+//	setaside  lists what was set aside, and reports logs that may be the only copy
 //	stamp     a line of text with a checksum, as a witness for another file
 //	boltfile  checks the pages of a bbolt file before it is opened
 //	sessioncache  the fetch sessions of clients and followers

@@ -99,7 +99,7 @@ func TestInternalTopicOnANewDiskLoadsOnceItsLossIsAccepted(t *testing.T) {
 	b := q.WaitForISR(systemtopic.Offsets, 0, id)
 	file := filepath.Join(q.Dirs[id], systemtopic.Offsets+"-0", log.LossFile)
 	s.awaitProblem(b, "whatever needs this partition waits")
-	s.awaitProblem(b, filepath.Dir(file)+" --accept-loss")
+	s.awaitProblem(b, "gregor repair missing_offsets")
 	fetched := kafkatest.Do[*kmsg.OffsetFetchResponse](b.Dial(), 5, &kmsg.OffsetFetchRequest{Group: "g"})
 	s.want("refused", fetched.ErrorCode != 0, true)
 

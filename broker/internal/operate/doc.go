@@ -37,6 +37,8 @@
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
 // schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb. Package debugweb serves the profiles.
 //
+// Package repairapi answers gregor repair.
+//
 // Package startstate applies the declared state when the broker starts.
 //
 // Package integration tests all of these in running brokers.

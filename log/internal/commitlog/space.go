@@ -78,7 +78,7 @@ func (l *Log) resume(found *Contents) {
 	switch {
 	case l.loss == nil && filepath.Base(l.path) == DamagedName:
 		l.opts.Logger.Warn("the loss in a damaged commit log is accepted; what can be read is replayed, and the file is "+
-			"then renamed; delete it when you no longer need it", "file", l.path, "readable partitions", len(found.Entries),
+			"then renamed; gregor repair deletes it", "file", l.path, "readable partitions", len(found.Entries),
 			"renamed", StaleName)
 	case l.loss != nil:
 		l.opts.Logger.Error("the commit log has lost writes; what is left of it is replayed and renamed, and each partition "+

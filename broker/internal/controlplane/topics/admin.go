@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
@@ -27,6 +28,7 @@ type Config struct {
 	Quotas     *quota.Manager
 	Settings   func() *config.Server
 	Policy     Policy
+	Audit      *audit.Log
 	Logger     *slog.Logger
 }
 
@@ -85,6 +87,7 @@ type Admin struct {
 	quotas    *quota.Manager
 	settings  func() *config.Server
 	policy    Policy
+	audit     *audit.Log
 	logger    *slog.Logger
 	announcer Announcer
 	assigner  Assigner // nil without a cluster
@@ -101,7 +104,7 @@ type Admin struct {
 func New(c Config) *Admin {
 	return &Admin{
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), control: c.Controller, cluster: c.Cluster, peers: c.Peers,
-		tree: c.Tree, quotas: c.Quotas, settings: c.Settings, policy: c.Policy, logger: c.Logger,
+		tree: c.Tree, quotas: c.Quotas, settings: c.Settings, policy: c.Policy, audit: c.Audit, logger: c.Logger,
 		announcer: standalone{}, deletions: map[string]*deletion{}, AwaitBrokers: func(context.Context) {},
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
 )
@@ -54,6 +55,9 @@ func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg
 	if err == nil {
 		errs, err = a.elect(ctx, r.ElectionType, leader, api.Distinct(partitions))
 	}
+	if r.ElectionType == electUnclean {
+		a.auditElections(req, errs)
+	}
 
 	resp.ErrorCode, resp.Topics = kafkaerr.Code(err), []kmsg.ElectLeadersResponseTopic{}
 	for i := range asked {
@@ -68,6 +72,15 @@ func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp
+}
+
+func (a *Admin) auditElections(req api.Request, results map[logdir.TopicPartition]error) {
+	for id, err := range results {
+		if err == nil {
+			a.audit.Repair(req.Sender(), "elect", nil,
+				"kind", problem.OfflinePartitions.Name, "topic", id.Topic, "partition", id.Partition)
+		}
+	}
 }
 
 func (a *Admin) allPartitions() (all []kmsg.ElectLeadersRequestTopic) {

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log/vfs"
 )
 
@@ -21,8 +23,7 @@ import (
 const NoteFile = "gregor-set-aside.txt"
 
 // Advice says how to get the records of a directory back.
-const Advice = "read it with gregor log dump --records, or serve it again as " +
-	"docs/reference/damage.md#getting-the-records-back describes"
+const Advice = "print or delete it with gregor repair"
 
 // Moved is the reason for a log that is probably not needed. It is not reported as missing data.
 const Moved = "its replica was moved to another broker"
@@ -117,7 +118,8 @@ func (r *Report) Problems() (all []problem.Problem) {
 			Kind: problem.MovedReplicasKept, Subject: problem.Broker(r.broker),
 			Cause: fmt.Sprintf("broker %d keeps %s of replicas that were moved away during an upgrade or after a "+
 				"kill, such as %s", r.broker, prose.Count(len(moved), "log"), slices.Min(moved)),
-			Fix: "delete it, unless the metadata was restored from a backup",
+			Fix:     "delete it, unless the metadata was restored from a backup",
+			Command: decision.Command(protocol.SetAsideKind),
 		})
 	}
 	if len(dirs) == 0 {
@@ -127,7 +129,8 @@ func (r *Report) Problems() (all []problem.Problem) {
 		Kind: problem.RecordsSetAside, Subject: problem.Broker(r.broker),
 		Cause: fmt.Sprintf("broker %d has set aside %s with records that the metadata is too old for, such as %s",
 			r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs)),
-		Fix: Advice + "; delete it if you do not need it",
+		Fix:     "print the records, and delete them if you do not need them",
+		Command: decision.Command(protocol.SetAsideKind),
 	})
 }
 

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/internal/atomicfile"
@@ -20,7 +23,7 @@ import (
 )
 
 const (
-	// lostPartitionsFile lists, for people, the partitions that started again empty. The operator deletes it.
+	// lostPartitionsFile lists, for people, the partitions that started again empty.
 	lostPartitionsFile = "gregor-partitions-lost.txt"
 	maxLostPartitions  = 64 << 20 // bytes
 	// dirCountsPath has a node for each broker that has had several log directories, with their number.
@@ -31,7 +34,7 @@ const (
 // manifest with it. A missing log alone proves no loss: a crash may have interrupted its creation. The check must
 // precede recordIdentities, after which a new directory looks like a used one.
 func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
-	s.lostPartitionsPath = s.findNote(lostPartitionsFile)
+	s.lostPartitions.path = s.findNote(lostPartitionsFile)
 	if s.Dirs.Offline() != nil {
 		return nil // no log starts empty
 	}
@@ -53,7 +56,7 @@ func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
 		}
 		if err := s.noteLostPartitions(lost); err != nil {
 			return fmt.Errorf("a log directory is gone, and its partitions cannot be listed in %s: %w; repair that disk, "+
-				"or put the directory back into log.dirs", s.lostPartitionsPath, err)
+				"or put the directory back into log.dirs", s.lostPartitions.path, err)
 		}
 	}
 	if now := len(s.config.Initial.LogDirs); now != max(before, 1) {
@@ -101,27 +104,47 @@ func (s *Store) noteLostPartitions(lost []logdir.Spec) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	s.lostPartitionsPath = cmp.Or(s.lostPartitionsPath, filepath.Join(s.DataDir(), lostPartitionsFile))
-	earlier, err := vfs.ReadFile(s.config.FS, s.lostPartitionsPath, maxLostPartitions)
+	s.lostPartitions.path = cmp.Or(s.lostPartitions.path, filepath.Join(s.DataDir(), lostPartitionsFile))
+	earlier, err := vfs.ReadFile(s.config.FS, s.lostPartitions.path, maxLostPartitions)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := atomicfile.Replace(s.config.FS, s.lostPartitionsPath, append(earlier, lines...)); err != nil {
+	if err := atomicfile.Replace(s.config.FS, s.lostPartitions.path, append(earlier, lines...)); err != nil {
 		return err
 	}
-	return s.config.FS.SyncDir(filepath.Dir(s.lostPartitionsPath))
+	return s.config.FS.SyncDir(filepath.Dir(s.lostPartitions.path))
 }
 
 // LostPartitions is the health check for the partitions that started again empty.
 func (s *Store) LostPartitions() []problem.Problem {
-	if s.lostPartitionsPath == "" {
+	if !s.lostPartitions.exists() {
 		return nil
 	}
 	return []problem.Problem{{
 		Kind: problem.PartitionsLost, Subject: problem.Broker(s.NodeID),
 		Cause: fmt.Sprintf("broker %d has lost a log directory, and partitions without another replica have started again "+
 			"empty; %s lists them", s.NodeID, lostPartitionsFile),
-		Fix: "stop the broker; if the directory still exists, move the new copies of these partitions away and put it " +
-			"back into log.dirs; either way, delete " + s.lostPartitionsPath + " and start the broker",
+		Fix:     "put the directory back if it still exists, and then accept what is lost",
+		Command: decision.Command(problem.PartitionsLost.Name),
 	}}
+}
+
+// LostPartitionsItems is the decision.Source for LostPartitions. It has one item, which names no topic.
+func (s *Store) LostPartitionsItems(context.Context) ([]decision.Item, error) {
+	if !s.lostPartitions.exists() {
+		return nil, nil
+	}
+	list, err := vfs.ReadFile(s.config.FS, s.lostPartitions.path, maxLostPartitions)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return []decision.Item{{
+		Stake: fmt.Sprintf("a log directory is gone, so %s without another replica started again empty; %s lists them",
+			prose.Count(bytes.Count(list, []byte{'\n'}), "partition"), s.lostPartitions.path),
+		Choices: []decision.Choice{
+			decision.Advice("if the directory still exists, put it back as " +
+				"docs/reference/storage.md#missing-directories describes"),
+			s.acceptNote(&s.lostPartitions, "end the warning"),
+		},
+	}}, nil
 }

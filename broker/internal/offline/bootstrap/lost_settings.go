@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"gregor/broker/adopt"
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
@@ -15,7 +17,7 @@ import (
 )
 
 const (
-	// lostSettingsFile exists from a rebuild of lost metadata until the operator deletes it. Its text is for people.
+	// lostSettingsFile exists from a rebuild of lost metadata until the operator accepts that. Its text is for people.
 	lostSettingsFile = "gregor-settings-lost.txt"
 	lostSettingsText = meta.FileName + " was lost and has been rebuilt from the logs, without users, ACLs, quotas, " +
 		"mirrors and the settings of topics, groups and the broker"
@@ -44,16 +46,17 @@ func markIfSettingsLost(fsys vfs.FS, location metadatadir.Location, plan *adopt.
 
 // checkLostSettings looks for the mark, and refuses a start that would allow what the lost ACLs have denied.
 func (s *Store) checkLostSettings() error {
-	s.lostSettingsPath = s.findNote(lostSettingsFile)
+	s.lostSettings.path = s.findNote(lostSettingsFile)
 	if acls := s.config.Initial.Authorization; s.SettingsLost() && acls.Enabled && acls.AllowIfNoACL {
 		return fmt.Errorf("%s, so allow.everyone.if.no.acl.found=true would open every topic to everyone: restore that "+
-			"file, or start with the value false and add the ACLs again; then delete %s", lostSettingsText, s.lostSettingsPath)
+			"file, or start with the value false, add the ACLs again and run %s", lostSettingsText,
+			decision.Command(problem.SettingsLost.Name))
 	}
 	return nil
 }
 
 // SettingsLost reports whether the metadata was rebuilt from the logs, and the operator has not acknowledged that.
-func (s *Store) SettingsLost() bool { return s.lostSettingsPath != "" }
+func (s *Store) SettingsLost() bool { return s.lostSettings.exists() }
 
 // Problems is the health check for SettingsLost.
 func (s *Store) Problems() []problem.Problem {
@@ -64,7 +67,19 @@ func (s *Store) Problems() []problem.Problem {
 		Kind: problem.SettingsLost, Subject: problem.Broker(s.NodeID),
 		Cause: fmt.Sprintf("on broker %d, %s; its topics keep all records, and share groups start at the earliest offset",
 			s.NodeID, lostSettingsText),
-		Fix: "restore that file, or set these again, for a queue with gregor queue create; then delete " +
-			s.lostSettingsPath + " and restart the broker",
+		Fix:     "restore that file, or set these again, for a queue with gregor queue create, and then accept the loss",
+		Command: decision.Command(problem.SettingsLost.Name),
 	}}
+}
+
+// LostSettingsItems is the decision.Source for SettingsLost.
+func (s *Store) LostSettingsItems(context.Context) ([]decision.Item, error) {
+	if !s.SettingsLost() {
+		return nil, nil
+	}
+	return []decision.Item{{Stake: lostSettingsText, Choices: []decision.Choice{
+		decision.Advice("lose nothing: stop the broker, put " + meta.FileName + " back from a backup, and start it"),
+		s.acceptNote(&s.lostSettings, "end the warning, once you have set these again; from the next start on, share "+
+			"groups without a setting skip the waiting records, and allow.everyone.if.no.acl.found=true is accepted"),
+	}}}, nil
 }

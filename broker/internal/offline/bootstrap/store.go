@@ -76,8 +76,8 @@ type Store struct {
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
 
-	lostSettingsPath   string // of lostSettingsFile, if that exists
-	lostPartitionsPath string // of lostPartitionsFile, likewise
+	lostSettings   note // lostSettingsFile
+	lostPartitions note // lostPartitionsFile
 }
 
 // New returns a store that has not opened anything yet.
@@ -220,17 +220,6 @@ func (s *Store) warnOfMissing(replicas []logdir.TopicPartition) {
 			"if log.dirs lacks a directory, stop and add it",
 			"partitions", len(missing), "first", missing[0].String(), "log.dirs", s.config.Initial.LogDirs)
 	}
-}
-
-// findNote returns the path of a file that any of the directories may hold, or "" if none does.
-func (s *Store) findNote(name string) (found string) {
-	for _, dir := range metadatadir.SearchPath(s.config.Initial) {
-		path := filepath.Join(dir, name)
-		if _, err := s.config.FS.Stat(path); err == nil {
-			found = path
-		}
-	}
-	return found
 }
 
 // DataDir returns the directory that holds the metadata. Before Open, it is the first of log.dirs.

@@ -99,8 +99,8 @@ func (s *starter) setAside() error {
 		return nil
 	}
 	if err == nil {
-		s.Logger.Warn("this node's copy of the metadata is out of date and has been set aside; delete it once the "+
-			"cluster works", "dir", path)
+		s.Logger.Warn("this node's copy of the metadata is out of date and has been set aside; once the cluster "+
+			"works, delete it with gregor repair", "dir", path)
 	}
 	return err
 }

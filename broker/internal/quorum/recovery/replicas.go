@@ -140,8 +140,8 @@ func (k keeper) review(topics []controller.Topic, r logdir.Found) error {
 	}
 	path, err := r.SetAside(k.FS)
 	if err == nil {
-		k.logger.Warn("replica is set aside after a recovery; read it with gregor log dump, and delete it if you do not "+
-			"need it", "partition", r.String(), "dir", path, "reason", reason)
+		k.logger.Warn("replica is set aside after a recovery; "+setaside.Advice,
+			"partition", r.String(), "dir", path, "reason", reason)
 	}
 	return err
 }

@@ -1,11 +1,16 @@
 package follower
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"gregor/broker/internal/core/decision"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -16,6 +21,8 @@ type Arbiter interface {
 	// OutdateCopies makes a restore of any existing copy of this broker's directories noticeable, and of a copy of the
 	// partition alone that ends in one of the leader epochs that it has discarded.
 	OutdateCopies(ctx context.Context, id logdir.TopicPartition, discarded []int32) error
+	// GiveWay sets the replica aside, so that it is copied from the leader. It fails under another leader epoch.
+	GiveWay(ctx context.Context, p *replica.Partition, leaderEpoch int32) error
 }
 
 // disputeError describes committed records that a replica keeps against its leader.
@@ -26,10 +33,13 @@ type disputeError struct {
 	dir          string
 }
 
-func (e *disputeError) Error() string {
+func (e *disputeError) describe() string {
 	return fmt.Sprintf("broker %d leads %s but has other records at the offsets %d to %d than broker %d knows to be "+
-		"committed, as after a restore from a backup; stop broker %[5]d, move %s out of the log directory, and start it "+
-		"again; gregor log dump --records reads the moved directory", e.leader, e.partition, e.from, e.to-1, e.self, e.dir)
+		"committed, as after a restore from a backup", e.leader, e.partition, e.from, e.to-1, e.self)
+}
+
+func (e *disputeError) Error() string {
+	return e.describe() + "; set this replica's records aside with " + decision.Command(problem.DisputedRecords.Name)
 }
 
 // checkTruncation returns nil if the log may be cut at offset. It runs in the background.
@@ -102,4 +112,35 @@ func (m *Manager) Problem() error {
 		return nil
 	}
 	return first
+}
+
+// Disputes is the decision.Source of the replicas that keep committed records which their leaders lack. A nil Manager
+// has none.
+func (m *Manager) Disputes(context.Context) (items []decision.Item, _ error) {
+	if m == nil {
+		return nil, nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.partitions {
+		d := p.dispute.Load()
+		if d == nil {
+			continue
+		}
+		giveWay := func(ctx context.Context, _ relay.Caller) error {
+			return m.shared.Arbiter.GiveWay(ctx, p.Partition, p.epoch)
+		}
+		items = append(items, decision.Item{
+			Topic: p.Topic.Name, Partition: new(p.Index), Stake: d.describe(), State: fmt.Sprint(p.Topic.ID, p.epoch),
+			Choices: []decision.Choice{{
+				Name: "follow", Do: giveWay,
+				Effect: "set this replica aside, where you can print its records, and copy the leader's; " +
+					"this needs disk space for both",
+			}},
+		})
+	}
+	slices.SortFunc(items, func(a, b decision.Item) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(*a.Partition, *b.Partition))
+	})
+	return items, nil
 }

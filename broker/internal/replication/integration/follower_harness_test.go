@@ -284,3 +284,5 @@ func (currentMetadata) KeepTail(*replica.Partition, int64) error { return nil }
 func (currentMetadata) MayRepeat(*replica.Partition, int32) bool { return false }
 func (currentMetadata) Repeated(*replica.Partition)              {}
 func (currentMetadata) Agrees(*replica.Partition)                {}
+
+func (a *arbiter) GiveWay(context.Context, *replica.Partition, int32) error { return nil }

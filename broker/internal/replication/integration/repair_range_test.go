@@ -51,7 +51,7 @@ func TestLastInSyncReplicaWaitsForItsSegment(t *testing.T) {
 			c.Start(1, broker.Config{})
 			awaitOffline(c, 2)
 			got := problems(c.Brokers[2])
-			if !strings.Contains(got, "offsets 0 to 0 are missing") || !strings.Contains(got, c.dir(2)+" --accept-loss") {
+			if !strings.Contains(got, "offsets 0 to 0 are missing") || !strings.Contains(got, "gregor repair") {
 				t.Fatalf("the problems are %q", got)
 			}
 
@@ -98,9 +98,11 @@ func TestAcceptedLostEndIsNotUsedAgain(t *testing.T) {
 	c.Start(1, broker.Config{})
 	awaitOffline(c, 2)
 
-	c.Brokers[2].Stop()
-	brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), log.LossFile)))
-	c.Start(2, broker.Config{})
+	incomplete := c.Brokers[1].Dial()
+	if failures := decide(t, incomplete, awaitItem(t, incomplete, "missing_offsets"), "accept"); len(failures) != 1 {
+		t.Fatal("a replica outside the ISR has accepted its gap")
+	}
+	choose(t, c.Brokers[2], "missing_offsets", "accept")
 	c.wantRepaired("first")
 	c.Brokers[1].Stop()
 	c.WaitForISR(topic, 0, 2)

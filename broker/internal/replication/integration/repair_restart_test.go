@@ -77,7 +77,7 @@ func TestLossOfTheOnlyInSyncReplica(t *testing.T) {
 					c.Start(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
 				}
 				awaitOffline(c, only)
-				if !strings.Contains(lines.String(), "gregor cluster elect --unclean t -p 0") {
+				if !strings.Contains(lines.String(), "gregor repair --topic=t") {
 					t.Fatalf("the log does not name the way out:\n%s", lines.String())
 				}
 				electUncleanly(c)

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log/batch"
 )
 
@@ -242,16 +243,21 @@ func TestBothHistoriesAreKeptUntilTheOperatorChooses(t *testing.T) {
 	checks := brokertest.Part[*health.Checks](c.Start(1, broker.Config{}))
 	kafkatest.WaitFor(t, func() bool {
 		return slices.ContainsFunc(checks.Problems(), func(p problem.Problem) bool {
-			return p.Fails && strings.Contains(p.String(), "stop broker 1, move "+c.dir(1))
+			return p.Fails && strings.Contains(p.String(), "gregor repair disputed_records")
 		})
 	})
 	if got := kafkatest.Values(t, c.read(1), 0); !slices.Equal(got, []string{"first", "second", "third"}) {
 		t.Fatalf("the follower has %q", got)
 	}
-	c.Brokers[1].Stop()
-	brokertest.Must(t, os.Rename(c.dir(1), filepath.Join(t.TempDir(), "kept")))
-	c.start(1)
-	c.wantRepaired("first", "second", "other")
+	choose(t, c.Brokers[1], "disputed_records", "follow")
+	c.produce("meanwhile")
+	c.wantRepaired("first", "second", "other", "meanwhile")
+	client := c.Brokers[1].Dial()
+	read := protocol.SetAsideRead{ID: awaitItem(t, client, "set_aside").ID}
+	kept, err := put(client, protocol.ReadSetAside, read)
+	if got := kafkatest.Values(t, kept, 0); err != nil || !slices.Equal(got, []string{"first", "second", "third"}) {
+		t.Errorf("what was set aside has %q, %v", got, err)
+	}
 }
 
 func TestUncleanElectionPermitsTruncation(t *testing.T) {

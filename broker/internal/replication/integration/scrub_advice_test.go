@@ -9,15 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/logdir"
-	"gregor/log/vfs"
 )
 
 func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
@@ -65,12 +61,10 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 			}
 			named := fmt.Sprintf("offsets %d to %[1]d", test.damaged)
 			start(named)
-			advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
-			b.Stop()
-			cutOutAsAdvised(t, advice)
+			cutOutAsAdvised(t, b)
 			start(named + " are missing")
+			choose(t, b, "missing_offsets", "accept")
 			b.Stop()
-			brokertest.Must(t, os.Remove(filepath.Join(dir, "t-0", log.LossFile)))
 			start("")
 			if _, err := b.Partition("t", 0).Log.AbortedIn(0, batches); err != nil || strings.Contains(problems(b), "t-0") {
 				t.Errorf("a read_committed consumer gets %v; the problems are %s", err, problems(b))
@@ -79,15 +73,16 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 	}
 }
 
-// cutOutAsAdvised takes the steps in the order in which they are printed.
-func cutOutAsAdvised(t *testing.T, advice string) {
+// cutOutAsAdvised takes the steps in the order in which they are printed, and leaves the broker stopped.
+func cutOutAsAdvised(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
-	if m := regexp.MustCompile(`gregor log salvage '?([^\s']+)'?, `).FindStringSubmatch(advice); m != nil {
-		salvage, err := logdir.PlanSalvage(vfs.OS(), m[1])
-		brokertest.Must(t, err)
-		brokertest.Must(t, salvage.Apply())
+	advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
+	if strings.Contains(advice, "cut out the damage with gregor repair") {
+		choose(t, b, "damaged_segment", "salvage")
+		b.Stop()
 		return
 	}
+	b.Stop()
 	step := regexp.MustCompile(`(?:first (\d+) bytes to (\S+), )?shorten (\S+) to (\d+) bytes`)
 	if !step.MatchString(advice) {
 		t.Fatalf("the advice is %s", advice)
@@ -130,9 +125,7 @@ func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...
 	b = brokertest.Start(t, dir)
 	scrubNow(t, b, "a")
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), "damaged segment") })
-	advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
-	b.Stop()
-	cutOutAsAdvised(t, advice)
+	cutOutAsAdvised(t, b)
 	return brokertest.Start(t, dir)
 }
 
@@ -160,11 +153,12 @@ func TestAdviceForALostAbortMarkerServesNoAbortedRecord(t *testing.T) {
 	produceLarge(t, b, 6)
 
 	b = damageAndCutOut(t, b, dir, 1)
-	if got := problems(b); !strings.Contains(got, "topic trim t -p 0 --before 2") {
-		t.Fatalf("the advice is %s", got)
+	item := awaitItem(t, b.Dial(), "missing_offsets")
+	if failures := decide(t, b.Dial(), item, "accept"); len(failures) != 1 {
+		t.Fatal("the loss of a marker was accepted without force")
 	}
 	l := b.Partition("t", 0).Log
-	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 2))
+	choose(t, b, "missing_offsets", "trim")
 	kafkatest.WaitFor(t, func() bool { return l.LastStable() == 8 && !strings.Contains(problems(b), "t-0") })
 }
 
@@ -178,13 +172,11 @@ func TestAdviceForALogThatCannotBeOpened(t *testing.T) {
 		os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
 
 	b = brokertest.Start(t, dir)
-	if !regexp.MustCompile(`offsets 5 to 6 .* run gregor log salvage`).MatchString(problems(b)) {
+	if !regexp.MustCompile(`offsets 5 to 6 .* gregor repair`).MatchString(problems(b)) {
 		t.Fatalf("the problems are %s", problems(b))
 	}
+	choose(t, b, "missing_offsets", "salvage")
 	b.Stop()
-	salvage, err := logdir.PlanSalvage(vfs.OS(), filepath.Join(dir, "t-0"))
-	brokertest.Must(t, err)
-	brokertest.Must(t, salvage.Apply())
 	b = brokertest.Start(t, dir)
 	if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
 		t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))

@@ -8,13 +8,11 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setaside"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
-	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
 
@@ -229,25 +227,4 @@ func (l *Ledger) raiseEpoch(ctx context.Context, t *controller.Topic, n int32, v
 		t.Partitions[n].SetState(state, v.version+1)
 	}
 	return err
-}
-
-// unservedProblems reports the logs that Review has left in place, until they are served or gone.
-func (l *Ledger) unservedProblems() []problem.Problem {
-	var paths []string
-	for _, id := range l.unserved {
-		t := l.config.Manager.Catalog().ByName(id.Topic)
-		served := t != nil && t.Partition(id.Partition) != nil && t.Partition(id.Partition).Log != nil
-		if dir, found := l.dirs.Get(id); found && !served {
-			paths = append(paths, dir.Dir())
-		}
-	}
-	if len(paths) == 0 {
-		return nil
-	}
-	return []problem.Problem{{
-		Kind: problem.UnservedLogs, Subject: problem.Broker(l.config.NodeID),
-		Cause: fmt.Sprintf("broker %d has %s that the metadata does not know, such as %s, as after a restore from a backup",
-			l.config.NodeID, prose.Count(len(paths), "log"), slices.Min(paths)),
-		Fix: setaside.Advice + "; if you do not need it, stop the broker and delete it",
-	}}
 }

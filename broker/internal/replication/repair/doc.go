@@ -15,9 +15,11 @@
 // lets this broker be elected. So the last member of an ISR stays suspended until it finds another replica that has
 // everything, until an unclean election, or until an operator restores its files or accepts the loss.
 //
+// Losses and Salvages offer the operator's choices to gregor repair, also on a single broker.
+//
 // Locks, outermost first:
 //   - the topic locks of replica.Manager, one at a time
-//   - Repairer.mu, a leaf
+//   - Repairer.mu and Salvages.mu, leaves
 //   - runs.mu, a leaf, held while a run is recorded on the disks and in the metadata
 //
 // One goroutine, from the end of Prepare until Stop, suspends damaged replicas and watches them.

@@ -40,9 +40,9 @@ func reaches(other, end election.LogEnd) bool {
 }
 
 // handOver finds complete replicas for the partitions that wait for a suspended one, with one request to each broker.
-func (r *Repairer) handOver(ctx context.Context) error {
+func (r *Repairer) handOver(ctx context.Context, suspended map[logdir.TopicPartition]*loss) error {
 	ask, live := map[int32][]logdir.TopicPartition{}, r.config.Cluster.Snapshot()
-	for id, l := range r.suspended {
+	for id, l := range suspended {
 		p := r.find(id.Topic, id.Partition)
 		if l.end == nil || p == nil || !replica.SameID(p.Topic.ID, l.topicID) {
 			continue
@@ -60,7 +60,7 @@ func (r *Repairer) handOver(ctx context.Context) error {
 		cancel()
 		errs = append(errs, err)
 		for _, id := range partitions {
-			if end, ok := ends[id]; ok && reaches(end, *r.suspended[id].end) {
+			if end, ok := ends[id]; ok && reaches(end, *suspended[id].end) {
 				errs = append(errs, r.handOverTo(ctx, id, other))
 			}
 		}

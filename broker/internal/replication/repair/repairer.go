@@ -47,9 +47,11 @@ type Repairer struct {
 	stop    func()
 	running sync.WaitGroup
 	wake    chan struct{}
+	calls   chan func(context.Context) // see call
 
 	mu       sync.Mutex
-	reported map[*replica.Partition]error // see Rebuild
+	reported map[*replica.Partition]error   // see Rebuild
+	awaited  map[logdir.TopicPartition]bool // see isAwaited
 
 	// These belong to the goroutine, and to Prepare while that does not run.
 	suspended   map[logdir.TopicPartition]*loss
@@ -62,7 +64,8 @@ func New(c Config) *Repairer {
 	r := &Repairer{
 		config: c, nodeID: c.Replicas.NodeID(), catalog: c.Replicas.Catalog(), logger: c.Logger, stop: func() {},
 		wake: make(chan struct{}, 1), reported: map[*replica.Partition]error{},
-		suspended: map[logdir.TopicPartition]*loss{},
+		suspended: map[logdir.TopicPartition]*loss{}, awaited: map[logdir.TopicPartition]bool{},
+		calls: make(chan func(context.Context)),
 	}
 	r.runs = newRuns(&r.config, r.nodeID)
 	return r
@@ -118,7 +121,7 @@ const (
 	foreign                  // the directory is that of an earlier topic of the same name
 	short                    // the log is valid, but ends too early
 	incomplete               // the log has lost segments, or parts of them
-	replaced                 // the log is an old copy among the checkpoints of a newer one
+	replaced                 // the log is an old copy among newer checkpoints, or has another history
 	unreadable               // the log is damaged and did not open
 	unavailable              // the log did not open, for a reason that may pass
 	damagedInUse             // the log is damaged, but the rest of it can be served
@@ -157,9 +160,7 @@ func (r *Repairer) setAside(dir *logdir.Partition, l *loss) error {
 	if err != nil {
 		return err
 	}
-	r.logger.Warn("damaged replica is set aside and copied from its leader again; delete the old directory when "+
-		"the replica is back in the ISR, unless a loss was accepted on the leader or it was elected uncleanly: "+
-		"the directory may then have the only copy of some records",
+	r.logger.Warn("replica is set aside and copied from its leader again; gregor repair prints or deletes the old log",
 		"partition", l.id.String(), "dir", path, "error", l.cause)
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/internal/problem"
 	"gregor/log"
@@ -34,6 +34,7 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 		add := func(cause, fix string) {
 			problems = append(problems, problem.Problem{
 				Kind: problem.MissingOffsets, Subject: problem.Broker(nodeID), Cause: cause, Fix: fix,
+				Command: decision.Command(problem.MissingOffsets.Name),
 			})
 		}
 		all := dirs.Incomplete()
@@ -48,15 +49,16 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 			}
 			add(fmt.Sprintf("partition %s on broker %d: %s", p.ID(), nodeID, what),
 				"put the files back while the broker is stopped, from a backup or from a replica that has these "+
-					"offsets, or "+howToAccept(p, t != nil))
+					"offsets, or choose what to give up")
 		}
 		if more := len(all) - maxProblems; more > 0 {
-			add(fmt.Sprintf("%d more partitions on broker %d lack offsets", more, nodeID), "its log names them")
+			add(fmt.Sprintf("%d more partitions on broker %d lack offsets", more, nodeID), "list them")
 		}
 		logs := dirs.Unsorted()
 		for _, p := range logs {
 			if damage, ok := errors.AsType[*log.CorruptError](p.Err()); ok && len(problems) < maxProblems {
-				add(fmt.Sprintf("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage), "")
+				add(fmt.Sprintf("partition %s on broker %d is offline: %v", p.ID(), nodeID, damage),
+					"put the files back while the broker is stopped, or choose what to give up")
 			}
 		}
 		if len(logs) > manyLogs {
@@ -64,30 +66,4 @@ func MissingOffsets(nodeID int32, settings *config.Server, dirs *logdir.Set) fun
 		}
 		return problems
 	}
-}
-
-// howToAccept says how to go on without the missing offsets of p.
-func howToAccept(p *logdir.Partition, internal bool) string {
-	accept := func(flags string) string {
-		return "accept the loss: stop the broker, run " + prose.Command("gregor log salvage", p.Dir(), flags) + ", and start it"
-	}
-	var decidedFrom int64
-	for _, m := range p.Log().Losses() {
-		if m.Undecided {
-			decidedFrom = max(decidedFrom, m.To)
-		}
-	}
-	if decidedFrom <= p.Log().StartOffset() {
-		return accept(" --accept-loss")
-	}
-	force := fmt.Sprintf("%s, after which aborted records below offset %d may count as committed, and committed ones as "+
-		"aborted", accept(" --accept-loss --force"), decidedFrom)
-	if internal {
-		return force
-	}
-	trim := prose.Command("gregor topic trim", p.ID().Topic,
-		fmt.Sprintf(" -p %d --before %d", p.ID().Partition, decidedFrom))
-	return fmt.Sprintf("give up all records before offset %d with %s, unless the topic is only compacted; then gregor "+
-		"explain txn shows whether the transaction still hangs; only if no read_committed consumer will read those "+
-		"records again, you can keep them and %s", decidedFrom, trim, force)
 }

@@ -8,16 +8,16 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 	"gregor/internal/syserr"
 	"gregor/log"
 	"gregor/log/logdir"
 )
-
-const electUnclean = "gregor cluster elect --unclean"
 
 // statesPerWrite keeps a transaction well below ZooKeeper's limit of 1 MiB.
 const statesPerWrite = 500
@@ -90,7 +90,7 @@ func (r *Repairer) reportOutdated(replicas []local) {
 	if len(waiting) > 0 {
 		r.logger.Error("partitions have no leader: their only in-sync replica, on this broker, is an old copy; start the "+
 			"other brokers, then elect the best log, which may lack the newest records", "partitions", len(waiting),
-			"first", waiting[0].id.String(), "command", prose.Command(electUnclean, waiting[0].id.Topic, ""))
+			"first", waiting[0].id.String(), "command", decision.Command(problem.OfflinePartitions.Name))
 	}
 }
 
@@ -98,6 +98,7 @@ func (r *Repairer) reportOutdated(replicas []local) {
 // follow.
 func (r *Repairer) settle(one local) bool {
 	defer r.config.Replicas.Locks().Lock(one.id.Topic)()
+	r.setAwaited(one.id, election.Electable(one.state, r.nodeID))
 	if one.loss.kind == unavailable {
 		r.suspend(one.loss)
 		return false
@@ -109,10 +110,9 @@ func (r *Repairer) settle(one local) bool {
 		r.suspend(one.loss)
 		r.reserveLostEnd(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
-			"unless another replica turns out to have them all, "+
-			"restore its directory and restart, keep what it has as docs/reference/damage.md describes, "+
+			"unless another replica turns out to have them all, restore its directory and restart, keep what it has, "+
 			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
-			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))
+			"command", "gregor repair --topic="+prose.ShellWord(one.id.Topic))
 		return false
 	}
 	if one.loss.kind == incomplete { // see awaitsLeader

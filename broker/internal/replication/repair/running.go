@@ -33,6 +33,8 @@ func (r *Repairer) run(ctx context.Context) {
 			if r.checkReports() {
 				next = nil
 			}
+		case call := <-r.calls:
+			call(ctx)
 		case <-next:
 			next = nil
 			_ = job.Do(ctx, func(ctx context.Context) error { return errors.Join(r.checkSuspended(ctx), r.checkStarts()) })
@@ -104,7 +106,7 @@ func (r *Repairer) find(topic string, index int32) *replica.Partition {
 // checkSuspended resumes the replicas that need not stay suspended.
 func (r *Repairer) checkSuspended(ctx context.Context) error {
 	before := len(r.suspended)
-	errs := []error{r.admitLate(ctx), r.handOver(ctx)}
+	errs := []error{r.admitLate(ctx), r.handOver(ctx, r.suspended)}
 	for _, l := range r.suspended {
 		if ctx.Err() == nil && l.kind != unavailable && r.mayHaveChanged(l) {
 			errs = append(errs, r.tryResume(ctx, l))
@@ -166,6 +168,7 @@ func (r *Repairer) tryResume(ctx context.Context, l *loss) error {
 	default:
 		return nil
 	}
+	r.setAwaited(l.id, false)
 	delete(r.suspended, l.id)
 	r.config.Replicas.Resume(l.id)
 	return nil

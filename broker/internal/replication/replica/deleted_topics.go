@@ -198,7 +198,7 @@ func (m *Manager) setAside(tp logdir.TopicPartition) error {
 	path, err := m.dirs.SetAside(tp)
 	if err == nil {
 		m.logger.Warn("directory has the name of a deleted topic but no topic id, and is set aside; "+
-			"delete it if you do not need it", "partition", tp.String(), "dir", path)
+			"gregor repair prints or deletes it", "partition", tp.String(), "dir", path)
 	}
 	return err
 }

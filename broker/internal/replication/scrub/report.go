@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
@@ -23,6 +24,11 @@ const repairShown = time.Hour
 
 // maxNamed bounds the damaged segments that the health check names. The log has them all.
 const maxNamed = 20
+
+const (
+	restoreFile  = "stop the broker and restore the file from a backup"
+	awaitRebuild = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
+)
 
 // describe describes damage that was repaired from source, or remains because of why. left is all the damage that
 // remains in its segment.
@@ -39,7 +45,7 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 	f.Reason, f.Fix = why.Error(), advice(p, d, left)
 	switch {
 	case errors.Is(why, errNoPatch):
-		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
+		f.Fix = awaitRebuild
 	case !errors.Is(why, errAlone):
 		f.Fix = "it is repaired as soon as one does, and if all are damaged there, " + f.Fix
 	}
@@ -48,14 +54,13 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 
 // advice says what to do about d, of which there is no intact copy. left is all such damage in its segment.
 func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
-	const restore = "stop the broker and restore the file from a backup"
 	id, end := p.ID(), following(p.Log, d.Segment, min(d.First, d.Next-1), p.Log.EndOffset())
 	if len(left) == 1 && d.First == end {
 		return fmt.Sprintf("the file goes on after its last offset, as when it is restored after a split; stop the broker, "+
 			"keep a copy elsewhere, shorten %s to %d bytes and start the broker", d.File, d.Pos)
 	}
 	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
-		return fmt.Sprintf("%s, since the topic holds %s; or %s", restore, t.Holds, cutOut(d, left, end))
+		return fmt.Sprintf("%s, since the topic holds %s; or %s", restoreFile, t.Holds, cutOut(d, left, end))
 	}
 	canTrim := p.Topic.Config().CleanupPolicy.Delete
 	trim := func(before int64) string {
@@ -64,13 +69,13 @@ func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
 	if slices.ContainsFunc(left, func(d log.Damage) bool { return d.BadHeader }) {
 		text := fmt.Sprintf("a batch header is damaged, so read_committed consumers and searches by time can fail at "+
 			"offsets %d to %d, and retention can stop there; %s, move read_uncommitted consumers to offset %d",
-			d.Segment.Base(), end-1, restore, d.Next)
+			d.Segment.Base(), end-1, restoreFile, d.Next)
 		if canTrim && end < p.Log.EndOffset() { // only a trim that deletes the file gets rid of the header
 			text += ", give up this segment and all before it with " + trim(end)
 		}
 		return text + ", or " + cutOut(d, left, end)
 	}
-	skip := fmt.Sprintf("%s, move consumers to offset %d", restore, d.Next)
+	skip := fmt.Sprintf("%s, move consumers to offset %d", restoreFile, d.Next)
 	if !canTrim {
 		return skip + ", or " + cutOut(d, left, end)
 	}
@@ -84,7 +89,8 @@ func cutOut(d log.Damage, all []log.Damage, end int64) string {
 	const advice = "cut out the damage: stop the broker, %sstart the broker and do what gregor health " +
 		"says about the missing offsets, which can cost the earlier records too if a transaction was open there"
 	if !slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
-		return fmt.Sprintf(advice, "run "+prose.Command("gregor log salvage", filepath.Dir(d.File), "")+", ")
+		return "cut out the damage with " + decision.Command(problem.DamagedSegment.Name) +
+			", which can cost the earlier records too if a transaction was open there"
 	}
 	if len(all) > 0 && all[0].Pos < d.Pos {
 		return fmt.Sprintf("cut out the damage with the steps for offset %d, which cover the whole file", all[0].First)
@@ -142,7 +148,7 @@ func (s *Scrubber) problems() (all []problem.Problem) {
 			Kind: problem.DamagedSegment, Subject: problem.Broker(self),
 			Cause: fmt.Sprintf("broker %d has %s in %s at offsets %d to %d, and %s",
 				self, what, f.File, f.FirstOffset, f.LastOffset, f.Reason),
-			Fix: f.Fix,
+			Fix: f.Fix, Command: decision.Command(problem.DamagedSegment.Name),
 		})
 	}
 	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {

@@ -16,6 +16,11 @@ func (l *Log) RegistryChange(by slog.Attr, change string, err error, attrs ...an
 	l.attemptedChange("registry change", by, change, err, attrs)
 }
 
+// Repair is ConsoleChange for a choice of gregor repair, and for an unclean election.
+func (l *Log) Repair(by slog.Attr, choice string, err error, attrs ...any) {
+	l.attemptedChange("repair", by, choice, err, attrs)
+}
+
 func (l *Log) attemptedChange(message string, by slog.Attr, change string, err error, attrs []any) {
 	if l == nil {
 		return

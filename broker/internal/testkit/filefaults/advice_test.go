@@ -2,7 +2,6 @@ package filefaults_test
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -80,15 +79,18 @@ func (s *scene) unreadable() (files []string) {
 // cutDamagedState follows the advice for damaged segments of internal topics.
 func (s *scene) cutDamagedState() {
 	s.scrub()
-	advice := regexp.MustCompile(`shorten (\S+) to (\d+) bytes|gregor log salvage '?([^\s']+)'?, start`)
-	cuts := advice.FindAllStringSubmatch(fmt.Sprint(problems(s.Brokers[victim])), -1)
+	advice := regexp.MustCompile(`shorten (\S+) to (\d+) bytes|found in (\S+) at .*the damage with gregor repair`)
+	var cuts [][]string
+	for _, p := range problems(s.Brokers[victim]) {
+		cuts = append(cuts, advice.FindAllStringSubmatch(p.String(), -1)...)
+	}
 	if cuts == nil {
 		return
 	}
 	s.Brokers[victim].Stop()
 	for _, m := range cuts {
 		if m[3] != "" {
-			salvage, err := logdir.PlanSalvage(vfs.OS(), m[3])
+			salvage, err := logdir.PlanSalvage(vfs.OS(), filepath.Dir(m[3]))
 			if salvage != nil { // several findings may name one partition
 				err = salvage.Apply()
 			}
@@ -103,10 +105,10 @@ func (s *scene) cutDamagedState() {
 
 // acceptLostState follows the advice for internal topics that lack offsets, and returns those problems.
 func (s *scene) acceptLostState() (accepted []problem.Problem) {
-	advice := regexp.MustCompile(`the topic holds .* gregor log salvage '?([^\s']+)'? --accept-loss`)
+	advice := regexp.MustCompile(`partition (\S+) on broker .*the topic holds .* gregor repair missing_offsets`)
 	for _, p := range problems(s.Brokers[victim]) {
 		if m := advice.FindStringSubmatch(p.String()); m != nil {
-			brokertest.Must(s.T, os.Remove(filepath.Join(m[1], log.LossFile)))
+			brokertest.Must(s.T, os.Remove(filepath.Join(s.Dirs[victim], m[1], log.LossFile)))
 			accepted = append(accepted, p)
 		}
 	}

@@ -51,7 +51,7 @@ func (s status) problems(group string) (problems []problem.Problem) {
 			Cause: fmt.Sprintf("retention deleted %s that group %s had not read",
 				prose.Count(records, "record"), prose.Quote(group)),
 			Fix:     "produce them again if they are needed, raise the retention, and then clear this report",
-			Command: prose.Command("gregor group accept-loss", group, ""),
+			Command: "gregor repair --group=" + prose.ShellWord(group),
 		})
 	}
 	if records, topics := s.sum(func(f finding) int64 { return f.Expiring }); records > 0 {
