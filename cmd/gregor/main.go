@@ -36,6 +36,7 @@ import (
 	"gregor/cmd/gregor/internal/command/profile"
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/quota"
+	"gregor/cmd/gregor/internal/command/repair"
 	"gregor/cmd/gregor/internal/command/schemas"
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/command/security"
@@ -105,7 +106,7 @@ func rootCommand(s streams) *cobra.Command {
 	configCommand := configs.Command(t)
 	configCommand.AddCommand(configcheck.Command(t, &checkedSettings{environ: s.environ}))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
-		scrub.Command(t), backup.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
+		repair.Command(t), scrub.Command(t), backup.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), schemas.Command(t), queue.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

@@ -13,6 +13,8 @@ const (
 	AddCompactedPartitions Operation = "Add partitions to a compacted topic"
 	LowerReplicationFactor Operation = "Lower the replication factor"
 	ElectUnclean           Operation = "Elect an unclean leader"
+	AcceptMissing          Operation = "Accept missing offsets"
+	DeleteSetAside         Operation = "Delete what was set aside"
 	RemoveNode             Operation = "Remove a node"
 	DeleteGroup            Operation = "Delete a group"
 	ResetGroup             Operation = "Reset a group"
@@ -41,6 +43,8 @@ func operationRows() []operationRow {
 		{LowerReplicationFactor, WeakensDurability, "with fewer replicas, records survive fewer lost disks"},
 		{ElectUnclean, DeletesRecords | Irreversible, "an unclean election loses every acknowledged record that the " +
 			"new leader lacks; starting a broker of the ISR or ELR instead loses none"},
+		{AcceptMissing, Irreversible, "consumers and other replicas go on without the missing records"},
+		{DeleteSetAside, DeletesRecords | Irreversible, "what was set aside may have the only copy of some records"},
 		{RemoveNode, Irreversible, "a node is removed from the cluster for good"},
 		{DeleteGroup, Irreversible, "a deleted group loses its offsets, so it may skip records or read them again"},
 		{ResetGroup, Irreversible, "a reset group skips records or reads them again"},

@@ -15,6 +15,7 @@
 //	schemas   gregor schema, for any schema registry
 //	profile   saves connections under a name
 //	scrub     has brokers check their segments for damage
+//	repair    lists what waits for a decision, and carries it out
 //	mirror    manages links to other clusters; mirror/records compares and returns their records
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments; it also fills the topic of gregor restore --topic

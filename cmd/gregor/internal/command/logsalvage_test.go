@@ -48,7 +48,7 @@ func TestLogSalvage(t *testing.T) {
 
 			c.Prints(lost, "salvage", partition+"/")
 			c.Prints("Nothing to change", "salvage", partition)
-			startWithProblem("offsets "+lost+" are missing", partition+" --accept-loss")
+			startWithProblem("offsets "+lost+" are missing", "gregor repair")
 
 			c.Fails("not a partition's directory", "salvage", filepath.Join(dir, "t-1"), "--accept-loss")
 			c.Previews("salvage", partition, "--accept-loss")

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/queue"
+	"gregor/cmd/gregor/internal/command/repair"
 )
 
 // awaitText runs a command until its output and its warnings contain a text, and returns them.
@@ -75,8 +76,9 @@ func TestUnreadRecordsInTieredStorage(t *testing.T) {
 	config.Output("set", "--topic=orders", "retention.ms=10h", "--yes")
 	awaitText(t, g.Run, "will soon delete 1 record", "describe", "billing")
 	config.Output("set", "--topic=orders", "retention.ms=1h", "--yes")
-	awaitText(t, g.Run, "gregor group accept-loss -b "+b.Addr()+" billing", "describe", "billing")
-	awaitText(t, b.Command(health.Command).Run, " -b "+b.Addr()+" billing")
+	awaitText(t, g.Run, "gregor repair -b "+b.Addr()+" --group=billing", "describe", "billing")
+	awaitText(t, b.Command(health.Command).Run, "gregor repair -b "+b.Addr()+" --group=billing")
+	b.Command(repair.Command).Prints("deleted 1 record", "unread_deleted", "accept", "--group=billing", "--dry-run")
 	g.Prints("Accepted the loss of 1 record", "accept-loss", "billing")
 	g.Prints("No loss", "accept-loss", "billing")
 }

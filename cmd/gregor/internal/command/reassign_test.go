@@ -31,8 +31,10 @@ import (
 // threeNodes is a cluster with the brokers 1, 2 and 3, and a session with it.
 type threeNodes struct {
 	*admin.Session
-	t     *testing.T
-	nodes []*broker.Broker
+	t        *testing.T
+	nodes    []*broker.Broker
+	addrs    []string
+	settings []map[string]string
 }
 
 func startThreeNodes(t *testing.T) *threeNodes {
@@ -43,15 +45,17 @@ func startThreeNodes(t *testing.T) *threeNodes {
 		l := clitest.Listen(t)
 		listeners, addrs = append(listeners, l), append(addrs, l.Addr().String())
 	}
+	c.addrs = addrs
 	var starts sync.WaitGroup
 	errs := make([]error, len(listeners))
 	for i, l := range listeners {
-		node, err := broker.New(broker.Config{Listener: l, Settings: map[string]string{
+		c.settings = append(c.settings, map[string]string{
 			"gregor.cluster": strings.Join(addrs, ","), "node.id": fmt.Sprint(i + 1), "log.dirs": t.TempDir(),
 			"controlled.shutdown.enable": "false", "auto.leader.rebalance.enable": "false",
 			// A busy machine must not look like a failed node.
 			"gregor.cluster.session.timeout.ms": "60000", "gregor.broker.heartbeat.timeout.ms": "60000",
-		}})
+		})
+		node, err := broker.New(broker.Config{Listener: l, Settings: c.settings[i]})
 		clitest.Check(t, err)
 		t.Cleanup(func() { _ = node.Shutdown(context.Background()) }) // the last nodes have no quorum to leave
 		c.nodes = append(c.nodes, node)

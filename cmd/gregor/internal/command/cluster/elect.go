@@ -28,6 +28,7 @@ type elector struct {
 	*admin.Session
 	unclean    bool
 	leader     int32 // -1 leaves the choice to the controller
+	onlyShown  bool  // the controller must not choose another replica than the plan has
 	partitions []string
 }
 

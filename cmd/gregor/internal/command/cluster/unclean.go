@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/placement"
 	"gregor/internal/protocol"
@@ -27,6 +29,13 @@ type candidate struct {
 	// that a running replica knows to be committed. The brokers that are down may have more.
 	Behind         *int64 `json:"behind"`
 	LacksCommitted *int64 `json:"lacks_committed"`
+}
+
+// ElectUnclean is gregor cluster elect --unclean for some partitions of c. It elects the very replicas that it has
+// shown, or fails, if the controller accepts their names.
+func ElectUnclean(ctx context.Context, s *admin.Session, c *topology.Cluster, partitions []topology.Partition) error {
+	e := &elector{Session: s, unclean: true, leader: -1, onlyShown: true}
+	return e.electUnclean(ctx, c, partitions)
 }
 
 func (e *elector) electUnclean(ctx context.Context, c *topology.Cluster, partitions []topology.Partition) error {
@@ -69,12 +78,24 @@ func (e *elector) electUnclean(ctx context.Context, c *topology.Cluster, partiti
 		showCandidates(p, elections)
 		showElections(p)
 	}
-	if e.leader >= 0 {
-		change.Apply = func(ctx context.Context) error { return e.electNamed(ctx, c.Controller, offline) }
+	if e.leader >= 0 || e.onlyShown && compares {
+		change.Apply = func(ctx context.Context) error { return e.electShown(ctx, c.Controller, elections) }
+	}
+	if e.onlyShown {
+		change.Recheck = func(ctx context.Context) error { return e.checkSameBrokers(ctx, c) }
 	}
 	change.Consequences = admin.Consequences(consequence.ElectUnclean)
 	change.Question = "Give up those records of " + terminal.Count(len(elections), "partition") + "?"
 	return e.Execute(ctx, change)
+}
+
+// checkSameBrokers fails if a broker has returned since the plan, because it may have the records.
+func (e *elector) checkSameBrokers(ctx context.Context, planned *topology.Cluster) error {
+	now, err := topology.Survey(ctx, e.Session)
+	if err == nil && !slices.Equal(now.Running(), planned.Running()) {
+		err = errors.New("a broker has started or stopped meanwhile, so nothing was changed; run gregor repair again")
+	}
+	return err
 }
 
 // offlinePartitions returns the offline partitions that have a running replica. It fails if none of them has one.
@@ -175,9 +196,25 @@ func (e *elector) controllerCompares(ctx context.Context, c *topology.Cluster) (
 	return protocol.Tagged(&resp.UnknownTags, protocol.LeaderTag) != nil, nil
 }
 
+// electShown elects the new leader that each election names.
+func (e *elector) electShown(ctx context.Context, controller int32, elections []election) error {
+	byLeader := map[int32][]topology.Partition{}
+	for _, one := range elections {
+		byLeader[one.NewLeader] = append(byLeader[one.NewLeader], one.Partition)
+	}
+	for _, leader := range slices.Sorted(maps.Keys(byLeader)) {
+		for chunk := range slices.Chunk(byLeader[leader], changes.ChangesPerRequest) {
+			if err := e.electNamed(ctx, controller, leader, chunk); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // electNamed asks only the controller that was probed, because another one might ignore the name.
-func (e *elector) electNamed(ctx context.Context, controller int32, partitions []topology.Partition) error {
-	req := namedElection(e.leader)
+func (e *elector) electNamed(ctx context.Context, controller, leader int32, partitions []topology.Partition) error {
+	req := namedElection(leader)
 	for _, p := range partitions {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
 			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.Topic})

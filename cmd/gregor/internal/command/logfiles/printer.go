@@ -1,10 +1,13 @@
 package logfiles
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"io"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -24,4 +27,15 @@ func PrintBatch(out io.Writer, format terminal.Format, file string, position int
 	}
 	_, err = fmt.Fprintln(out, summarize(file, &b))
 	return err
+}
+
+// PrintRecords writes what `gregor log dump --records` has for a file, up to its first damage.
+func PrintRecords(out io.Writer, format terminal.Format, name string, file io.ReaderAt, size int64) error {
+	d := dumper{format: format, records: true, out: bufio.NewWriter(out)}
+	if format == terminal.Text {
+		fmt.Fprintf(d.out, "%s:\n", terminal.Escape(name))
+	}
+	seg := segment{path: name, size: log.SurveySize(file, size)}
+	err := new(scanner).scanFile(file, seg, func(b *checkedBatch) error { return d.printBatch(name, b) })
+	return errors.Join(err, d.out.Flush())
 }

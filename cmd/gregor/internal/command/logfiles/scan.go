@@ -29,17 +29,21 @@ type scanner struct {
 
 // scan calls visit with each batch up to the first damage, which it returns as a *log.CorruptError.
 func (s *scanner) scan(seg segment, visit func(*checkedBatch) error) error {
-	if !seg.follows || s.next < seg.base {
-		s.next = seg.base
-	}
 	file, err := os.Open(seg.path)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	content := bufio.NewReaderSize(file, 64<<10)
+	return s.scanFile(file, seg, visit)
+}
+
+func (s *scanner) scanFile(file io.ReaderAt, seg segment, visit func(*checkedBatch) error) error {
+	if !seg.follows || s.next < seg.base {
+		s.next = seg.base
+	}
+	content := bufio.NewReaderSize(io.NewSectionReader(file, 0, seg.size), 64<<10)
 	// SurveySegment compares the checksum first, so a damaged size field never causes an allocation.
-	_, err = log.SurveySegment(file, seg.path, 0, seg.size, true, func(position int64, e batch.Entry) error {
+	_, err := log.SurveySegment(file, seg.path, 0, seg.size, true, func(position int64, e batch.Entry) error {
 		s.current = checkedBatch{Entry: e, position: position, data: slices.Grow(s.current.data[:0], e.Size)[:e.Size]}
 		if _, err := io.ReadFull(content, s.current.data); err != nil {
 			return fmt.Errorf("reading %s at byte %d: %w", seg.path, position, err)

@@ -33,7 +33,7 @@ type scrubbing struct {
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "scrub [TOPIC]",
-		SuggestFor: []string{"verify", "repair", "fsck"},
+		SuggestFor: []string{"verify", "fsck"},
 		Short:      "Check stored records for damage now, and repair it (gregor only)",
 		Long: `Has every broker read its replicas from the disk, and repair damage from other
 replicas. Leaders also look for the objects of tiered topics in the store.
