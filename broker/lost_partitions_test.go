@@ -23,7 +23,7 @@ func TestPartitionsOfDroppedDirectoryAreReported(t *testing.T) {
 	note := filepath.Join(kept, lostPartitionsFile)
 	for range 2 {
 		b = brokertest.Start(t, kept)
-		b.AwaitStuck(problem.PartitionsLost, "delete "+note)
+		b.AwaitStuck(problem.PartitionsLost, "gregor repair partitions_lost")
 		b.Stop()
 	}
 	if listed, err := os.ReadFile(note); string(listed) != "a-1\n" {

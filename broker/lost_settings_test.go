@@ -28,7 +28,7 @@ func startsAtEarliest(b *brokertest.Broker, group string) bool {
 func wantSettingsLost(t *testing.T, b *brokertest.Broker, want bool) {
 	t.Helper()
 	reported := slices.ContainsFunc(brokertest.Part[*health.Checks](b).Problems(), func(p problem.Problem) bool {
-		return p.Kind == problem.SettingsLost && strings.Contains(p.String(), lostSettingsFile+" and restart")
+		return p.Kind == problem.SettingsLost && strings.Contains(p.String(), "gregor repair settings_lost")
 	})
 	if earliest := startsAtEarliest(b, "workers"); reported != want || earliest != want {
 		t.Fatalf("reported: %t, share groups start at the earliest offset: %t; want %t", reported, earliest, want)
@@ -51,7 +51,7 @@ func TestLostSettingsAreReportedUntilAcknowledged(t *testing.T) {
 			b.Stop()
 			brokertest.Must(t, lose(filepath.Join(dir, meta.FileName)))
 			for range 2 {
-				wantErrorText(t, brokertest.New(t, broker.Config{}, dir, open...).Start(t.Context()), lostSettingsFile)
+				wantErrorText(t, brokertest.New(t, broker.Config{}, dir, open...).Start(t.Context()), "gregor repair")
 				b = brokertest.Start(t, dir)
 				wantSettingsLost(t, b, true)
 				latest := kafkatest.Set("share.auto.offset.reset", "latest")

@@ -61,9 +61,9 @@ func TestCommittedRecordsStayWithoutAnUncleanElection(t *testing.T) {
 				ask(h)
 				h.wantOffsets("a", 0, 4, 4)
 				h.wantStats(follower.Stats{FailedPartitions: 1, Disputed: 1})
-				h.wantLogged("move "+h.log("a").Dir(), 1)
-				if err := h.fetchers.Problem(); err == nil || !strings.Contains(err.Error(), h.log("a").Dir()) {
-					t.Errorf("the problem is %v, want the directory to move", err)
+				h.wantLogged("gregor repair disputed_records", 1)
+				if err := h.fetchers.Problem(); err == nil || !strings.Contains(err.Error(), "leads a-0") {
+					t.Errorf("the problem is %v, want the partition", err)
 				}
 
 				h.follow("a", 2, 6)
