@@ -113,6 +113,19 @@ func (c Client) Find(ctx context.Context, subject string, s Schema) (Schema, err
 	return call[Schema](ctx, c, http.MethodPost, "/subjects/"+segment(subject), s.content())
 }
 
+// Delete deletes one version or, for the version 0, all. Only a deleted version can be deleted permanently.
+func (c Client) Delete(ctx context.Context, v sr.SubjectVersion, permanent bool) error {
+	path := "/subjects/" + segment(v.Subject)
+	if v.Version != 0 {
+		path = versionPath(v.Subject, v.Version)
+	}
+	if permanent {
+		ctx = sr.WithParams(ctx, sr.RawParams(url.Values{"permanent": {"true"}}))
+	}
+	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, path, nil)
+	return err
+}
+
 // SetLevel sets the compatibility level of a subject.
 func (c Client) SetLevel(ctx context.Context, subject, level string) error {
 	_, err := call[struct{}](ctx, c, http.MethodPut, "/config/"+segment(subject), map[string]string{"compatibility": level})

@@ -14,6 +14,7 @@
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
 //	inspect/backlog       queues, and unread records that retention deletes
+//	inspect/queueview     one queue, and the replay of its dead letters
 //	inspect/txnview       transactions
 //	inspect/configview    settings of topics, groups and brokers
 //	inspect/moveview      moves of replicas
@@ -34,8 +35,8 @@
 //	console/openapi  the description of the HTTP API
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
-// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
-// schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb. Package debugweb serves the profiles.
+// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, queueweb,
+// txnweb, schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb. Package debugweb serves the profiles.
 //
 // Package repairapi answers gregor repair.
 //

@@ -39,6 +39,7 @@ func TestConsole(t *testing.T) {
 	b.step("groups", groups)
 	b.step("reset offsets", resetOffsets)
 	b.step("delete a group", deleteGroup)
+	b.step("queues", func(t *testing.T, b *browser) { queues(t, b, broker) })
 	b.step("transactions", transactions)
 	b.step("administration", administration)
 	b.step("schemas", func(t *testing.T, b *browser) { schemas(t, b, registry) })
@@ -57,7 +58,7 @@ func firstSteps(b *browser, kafkaAddress string) {
 	b.audit("first-steps")
 	b.click("Copy")
 	b.see("Copied")
-	for _, section := range []string{"Topics", "Schemas", "Groups", "Transactions", "Clients"} {
+	for _, section := range []string{"Topics", "Schemas", "Groups", "Queues", "Transactions", "Clients"} {
 		b.follow(section)
 		b.waitFor(`document.querySelector(".empty")`)
 	}

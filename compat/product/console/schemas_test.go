@@ -61,6 +61,18 @@ func schemas(t *testing.T, b *browser, registry string) {
 	b.audit("schema-changes")
 	b.follow("money, version 1")
 	b.see(`"cents"`)
+
+	b.follow("New version")
+	b.submit("Check compatibility", "schema", `"string"`)
+	b.see("not compatible")
+	b.audit("schema-register")
+	b.submit("Register", "subject", "names")
+	b.see("is version 1")
+	b.follow("Delete subject")
+	b.follow("Permanent")
+	b.audit("schema-delete")
+	b.submit("Delete permanently", "confirm", "names")
+	b.see("Deleted 1 version")
 }
 
 func decodedRecords(t *testing.T, b *browser, broker *harness.Broker) {

@@ -61,7 +61,7 @@ func settings(_ *testing.T, b *browser) {
 
 func whyTopic(_ *testing.T, b *browser) {
 	b.open("/topics/payments/partitions")
-	b.follow("Why")
+	b.follow("Retention")
 	b.see("payments-1", "Active")
 	b.audit("why")
 	b.submit("Explain partition", "partition", "2")

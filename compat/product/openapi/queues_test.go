@@ -9,5 +9,9 @@ func (s session) useQueues() {
 	}
 	s.get("/queues?sort=-waiting", 200)
 	s.get("/queues?limit=0", 400)
+	s.get("/queues/queued/queued", 200)
+	s.get("/queues/queued/other", 404)
+	s.do("POST", "/queues/queued/queued/replay?dry_run=true", "", 200)
+	s.do("POST", "/queues/queued/other/replay", "", 400)
 	s.get("/groups/queued/explain", 200)
 }

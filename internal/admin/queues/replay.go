@@ -23,6 +23,9 @@ var (
 	ErrJobGone       = errors.New("the job is no longer in its topic")
 )
 
+// ErrInterrupted says that the context of [Replay.Run] has ended.
+var ErrInterrupted = errors.New("interrupted")
+
 // Records reads and writes records in the name of one user.
 type Records interface {
 	// Read passes all committed records of a partition from one offset up to another to handle, or fails. The records

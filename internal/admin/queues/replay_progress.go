@@ -120,7 +120,7 @@ func (r *Replay) read(ctx context.Context, p admin.Partition, from int64, handle
 		err = r.Records.Read(ctx, p, from, p.End, handle)
 	}
 	if ctx.Err() != nil {
-		return errors.New("interrupted")
+		return ErrInterrupted
 	}
 	return err
 }

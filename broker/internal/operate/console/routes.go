@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/operate/console/moveweb"
 	"gregor/broker/internal/operate/console/openapi"
 	"gregor/broker/internal/operate/console/overviewweb"
+	"gregor/broker/internal/operate/console/queueweb"
 	"gregor/broker/internal/operate/console/recordweb"
 	"gregor/broker/internal/operate/console/schemaweb"
 	"gregor/broker/internal/operate/console/settingsweb"
@@ -30,6 +31,7 @@ func Routes() []web.Route {
 		moveweb.Routes(),
 		openapi.Routes(),
 		overviewweb.Routes(),
+		queueweb.Routes(),
 		recordweb.Routes(),
 		schemaweb.Routes(),
 		settingsweb.Routes(),

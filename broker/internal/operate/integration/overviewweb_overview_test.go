@@ -299,7 +299,7 @@ func TestUsersSeeWhatTheyMayDescribe(t *testing.T) {
 	alice.Get("/").Want(200, "no topics that you may describe", "-b "+b.Addr()+" -F client.properties",
 		"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", html.EscapeString(`username="alice"`))
 	allow("alice", kmsg.ACLResourceTypeTopic, "open")
-	alice.Get("/").Want(200, "need DESCRIBE on the cluster", "1 partition<").Without("secret", "running leader", b.LogDirs()[0])
+	alice.Get("/").Want(200, "DESCRIBE on the cluster", "1 partition<").Without("secret", "running leader", b.LogDirs()[0])
 	if s := stats(alice); s.Totals != nil || s.Topics != 1 {
 		t.Errorf("alice sees %+v", s)
 	}

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
@@ -159,5 +160,53 @@ func TestTheLeaderDecodesWholeValues(t *testing.T) {
 			body := f.Get(topicPath + "/records?decode&max_field_bytes=10&" + condition).Body
 			return strings.Contains(body, `"value_decoded":{"json":"{\"name\":\"a","truncated":true`)
 		})
+	}
+}
+
+func TestSchemasAreRegisteredCheckedAndDeleted(t *testing.T) {
+	t.Parallel()
+	security, logged := webtest.NewSecurity(t, "admin", "alice"), new(kafkatest.LogBuffer)
+	settings := append(security.Settings, registryListener, "127.0.0.1:0", "gregor.http.behind.tls.proxy", "true")
+	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}, t.TempDir(), settings...)
+	admin := security.For(b.MustStart()).As("admin")
+	alice := admin.As("alice")
+	const subject, path = "a/<b>", "/schemas/a%2F%3Cb%3E"
+	const clean = "{\"type\":\"record\",\"name\":\"R\",\"doc\":\"</textarea><b>\",\n\"fields\":[{\"name\":\"n\",\"type\":\"int\"}]}"
+	submit := func(c *webtest.Client, action, text string, more ...string) *webtest.Response {
+		return c.Form("/schemas", append(more, "action", action, "subject", subject, "schema", text)...)
+	}
+	submit(admin, "check", clean).Want(200, "not registered yet").Without("<b>")
+	admin.Get(path).Want(404)
+	submit(alice, "register", clean).Want(403)
+	submit(admin.With("Sec-Fetch-Site", "cross-site"), "register", clean).Want(403)
+	submit(admin, "register", clean).Follow().Want(200, "is version 1")
+	pasted := "\uFEFF" + strings.ReplaceAll(clean, "\n", "\r\n") + "\r\n"
+	submit(admin, "register", pasted).Follow().Want(200, "is version 1")
+	submit(admin, "check", `"string"`).Want(200, "not compatible")
+	submit(admin, "register", `"string"`).Want(400, "&#34;string&#34;</textarea>")
+	submit(admin, "register", "{").Want(400)
+	submit(admin, "register", clean, "references", "R").Want(400, "NAME=SUBJECT")
+	admin.Get("/schemas?register=1&subject=a/%3Cb%3E").Want(200, "&lt;/textarea&gt;").Without("<b>")
+
+	list := []string{"action", "register", "subject", "list", "schema", `{"type":"array","items":"R"}`}
+	admin.Form("/schemas", append(list, "references", "\uFEFFR="+subject+"\r\n\r\n")...).Follow().Want(200, "version 1")
+	admin.Do("DELETE", "/api/v1"+path, "").Want(400, "reference")
+	admin.Do("DELETE", "/api/v1/schemas/list?version=", "").Want(400)
+	admin.Do("DELETE", "/api/v1/schemas/list?permanent", "").Want(200, `"versions":[1]`)
+
+	stale := planOf(admin.Get(path+"/delete").Want(200, "can still be decoded"))
+	submit(admin, "register", strings.Replace(clean, `"int"`, `"long"`, 1)).Follow().Want(200, "is version 2")
+	admin.Form(path+"/delete", "plan", stale, "confirm", subject).Want(409)
+	admin.Form(path+"/delete?version=1", "confirm", "other").Want(400, "to confirm")
+	alice.Form(path+"/delete?version=1", "confirm", subject).Want(403)
+	admin.Form(path+"/delete?version=1", "confirm", subject).Follow().Want(200, "Deleted 1 version").Without("<b>")
+	admin.Get(path+"?version=1").Want(200, "is deleted")
+	plan := planOf(admin.Get(path+"/delete?permanent=true").Want(200, "2 versions", "can no longer be decoded"))
+	admin.Form(path+"/delete?permanent=true", "plan", plan, "confirm", subject).Follow().Want(200, "Deleted 2 versions")
+	admin.Get(path + "?version=1").Want(404)
+	for _, change := range []string{`change="register schema"`, `change="delete schema"`} {
+		if !strings.Contains(logged.String(), change) {
+			t.Errorf("the audit log lacks %s", change)
+		}
 	}
 }

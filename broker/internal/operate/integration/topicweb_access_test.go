@@ -53,7 +53,7 @@ func TestACLs(t *testing.T) {
 	f.Get(topicsAPI).Want(200, `"total":1`, "mine").Without("secret", "retention")
 	f.Get("/topics").Want(200, "mine").Without("secret")
 	f.Get(topicsAPI + "/mine/partitions").Want(200).Without(`"open"`)
-	f.Get("/topics/mine/partitions").Want(200).Without("Retention")
+	f.Get("/topics/mine/partitions").Want(200).Without("<dt>Retention")
 	expect(200, reads)
 	expect(403, append(settings, changes...))
 

@@ -55,7 +55,7 @@ func TestTopicList(t *testing.T) {
 	var d topicview.Detail
 	f.Get(topicsAPI + "/Orders").Want(200).JSON(&d)
 	f.want([]any{d.Partitions, d.Replicas, d.Health, d.Records, d.Bytes, *d.Retention},
-		"[3 1 healthy 1 70 {3600000 1048576 false}]")
+		"[3 1 healthy 1 70 {3600000 1048576 false []}]")
 	f.want(d.LastWrite.UnixMilli(), fmt.Sprint(now.UnixMilli()))
 	for _, path := range []string{"", "/partitions", "/settings", "/explain"} {
 		f.Get(topicsAPI+"/missing"+path).Want(404, "UNKNOWN_TOPIC_OR_PARTITION", "missing")

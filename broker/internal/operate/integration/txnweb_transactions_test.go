@@ -75,7 +75,7 @@ func only(c *webtest.Client) txnview.Transaction {
 
 func TestOpenTransaction(t *testing.T) {
 	console, c := startTransactionPages(t)
-	console.Get("/transactions").Want(http.StatusOK, "Nothing is held back")
+	console.Get("/transactions").Want(http.StatusOK, "No open transactions")
 	console.Get("/api/v1/transactions").Want(http.StatusOK, `"items":[]`, `"silent_brokers":[]`)
 	console.Get("/api/v1/transactions/payments/explain").Want(http.StatusNotFound, "does not exist")
 	if console.Broker.Topic("__transaction_state") != nil {

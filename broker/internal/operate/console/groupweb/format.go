@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"gregor/broker/internal/operate/console/ui"
-	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/groupview"
 )
 
@@ -33,19 +32,6 @@ func taskLines(t *groupview.Tasks) (lines []string) {
 // recordURL returns the page of one record.
 func recordURL(topic string, partition int32, offset int64) string {
 	return fmt.Sprintf("%s?partition=%d&offset=%d&limit=1", ui.TopicURL(topic), partition, offset)
-}
-
-// verdictClass returns the class of the badge for a verdict.
-func verdictClass(v groupexplain.Verdict) string {
-	switch v {
-	case groupexplain.Healthy:
-		return "ok"
-	case groupexplain.Affected, groupexplain.HeldBack, groupexplain.Slow:
-		return "warn"
-	case groupexplain.Stuck, groupexplain.Gone:
-		return "bad"
-	}
-	return ""
 }
 
 // ranges writes sorted partitions as in "0-3, 7".

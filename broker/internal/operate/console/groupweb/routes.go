@@ -23,9 +23,8 @@ var files embed.FS
 // Routes returns the pages and the JSON routes.
 func Routes() []web.Route {
 	p := pages{ui.NewTemplates(files, template.FuncMap{
-		"isRebalancing": isRebalancing, "verdictClass": verdictClass, "ranges": ranges, "recordURL": recordURL,
-		"tasks":   taskLines,
-		"verdict": func(name string) groupexplain.Verdict { return groupexplain.Verdict(name) },
+		"isRebalancing": isRebalancing, "verdictClass": ui.VerdictClass, "ranges": ranges, "recordURL": recordURL,
+		"tasks": taskLines,
 	})}
 	return []web.Route{
 		web.Get(web.API+"/groups", listGroups),
@@ -33,7 +32,6 @@ func Routes() []web.Route {
 		web.Delete(web.API+"/groups/{group}", deleteGroup),
 		web.Get(web.API+"/groups/{group}/explain", explainGroup),
 		web.Post(web.API+"/groups/{group}/reset", resetGroup),
-		web.Get(web.API+"/queues", listQueues),
 
 		web.Get("/groups", p.list),
 		web.Get("/groups/{group}", p.group),
@@ -41,7 +39,6 @@ func Routes() []web.Route {
 		web.Post("/groups/{group}/reset", p.applyReset),
 		web.Get("/groups/{group}/delete", p.confirmDelete),
 		web.Post("/groups/{group}/delete", p.delete),
-		web.Get("/queues", p.queues),
 	}
 }
 

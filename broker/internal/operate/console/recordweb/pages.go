@@ -1,6 +1,7 @@
 package recordweb
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"html/template"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
@@ -44,6 +46,7 @@ func newPages() pages {
 // screen is the data of records.html.
 type screen struct {
 	Topic      string
+	Summary    *summary // nil unless the topic has just been opened
 	Format     string
 	Rows       []row
 	Gaps       protocol.Gaps
@@ -117,7 +120,7 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, r
 	s.IgnoreCase, _ = r.Bool("ignore_case")
 	err := r.Reserve(readMemory)
 	if err == nil {
-		err = s.load(r)
+		err = s.loadWithSummary(r)
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && r.Param("partition") == "" {
 		return err
@@ -128,6 +131,9 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, r
 	s.suggestSchemas(r)
 	page := ui.TopicPage(s.Topic, ui.RecordsTab)
 	page.Script, page.Silent, page.Data = assets+"records.js", s.Gaps.Silent, s
+	if s.Summary != nil {
+		page.Silent = relay.JoinUnreachable(page.Silent, s.Summary.Topic.Silent, s.Summary.Groups.Silent)
+	}
 	if refused != nil {
 		err = refused
 	}
@@ -136,6 +142,21 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, r
 		page.Problem, page.Status = problem.Detail, problem.Status
 	}
 	return p.templates.Render(w, r, "records.html", page)
+}
+
+// loadWithSummary asks for both at once, so that a broker that hangs delays the page only once.
+func (s *screen) loadWithSummary(r *web.Request) error {
+	var recordsErr, summaryErr error // neither ends the other: a user may describe a topic, and not read it
+	_ = relay.Together(
+		func() error { recordsErr = s.load(r); return nil },
+		func() error {
+			if wantsSummary(r) {
+				s.Summary, summaryErr = readSummary(r)
+			}
+			return nil
+		},
+	)
+	return cmp.Or(recordsErr, summaryErr)
 }
 
 func (s *screen) load(r *web.Request) (err error) {

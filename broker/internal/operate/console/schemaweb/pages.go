@@ -26,6 +26,9 @@ func newPages() pages {
 }
 
 func (p pages) list(w http.ResponseWriter, r *web.Request) error {
+	if r.Param("register") != "" {
+		return p.newSchema(w, r)
+	}
 	listed, err := list(r)
 	if err != nil {
 		return err

@@ -18,8 +18,14 @@ func Routes() []web.Route {
 	return []web.Route{
 		web.Get(web.API+"/schemas", asJSON(list)),
 		web.Get(web.API+"/schemas/{subject}", asJSON(describe)),
+		web.Post(web.API+"/schemas/{subject}", registerSchema),
+		web.Delete(web.API+"/schemas/{subject}", deleteSchema),
+
 		web.Get("/schemas", p.list),
+		web.Post("/schemas", p.submitSchema),
 		web.Get("/schemas/{subject}", p.subject),
+		web.Get("/schemas/{subject}/delete", p.confirmDelete),
+		web.Post("/schemas/{subject}/delete", p.delete),
 	}
 }
 

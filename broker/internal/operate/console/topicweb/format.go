@@ -1,11 +1,6 @@
 package topicweb
 
-import (
-	"strings"
-
-	"gregor/broker/internal/operate/console/ui"
-	"gregor/broker/internal/operate/inspect/topicview"
-)
+import "gregor/broker/internal/operate/inspect/topicview"
 
 type badge struct{ Class, Text string }
 
@@ -21,27 +16,4 @@ func healthBadge(h topicview.Health) badge {
 		return badge{"bad", "Offline"}
 	}
 	return badge{"warn", "Unknown"}
-}
-
-func retentionText(r *topicview.Retention) string {
-	if r == nil {
-		return "–"
-	}
-	var limits []string
-	if r.Millis >= 0 {
-		limits = append(limits, ui.Millis(float64(r.Millis)))
-	}
-	if r.Bytes >= 0 {
-		limits = append(limits, ui.Bytes(float64(r.Bytes)))
-	}
-	switch text := strings.Join(limits, " or "); {
-	case text == "" && r.Compact:
-		return "Compacted"
-	case text == "":
-		return "Unlimited"
-	case r.Compact:
-		return "Compacted, " + text
-	default:
-		return text
-	}
 }

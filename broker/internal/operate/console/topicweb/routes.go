@@ -24,7 +24,7 @@ type handlers struct {
 // Routes returns the routes of the API and the pages.
 func Routes() []web.Route {
 	h := &handlers{templates: ui.NewTemplates(files, template.FuncMap{
-		"health": healthBadge, "retention": retentionText, "internal": topicview.IsInternal,
+		"health": healthBadge, "internal": topicview.IsInternal,
 		"last": func(next int64) int64 { return next - 1 },
 	})}
 	const topic = "/topics/{topic}"

@@ -45,6 +45,9 @@
 //	clip N                   at most N characters: {{.Key | clip 80 | text}}
 //	name                     an id from a client, shortened and isolated from the text around it
 //	topicLink, groupLink     a link; topicURL and groupURL give its path
+//	queueURL TOPIC GROUP     the path of a queue
+//	verdictBadge V MEMBERS   the verdict on a group with so many members
+//	retention                how long a topic keeps its records, in a few words
 //	shell                    one quoted word of a shell command
 //
 // # Components

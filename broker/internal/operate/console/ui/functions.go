@@ -21,29 +21,32 @@ const (
 // functions returns what every template can call. The package comment describes them.
 func functions() template.FuncMap {
 	return template.FuncMap{
-		"bytes":       numeric(Bytes),
-		"count":       numeric(Count),
-		"compact":     numeric(Compact),
-		"rate":        numeric(Rate),
-		"byteRate":    numeric(ByteRate),
-		"millis":      numeric(Millis),
-		"duration":    numeric(func(nanos float64) string { return Millis(nanos / float64(time.Millisecond)) }),
-		"consequence": func(operation consequence.Operation) string { return consequence.Of(operation).Sentence() },
-		"plural":      plural,
-		"time":        timeElement("second", "2006-01-02 15:04:05 UTC"),
-		"exactTime":   timeElement("millisecond", "2006-01-02 15:04:05.000 UTC"),
-		"clock":       timeElement("minute", "15:04 UTC"),
-		"ago":         ago,
-		"text":        func(value any) string { return Text(stringOf(value)) },
-		"multiline":   func(value any) string { return Multiline(stringOf(value)) },
-		"clip":        func(limit int, value any) string { return clip(limit, stringOf(value)) },
-		"name":        func(value any) template.HTML { return name(stringOf(value)) },
-		"shell":       prose.ShellWord,
-		"topicURL":    TopicURL,
-		"groupURL":    GroupURL,
-		"topicLink":   func(topic string) template.HTML { return link(TopicURL(topic), topic) },
-		"groupLink":   func(group string) template.HTML { return link(GroupURL(group), group) },
-		"sparkline":   sparkline,
+		"bytes":        numeric(Bytes),
+		"count":        numeric(Count),
+		"compact":      numeric(Compact),
+		"rate":         numeric(Rate),
+		"byteRate":     numeric(ByteRate),
+		"millis":       numeric(Millis),
+		"duration":     numeric(func(nanos float64) string { return Millis(nanos / float64(time.Millisecond)) }),
+		"consequence":  func(operation consequence.Operation) string { return consequence.Of(operation).Sentence() },
+		"plural":       plural,
+		"time":         timeElement("second", "2006-01-02 15:04:05 UTC"),
+		"exactTime":    timeElement("millisecond", "2006-01-02 15:04:05.000 UTC"),
+		"clock":        timeElement("minute", "15:04 UTC"),
+		"ago":          ago,
+		"text":         func(value any) string { return Text(stringOf(value)) },
+		"multiline":    func(value any) string { return Multiline(stringOf(value)) },
+		"clip":         func(limit int, value any) string { return clip(limit, stringOf(value)) },
+		"name":         func(value any) template.HTML { return name(stringOf(value)) },
+		"shell":        prose.ShellWord,
+		"topicURL":     TopicURL,
+		"groupURL":     GroupURL,
+		"queueURL":     QueueURL,
+		"verdictBadge": verdictBadge,
+		"topicLink":    func(topic string) template.HTML { return link(TopicURL(topic), topic) },
+		"groupLink":    func(group string) template.HTML { return link(GroupURL(group), group) },
+		"retention":    retention,
+		"sparkline":    sparkline,
 	}
 }
 
@@ -52,6 +55,11 @@ func TopicURL(topic string) string { return "/topics/" + web.Segment(topic) }
 
 // GroupURL returns the path of a group's page.
 func GroupURL(group string) string { return "/groups/" + web.Segment(group) }
+
+// QueueURL returns the path of a queue's page.
+func QueueURL(topic, group string) string {
+	return "/queues/" + web.Segment(topic) + "/" + web.Segment(group)
+}
 
 func name(id string) template.HTML {
 	if id == "" {

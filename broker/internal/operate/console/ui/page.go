@@ -13,6 +13,7 @@ const (
 	Topics       Section = "Topics"
 	Schemas      Section = "Schemas"
 	Groups       Section = "Groups"
+	Queues       Section = "Queues"
 	Transactions Section = "Transactions"
 	Clients      Section = "Clients"
 	Brokers      Section = "Brokers"
@@ -27,7 +28,7 @@ const (
 	RecordsTab    Tab = "Records"
 	PartitionsTab Tab = "Partitions"
 	SettingsTab   Tab = "Settings"
-	WhyTab        Tab = "Why"
+	WhyTab        Tab = "Retention"
 )
 
 // Link is a breadcrumb, a tab or an entry of the navigation.
@@ -70,6 +71,7 @@ func (p Page) Navigation() []Link {
 		{Text: string(Topics), URL: "/topics"},
 		{Text: string(Schemas), URL: "/schemas"},
 		{Text: string(Groups), URL: "/groups"},
+		{Text: string(Queues), URL: "/queues"},
 		{Text: string(Transactions), URL: "/transactions"},
 		{Text: string(Clients), URL: "/clients"},
 		{Text: string(Brokers), URL: "/brokers"},

@@ -44,7 +44,7 @@ func TestLayout(t *testing.T) {
 	page := TopicPage("orders", WhyTab)
 	page.Silent = []relay.Unreachable{{Broker: 3, Reason: "timed out"}}
 	wantPage(t, r, `{{define "page.html actions"}}ACTIONS{{end}}CONTENT`, page,
-		"<title>orders · Why · gregor</title>", `<a href="/topics" aria-current="page">`,
+		"<title>orders · Retention · gregor</title>", `<a href="/topics" aria-current="page">`,
 		`<a href="/topics/orders/why" aria-current="page">`, "Broker 3 did not answer: timed out.",
 		"alice", "Log out", "Read-only", "ACTIONS", "CONTENT")
 }

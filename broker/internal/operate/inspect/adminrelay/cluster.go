@@ -33,7 +33,8 @@ func (t transport) Request(ctx context.Context, to admin.Target, req kmsg.Reques
 		// Plans do without the settings that the user may not read, so the attempt must not be logged as a denial.
 		user := t.caller.Request()
 		req.Resources = slices.DeleteFunc(req.Resources, func(r kmsg.DescribeConfigsRequestResource) bool {
-			return !user.May(api.DescribeConfigs, api.Topic(r.ResourceName))
+			return r.ResourceType == kmsg.ConfigResourceTypeTopic &&
+				!user.May(api.DescribeConfigs, api.Topic(r.ResourceName))
 		})
 	case *kmsg.ListOffsetsRequest:
 		var cancel context.CancelFunc

@@ -18,8 +18,10 @@ const MaxListedTopics = 10
 type Query struct {
 	listing.Query
 	Topic string `json:"topic,omitempty"` // only groups with an offset or an assignment in it
-	Type  string `json:"type,omitempty"`  // one of Types
-	State string `json:"state,omitempty"` // one of States, in any case
+	// TopicLag leaves other topics out of each row. An older gregor ignores it, which shows in Row.TopicCount.
+	TopicLag bool   `json:"topic_lag,omitempty"`
+	Type     string `json:"type,omitempty"`  // one of Types
+	State    string `json:"state,omitempty"` // one of States, in any case
 	// Verdicts are those of package groupexplain, of which a group must have one.
 	Verdicts []string `json:"verdicts,omitempty"`
 }

@@ -59,13 +59,22 @@ func (l lister) list(ctx context.Context, c relay.Caller, q Query) (brokerList, 
 	if len(q.Verdicts) == 0 {
 		l.judgeRanks(judging, c, page.Items)
 	}
-	out.Page = listing.Page[rankedRow]{Items: l.rows(ctx, req, page.Items, l.recorder), Total: page.Total, Next: page.Next}
+	rows := l.rows(ctx, l.surveyFor(req, q), page.Items, l.recorder)
+	out.Page = listing.Page[rankedRow]{Items: rows, Total: page.Total, Next: page.Next}
 	return out, nil
+}
+
+// surveyFor returns a survey of the topics whose lag q asks for.
+func (s *Source) surveyFor(req api.Request, q Query) *survey {
+	if q.TopicLag { // list has checked the right
+		return s.surveyOf(func(topic string) bool { return topic == q.Topic })
+	}
+	return s.newSurvey(req)
 }
 
 // rank returns the groups that match the filters of q. It measures their lag only if q sorts by it.
 func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, map[int32]*kerr.Error) {
-	v, column := s.newSurvey(req), strings.TrimPrefix(q.Sort, "-")
+	v, visible, column := s.surveyFor(req, q), s.newSurvey(req), strings.TrimPrefix(q.Sort, "-")
 	topic := s.config.Catalog.ByName(q.Topic)
 	sampled, ranks := s.sampleToSortBy(), make([]rank, 0, len(s.lastSample.Load().groups))
 	spans := make(map[int]span) // by index in ranks
@@ -77,7 +86,8 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 		}
 		r := rank{ID: rawID(g.ID), Type: g.Type, State: g.State, Members: g.Members}
 		if isLagColumn(column) {
-			if t, ok := sampled.visibleTotal(g.ID, v); ok {
+			// A sample has the lag in all topics. It stands in for that in one, which would take as long to measure again.
+			if t, ok := sampled.visibleTotal(g.ID, visible); ok {
 				r.Records, r.Millis = t.records, t.millis
 			} else {
 				spans[len(ranks)] = v.add(view)
@@ -129,8 +139,7 @@ func assignedTopics(view groupcoord.View) (topics []string) {
 }
 
 // rows reads the groups on a page.
-func (s *Source) rows(ctx context.Context, req api.Request, ranks []rank, recorder *history.Recorder) []rankedRow {
-	v := s.newSurvey(req)
+func (s *Source) rows(ctx context.Context, v *survey, ranks []rank, recorder *history.Recorder) []rankedRow {
 	rows, spans := make([]rankedRow, len(ranks)), make([]span, len(ranks))
 	for i, r := range ranks {
 		g := groupcoord.Summary{Type: r.Type, State: "Dead"} // if it has gone since it was ranked

@@ -32,6 +32,8 @@ type Retention struct {
 	Millis  int64 `json:"time_ms"`
 	Bytes   int64 `json:"bytes"` // for each partition
 	Compact bool  `json:"compact"`
+	// Groups are those of gregor.retention.groups. The limits apply only to records that all of them have finished.
+	Groups []string `json:"groups,omitempty"`
 }
 
 // Health is the state of a partition, or that of a topic's worst partition.
@@ -173,6 +175,12 @@ func Get(ctx context.Context, c relay.Caller, name string) (Detail, error) {
 	return Detail{topics[0], silent}, err
 }
 
+// GetRetention returns the retention of a topic, or nil if the user may not see it. It asks no other broker.
+func GetRetention(ctx context.Context, c relay.Caller, name string) (*Retention, error) {
+	found, err := relay.Ask(ctx, c, c.Cluster().Self, topicQuestion, name)
+	return found.Retention, err
+}
+
 // The answers to these questions have only the Usage of the broker that is asked.
 const (
 	topicsQuestion = relay.Question[selection, []Topic]("topics.list")
@@ -247,6 +255,7 @@ func (l *local) row(req api.Request, view *cluster.Snapshot, t *replica.Topic) T
 		conf := t.Config()
 		limits := maintenance.Limits(conf)
 		row.Retention = &Retention{Millis: limits.Ms, Bytes: limits.Bytes, Compact: conf.CleanupPolicy.Compact}
+		row.Retention.Groups = conf.RetentionGroups()
 	}
 	return row
 }

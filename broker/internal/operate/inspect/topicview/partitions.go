@@ -251,3 +251,13 @@ func describePartition(view *cluster.Snapshot, p *replica.Partition) Partition {
 	}
 	return row
 }
+
+// OfflineBrokers returns the brokers on which a replica of the topic is offline. It asks no other broker.
+func OfflineBrokers(ctx context.Context, c relay.Caller, topic string) (brokers []int32, err error) {
+	partitions, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, partitionSet{Topic: topic})
+	for _, p := range partitions {
+		brokers = append(brokers, p.Offline...)
+	}
+	slices.Sort(brokers)
+	return slices.Compact(brokers), err
+}
