@@ -11,7 +11,7 @@ func groups(_ *testing.T, b *browser) {
 	b.audit("groups")
 	b.follow("Lag")
 	b.waitFor(`document.querySelector("th[aria-sort=descending]").innerText.startsWith("Lag")`)
-	b.submit("Filter", "verdict", "gone")
+	b.submit("Filter", "verdict", "affected")
 	b.see("No group matches")
 	b.submit("Filter", "verdict", "", "state", "Stable")
 	b.miss("shipping")
