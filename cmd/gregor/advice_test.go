@@ -10,6 +10,7 @@ import (
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
 )
 
 func TestLoggedCommandsReachThisBroker(t *testing.T) {
@@ -38,8 +39,8 @@ func TestCommandsInErrorsRepeatTheConnection(t *testing.T) {
 // A suggested command without the user's -b would act on whichever cluster has the default address.
 func TestEverySuggestedCommandGetsTheConnection(t *testing.T) {
 	exceptions := []string{
-		"partitions close",    // is suggested for the source of a mirror
-		"replicas", "restore", // need their arguments to match
+		"topic partitions close",           // is suggested for the source of a mirror
+		"topic replicas", "backup restore", // need their arguments to match
 		"cluster recover", "config check", // work on files
 		"produce",           // is named in prose
 		"profile", "schema", // have connections of their own
@@ -47,7 +48,7 @@ func TestEverySuggestedCommandGetsTheConnection(t *testing.T) {
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {
 		path := c.CommandPath()
-		if c.Hidden || slices.Contains(exceptions, strings.TrimPrefix(path, "gregor ")) {
+		if usage.Original(c) != "" || slices.Contains(exceptions, strings.TrimPrefix(path, "gregor ")) {
 			return
 		}
 		flag := c.Flag("bootstrap-server")

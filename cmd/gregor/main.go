@@ -15,35 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/apply"
-	"gregor/cmd/gregor/internal/command/archives"
-	"gregor/cmd/gregor/internal/command/backup"
-	"gregor/cmd/gregor/internal/command/cluster"
-	"gregor/cmd/gregor/internal/command/configcheck"
-	"gregor/cmd/gregor/internal/command/configs"
-	"gregor/cmd/gregor/internal/command/consume"
-	"gregor/cmd/gregor/internal/command/debug"
-	"gregor/cmd/gregor/internal/command/explain"
 	"gregor/cmd/gregor/internal/command/find"
-	"gregor/cmd/gregor/internal/command/group"
-	"gregor/cmd/gregor/internal/command/health"
-	"gregor/cmd/gregor/internal/command/logfiles"
-	"gregor/cmd/gregor/internal/command/mirror"
-	"gregor/cmd/gregor/internal/command/partitions"
-	"gregor/cmd/gregor/internal/command/perf"
-	"gregor/cmd/gregor/internal/command/produce"
-	"gregor/cmd/gregor/internal/command/profile"
-	"gregor/cmd/gregor/internal/command/queue"
-	"gregor/cmd/gregor/internal/command/quota"
-	"gregor/cmd/gregor/internal/command/repair"
-	"gregor/cmd/gregor/internal/command/schemas"
-	"gregor/cmd/gregor/internal/command/scrub"
-	"gregor/cmd/gregor/internal/command/security"
-	"gregor/cmd/gregor/internal/command/stats"
-	"gregor/cmd/gregor/internal/command/topic"
-	"gregor/cmd/gregor/internal/command/txn"
-	"gregor/cmd/gregor/internal/command/user"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -91,7 +64,8 @@ func rootCommand(s streams) *cobra.Command {
 		Example: `  gregor serve
   gregor topic create orders -p 3
   echo hello | gregor produce orders
-  gregor consume orders --to end`,
+  gregor consume orders --to end
+  source <(gregor completion bash)`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	})
@@ -100,32 +74,9 @@ func rootCommand(s streams) *cobra.Command {
 	root.SetOut(s.out)
 	root.SetErr(s.err)
 
-	t := s.terminal()
-	clusterCommand := cluster.Command(t)
-	clusterCommand.AddCommand(recoverCommand(s))
-	configCommand := configs.Command(t)
-	configCommand.AddCommand(configcheck.Command(t, &checkedSettings{environ: s.environ}))
-	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
-		repair.Command(t), scrub.Command(t), backup.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
-	addGroup(root, "Write and read records (any Kafka):",
-		produce.Command(t), consume.Command(t), find.Command(t), schemas.Command(t), queue.Command(t), perf.Command(t))
-	addGroup(root, "Manage a cluster (any Kafka):",
-		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
-		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),
-		quota.Command(t), apply.Command(t), profile.Command(t), debug.Command(t, versionLine))
-	addGroup(root, "Work with data directories:",
-		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
-		metaCommand(s), restoreCommand(s), recallCommand(s))
+	root.CompletionOptions.HiddenDefaultCmd = true
+	addCommands(root, s)
 	return root
-}
-
-// addGroup adds commands that the help lists under one title.
-func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
-	root.AddGroup(&cobra.Group{ID: title, Title: title})
-	for _, c := range commands {
-		c.GroupID = title
-		root.AddCommand(c)
-	}
 }
 
 // addVersion adds the command, and --version as another way to run it. Cobra's own flag would need a template for the

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"gregor/cmd/gregor/internal/term/usage"
 )
 
 // asProgram in the environment makes the test binary the program itself.
@@ -66,6 +68,8 @@ func TestCommands(t *testing.T) {
 		{args: []string{"topic", "create", "-r", "99999"}, code: 1, want: `"99999": is out of range`},
 		{args: []string{"stats", "live", "-n", "-1"}, code: 1, want: "0 or more"},
 		{args: []string{"help", "serve"}, want: "--data-dir"},
+		{args: []string{"usr"}, code: 1, want: "did you mean security user?"},
+		{args: []string{"config", "reload", "--profile", "a"}, code: 1, want: "has no such flag"},
 		{args: []string{"serv"}, code: 1, want: `gregor: "serv" is not a command; did you mean serve?`},
 		{args: []string{"serve", "server.properties"}, code: 1, want: `use --config "server.properties"`},
 		{args: []string{"reload", "--timeout", "0"}, code: 1, want: "must be positive"},
@@ -110,7 +114,10 @@ func TestHintsForKafkasHabits(t *testing.T) {
 func TestEveryCommandHasAnExample(t *testing.T) {
 	for commands := rootCommand(streams{}).Commands(); len(commands) > 0; commands = commands[1:] {
 		c := commands[0]
-		if !c.Hidden && !strings.Contains(c.Example, c.CommandPath()) {
+		if c.Hidden || usage.Original(c) != "" {
+			continue
+		}
+		if !strings.Contains(c.Example, c.CommandPath()) {
 			t.Errorf("%s has no example", c.CommandPath())
 		}
 		commands = append(commands, c.Commands()...)

@@ -41,12 +41,14 @@ that it came from is marked as old, and no broker starts on it.`,
 	o.persistentFlags(c)
 	c.AddCommand(
 		&cobra.Command{
-			Use: "ls PATH", Short: "List the children of a node", Args: cobra.ExactArgs(1),
+			Use: "list PATH", Aliases: []string{"ls"},
+			Short: "List the children of a node", Args: cobra.ExactArgs(1),
 			Example: "  gregor meta ls /brokers/topics\n  gregor meta ls / --zookeeper zk1:2181,zk2:2181/kafka",
 			RunE:    func(c *cobra.Command, args []string) error { return o.list(c.Context(), s, args[0]) },
 		},
 		&cobra.Command{
-			Use: "get PATH", Short: "Print what a node holds, without secrets", Args: cobra.ExactArgs(1),
+			Use: "describe PATH", Aliases: []string{"get"},
+			Short: "Print what a node holds, without secrets", Args: cobra.ExactArgs(1),
 			Example: "  gregor meta get /config/topics/orders",
 			RunE:    func(c *cobra.Command, args []string) error { return o.get(c.Context(), s, args[0]) },
 		},

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/pagetest"
 )
 
@@ -47,6 +48,9 @@ func writeReference(page io.Writer, c *cobra.Command, heading string) {
 		parts = []string{c.UseLine(), parts[0], c.Example}
 	}
 	parts = append(parts, flagReference(c)...)
+	if original := usage.Original(c); original != "" {
+		parts = []string{"The same as gregor " + original + "."}
+	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	name := strings.TrimPrefix(c.CommandPath(), "gregor ")
 	fmt.Fprintf(page, "\n%s %s\n\n```text\n%s\n```\n", heading, name, strings.Join(parts, "\n\n"))
@@ -59,6 +63,9 @@ func flagReference(c *cobra.Command) (paragraphs []string) {
 	var own pflag.FlagSet
 	var common []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
 		if slices.Contains(commonFlags, f.Name) {
 			common = append(common, "--"+f.Name)
 		} else {

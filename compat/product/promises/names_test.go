@@ -88,8 +88,26 @@ func (n names) write(t *testing.T, path string) {
 func TestCommandsAndFlags(t *testing.T) {
 	commands := names{}
 	addCommand(t, commands)
-	addCommand(t, commands, "completion") // hidden from the list of commands
+	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
+		if recording(t) {
+			addCommand(t, commands, "completion")
+			break
+		}
+		for _, line := range readLines(t, testdata("api", release, "commands.txt")) {
+			if _, listed := commands[line]; !listed && !strings.Contains(line, " -") {
+				addUnlisted(t, commands, strings.Fields(line)[1:])
+			}
+		}
+	}
 	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
+}
+
+// addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the parent.
+func addUnlisted(t *testing.T, to names, path []string) {
+	parent := gregor(t, append(slices.Clone(path[:len(path)-1]), "--help")...)
+	if !slices.Equal(parent, gregor(t, append(slices.Clone(path), "--help")...)) {
+		addCommand(t, to, path...)
+	}
 }
 
 // addCommand adds a command, its flags and its subcommands as --help shows them.

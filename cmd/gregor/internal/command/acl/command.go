@@ -26,8 +26,9 @@ func Command(streams terminal.Streams) *cobra.Command {
 
 func addCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "add",
-		Short: "Allow or deny operations",
+		Use:     "create",
+		Aliases: []string{"add"},
+		Short:   "Allow or deny operations",
 		Long: `Adds an ACL for each combination of user, host, operation and resource. An ACL that
 denies overrides every ACL that allows.`,
 		Example: `  gregor acl add --user alice --producer --topic orders
@@ -76,7 +77,7 @@ func warnOfHostNames(s *admin.Session, rules []acls.Rule) {
 func listCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list",
-		Aliases: []string{"ls"},
+		Aliases: []string{"ls", "describe"},
 		Short:   "List ACLs",
 		Long:    "Lists the ACLs that match the flags. For a resource, these include the ACLs on * and on its prefixes.",
 		Example: `  gregor acl list

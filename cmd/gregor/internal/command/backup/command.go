@@ -18,7 +18,7 @@ import (
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup",
-		Short: "Show and check the backup in the bucket (gregor only)",
+		Short: "Show, check and restore the backup in the bucket (gregor only)",
 		Example: `  gregor backup status
   gregor backup verify`,
 	}

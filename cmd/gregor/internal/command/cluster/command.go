@@ -20,7 +20,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "cluster",
 		SuggestFor: []string{"broker", "brokers", "reassign"},
-		Short:      "Show replication, balance and drain brokers, and elect leaders",
+		Short:      "Show, balance, drain, scrub and measure brokers; abort transactions",
 	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, statusCommand(s), balanceCommand(s), drainCommand(s), removeCommand(s),

@@ -18,7 +18,7 @@ import (
 
 // Command returns "gregor config".
 func Command(streams terminal.Streams) *cobra.Command {
-	c := &cobra.Command{Use: "config", Aliases: []string{"configs"}, Short: "Show, change and check settings"}
+	c := &cobra.Command{Use: "config", Aliases: []string{"configs"}, Short: "Show, change, check and reload settings"}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, showCommand(s), setCommand(s))
 }
@@ -61,8 +61,8 @@ func (t *target) resource(ctx context.Context, s *admin.Session) (Resource, erro
 
 func showCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "show [KEY...]",
-		Aliases: []string{"get", "describe", "list"},
+		Use:     "describe [KEY...]",
+		Aliases: []string{"show", "get", "list"},
 		Short:   "Show the settings in force and where each comes from",
 		Long: `Shows the named keys, or those that have been set. Without --topic, --group or
 --broker, they are those of the broker with the lowest ID.`,

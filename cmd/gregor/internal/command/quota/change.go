@@ -50,7 +50,8 @@ func kindOf(key string) (quota.Kind, error) {
 func setCommand(s *admin.Session) *cobra.Command {
 	c := s.Destructive(&cobra.Command{
 		Use:        "set KEY=VALUE...",
-		SuggestFor: []string{"add", "alter", "create"},
+		Aliases:    []string{"create"},
+		SuggestFor: []string{"add", "alter"},
 		Short:      "Set quotas",
 		Long:       "Sets quotas, and keeps the others of the entity. gregor quota --help lists the keys.",
 		Example: `  gregor quota set --user alice producer_byte_rate=10MiB
@@ -100,9 +101,9 @@ func parseValues(args []string) (map[string]*float64, error) {
 
 func removeCommand(s *admin.Session) *cobra.Command {
 	c := s.Destructive(&cobra.Command{
-		Use:     "remove [KEY...]",
-		Aliases: []string{"rm", "delete"},
-		Short:   "Remove the named quotas of an entity, or all of them",
+		Use:     "delete [KEY...]",
+		Aliases: []string{"remove", "rm"},
+		Short:   "Delete the named quotas of an entity, or all of them",
 		Example: `  gregor quota remove --user alice producer_byte_rate
   gregor quota remove --default ip --if-exists`,
 		Args:              usage.Args,

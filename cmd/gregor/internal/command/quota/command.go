@@ -22,7 +22,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "quota",
 		Aliases: []string{"quotas"},
-		Short:   "List, set and remove the quotas of clients",
+		Short:   "List, set and delete the quotas of clients",
 		Long: `A quota limits a user, a client ID, both together or an IP address, on each broker.
 
   producer_byte_rate        bytes written per second, such as 10MiB

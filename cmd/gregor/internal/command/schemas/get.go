@@ -18,8 +18,9 @@ import (
 
 func getCommand(s *session) *cobra.Command {
 	c := &cobra.Command{
-		Use:        "get [SUBJECT[:VERSION]]",
-		SuggestFor: []string{"describe", "show"},
+		Use:        "describe [SUBJECT[:VERSION]]",
+		Aliases:    []string{"get"},
+		SuggestFor: []string{"show"},
 		Short:      "Print a schema",
 		Long: `Prints the text of a schema, by default of the latest version.
 --format json adds its id, type and references, in a form that register reads.`,

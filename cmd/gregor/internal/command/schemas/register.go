@@ -16,8 +16,9 @@ import (
 
 func registerCommand(s *session) *cobra.Command {
 	return s.withSchema(&cobra.Command{
-		Use:        "register SUBJECT FILE",
-		SuggestFor: []string{"create", "add"},
+		Use:        "create SUBJECT FILE",
+		Aliases:    []string{"register"},
+		SuggestFor: []string{"add"},
 		Short:      "Add a schema to a subject",
 		Long: `Adds the schema in FILE, or in standard input for -, as the next version.
 The registry refuses it if it is incompatible. A known schema keeps its version.`,

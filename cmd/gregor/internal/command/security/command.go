@@ -16,6 +16,6 @@ type Settings interface {
 
 // Command returns "gregor security".
 func Command(streams terminal.Streams, settings Settings) *cobra.Command {
-	c := &cobra.Command{Use: "security", Short: "Set up TLS, SASL and ACLs, and check them"}
+	c := &cobra.Command{Use: "security", Short: "Set up TLS and SASL; manage users, ACLs and quotas"}
 	return usage.Parent(c, initCommand(streams), checkCommand(streams, settings), renewCommand(streams))
 }

@@ -21,7 +21,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "topic",
 		Aliases: []string{"topics"},
-		Short:   "List, create, describe, alter, delete and trim topics",
+		Short:   "Create, list, describe, change, search and delete topics",
 	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c,

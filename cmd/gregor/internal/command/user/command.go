@@ -49,7 +49,7 @@ func Command(streams terminal.Streams, offline Offline) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "user",
 		Aliases: []string{"users"},
-		Short:   "Add, list and delete SCRAM users",
+		Short:   "Create, list and delete SCRAM users",
 		Long: `Manages the users who log in with SCRAM, through a running broker. With --config,
 --data-dir or --zookeeper it works on the metadata itself instead, which needs no
 login. A broker without ZooKeeper must be stopped for that.`,
@@ -82,9 +82,10 @@ func (s session) run(do func(context.Context, store, []string) error) func(*cobr
 
 func addCommand(s session) *cobra.Command {
 	c := &cobra.Command{
-		Use:        "add NAME",
-		SuggestFor: []string{"create", "set", "passwd"},
-		Short:      "Add a user, or change its password",
+		Use:        "create NAME",
+		Aliases:    []string{"add"},
+		SuggestFor: []string{"set", "passwd"},
+		Short:      "Create a user, or change its password",
 		Long: `Adds a user. On a terminal it asks for the password; otherwise it reads one line from
 standard input. If the broker has an authorizer, grant access with gregor acl add.`,
 		Example: `  gregor user add alice -F admin.properties

@@ -8,7 +8,8 @@ import (
 )
 
 // suggestion matches a command that connects to a cluster, up to a place where flags can stand. It also matches quoted
-// text, which comes from users, and usage lines. Both are passed over.
+// text, which comes from users, and usage lines. Both are passed over. Older brokers name some commands without the
+// noun above them.
 var suggestion = sync.OnceValue(func() *regexp.Regexp {
 	commands := []string{
 		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
@@ -17,12 +18,12 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
 		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
 		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `repair`, `consume`,
-		`group accept-loss`, `queue (?:create|list|replay)`, `quota set`, `acl (?:denied|explain)`, `config show`,
+		`group accept-loss`, `queue (?:create|list|replay)`, `quota set`, `acl (?:denied|explain)`, `config (?:show|describe)`,
 		`backup (?:status|verify)`, `debug bundle`, `partitions list`, `perf consume`, `stats(?: live| offsets| topics)?`,
 		`apply`, `archive restore`, `find`, `restore --topic=\S+ --as=\S+`,
 	}
 	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|usage: gregor|` +
-		`\bgregor (?:` + strings.Join(commands, "|") + `)\b(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
+		`\bgregor (?:(?:topic|cluster|security|backup|data) )??(?:` + strings.Join(commands, "|") + `)\b(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
 })
 
 // WithFlags adds flags, such as " -b HOST:PORT", to each gregor command in a sentence, so that it reaches the same

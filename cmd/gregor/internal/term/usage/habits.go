@@ -8,7 +8,10 @@ import (
 
 // habitHint returns "; " and what to type in place of a flag of other Kafka tools, or "" if c has nothing for it.
 func habitHint(c *cobra.Command, typed string) string {
-	has := func(flag string) bool { return c.Flags().Lookup(flag) != nil }
+	has := func(flag string) bool {
+		f := c.Flags().Lookup(flag)
+		return f != nil && f.Value != (refused{})
+	}
 	switch typed {
 	case "from-beginning":
 		if from := c.Flags().Lookup("from"); from != nil && from.Value.Type() == "position" {

@@ -36,15 +36,18 @@ func UnknownCommand(c *cobra.Command, args []string) error {
 		return nil
 	}
 	var names []string
+	spellings := map[string]string{}
 	for _, sub := range c.Commands() {
+		spelling := sub.Name()
+		if sub.Hidden {
+			spelling = Original(sub)
+		}
 		if slices.Contains(sub.SuggestFor, args[0]) {
-			return unknownCommand(c, args[0], didYouMean(sub.Name()))
+			return unknownCommand(c, args[0], didYouMean(spelling))
 		}
-		if sub.IsAvailableCommand() {
-			names = append(names, sub.Name())
-		}
+		names, spellings[sub.Name()] = append(names, sub.Name()), spelling
 	}
-	return unknownCommand(c, args[0], Suggest(args[0], names))
+	return unknownCommand(c, args[0], didYouMean(spellings[closest(args[0], names)]))
 }
 
 func unknownCommand(parent *cobra.Command, typed, suggestion string) error {
@@ -89,7 +92,11 @@ func FlagError(c *cobra.Command, err error) error {
 		return UnknownCommand(c, c.Flags().Args()) // the flag belongs to the command that was mistyped
 	}
 	var names []string
-	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Value != (refused{}) {
+			names = append(names, "--"+f.Name)
+		}
+	})
 	typed := unknown.GetSpecifiedName()
 	suggestion := cmp.Or(habitHint(c, typed), Suggest("--"+typed, names))
 	return fmt.Errorf("%w%s (%s --help lists the flags)", err, suggestion, c.CommandPath())
@@ -116,7 +123,9 @@ func valueProblem(err *pflag.InvalidValueError) string {
 const maxTypedLength = 255
 
 // Suggest returns "; did you mean NAME?" with the name that is most like typed, or "" if none is close.
-func Suggest(typed string, names []string) string {
+func Suggest(typed string, names []string) string { return didYouMean(closest(typed, names)) }
+
+func closest(typed string, names []string) string {
 	if typed == "" || len(typed) > maxTypedLength {
 		return ""
 	}
@@ -132,10 +141,12 @@ func Suggest(typed string, names []string) string {
 			best, bestDistance = name, distance
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return didYouMean(best)
+	return best
 }
 
-func didYouMean(name string) string { return "; did you mean " + name + "?" }
+func didYouMean(name string) string {
+	if name == "" {
+		return ""
+	}
+	return "; did you mean " + name + "?"
+}
