@@ -10,7 +10,7 @@ import (
 	"gregor/broker/metamove"
 )
 
-// MetadataTools reads and moves the metadata of a stopped broker with these settings (gregor meta).
+// MetadataTools reads and moves the metadata of a stopped broker with these settings (gregor data meta).
 type MetadataTools struct {
 	// Layers are the settings, the strongest first, as in Config.
 	Layers []config.Layer

@@ -16,7 +16,7 @@ import (
 
 // Half of a move is no metadata to start on, nor to hand to a Kafka.
 func TestUnfinishedIsNotStarted(t *testing.T) {
-	for mark, text := range map[string]string{metamove.MovedPath: "was moved to elsewhere", metamove.UnfinishedPath: "repeat the gregor meta export or import that was cut short"} {
+	for mark, text := range map[string]string{metamove.MovedPath: "was moved to elsewhere", metamove.UnfinishedPath: "repeat the gregor data meta export or import that was cut short"} {
 		dir := t.TempDir()
 		brokertest.Start(t, dir).Stop()
 		tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))

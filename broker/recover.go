@@ -14,12 +14,13 @@ func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func
 	return offline.Tools(*m).Recover(ctx, out, confirm)
 }
 
-// RestoreOptions has the flags of gregor restore as the fields At, Force, ReadOnly, AcceptMissing, IgnoreLogStart,
-// NoRetention and NodeIDs, and the optional functions Progress and Waiting. The zero value is the most careful.
+// RestoreOptions has the flags of gregor backup restore as the fields At, Force, ReadOnly, AcceptMissing,
+// IgnoreLogStart, NoRetention and NodeIDs, and the optional functions Progress and Waiting. The zero value is the most
+// careful.
 type RestoreOptions = restore.Options
 
 // Restore fills an empty data directory from the bucket that gregor.remote.url names, and takes that bucket over
-// (gregor restore). It writes to out what it would restore and calls confirm. If that returns an error, so does
+// (gregor backup restore). It writes to out what it would restore and calls confirm. If that returns an error, so does
 // Restore, and nothing changes. After an interruption, call it again.
 func (m *MetadataTools) Restore(ctx context.Context, options RestoreOptions, out io.Writer, confirm func() error) error {
 	return offline.Tools(*m).Restore(ctx, options, out, confirm)

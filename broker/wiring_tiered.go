@@ -30,7 +30,7 @@ type tieredParts struct {
 }
 
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
-// so that gregor restore accepts it. An empty node of a cluster may be joining, which only the metadata tells.
+// so that gregor backup restore accepts it. An empty node of a cluster may be joining, which only the metadata tells.
 func (b *Broker) openBucket(ctx context.Context, s *services) error {
 	if !setting.Tiering.Of(b.conf) {
 		return nil

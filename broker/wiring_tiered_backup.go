@@ -14,7 +14,7 @@ import (
 	"gregor/log/logdir"
 )
 
-// startBackup keeps what gregor restore needs in the bucket.
+// startBackup keeps what gregor backup restore needs in the bucket.
 func (b *Broker) startBackup(ctx context.Context, s *services) error {
 	if s.tiered.store == nil || s.tiered.drill {
 		return nil
@@ -69,7 +69,7 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 	return nil
 }
 
-// restoreIfEmpty does what gregor restore would, if the settings ask for it.
+// restoreIfEmpty does what gregor backup restore would, if the settings ask for it.
 func (b *Broker) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) error {
 	mode := setting.RestoreIfEmpty.Of(b.conf)
 	if mode == "false" {
@@ -84,7 +84,7 @@ func (b *Broker) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) e
 		return nil
 	}
 	if err := restore.AtStart(ctx, c, bucket); err != nil {
-		return fmt.Errorf("the empty data directory cannot be filled; gregor restore says: %w", err)
+		return fmt.Errorf("the empty data directory cannot be filled; gregor backup restore says: %w", err)
 	}
 	return nil
 }

@@ -186,7 +186,7 @@ func (r *recovery) loadAll(logStart int64) error {
 }
 
 const missingAdvice = "restore the missing data, or accept the loss with gregor repair or, " +
-	"on a stopped broker, gregor log salvage"
+	"on a stopped broker, gregor data log salvage"
 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")

@@ -119,7 +119,8 @@ func (p *SalvagePlan) verifySegment(fsys vfs.FS, dir string, base, limit int64) 
 	_, err = SurveySegment(file, name, 0, size, true, func(pos int64, e batch.Entry) error {
 		if overlapsNext(&e, end, limit) { // Open accepts this only below the recovery point
 			return fmt.Errorf("%s overlaps %s from byte %d on, as when it is restored after a split; "+
-				"start the broker, and first do what gregor scrub says about that", name, fileName(limit, logExt), pos)
+				"start the broker, and first do what gregor cluster scrub says about that",
+				name, fileName(limit, logExt), pos)
 		}
 		// No checksum covers the offsets.
 		skipsPoint := end < p.DurableEnd && e.BaseOffset >= p.DurableEnd

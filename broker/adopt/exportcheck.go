@@ -43,7 +43,7 @@ func (l *Leave) checkKRaft(dirs *handover.Dirs, surveys []*logdir.Survey) error 
 			kraft.DirName, dirs.KRaft[0], dirs.KRaft[1])
 	case len(dirs.KRaft) == 0 && slices.ContainsFunc(surveys, isKRaft) && !dirs.NeverHadKRaft():
 		return fmt.Errorf("%s is in none of %s, which are formatted for KRaft: add Kafka's metadata.log.dir to --data-dir; "+
-			"if it is lost, first run gregor export-zookeeper to reset the format", kraft.DirName, strings.Join(l.Dirs, ","))
+			"if it is lost, first run gregor data export-zookeeper to reset the format", kraft.DirName, strings.Join(l.Dirs, ","))
 	}
 	return nil
 }

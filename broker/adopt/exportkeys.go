@@ -26,7 +26,7 @@ func noteIgnoredKeys(t *controller.Topic, left *Left) {
 	}
 	if enablesTiering(tieredKey, t.Config[tieredKey]) {
 		left.Changed = append(left.Changed, fmt.Sprintf("topic %s is tiered: Kafka needs a storage plugin for it, and "+
-			"none has been tested with gregor's store; to take the older records along, run gregor recall and export again",
+			"none has been tested with gregor's store; to take the older records along, run gregor data recall and export again",
 			t.Name))
 	}
 }

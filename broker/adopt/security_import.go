@@ -64,7 +64,7 @@ func (in *inspection) noteSecurity() error {
 		p.Lost = append(p.Lost, inventory.Notices(inventory.ImportZooKeeper, flags...)...)
 		if authorizer && in.server.Authorization.AllowIfNoACL {
 			p.block("the ACLs are in ZooKeeper, and without them allow.everyone.if.no.acl.found=true would open every " +
-				"topic to everyone; use gregor meta import instead, or set it to false and add the ACLs again")
+				"topic to everyone; use gregor data meta import instead, or set it to false and add the ACLs again")
 		}
 	}
 	if !authorizer && len(p.security.ACLs) > 0 {

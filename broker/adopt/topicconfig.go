@@ -198,7 +198,8 @@ func (in *inspection) checkConfig(t *Topic) {
 		case err == nil:
 			continue
 		case limitsDeletion(key):
-			in.plan.block(fmt.Sprintf("topic %s: %v; give a valid value with gregor import --configs", t.Name, err))
+			in.plan.block(fmt.Sprintf("topic %s: %v; give a valid value with gregor data import --configs",
+				t.Name, err))
 		default:
 			in.plan.Lost = append(in.plan.Lost, fmt.Sprintf("topic %s: %s=%s (%v)", t.Name, key, value, err))
 		}

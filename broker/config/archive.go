@@ -27,7 +27,7 @@ func topicArchiveKeys() []key {
 		{name: archiveTopic, typ: Boolean, def: "false", hidden: true,
 			doc: "Copy expired segments to gregor.archive.dir before retention deletes them."},
 		{name: "gregor.restoring", typ: Boolean, def: "false", hidden: true,
-			doc: "Set by gregor archive restore while it runs. The topic then takes only batches " +
+			doc: "Set by gregor data archive restore while it runs. The topic then takes only batches " +
 				"that name their offsets."},
 	}
 }

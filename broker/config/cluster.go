@@ -188,5 +188,6 @@ func (s *Server) CheckCluster() error {
 		return nil
 	}
 	return s.Lookup("", "", "zookeeper.connect").Errorf("cannot be used together with %s (--cluster): remove one of "+
-		"them; to move a cluster from ZooKeeper to the built-in quorum, stop it and run gregor meta import", clusterKey)
+		"them; to move a cluster from ZooKeeper to the built-in quorum, stop it and run gregor data meta import",
+		clusterKey)
 }

@@ -109,7 +109,7 @@ func TestClusterAndZooKeeperAreOnlyForTheTools(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.CheckCluster(); err == nil || !strings.Contains(err.Error(), "gregor meta import") {
+	if err := s.CheckCluster(); err == nil || !strings.Contains(err.Error(), "gregor data meta import") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -25,7 +25,7 @@ func (b *builder) remote() {
 	setting.RemoteStore.Set(s.values, store)
 	if setting.RestoreIfEmpty.Of(s) != "false" && (!enabled || s.InCluster()) {
 		b.fail(setting.RestoreIfEmpty.Name, "is for a single broker with "+setting.RemoteURL.Name+
-			"; restore a cluster with gregor restore on one node")
+			"; restore a cluster with gregor backup restore on one node")
 	}
 	if !enabled && address == "" && setting.RemoteBackup.Of(s) {
 		b.fail(setting.RemoteBackup.Name, "needs a store; set "+setting.RemoteURL.Name)

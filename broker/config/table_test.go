@@ -72,8 +72,8 @@ This page lists every key of Apache Kafka 0.8 to 4.4 and those that gregor adds.
 
 | Changes | When a new value applies |
 | --- | --- |
-| at run time | At once, when set through the admin API or, for a broker key, by 'gregor reload'. |
-| on reload | On 'gregor reload'. The admin API cannot set it. |
+| at run time | At once, when set through the admin API or, for a broker key, by 'gregor config reload'. |
+| on reload | On 'gregor config reload'. The admin API cannot set it. |
 | next start | After a restart. |
 | next start, or with 'KEY' | After a restart, or on a reload that also adds, changes or removes 'KEY'. |
 

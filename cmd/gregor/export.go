@@ -55,7 +55,7 @@ func exportKRaftCommand(s streams) *cobra.Command {
 		Long: `Writes the metadata of a stopped gregor to __cluster_metadata and meta.properties,
 including ACLs, SCRAM users and delegation tokens. Then start Apache Kafka with
 process.roles=broker,controller, the same node.id and log.dirs, and one voter.`,
-		Example: "  gregor export-kraft --data-dir /var/lib/gregor",
+		Example: "  gregor data export-kraft --data-dir /var/lib/gregor",
 		Args:    noStrayDirs,
 		RunE:    func(c *cobra.Command, _ []string) error { return exportKRaft(c.Context(), &o, s.out) },
 	}
@@ -87,7 +87,7 @@ ZooKeeper or the one that Kafka used before:
   zookeeper-shell.sh HOST:2181 < FILE
 
 Ignore "Node already exists": the script's next command updates that node.`,
-		Example: "  gregor export-zookeeper --data-dir /var/lib/gregor --to nodes.txt",
+		Example: "  gregor data export-zookeeper --data-dir /var/lib/gregor --to nodes.txt",
 		Args:    noStrayDirs,
 		RunE:    func(c *cobra.Command, _ []string) error { return exportZooKeeper(c.Context(), &o, s) },
 	}

@@ -38,7 +38,7 @@ func importCommand(s streams) *cobra.Command {
 		Short: "Take over the data directory of a stopped Apache Kafka",
 		Long: `Checks the log.dirs of a stopped Apache Kafka, lists what is and is not imported,
 and prepares them for gregor serve. If it finds a problem, it changes nothing.
-To go back to Kafka, use gregor export-kraft or gregor export-zookeeper.
+To go back to Kafka, use gregor data export-kraft or gregor data export-zookeeper.
 
 If Kafka used ZooKeeper, the topic settings are not in the directories. Pass them
 with --configs: either the output of kafka-topics.sh --describe, saved while
@@ -48,8 +48,8 @@ Topics inherit their retention from Kafka's server.properties, so pass that file
 with --config, here and at every start of serve. The import does not store its
 settings. If it saw a retention above 7 days, serve refuses to start without one.
 If neither command gets the file, such topics lose records older than 7 days.`,
-		Example: "  gregor import --config server.properties\n" +
-			"  gregor import --from /var/lib/kafka --dry-run\n  gregor import --from /disk1/kafka,/disk2/kafka --configs topics.txt",
+		Example: "  gregor data import --config server.properties\n" +
+			"  gregor data import --from /var/lib/kafka --dry-run\n  gregor data import --from /disk1/kafka,/disk2/kafka --configs topics.txt",
 		Args: noStrayDirs,
 		RunE: func(c *cobra.Command, _ []string) error { return runImport(c.Context(), &o, s) },
 	}

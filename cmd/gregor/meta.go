@@ -34,7 +34,7 @@ func metaCommand(s streams) *cobra.Command {
 zookeeper.connect is set. In a cluster with the built-in quorum, every node has a
 copy. These commands read the metadata, and move it while no broker runs. The place
 that it came from is marked as old, and no broker starts on it.`,
-		Example: "  gregor meta ls /brokers/topics",
+		Example: "  gregor data meta list /brokers/topics",
 		Args:    usage.UnknownCommand,
 		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -43,13 +43,14 @@ that it came from is marked as old, and no broker starts on it.`,
 		&cobra.Command{
 			Use: "list PATH", Aliases: []string{"ls"},
 			Short: "List the children of a node", Args: cobra.ExactArgs(1),
-			Example: "  gregor meta ls /brokers/topics\n  gregor meta ls / --zookeeper zk1:2181,zk2:2181/kafka",
-			RunE:    func(c *cobra.Command, args []string) error { return o.list(c.Context(), s, args[0]) },
+			Example: "  gregor data meta list /brokers/topics\n  " +
+				"gregor data meta list / --zookeeper zk1:2181,zk2:2181/kafka",
+			RunE: func(c *cobra.Command, args []string) error { return o.list(c.Context(), s, args[0]) },
 		},
 		&cobra.Command{
 			Use: "describe PATH", Aliases: []string{"get"},
 			Short: "Print what a node holds, without secrets", Args: cobra.ExactArgs(1),
-			Example: "  gregor meta get /config/topics/orders",
+			Example: "  gregor data meta describe /config/topics/orders",
 			RunE:    func(c *cobra.Command, args []string) error { return o.get(c.Context(), s, args[0]) },
 		},
 		o.exportCommand(s), o.importCommand(s))
@@ -66,7 +67,7 @@ the broker with zookeeper.connect.
 
 In a cluster with the built-in quorum, stop all nodes and run the command on each. The
 export is complete when a majority has run it. Until then, --cancel undoes it for a node.`,
-		Example: "  gregor meta export --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run",
+		Example: "  gregor data meta export --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run",
 	}
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
 	cancel := c.Flags().Bool("cancel", false, "take this node out of an export that is not complete")
@@ -89,8 +90,8 @@ interrupted, run it again.
 
 With --cluster it moves a whole cluster to the built-in quorum. Stop all brokers, run
 the command on one of them, and start them all with --cluster.`,
-		Example: `  gregor meta import --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run
-  gregor meta import --config server.properties --cluster a:9092,b:9092,c:9092`,
+		Example: `  gregor data meta import --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run
+  gregor data meta import --config server.properties --cluster a:9092,b:9092,c:9092`,
 	}
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
 	c.Flags().StringVar(&o.nodes, "cluster", "", "HOST:PORT of every broker, separated by commas, as gregor.cluster")

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/metamove"
 )
 
-// TestUnfinishedMove: after a gregor meta import that was killed, serve says what to do, and meta get shows why.
+// TestUnfinishedMove: after a gregor data meta import that was killed, serve says what to do, and meta get shows why.
 func TestUnfinishedMove(t *testing.T) {
 	dir := t.TempDir()
 	startServe(t, nil, "--data-dir", dir, "--listen", "127.0.0.1:0").end(t, 0)
@@ -25,7 +25,7 @@ func TestUnfinishedMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs := call(nil, "serve", "--data-dir", dir, "--listen", "127.0.0.1:0")
-	if line := lastLines(errs); code != 1 || strings.Count(line, "\n") != 1 || !strings.Contains(line, from) || !strings.Contains(line, "repeat the gregor meta export or import") {
+	if line := lastLines(errs); code != 1 || strings.Count(line, "\n") != 1 || !strings.Contains(line, from) || !strings.Contains(line, "repeat the gregor data meta export or import") {
 		t.Errorf("serve: code %d\n%s", code, errs)
 	}
 	if code, out, errs := call(nil, "meta", "get", metamove.UnfinishedPath, "--data-dir", dir); code != 0 || out != from+"\n" {

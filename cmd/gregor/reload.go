@@ -34,7 +34,7 @@ If the file has an error, no setting changes and the exit code is 1. It is also 
 other secret cannot be used. Run it as the broker's user or as root.
 
 Flags, environment variables and dynamic settings still override the file.`,
-		Example: "  gregor reload --data-dir /var/lib/gregor",
+		Example: "  gregor config reload --data-dir /var/lib/gregor",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return o.reload(s) },
 	}
@@ -64,7 +64,8 @@ func (o *reloadOptions) reload(s streams) error {
 	case o.pid != 0:
 		return fmt.Errorf("--pid %d is not a running `gregor serve`; check the ID, or use --data-dir", pid)
 	case pid == 1: // the ID is from another namespace, and here it belongs to init
-		return fmt.Errorf("the broker that uses %s runs in a container; run gregor reload in that container", o.dir)
+		return fmt.Errorf("the broker that uses %s runs in a container; run gregor config reload in that container",
+			o.dir)
 	}
 	// Older releases and programs that embed the broker know only the signal.
 	if err := hangUp(pid); err != nil {

@@ -15,7 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/serve/reloadsocket"
 )
 
-// reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor reload`.
+// reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor config reload`.
 type reloader struct {
 	broker  *broker.Broker
 	read    func() ([]config.Layer, error)
@@ -27,18 +27,18 @@ type reloader struct {
 	current map[string]string // the settings in force, as the user wrote them
 }
 
-// listen answers `gregor reload` until stop is called. A request that arrives during the start waits for it.
+// listen answers `gregor config reload` until stop is called. A request that arrives during the start waits for it.
 func (r *reloader) listen() (stop func()) {
 	server, err := reloadsocket.Listen(func(ctx context.Context) (reloadsocket.Result, error) {
 		select {
 		case <-r.started:
-			return r.reload(ctx, "gregor reload")
+			return r.reload(ctx, "gregor config reload")
 		case <-ctx.Done():
 			return reloadsocket.Result{}, errors.New("the broker has stopped; its log says why")
 		}
 	})
 	if err != nil {
-		r.logger.Warn("gregor reload will not be able to report results; SIGHUP still works", "error", err)
+		r.logger.Warn("gregor config reload will not be able to report results; SIGHUP still works", "error", err)
 		return func() {}
 	}
 	return server.Close

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/config"
 )
 
-// brokerSettings lets gregor security and gregor user read a broker's settings as gregor serve does.
+// brokerSettings lets gregor security and gregor security user read a broker's settings as gregor serve does.
 type brokerSettings struct {
 	metaOptions
 	streams streams

@@ -115,7 +115,8 @@ func TestSecurityInitResumesAndOverwritesNothing(t *testing.T) {
 	}
 	sh.expect(0, "user delete admin -d data")
 	sh.expect(0, "security init secure --port 1", "differs from what these flags would write")
-	sh.expect(1, "security check secure/server.properties", "User:admin, CANNOT log in", "gregor user add admin")
+	sh.expect(1, "security check secure/server.properties", "User:admin, CANNOT log in",
+		"gregor security user create admin")
 	sh.expect(1, "security init secure --host kafka1", "is not valid for kafka1")
 	sh.expect(1, "security init secure --user bob", "super.users lacks User:bob")
 	sh.input("other").expect(1, "security init secure --password-file -", "has another password")

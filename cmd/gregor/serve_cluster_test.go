@@ -43,7 +43,7 @@ func TestMistakesInTheClusterFlag(t *testing.T) {
 		"--cluster=":      "--cluster is empty",
 		"--cluster a, b":  "without spaces",
 		"--cluster 1,2,3": "write 127.0.0.1:1",
-		"--cluster " + list + " -s zookeeper.connect=127.0.0.1:4": "gregor meta import",
+		"--cluster " + list + " -s zookeeper.connect=127.0.0.1:4": "gregor data meta import",
 		"--cluster " + list:                 "--listen PORT",
 		"--cluster " + list + " --listen 4": "not in --cluster",
 	} {

@@ -57,7 +57,8 @@ func ParseQuota(kind quota.Kind, text string) (float64, error) {
 	case err != nil:
 		return 0, fmt.Errorf("%v=%s: must be a number, or for a byte rate a size such as 10MiB", kind, text)
 	case value <= 0:
-		return 0, fmt.Errorf("%v=%s: must be greater than 0; for no limit, use gregor quota remove", kind, text)
+		return 0, fmt.Errorf("%v=%s: must be greater than 0; for no limit, use gregor security quota delete",
+			kind, text)
 	case kind.Problem(value) != "":
 		return 0, fmt.Errorf("%v=%s: %s", kind, text, kind.Problem(value))
 	}

@@ -224,7 +224,7 @@ func (r *reader) readQuota(n *yaml.Node) {
 	for _, p := range r.pairs(e.values["config"], "config", 0) {
 		kind, known := quota.KindOf(p.key.Value)
 		if !known {
-			r.failf(p.key, "there is no quota %.100q; gregor quota --help lists them", p.key.Value)
+			r.failf(p.key, "there is no quota %.100q; gregor security quota --help lists them", p.key.Value)
 			return
 		}
 		r.check(p.key, entity.CheckKind(kind))

@@ -261,7 +261,7 @@ func (p *topicPlanner) planPartitions(ctx context.Context, t topic) error {
 	count, replicas := len(p.partitions[t.Name]), admin.ReplicationFactor(p.partitions[t.Name])
 	if t.Replicas > 0 && int(t.Replicas) != replicas {
 		p.unchangeable(t.place, t.countDrift("replication-factor", replicas, int(t.Replicas)))
-		p.warnf(t.place, "topic %q keeps its replication factor of %d, not %d; change that with gregor replicas",
+		p.warnf(t.place, "topic %q keeps its replication factor of %d, not %d; change that with gregor topic replicas",
 			t.Name, replicas, t.Replicas)
 	}
 	if t.Partitions > 0 && int(t.Partitions) < count {

@@ -44,7 +44,7 @@ func onImport(k Kind) Cell {
 const ConfigsFlag = "--configs"
 
 func onImportZooKeeper(k Kind) Cell {
-	const fix = "; to keep them, use gregor meta import instead, or serve with zookeeper.connect"
+	const fix = "; to keep them, use gregor data meta import instead, or serve with zookeeper.connect"
 	switch k {
 	case TopicSettings:
 		return whenAsked(ConfigsFlag, "the settings of topics, which are in ZooKeeper; give them with --configs")

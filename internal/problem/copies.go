@@ -41,7 +41,7 @@ var (
 
 	// RemoteObjectDamaged means that an object is missing, damaged or archived.
 	// Symptom: records.
-	// Fix: restore the objects that `gregor scrub` or the log names.
+	// Fix: restore the objects that `gregor cluster scrub` or the log names.
 	RemoteObjectDamaged = Kind{
 		Name: "remote_object_damaged", Impact: ClientsFail, Page: "reference/damage.md#the-remote-store", Strict: true,
 	}

@@ -38,7 +38,7 @@ var (
 
 	// FewReplicas means that topics have fewer replicas than a new topic would get, and fewer than three.
 	// Symptom: nodes.
-	// Fix: add replicas with `gregor replicas`.
+	// Fix: add replicas with `gregor topic replicas`.
 	FewReplicas = Kind{
 		Name: "few_replicas", Impact: AtRisk, Page: "reference/replication.md#changing-the-replication-factor",
 	}

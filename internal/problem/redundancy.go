@@ -4,7 +4,7 @@ package problem
 var (
 	// NoSpareReplica means that replicated topics need all their replicas for `acks=all`, so a restart stops writes.
 	// Symptom: nodes.
-	// Fix: add replicas with `gregor replicas`, or lower `min.insync.replicas`.
+	// Fix: add replicas with `gregor topic replicas`, or lower `min.insync.replicas`.
 	NoSpareReplica = Kind{
 		Name: "no_spare_replica", Impact: AtRisk, Page: "reference/replication.md#surviving-the-next-failure", Strict: true,
 	}

@@ -80,7 +80,7 @@ func TestSalvageSurvivesAPowerCutAtEveryStep(t *testing.T) {
 			disk, garbage := unopenable(t, offset, removed...)
 			rng := rand.New(rand.NewPCG(1, 1))
 			err := startSalvaged(t, disk.CrashClone(rng, crashfs.KeepAll()), int64(offset))
-			if err == nil || !strings.Contains(err.Error(), "gregor log salvage") {
+			if err == nil || !strings.Contains(err.Error(), "gregor data log salvage") {
 				t.Fatalf("the error of the damaged log is %v", err)
 			}
 			cuts := make(chan *crashfs.FS, 1000)

@@ -11,7 +11,7 @@ func loadSpec() jobs.Spec {
 	return jobs.Spec{
 		Kind:    problem.CoordinatorFailed,
 		Symptom: "state of a coordinator could not be loaded, its clients will wait",
-		Fix:     "restore the partition or repair it with gregor scrub, or let another replica lead it",
+		Fix:     "restore the partition or repair it with gregor cluster scrub, or let another replica lead it",
 	}
 }
 

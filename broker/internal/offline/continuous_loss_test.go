@@ -82,7 +82,7 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 	var ahead atomic.Int64
 	config := broker.Config{Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }}
 	b = brokertest.New(t, config, dir, s.settings()...).MustStart()
-	_, advice, _ := strings.Cut(s.lostRecords(b), "gregor restore --topic=t --as=t-before --at ")
+	_, advice, _ := strings.Cut(s.lostRecords(b), "gregor backup restore --topic=t --as=t-before --at ")
 	at, err := time.Parse(time.RFC3339, advice)
 	s.must(err)
 	s.want("records", s.values(s.restoreWith(restore.Options{ReadOnly: true, At: at}), "t"), "[a b]")

@@ -1,5 +1,5 @@
-// Package offline reads, changes and moves the metadata of a stopped broker. It is the logic of gregor meta, of
-// gregor user without a running broker, and of the commands that hand directories over to Apache Kafka.
+// Package offline reads, changes and moves the metadata of a stopped broker. It is the logic of gregor data meta, of
+// gregor security user without a running broker, and of the commands that hand directories over to Apache Kafka.
 //
 // Read it first, and then the other packages of this area, which also work before a broker serves:
 //

@@ -45,7 +45,7 @@ func (t Tools) CancelExport(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	const fix = "to return to the built-in quorum, run gregor meta import --cluster"
+	const fix = "to return to the built-in quorum, run gregor data meta import --cluster"
 	if n == nil {
 		return fmt.Errorf("%s has no %s, so there is no export to cancel; if it was completed and you want %s",
 			conf.LogDirs[0], store.DirName, fix)

@@ -70,7 +70,7 @@ func TestQuorumDirectoryOfALateNode(t *testing.T) {
 	z, started, imported := newZooKeeper(t), newJoiner(t), newJoiner(t)
 	conf, _, err := config.NewServer(started.tools(zkSetting).Layers...)
 	brokertest.Must(t, err)
-	if wantError(t, offline.RetireQuorum(t.Context(), conf, z), "run gregor meta export on each"); !started.canResume() {
+	if wantError(t, offline.RetireQuorum(t.Context(), conf, z), "run gregor data meta export on each"); !started.canResume() {
 		t.Fatal("a start on the wrong ZooKeeper has deleted the quorum directory")
 	}
 	newNode(t, content(1)...).export(t, z)
@@ -109,12 +109,12 @@ func TestOtherCommandsOnANode(t *testing.T) {
 		if users, err := tools.Users(t.Context()); err != nil || len(users["ann"]) != 1 {
 			t.Errorf("got users %v, %v", users, err)
 		}
-		wantError(t, tools.SetUser(t.Context(), "bob", "secret"), "run gregor user with -b")
+		wantError(t, tools.SetUser(t.Context(), "bob", "secret"), "run gregor security user with -b")
 		_, err := tools.DeleteUser(t.Context(), "ann")
-		wantError(t, err, "run gregor user with -b")
+		wantError(t, err, "run gregor security user with -b")
 	}
 	err := offline.Leave(t.Context(), nil, []string{d.path}, "", func(*adopt.Leave) error { return nil })
-	wantError(t, err, "gregor meta export --zookeeper on each node")
+	wantError(t, err, "gregor data meta export --zookeeper on each node")
 }
 
 func TestUserBeforeTheFirstStartOfANode(t *testing.T) {

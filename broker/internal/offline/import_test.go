@@ -73,7 +73,7 @@ func TestImportRefusals(t *testing.T) {
 	refused(newDataDir(t, 1), "at least 3 nodes", "gregor.cluster=a.invalid,b.invalid,a.invalid:9092")
 	refused(newDataDir(t, 1), "import for a cluster with --cluster")
 	refused(dataDir{path: t.TempDir()}, "name the directories", clusterSetting)
-	refused(newNode(t, content(1)...), "run gregor meta export on each", clusterSetting)
+	refused(newNode(t, content(1)...), "run gregor data meta export on each", clusterSetting)
 	brokertest.Must(t, z.Multi(t.Context(), brokertest.UnreachableBroker(3)))
 	refused(newDataDir(t, 1), "brokers 3 are registered", clusterSetting)
 }

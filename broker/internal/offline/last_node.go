@@ -52,7 +52,8 @@ func (t Tools) ImportLastNode(ctx context.Context, carryOut bool) (done Moved, e
 func planLastNode(ctx context.Context, c *store.Contents) (*metamove.Plan, error) {
 	self, tree := c.Identity.Self, c.Machine.ReadOnly()
 	if c.MovedTo != "" {
-		return nil, fmt.Errorf("this node is being exported to %s: finish that, or undo it with gregor meta export "+
+		return nil, fmt.Errorf("this node is being exported to %s: finish that, or undo it with "+
+			"gregor data meta export "+
 			"--cancel", c.MovedTo)
 	}
 	// Only the log of the only voter is sure to have every committed entry.

@@ -85,7 +85,8 @@ func (n *node) checkExported(ctx context.Context, shared meta.Tree) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster whose metadata is in the built-in quorum, not in %s: "+
-		"start it with --cluster and without zookeeper.connect, or stop all nodes and run gregor meta export on each",
+		"start it with --cluster and without zookeeper.connect, or stop all nodes and run "+
+		"gregor data meta export on each",
 		n.dir, zooKeeperName(n.conf))
 }
 
@@ -109,5 +110,5 @@ func CheckNotNode(dirs []string) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, and this command is for a single broker: start the node with "+
-		"gregor serve --cluster, or hand the cluster to Apache Kafka with gregor meta export --zookeeper on each node", dir)
+		"gregor serve --cluster, or hand the cluster to Apache Kafka with gregor data meta export --zookeeper on each node", dir)
 }

@@ -71,7 +71,7 @@ func TestRecallMakesTheExportWhole(t *testing.T) {
 		s.must(err)
 		return slices.DeleteFunc(left.Changed, func(text string) bool { return !strings.Contains(text, "topic t ") })
 	}
-	s.wantText(export(), "run gregor recall")
+	s.wantText(export(), "run gregor data recall")
 	s.wantText(s.recall(dir, "u"), `no topic "u"`)
 	s.must(s.recall(dir), s.recall(dir))
 	s.want("warnings", export(), "[]")

@@ -29,7 +29,7 @@ func TestEmptyDiskBesideAFullBucket(t *testing.T) {
 	old := s.startWith(t.TempDir(), "abc")
 	s.awaitBackup()
 	old.Kill()
-	s.wantText(s.startError(dir), "run gregor restore")
+	s.wantText(s.startError(dir), "run gregor backup restore")
 	s.must(restore.Run(t.Context(), s.config(dir)))
 	s.wantText(s.read(s.start(dir)), "ab")
 }

@@ -18,7 +18,7 @@ import (
 	"gregor/log"
 )
 
-// restoreTopic does what gregor restore --topic does.
+// restoreTopic does what gregor backup restore --topic does.
 func (s *site) restoreTopic(b *brokertest.Broker, task protocol.BackupTask) {
 	c := b.Dial()
 	for progress := (protocol.BackupProgress{}); !progress.Finished; {

@@ -286,7 +286,7 @@ func TestInterruptedRestoreIsRepeated(t *testing.T) {
 		if !strings.Contains(err.Error(), "interrupted") {
 			t.Fatal(err)
 		}
-		s.wantText(brokertest.New(t, broker.Config{}, dirs, s.settings()...).Start(t.Context()), "run gregor restore again")
+		s.wantText(brokertest.New(t, broker.Config{}, dirs, s.settings()...).Start(t.Context()), "run gregor backup restore again")
 	}
 	s.wantText(restore.Run(t.Context(), s.config(dirs)), "has the data of a broker")
 	s.want("records", s.read(s.start(dirs), kgo.ConsumerGroup("g")), "b")

@@ -25,7 +25,8 @@ type Tools struct {
 
 // settings accepts what a broker would refuse as unsupported, since the tools serve no clients.
 func (t Tools) settings() (*config.Server, error) {
-	allow := config.Layer{Origin: "gregor meta", Values: map[string]string{"gregor.allow.unsupported.settings": "true"}}
+	allow := config.Layer{Origin: "gregor data " +
+		"meta", Values: map[string]string{"gregor.allow.unsupported.settings": "true"}}
 	conf, _, err := config.NewServer(append([]config.Layer{allow}, t.Layers...)...)
 	return conf, err
 }

@@ -101,7 +101,7 @@ func explainReadOnly(err error, n *node) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, whose users can be changed only while it runs: start the "+
-		"cluster, and run gregor user with -b or -F in place of --config and --data-dir", n.dir)
+		"cluster, and run gregor security user with -b or -F in place of --config and --data-dir", n.dir)
 }
 
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which
@@ -116,7 +116,7 @@ func prepareMetadataDir(conf *config.Server) error {
 		return err
 	}
 	if !empty {
-		return fmt.Errorf("the log directories have data but no %s; run gregor import first", meta.FileName)
+		return fmt.Errorf("the log directories have data but no %s; run gregor data import first", meta.FileName)
 	}
 	return os.MkdirAll(location.Dir, 0o755)
 }

@@ -152,5 +152,6 @@ func CheckNoNode(conf *config.Server) error {
 	case err == nil && contents.MovedTo != "":
 		return nil // whether the export is complete is in ZooKeeper
 	}
-	return fmt.Errorf(text+" and without zookeeper.connect, or move the cluster with gregor meta export", dir, list)
+	return fmt.Errorf(text+" and without zookeeper.connect, or move the cluster with gregor data meta export",
+		dir, list)
 }

@@ -101,6 +101,6 @@ func ambiguity(v *model.Version) problem.Problem {
 		Cause: fmt.Sprintf("schema id %d, version %d of subject %q, has a map or a group before a nested message, "+
 			"so clients can read a record of that message as another one", v.Schema.ID, v.Number, v.Subject),
 		Fix: "move such fields below the nested messages, build the producers from that file, register it with " +
-			"gregor schema register, and then hide this version with gregor schema delete, without --permanent",
+			"gregor schema create, and then hide this version with gregor schema delete, without --permanent",
 	}
 }

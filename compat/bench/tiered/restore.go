@@ -22,7 +22,7 @@ import (
 
 const restorePrefix = "restore"
 
-// compareRestore compares gregor restore with bare downloads of the same objects.
+// compareRestore compares gregor backup restore with bare downloads of the same objects.
 func (b *benchmark) compareRestore(ctx context.Context) error {
 	url, dir := seaweed.URL(b.store.Addr, restorePrefix), filepath.Join(b.dir, "restored")
 	batches := int64(b.megabytes) * 1e6 / wideBatchBytes
@@ -85,7 +85,7 @@ func rateInto(dir string, bytes int64, work func() error) (float64, error) {
 func (b *benchmark) restore(ctx context.Context, url, dir string) error {
 	output, err := exec.CommandContext(ctx, b.gregor, "restore", url, "--data-dir", dir, "--force", "--yes").CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("gregor restore: %w\n%s", err, output)
+		return fmt.Errorf("gregor backup restore: %w\n%s", err, output)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func TestRotation(t *testing.T) {
 	for _, kind := range []struct {
 		name  string
 		setUp func(*rotating) rotation
-	}{ // those with gregor reload come first, so that the others depend on the watcher
+	}{ // those with gregor config reload come first, so that the others depend on the watcher
 		{"authority", rotateAuthority},
 		{"passwords of init", rotatePasswords},
 		{"certificates", rotateCertificates},

@@ -108,7 +108,7 @@ func (f *fixture) searchForSecrets(t *testing.T) {
 		{"DescribeConfigs", configs, "listener.name.open." + key},
 		{"the metrics", metrics, "gregor_authentication_failures_total"},
 		{"the log", f.broker.Log(), "level=DEBUG"},
-		{"gregor meta", f.dumpMetadata(t, "/config/users", "/config/brokers", "/delegation_token", "/gregor"), f.token.TokenID},
+		{"gregor data meta", f.dumpMetadata(t, "/config/users", "/config/brokers", "/delegation_token", "/gregor"), f.token.TokenID},
 	} {
 		if !strings.Contains(place.text, place.proof) {
 			t.Errorf("%s lacks %q, so the search proves nothing", place.name, place.proof)
@@ -134,7 +134,7 @@ func (f *fixture) describeConfigs(t *testing.T) string {
 	return string(resp.AppendTo(nil))
 }
 
-// dumpMetadata returns what gregor meta prints about these nodes and all below them.
+// dumpMetadata returns what gregor data meta prints about these nodes and all below them.
 func (f *fixture) dumpMetadata(t *testing.T, nodes ...string) string {
 	meta := func(command, node string) string {
 		return output(t, f.files.command(t.Context(), fmt.Sprintf("meta %s %s --config server.properties", command, node)))

@@ -138,7 +138,7 @@ func (u *tutorial) follow(crashAndRestart func()) {
 	u.checkUserCommand()
 }
 
-// checkUserCommand runs gregor user with the client file of Kafka's tools.
+// checkUserCommand runs gregor security user with the client file of Kafka's tools.
 func (u *tutorial) checkUserCommand() {
 	t, files := u.t, u.admin.ca
 	flags := " --timeout 2m -b " + u.admin.Addr + " -F " + files.write("admin.properties", u.admin.properties()...)

@@ -85,7 +85,7 @@ func TestLogsWithoutMetadataFormNoCluster(t *testing.T) {
 	for _, n := range nodes {
 		n.launch()
 	}
-	nodes[1].expectRefusal("no listed node has its metadata", "gregor meta import")
+	nodes[1].expectRefusal("no listed node has its metadata", "gregor data meta import")
 	for _, n := range nodes {
 		n.expectNoQuorumDirectory()
 	}

@@ -56,7 +56,7 @@ func (o *owned) producerID(addr, id, topic string) int64 {
 	return producer
 }
 
-// TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor meta, and back: the broker serves the same on either, and
+// TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor data meta, and back: the broker serves the same on either, and
 // does not start on what was moved away.
 func TestMoveMetadata(t *testing.T) {
 	t.Parallel()
@@ -68,7 +68,7 @@ func TestMoveMetadata(t *testing.T) {
 		code, output := harness.RunArgs(t, harness.Binary(t), append([]string{"meta"}, args...), time.Minute)
 		for _, text := range texts {
 			if code != want || !strings.Contains(output, text) {
-				t.Fatalf("gregor meta %s: exit code %d, does not say %q:\n%s", strings.Join(args, " "), code, text, output)
+				t.Fatalf("gregor data meta %s: exit code %d, does not say %q:\n%s", strings.Join(args, " "), code, text, output)
 			}
 		}
 		return output
@@ -94,7 +94,7 @@ func TestMoveMetadata(t *testing.T) {
 	before := o.describe(b.Addr())
 	do(1, "in use", "export")
 	b.Stop(t)
-	refused(t, 20*time.Second, harness.Config{Dir: dir, Set: onZooKeeper(zk, 1)}, "has no cluster", "gregor meta export")
+	refused(t, 20*time.Second, harness.Config{Dir: dir, Set: onZooKeeper(zk, 1)}, "has no cluster", "gregor data meta export")
 
 	do(0, "nothing was changed", "export", "--dry-run")
 	meta(0, []string{"nothing was changed"}, "export", "--data-dir", dir, "--zookeeper", server+"/elsewhere", "--dry-run")
@@ -161,7 +161,7 @@ func TestMoveBesideOthers(t *testing.T) {
 	run := func(verb string) {
 		t.Helper()
 		if code, output := harness.RunArgs(t, harness.Binary(t), []string{"meta", verb, "--data-dir", dir, "--zookeeper", zk}, time.Minute); code != 0 {
-			t.Fatalf("gregor meta %s: exit code %d: %s", verb, code, output)
+			t.Fatalf("gregor data meta %s: exit code %d: %s", verb, code, output)
 		}
 	}
 	b := harness.Start(t, harness.Config{Dir: dir, Set: onZooKeeper(zk, 1)})

@@ -188,7 +188,7 @@ func (m *moved) killedOnce(verb, zk string, writes int, late bool) (killed bool)
 	return killed
 }
 
-// TestMoveKilled kills gregor meta at each of its writes to ZooKeeper, once before it arrives and once after: a broker starts on one side at most, and the
+// TestMoveKilled kills gregor data meta at each of its writes to ZooKeeper, once before it arrives and once after: a broker starts on one side at most, and the
 // command can be repeated.
 func TestMoveKilled(t *testing.T) {
 	long.Only(t)
@@ -225,7 +225,7 @@ func TestMoveKilled(t *testing.T) {
 	if !m.exec.run(t, 3, true, "meta", "export", "--data-dir", m.dir, "--zookeeper", zk) {
 		t.Error("it was not killed")
 	}
-	refused(t, 20*time.Second, harness.Config{Dir: m.dir, Set: onZooKeeper(zk, 1)}, "only a part of what was to be moved there from "+m.dir, "repeat the gregor meta export")
+	refused(t, 20*time.Second, harness.Config{Dir: m.dir, Set: onZooKeeper(zk, 1)}, "only a part of what was to be moved there from "+m.dir, "repeat the gregor data meta export")
 	b = harness.Start(t, embedded) // the source goes on
 	if after := o.describe(b.Addr()); !slices.Equal(before, after) {
 		t.Errorf("home again: metadata differs:\nbefore\n%s\nnow\n%s", strings.Join(before, "\n"), strings.Join(after, "\n"))

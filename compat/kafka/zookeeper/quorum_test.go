@@ -178,7 +178,7 @@ func TestMoveToQuorumAndBack(t *testing.T) {
 	state = strings.Replace(state, "987654321", "123456789", 1)
 	c.stop()
 	c.gregor(0, "123456789", "meta", "get", "/config/topics/first", "--data-dir", c.dirs[1])
-	refused(t, limit, c.onZooKeeper(1), "gregor meta export")
+	refused(t, limit, c.onZooKeeper(1), "gregor data meta export")
 	c.meta(1, 0, "nothing was changed", "export", "--dry-run")
 	c.meta(1, 0, "at least 1 of the nodes 2, 3", "export")
 	refused(t, limit, c.onQuorum(1), "--cancel")

@@ -56,10 +56,10 @@ func TestComposeCluster(t *testing.T) {
 
 		ADDRESS=$PUBLISHED1
 		produce
-		echo '"string"' | gregor schema register greetings-value - -b "$ADDRESS" --timeout 1m
+		echo '"string"' | gregor schema create greetings-value - -b "$ADDRESS" --timeout 1m
 		ADDRESS=$PUBLISHED3
 		consume
-		gregor schema get greetings-value -b "$ADDRESS" --timeout 1m | grep string
+		gregor schema describe greetings-value -b "$ADDRESS" --timeout 1m | grep string
 		until test -d data-1/greetings-0 -a -d data-2/greetings-0 -a -d data-3/greetings-0; do sleep 0.1; done
 		until gregor cluster status -b "$ADDRESS" | grep 'survives the loss of 1 voter'; do sleep 0.1; done
 		kill $pids

@@ -15,7 +15,7 @@ func TestRestoringFromABucket(t *testing.T) {
 gregor topic create orders
 seq 1000 | gregor produce orders
 gregor group reset billing --topic orders --to 999
-until gregor restore ` + url + ` -d restored --dry-run | tr -d '\n' | grep -q '1 group.*orders *1 *1000'; do sleep 0.1; done`)
+until gregor backup restore ` + url + ` -d restored --dry-run | tr -d '\n' | grep -q '1 group.*orders *1 *1000'; do sleep 0.1; done`)
 	sh.stop()
 	replay(t, "docs/operations/backup.md#continuous-backup", func(command string) (string, bool) {
 		return strings.ReplaceAll(sh.run(strings.ReplaceAll(command, shown, url)), url, shown), true

@@ -44,7 +44,7 @@ func TestFormat3Padded(t *testing.T) {
 	dir := filepath.Join(unzip(t, testdata("format3", "padded.zip")), "data")
 	code, got := harness.RunArgs(t, harness.Binary(t), []string{"log", "verify", dir}, time.Minute)
 	if code != 0 || !strings.Contains(got, "400 intact records, 0 problems") {
-		t.Errorf("gregor log verify: got %q and exit code %d", got, code)
+		t.Errorf("gregor data log verify: got %q and exit code %d", got, code)
 	}
 
 	c := connect(t, harness.Start(t, harness.Config{Dir: dir}))

@@ -42,7 +42,7 @@ func Create(ctx context.Context, to kmsg.Requestor, rules []Rule) error {
 			}
 		}
 		if failed > 0 && failed < len(rules) {
-			return fmt.Errorf("not all of the ACLs were added (see gregor acl list): %w", first)
+			return fmt.Errorf("not all of the ACLs were added (see gregor security acl list): %w", first)
 		} else if failed > 0 {
 			return first
 		}

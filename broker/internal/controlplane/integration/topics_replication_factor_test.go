@@ -44,7 +44,7 @@ func TestDefaultFactorOfInternalTopicsIsLowered(t *testing.T) {
 		t.Errorf("two brokers: %d replicas", n)
 	}
 	for _, topic := range []string{replica.TransactionsTopic, replica.OffsetsTopic} {
-		if !strings.Contains(logs.String(), "gregor replicas 3 "+topic) {
+		if !strings.Contains(logs.String(), "gregor topic replicas 3 "+topic) {
 			t.Errorf("the log does not say how to raise the factor of %s:\n%s", topic, &logs)
 		}
 	}

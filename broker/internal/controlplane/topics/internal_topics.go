@@ -33,7 +33,7 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 		if err == nil && t.Replication < wanted {
 			a.logger.Warn("internal topic has fewer replicas than the default, because the cluster has too few brokers",
 				"topic", t.Name, "replicas", t.Replication,
-				"fix", fmt.Sprintf("with more brokers, run: gregor replicas %d %s", wanted, t.Name))
+				"fix", fmt.Sprintf("with more brokers, run: gregor topic replicas %d %s", wanted, t.Name))
 		}
 		if !errors.Is(err, kerr.InvalidReplicationFactor) || t.Replication <= 1 {
 			return err

@@ -9,7 +9,8 @@ func IsMirrorHistory(key string) bool { return strings.HasPrefix(key, "gregor.mi
 // MirrorForks has the text of a mirrorlog.Forks.
 var MirrorForks = Topic[string]{
 	Name: "gregor.mirror.forks", Hidden: true,
-	Doc: "Where the records from another cluster end in each partition. Only gregor mirror and gregor restore set it.",
+	Doc: "Where the records from another cluster end in each partition. Only gregor mirror and " +
+		"gregor backup restore set it.",
 }
 
 // MirrorAWSCredentials is not dynamic, because only the operator of a machine may lend its files or its role.

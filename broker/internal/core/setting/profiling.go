@@ -4,4 +4,4 @@ package setting
 var Profiling = Broker[bool]{
 	Name: "gregor.pprof.enable", Default: "false", Dynamic: true,
 	Doc: "Give Go's profiles to users with ALTER on the cluster: at /debug/pprof/ on gregor.http.listener, and in " +
-		"gregor debug bundle."}
+		"gregor cluster debug bundle."}

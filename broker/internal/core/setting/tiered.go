@@ -22,7 +22,7 @@ var (
 		Doc: "Whether topics may use tiered storage. It needs a store, and defaults to true with gregor.remote.url."}
 	RemoteBackup = Broker[bool]{
 		Name: "gregor.remote.backup", Default: "false",
-		Doc: "Keep a backup in the store, for gregor restore; see gregor.backup.scope. " +
+		Doc: "Keep a backup in the store, for gregor backup restore; see gregor.backup.scope. " +
 			"Defaults to true with gregor.remote.url."}
 	RemoteBackupInterval = Broker[time.Duration]{
 		Name: "gregor.remote.backup.interval.ms", Default: "60000", Min: 100,

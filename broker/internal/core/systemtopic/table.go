@@ -92,7 +92,7 @@ var table = sync.OnceValue(func() []*Topic {
 		Required: map[string]string{cleanupPolicy: "compact", uncleanElection: "false"},
 		Defaults: map[string]string{compression: "uncompressed", segmentBytes: "104857600"},
 		Internal: true, ClientsMayWrite: true, Transient: true,
-		layout: transactionsLayout, enabled: always, toDelete: "end transactions with gregor txn abort",
+		layout: transactionsLayout, enabled: always, toDelete: "end transactions with gregor cluster txn abort",
 	}, {
 		Name: ShareState, Holds: "the progress of share groups",
 		ReplicationKey: "share.coordinator.state.topic.replication.factor",

@@ -113,11 +113,11 @@ func deliveryWarnings(topics []topic) []string {
 		return nil
 	}
 	return []string{"a delayed record that a producer writes to the source during the stop can be delivered twice, " +
-		"unless you have run gregor partitions close there on: " + listed(distinct(targets))}
+		"unless you have run gregor topic partitions close there on: " + listed(distinct(targets))}
 }
 
 func closeTarget(name string) string {
-	return "; to stop its delayed delivery, run gregor partitions close " + name + " there"
+	return "; to stop its delayed delivery, run gregor topic partitions close " + name + " there"
 }
 
 // deliveryTargets returns the topics that the given ones deliver to.

@@ -135,7 +135,8 @@ func TestWhatClosedTheOldPrimaryStopsTheWayBack(t *testing.T) {
 	primary.setQuota("copy", 1)
 	standby.promoteAndUnlink("t", "t2")
 	primary.adoptWithAccess(standby)
-	wantText(t, primary.awaitRefusal(), "DENY User:* WRITE", "gregor acl delete", "producer_byte_rate of user copy")
+	wantText(t, primary.awaitRefusal(), "DENY User:* WRITE", "gregor security acl delete",
+		"producer_byte_rate of user copy")
 
 	primary.setQuota("copy", 0)
 	kafkatest.Do[*kmsg.DeleteACLsResponse](primary.Client, 3, &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{

@@ -105,7 +105,7 @@ func (s *Store) checkNoLocalTopics() error {
 	const text = "zookeeper.connect=%s has no cluster, and %s has topics: "
 	connect := s.config.Initial.ZooKeeper.Connect
 	if _, err := os.Stat(s.metaFile()); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf(text+"bring them over with gregor meta export, or use an empty data directory",
+		return fmt.Errorf(text+"bring them over with gregor data meta export, or use an empty data directory",
 			connect, s.metaFile())
 	}
 	for _, dir := range s.config.Initial.LogDirs {

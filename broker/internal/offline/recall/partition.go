@@ -64,7 +64,7 @@ func (r *recaller) planPartition(ctx context.Context, p logdir.Found, checkpoint
 }
 
 func adviceForDamage(p logdir.Found, next int64) string {
-	return "start gregor, and either put back the objects that gregor scrub names, or give up the records up to there with " +
+	return "start gregor, and either put back the objects that gregor cluster scrub names, or give up the records up to there with " +
 		prose.Command("gregor topic trim", p.Topic, fmt.Sprintf(" -p %d --before %d", p.Partition, next))
 }
 

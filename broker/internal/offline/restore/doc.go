@@ -1,4 +1,5 @@
-// Package restore fills empty data directories from the bucket of tiered storage. It is the logic of gregor restore.
+// Package restore fills empty data directories from the bucket of tiered storage. It is the logic of gregor backup
+// restore.
 //
 // All comes from one backup, but for the segments of tiered storage, which are found by listing the bucket. Those stay
 // there, and the log begins where they end. For a cluster, this node leads every partition at first, and the others

@@ -75,7 +75,7 @@ func Run(ctx context.Context, c Config) error {
 		return errors.New("the settings name no bucket; give its URL, or a --config file with gregor.remote.url")
 	case c.Settings.ZooKeeper.Connect != "":
 		return errors.New("zookeeper.connect is set, and a restore writes only to the data directory; restore a single " +
-			"broker without it, and then move the metadata with gregor meta export")
+			"broker without it, and then move the metadata with gregor data meta export")
 	}
 	if c.ReadOnly {
 		if err := owner.CheckDrill(c.Settings); err != nil {

@@ -20,7 +20,7 @@ import (
 type credentials = map[string]string
 
 // readAddedUsers returns the users of a tree, and whether it has nothing else. That is what gregor security init and
-// gregor user add leave in a directory on which no broker has started.
+// gregor security user create leave in a directory on which no broker has started.
 func readAddedUsers(ctx context.Context, tree meta.Tree) (users map[string]credentials, nothingElse bool, err error) {
 	nodes, err := metamove.Read(ctx, tree)
 	if err != nil {
@@ -128,7 +128,7 @@ func (p *plan) noteInitialUsers(passwords map[string]string) {
 	case len(users) == 0:
 	case p.hadUsers:
 		p.notef("These users of the settings are not in the backup, or have another password there: %s. To set one, "+
-			"run gregor user add NAME --replace with these settings before the first start.", listed(users))
+			"run gregor security user create NAME --replace with these settings before the first start.", listed(users))
 	default:
 		p.notef("The backup has no SCRAM users, so the first start creates those of the settings: %s.", listed(users))
 	}

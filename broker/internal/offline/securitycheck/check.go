@@ -144,7 +144,8 @@ func (c *checker) explainUnread(err error) {
 	const unread = "SCRAM users, ACLs and settings that were set at run time were not checked"
 	switch {
 	case errors.Is(err, logdir.ErrInUse):
-		add(&c.Notes, "the broker is running, so "+unread+"; ask it with gregor user list and gregor acl list")
+		add(&c.Notes, "the broker is running, so "+unread+"; ask it with gregor security user list and "+
+			"gregor security acl list")
 	case errors.Is(err, fs.ErrPermission):
 		c.warnf("%s (%v); run this command as the broker's user", unread, err)
 	default:
@@ -163,7 +164,8 @@ func (c *checker) readMetadata(ctx context.Context, tree meta.Tree, state *decla
 			return err
 		}
 		if err := c.logins.Users().Set(user, keys); err != nil {
-			c.warnf("the user %s cannot log in (%v); set the password again with gregor user add --replace", user, err)
+			c.warnf("the user %s cannot log in (%v); set the password again with gregor security user create --replace",
+				user, err)
 		}
 	}
 	if err := c.addInitialUsers(ctx, stored); err != nil {

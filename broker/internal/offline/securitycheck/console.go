@@ -50,7 +50,8 @@ func (c *checker) consoleUsers(name string) Mechanism {
 	if c.users == nil {
 		m.Note = "users not checked"
 	} else if len(m.Users) == 0 {
-		c.warnf("nobody can log in to %s, because there are no SCRAM users; add one with gregor user add", name)
+		c.warnf("nobody can log in to %s, because there are no SCRAM users; add one with gregor security user create",
+			name)
 	}
 	return m
 }

@@ -202,7 +202,7 @@ func (s *Server) Serve() {
 	}
 	if login && s.config.Users.Empty() {
 		logger.Warn("nobody can log in to the "+s.site.name+", because there are no SCRAM users",
-			"fix", "add one with gregor user add")
+			"fix", "add one with gregor security user create")
 	}
 }
 

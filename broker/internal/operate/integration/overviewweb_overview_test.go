@@ -162,7 +162,8 @@ func TestWarningsOfOneBroker(t *testing.T) {
 	if got := sampledKinds(b); got != "failed_replicas old_transaction" {
 		t.Errorf("the broker's own list has %s", got)
 	}
-	c.Get("/").Want(200, "cannot use 1 replica: broken-0.", "input/output error", "gregor txn abort").Without("<tx>")
+	c.Get("/").Want(200, "cannot use 1 replica: broken-0.", "input/output error",
+		"gregor cluster txn abort").Without("<tx>")
 }
 
 func TestWarningsOfGroups(t *testing.T) {

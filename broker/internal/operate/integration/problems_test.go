@@ -98,7 +98,7 @@ func TestTopicFromASmallerClusterHasTooFewCopies(t *testing.T) {
 	client := b.Dial()
 	kafkatest.WaitFor(t, func() bool {
 		return strings.Contains(fmt.Sprint(clusterProblems(client, problem.Scope{All: true})),
-			"orders-0; unless that is intended, add more with gregor replicas 2")
+			"orders-0; unless that is intended, add more with gregor topic replicas 2")
 	})
 	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{

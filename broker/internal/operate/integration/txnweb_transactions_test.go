@@ -100,7 +100,7 @@ func TestOpenTransaction(t *testing.T) {
 	}
 	if got.ID != "payments" || got.Status != txnview.Open || got.ProducerID != first.Producer.ID || got.Waiting != 4 ||
 		got.Address != c.Conn.LocalAddr().String() || got.ClientID == "" || len(got.Partitions) != 2 ||
-		got.Partitions[0] != want || got.Command != "gregor txn abort payments" {
+		got.Partitions[0] != want || got.Command != "gregor cluster txn abort payments" {
 		t.Errorf("got %+v", got)
 	}
 	// The coordinator looks for timed-out transactions every ten seconds.
@@ -134,7 +134,7 @@ func TestHangingTransactions(t *testing.T) {
 	kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("orders", 0, 1))
 	got := only(console)
 	if got.Status != txnview.Hanging || got.ProducerID != 77 || got.Partitions[0].LastStable != 1 || !got.Overdue() ||
-		got.Command != "gregor txn abort --topic orders --partition 0 --start-offset 0" {
+		got.Command != "gregor cluster txn abort --topic orders --partition 0 --start-offset 0" {
 		t.Errorf("got %+v", got)
 	}
 	console.Get("/transactions").Want(http.StatusOK, "No coordinator knows it",
@@ -229,12 +229,12 @@ func TestHostileIDs(t *testing.T) {
 	console, c := startTransactionPages(t)
 	long := strings.Repeat("x", 32_000)
 	for id, command := range map[string]string{
-		"<script>alert(1)</script>": "gregor txn abort '<script>alert(1)</script>'",
-		"..":                        "gregor txn abort ..",
-		"--yes":                     "gregor txn abort -- --yes",
-		"a/b%2F\n\u202e\xff'":       `gregor txn abort $'a/b%2F\012\342\200\256\377\047'`,
+		"<script>alert(1)</script>": "gregor cluster txn abort '<script>alert(1)</script>'",
+		"..":                        "gregor cluster txn abort ..",
+		"--yes":                     "gregor cluster txn abort -- --yes",
+		"a/b%2F\n\u202e\xff'":       `gregor cluster txn abort $'a/b%2F\012\342\200\256\377\047'`,
 		"nul\x00":                   "",
-		long:                        "gregor txn abort " + long,
+		long:                        "gregor cluster txn abort " + long,
 	} {
 		p := begin(c, id)
 		write(p, "orders", 0, "a")

@@ -107,7 +107,7 @@ func TestDecisionsWithoutAQuorum(t *testing.T) {
 		"imported":        {[]trait{single("x", 1), logsOf("x"), logsOf("x")}, found, ""},
 		"stranger here":   {[]trait{logsOf("y"), single("x", 1), empty}, refuse, "the data of a does not belong"},
 		"stranger there":  {[]trait{single("x", 1), logsOf(""), empty}, wait, "the data of b does not belong"},
-		"from ZooKeeper":  {[]trait{logsOf("x"), logsOf("x"), empty}, refuse, "gregor meta import"},
+		"from ZooKeeper":  {[]trait{logsOf("x"), logsOf("x"), empty}, refuse, "gregor data meta import"},
 		"moved away":      {[]trait{moved, empty, empty}, refuse, "moved to ZooKeeper at z"},
 		"same node id":    {[]trait{withID(1), withID(1), empty}, refuse, "a, b all have node id 1"},
 	})

@@ -94,7 +94,7 @@ func (c *Config) inspectEmbedded(ctx context.Context, tree meta.Tree, h *hello, 
 		return metadatadir.CheckNotMoved(ctx, tree, c.metadataFile())
 	}
 	if from != "" {
-		return fmt.Errorf("%s has only a part of the metadata from %s: repeat gregor meta import", c.metadataFile(), from)
+		return fmt.Errorf("%s has only a part of the metadata from %s: repeat gregor data meta import", c.metadataFile(), from)
 	}
 	if h.MovedTo, err = metamove.Moved(ctx, tree); err != nil {
 		return err

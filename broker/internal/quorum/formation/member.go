@@ -141,7 +141,7 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 		}
 		if len(missing) > 0 {
 			s.Logger.Warn("users that were created on this node before it joined are not in the cluster; create them "+
-				"again with gregor user add", "users", missing)
+				"again with gregor security user create", "users", missing)
 		}
 	}
 	return awaitVoters(ctx, m.Node)

@@ -62,7 +62,7 @@ func (g *Gate) SeedLogin(ctx context.Context, tree meta.Tree) error {
 		}
 		if !same {
 			g.config.Logger.Warn("the cluster has a user of the inter-broker listener's sasl.jaas.config with another "+
-				"password; correct the file, or run gregor user add --replace", "user", user)
+				"password; correct the file, or run gregor security user create --replace", "user", user)
 		}
 	}
 	return nil

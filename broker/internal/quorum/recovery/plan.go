@@ -52,7 +52,7 @@ func Prepare(ctx context.Context, disk Disk) (*Plan, error) {
 	}
 	self := old.Identity.Self
 	if old.MovedTo != "" {
-		return nil, fmt.Errorf("%w to %s; finish that with gregor meta export, or undo it with --cancel",
+		return nil, fmt.Errorf("%w to %s; finish that with gregor data meta export, or undo it with --cancel",
 			store.ErrFrozen, old.MovedTo)
 	}
 	i := slices.IndexFunc(old.Servers, func(s rpc.Server) bool { return s.Member == self })

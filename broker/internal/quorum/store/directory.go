@@ -172,7 +172,7 @@ func checkNotFrozen(path string) error {
 	if err != nil || movedTo == "" {
 		return explain(path, err)
 	}
-	return fmt.Errorf("%s: %w to %s; repeat gregor meta export --zookeeper on each node, or undo it with --cancel",
+	return fmt.Errorf("%s: %w to %s; repeat gregor data meta export --zookeeper on each node, or undo it with --cancel",
 		path, ErrFrozen, movedTo)
 }
 

@@ -88,7 +88,8 @@ func checkTarget(t *replica.Topic) error {
 		return kafkaerr.New(kerr.InvalidConfig, "the topic %q is internal; change gregor.deliver.to", t.Name)
 	case t.Config().Restoring:
 		return kafkaerr.New(kerr.InvalidConfig,
-			"the topic %q is being restored; let gregor archive restore finish, or remove gregor.restoring", t.Name)
+			"the topic %q is being restored; let gregor data archive restore finish, or remove gregor.restoring",
+			t.Name)
 	case t.Config().Magic < 2:
 		return kafkaerr.New(kerr.InvalidConfig,
 			"the topic %q has a message format without headers; remove its message.format.version", t.Name)

@@ -11,7 +11,7 @@ import (
 	"gregor/log/batch"
 )
 
-// While a topic has gregor.restoring, `gregor archive restore` writes records at their original offsets.
+// While a topic has gregor.restoring, `gregor data archive restore` writes records at their original offsets.
 //
 //   - A request has any number of batches without a producer id. They carry their offsets, and the first must begin at
 //     the log end. A request that is repeated is therefore refused, and cannot write twice.
@@ -65,5 +65,5 @@ const maxRestoredOffset = 1 << 62
 
 func refuseRestored(reason string) error {
 	return kafkaerr.New(kerr.InvalidRecord,
-		"the topic has gregor.restoring=true and takes writes only from gregor archive restore: %s", reason)
+		"the topic has gregor.restoring=true and takes writes only from gregor data archive restore: %s", reason)
 }

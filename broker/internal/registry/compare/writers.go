@@ -11,7 +11,7 @@ import (
 // requests in which they do not show that file, on the assumption that it is the one that was registered.
 
 const moveMaps = "move the maps below the nested messages, build the producers from that file, and then register it " +
-	"with gregor schema register"
+	"with gregor schema create"
 
 // isImport reports whether a subject has the name that serializers give an imported file, whose id no record carries.
 func isImport(subject string) bool { return strings.HasSuffix(subject, ".proto") }

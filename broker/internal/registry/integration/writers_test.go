@@ -18,9 +18,9 @@ func TestGoGetsOnlyAVersionThatShowsWhereItsMapsAre(t *testing.T) {
 		asGo(c).Post("/subjects/a/versions", printed).Want(status, text)
 		asGo(c).Post("/subjects/a", printed).Want(status, text)
 	}
-	asGo(c).Post("/subjects/a/versions", printed).Want(422, "gregor schema register")
+	asGo(c).Post("/subjects/a/versions", printed).Want(422, "gregor schema create")
 	c.Post("/subjects/a/versions", printed).Want(200, `"id":1,`)
-	want(422, "gregor schema register")
+	want(422, "gregor schema create")
 	c.Post("/subjects/a/versions", descriptor(t, account(entryField+events))).Want(200, `"id":2,`)
 	want(200, `"id":2,`)
 	c.Post("/subjects/a/versions", protobuf(account(events+mapField))).Want(200, `"id":3,`)

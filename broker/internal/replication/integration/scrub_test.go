@@ -38,7 +38,7 @@ func ask(client *kafkatest.Client, name, body string) *peers.QuestionResponse {
 	return kafkatest.Do[*peers.QuestionResponse](client, 0, &peers.QuestionRequest{Name: name, Body: []byte(body)})
 }
 
-// scrubNow does what gregor scrub does.
+// scrubNow does what gregor cluster scrub does.
 func scrubNow(t *testing.T, b *brokertest.Broker, id string) (result struct {
 	Done              bool
 	Repaired, Damaged int

@@ -17,9 +17,9 @@ import (
 // anyDamage is the number of damaged segments of a log that did not open, and so could not be checked.
 const anyDamage = math.MaxInt
 
-// Salvages does what gregor log salvage does, at the end of a clean stop. Only a start can cut damage out of a log, and
-// only a closed log directory can be prepared for that. A crash forgets the decisions, and the damage is listed again.
-// The zero value is ready for use.
+// Salvages does what gregor data log salvage does, at the end of a clean stop. Only a start can cut damage out of a
+// log, and only a closed log directory can be prepared for that. A crash forgets the decisions, and the damage is
+// listed again. The zero value is ready for use.
 type Salvages struct {
 	mu  sync.Mutex
 	due map[string]int // the number of damaged segments that the user was shown, by directory of the partition
@@ -55,7 +55,7 @@ func (s *Salvages) Apply(fsys vfs.FS, logger *slog.Logger) {
 	for dir, segments := range s.due {
 		logger.Info("preparing a damaged log, so that the next start cuts the damage out", "dir", dir)
 		if err := salvage(fsys, dir, segments); err != nil {
-			logger.Error("damage will not be cut out; start the broker, and run gregor scrub and gregor repair",
+			logger.Error("damage will not be cut out; start the broker, and run gregor cluster scrub and gregor repair",
 				"dir", dir, "error", err)
 		}
 	}

@@ -61,7 +61,7 @@ func (p *Partition) CheckOpen(open *config.PartitionSet, key string) error {
 	if open == nil || open.Has(p.Index) {
 		return nil
 	}
-	return ClosedError(fmt.Sprintf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on",
+	return ClosedError(fmt.Sprintf("partition %s-%d is closed (%s=%s); gregor topic partitions open lets clients go on",
 		p.Topic.Name, p.Index, key, open))
 }
 

@@ -2,10 +2,10 @@
 // docs/design/scrubbing.md.
 //
 // Three things make it read a segment with log.Log.Scrub: the background pass (pass.go), a suspicion that a reader has
-// raised (suspects.go), and the command gregor scrub (request.go). What they find is repaired in place (repair.go) with
-// batches that another replica sends in response to an ordinary Fetch (source.go). If no replica has batches that fit,
-// package repair has the whole replica rebuilt. Damage that remains is reported (report.go) and tried again. The
-// pass and the command also have the objects in the remote store checked (remote.go).
+// raised (suspects.go), and the command gregor cluster scrub (request.go). What they find is repaired in place
+// (repair.go) with batches that another replica sends in response to an ordinary Fetch (source.go). If no replica has
+// batches that fit, package repair has the whole replica rebuilt. Damage that remains is reported (report.go) and tried
+// again. The pass and the command also have the objects in the remote store checked (remote.go).
 //
 // Locks, outermost first:
 //   - Scrubber.repairing, held over a repair, including its requests and syncs

@@ -75,7 +75,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	}
 	if slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
 		salvage = decision.Advice("cut out only the damaged batches: " +
-			prose.Command("gregor scrub", p.Topic.Name, "") + " prints the steps")
+			prose.Command("gregor cluster scrub", p.Topic.Name, "") + " prints the steps")
 	}
 	item.Choices = append(item.Choices, salvage)
 	if before, ok := trimPast(p, segments[len(segments)-1]); ok && !isInternal && p.Topic.Config().CleanupPolicy.Delete {

@@ -57,7 +57,7 @@ func (s *Scrubber) checkRemote(ctx context.Context, p *replica.Partition) ([]pro
 	}
 	s.setRemote(p.ID(), now)
 	if now.damaged > state.damaged {
-		s.logger.Error("segments in the remote store cannot be read; gregor scrub lists them", "partition", p.ID().String(),
+		s.logger.Error("segments in the remote store cannot be read; gregor cluster scrub lists them", "partition", p.ID().String(),
 			"segments", now.damaged, "object", now.last.File, "error", now.last.Error)
 	}
 	if now.damaged != state.damaged {

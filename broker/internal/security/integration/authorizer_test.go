@@ -206,7 +206,7 @@ func TestABrokerThatNobodyCouldUseDoesNotStart(t *testing.T) {
 	plain := []string{"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:admin"}
 	for want, settings := range map[string][]string{
 		"every client is User:ANONYMOUS": plain,
-		"gregor user add":                secured("super.users", "User:nobody"),
+		"gregor security user create":    secured("super.users", "User:nobody"),
 	} {
 		err := brokertest.New(t, broker.Config{}, t.TempDir(), settings...).Start(t.Context())
 		wantIn(t, fmt.Sprint(err), want)

@@ -81,7 +81,7 @@ func TestFirstUserDoesNotSpoilAnImport(t *testing.T) {
 	dir := t.TempDir()
 	brokertest.Must(t, os.Mkdir(filepath.Join(dir, "orders-0"), 0o755))
 	tools := broker.MetadataTools{Layers: []config.Layer{{Values: map[string]string{"log.dirs": dir}}}}
-	if err := tools.SetUser(t.Context(), "a", "b"); !strings.Contains(fmt.Sprint(err), "gregor import") {
+	if err := tools.SetUser(t.Context(), "a", "b"); !strings.Contains(fmt.Sprint(err), "gregor data import") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -147,7 +147,8 @@ func (b *builder) scram(s *site) (mechanism, error) {
 		case s.joinsQuorum() && name != "" && password != "":
 			initial[name] = password
 		default:
-			b.warn(s.source.Key, "user_NAME has no effect in a ScramLoginModule; create the user with gregor user add")
+			b.warn(s.source.Key, "user_NAME has no effect in a ScramLoginModule; create the user with "+
+				"gregor security user create")
 		}
 	}
 	set := b.set

@@ -61,7 +61,8 @@ func CreateInitialUsers(ctx context.Context, conf *config.Server, tree meta.Tree
 	}
 	if len(different) > 0 {
 		logger.Warn("initial SCRAM users are missing or have other passwords, and are created only at the first start",
-			"users", different, "fix", "set them with gregor user add --replace, or remove them from the settings")
+			"users", different, "fix", "set them with "+
+				"gregor security user create --replace, or remove them from the settings")
 	}
 	warnOfOtherUsers(ctx, stored, users, logger)
 	return nil
@@ -74,6 +75,6 @@ func warnOfOtherUsers(ctx context.Context, stored scram.Offline, initial map[str
 	maps.DeleteFunc(others, func(user string, _ []string) bool { return initial[user] != "" })
 	if names := slices.Sorted(maps.Keys(others)); len(names) > 0 {
 		logger.Warn("SCRAM users that the settings do not list can still log in", "users", names[:min(len(names), maxNamed)],
-			"count", len(names), "fix", "if one should not, remove it with gregor user delete")
+			"count", len(names), "fix", "if one should not, remove it with gregor security user delete")
 	}
 }

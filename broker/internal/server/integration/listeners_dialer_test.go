@@ -126,7 +126,7 @@ func TestFailedAuthenticationNamesTheFix(t *testing.T) {
 		want          string
 	}{
 		"password": {"SASL_SSL", scramLoginKey, func(*securedCluster) string { return scramLogin("SECRET") },
-			"gregor user add (on ZooKeeper, before the brokers start)"},
+			"gregor security user create (on ZooKeeper, before the brokers start)"},
 		"their authority": {"SSL", "ssl.truststore.location", func(c *securedCluster) string {
 			return certtest.File(c.T, certtest.NewAuthority(c.T, "other").CertificatePEM)
 		}, "from an authority in this broker's ssl.truststore.location"},

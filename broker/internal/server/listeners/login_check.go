@@ -27,7 +27,7 @@ func (s *Set) CheckLogin() {
 	job := s.jobs.Job(jobs.Spec{
 		Kind: problem.StaleLogin, Grace: loginGrace,
 		Symptom: "the login or a certificate is refused on new connections to other brokers",
-		Fix:     "correct the credentials and run gregor reload before you restart any broker",
+		Fix:     "correct the credentials and run gregor config reload before you restart any broker",
 	})
 	select {
 	case <-s.changed: // by the start

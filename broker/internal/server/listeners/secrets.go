@@ -35,6 +35,6 @@ func (s *Set) passwordProblems() []problem.Problem {
 		Kind: problem.StaleLogin, Subject: problem.Broker(live.Self),
 		Cause: fmt.Sprintf("broker %d has a new password that the cluster lacks; it logs in with the previous one, "+
 			"and could not rejoin after a restart", live.Self),
-		Fix: "once every broker has the new password, set it with gregor user add " + user + " --replace",
+		Fix: "once every broker has the new password, set it with gregor security user create " + user + " --replace",
 	}}
 }

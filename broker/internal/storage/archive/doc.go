@@ -1,4 +1,4 @@
-// Package archive is the format of archived segments. The broker writes it, and `gregor archive` reads it.
+// Package archive is the format of archived segments. The broker writes it, and `gregor data archive` reads it.
 //
 // A range of offsets is kept as these files in DIR/TOPIC/TOPIC-ID/broker-N/TOPIC-PARTITION, named by its first offset:
 //   - .log, or .log.zst: the batches as they were in the log

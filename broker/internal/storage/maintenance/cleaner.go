@@ -70,7 +70,7 @@ func compactionSpec() jobs.Spec {
 	return jobs.Spec{
 		Kind:    problem.CompactionStalled,
 		Symptom: "logs cannot be compacted",
-		Fix:     "repair a damaged log with gregor scrub, or else " + jobs.FixDisk,
+		Fix:     "repair a damaged log with gregor cluster scrub, or else " + jobs.FixDisk,
 		Grace:   jobs.LocalGrace,
 	}
 }

@@ -28,23 +28,23 @@ func CheckNotMoved(ctx context.Context, tree meta.Tree, where string) error {
 	case err != nil:
 		return err
 	case IsQuorum(from):
-		return fmt.Errorf("the export from %s to %s is not complete: run gregor meta export on each node of the cluster",
+		return fmt.Errorf("the export from %s to %s is not complete: run gregor data meta export on each node of the cluster",
 			from, where)
 	case strings.HasPrefix(from, RestoreName):
-		return fmt.Errorf("%s is from a restore that was interrupted: run gregor restore again", where)
+		return fmt.Errorf("%s is from a restore that was interrupted: run gregor backup restore again", where)
 	case from != "":
 		return fmt.Errorf("the metadata in %s is only a part of what was to be moved there from %s: "+
-			"repeat the gregor meta export or import that was cut short", where, from)
+			"repeat the gregor data meta export or import that was cut short", where, from)
 	}
 	switch to, err := metamove.Moved(ctx, tree); {
 	case err != nil || to == "":
 		return err
 	case IsQuorum(to):
 		return fmt.Errorf("the metadata in %s was moved to %s and is old: start with --cluster and without "+
-			"zookeeper.connect, or bring it back with gregor meta export", where, to)
+			"zookeeper.connect, or bring it back with gregor data meta export", where, to)
 	default:
 		return fmt.Errorf("the metadata in %s was moved to %s and is old: "+
-			"use that, or bring it back with gregor meta import or export", where, to)
+			"use that, or bring it back with gregor data meta import or export", where, to)
 	}
 }
 

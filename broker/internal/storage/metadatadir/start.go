@@ -29,7 +29,7 @@ func ForEmbedded(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (Locatio
 	}
 	if len(l.Ignored) > 0 {
 		logger.Warn("several log directories have metadata, and settings that are only in the older files do not apply; "+
-			"compare them with gregor meta get --data-dir DIR, and move all but one away",
+			"compare them with gregor data meta describe --data-dir DIR, and move all but one away",
 			"used", l.File(), "ignored", l.Ignored)
 	}
 	if want := conf.MetadataLogDir; want != "" && !sameDir(want, l.Dir) {

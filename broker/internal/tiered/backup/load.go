@@ -61,7 +61,7 @@ func Newest(ctx context.Context, store objectstore.Store) (Summary, error) {
 	return x.Summary, nil
 }
 
-// FormatTime returns the argument of gregor restore --at that selects a moment which was taken at t.
+// FormatTime returns the argument of gregor backup restore --at that selects a moment which was taken at t.
 func FormatTime(t time.Time) string {
 	return t.Add(time.Millisecond - 1).UTC().Format("2006-01-02T15:04:05.999Z")
 }

@@ -100,7 +100,7 @@ func describeLosses(all []Loss) problem.Problem {
 		p.Cause = fmt.Sprintf("partition %s lacks records below offset %d that the backup had, and may have used "+
 			"their offsets again", l.Partition, l.Offset)
 		p.Fix = "restore them before their moment expires"
-		p.Command = fmt.Sprintf("gregor restore --topic=%s --as=%s-before --at %s", l.Topic, l.Topic, FormatTime(l.Moment))
+		p.Command = fmt.Sprintf("gregor backup restore --topic=%s --as=%s-before --at %s", l.Topic, l.Topic, FormatTime(l.Moment))
 	}
 	if len(all) > 1 {
 		p.Detail = "the topic has " + prose.Count(len(all)-1, "more such report")

@@ -120,7 +120,7 @@ func (v *verifier) checkSegments(ctx context.Context, p backup.Tiered) error {
 		return err
 	}
 	if gap != "" {
-		v.faultf("%s; gregor scrub names the objects", gap)
+		v.faultf("%s; gregor cluster scrub names the objects", gap)
 	}
 	var names []layout.Name
 	for _, m := range plan.Segments {

@@ -74,7 +74,7 @@ func TestMetadataWithTooFewReplicasIsReported(t *testing.T) {
 	t.Parallel()
 	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir(), "offsets.topic.replication.factor", "1")...)
 	c.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
-	awaitProblem(c.Leader(topic, 0), "gregor replicas 2 __remote_log_metadata")
+	awaitProblem(c.Leader(topic, 0), "gregor topic replicas 2 __remote_log_metadata")
 }
 
 func TestLongestRetentionOfTheBrokersAppliesToTheStore(t *testing.T) {

@@ -92,7 +92,8 @@ func (s *Session) checkSameLog(state *plan.State) error {
 		}
 		if !same {
 			return fmt.Errorf("the store has a record at offset %d that this log does not have, so nothing is copied or "+
-				"deleted; put the partition's directory back, use gregor restore, or discard the stored records with "+
+				"deleted; put the partition's directory back, use "+
+				"gregor backup restore, or discard the stored records with "+
 				"remote.storage.enable=false and remote.log.delete.on.disable=true", remote.End)
 		}
 	}
@@ -132,7 +133,7 @@ func (s *Session) findRestart(state *plan.State) error {
 		return nil
 	}
 	return fmt.Errorf("the log was lost and has begun again, so consumers do not see the earlier records up to offset %d "+
-		"in the store; to get them back, stop the producers and use gregor restore, or else retention deletes them", last.End)
+		"in the store; to get them back, stop the producers and use gregor backup restore, or else retention deletes them", last.End)
 }
 
 // findGaps stops looking once there is none, since none arises during a leadership.

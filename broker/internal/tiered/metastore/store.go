@@ -70,7 +70,7 @@ func (s *Store) CheckReplicas(p segments.Partition, replicas int) error {
 	stored := t.Partition(s.indexOf(p))
 	if want := min(replicas, 3); stored != nil && len(stored.Leadership().Replicas) < want {
 		return fmt.Errorf("%s has fewer replicas than the topic, whose remote records cannot be read without it; "+
-			"run: gregor replicas %d %[1]s", t.Name, want)
+			"run: gregor topic replicas %d %[1]s", t.Name, want)
 	}
 	return nil
 }

@@ -98,11 +98,12 @@ func (g *Guard) claim(ctx context.Context, r *record) error {
 		return occupiedBy(o)
 	case !g.owns(o, r.Token) && o.ClusterID == g.c.ClusterID:
 		return fmt.Errorf("%w: it belongs to another cluster with the same id; choose another prefix, or continue that "+
-			"cluster with gregor restore; if it was this one, which has lost its metadata since, delete the object %s",
+			"cluster with "+
+			"gregor backup restore; if it was this one, which has lost its metadata since, delete the object %s",
 			objectstore.ErrRejected, Key)
 	case !g.owns(o, r.Token):
 		return fmt.Errorf("%w: it belongs to another cluster, with the id %.64q; choose another prefix, or continue "+
-			"that cluster with gregor restore", objectstore.ErrRejected, o.ClusterID)
+			"that cluster with gregor backup restore", objectstore.ErrRejected, o.ClusterID)
 	case r.Marker != "":
 		if err := g.checkGeneration(ctx, r); err != nil {
 			return err

@@ -13,7 +13,8 @@ import (
 	"gregor/broker/meta"
 )
 
-// A drill is a broker that gregor restore --read-only has made. It reads the store of a cluster that may still run.
+// A drill is a broker that gregor backup restore --read-only has made. It reads the store of a cluster that may still
+// run.
 
 // ErrReadOnly is the result of every change that a drill tries.
 var ErrReadOnly = fmt.Errorf("%w: this broker was restored with --read-only", objectstore.ErrRejected)

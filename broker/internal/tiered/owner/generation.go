@@ -88,7 +88,8 @@ func (g *Guard) compareGeneration(ctx context.Context, r *record, data []byte) e
 		_ = objectstore.PutBytes(ctx, g.c.Store, r.generationKey(), strconv.AppendInt(nil, disputed, 10))
 	}
 	return fmt.Errorf("another copy of this cluster's data has used the store since this one did, so this one only "+
-		"reads it; continue from the store with gregor restore, or, to give up what the other copy has stored, stop "+
+		"reads it; continue from the store with "+
+		"gregor backup restore, or, to give up what the other copy has stored, stop "+
 		"that for good and delete the object %s", r.generationKey())
 }
 

@@ -150,9 +150,9 @@ func TestEmptyClusterWaitsForTheStore(t *testing.T) {
 			t.Error("a cluster that has its store has waited")
 		}
 		lost := newCluster(t, store)
-		wantRefusal(t, outage(lost), "gregor restore")
+		wantRefusal(t, outage(lost), "gregor backup restore")
 		must(t, store.Delete(t.Context(), Key))
-		wantRefusal(t, outage(lost), "gregor restore")
+		wantRefusal(t, outage(lost), "gregor backup restore")
 	})
 }
 

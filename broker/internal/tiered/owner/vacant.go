@@ -29,7 +29,7 @@ func CheckVacant(ctx context.Context, store objectstore.Store) error {
 	return nil
 }
 
-const adviceWithoutTopics = "and this one has no topics; if that cluster has lost its disks, run gregor restore on an " +
+const adviceWithoutTopics = "and this one has no topics; if that cluster has lost its disks, run gregor backup restore on an " +
 	"empty data directory, and empty those of any other nodes; otherwise mount the data directory, or choose another prefix"
 
 func occupiedBy(o Owner) error {

@@ -68,7 +68,7 @@ func (p *partition) repair(ctx context.Context, segment segments.Segment, fault 
 		return f
 	}
 	f.Reason = "this broker cannot copy those records again"
-	f.Fix = fix + ", and run " + prose.Command("gregor scrub", p.id.Topic, "") + "; or give up all records up to there with " +
+	f.Fix = fix + ", and run " + prose.Command("gregor cluster scrub", p.id.Topic, "") + "; or give up all records up to there with " +
 		prose.Command("gregor topic trim", p.id.Topic, fmt.Sprintf(" -p %d --before %d", p.id.Index, segment.End+1))
 	return f
 }

@@ -86,7 +86,7 @@ func TestACLExplain(t *testing.T) {
 		alice + "describe":              "ALLOWED: User:alice DESCRIBE on TOPIC orders\n because an ACL allows it: ALLOW User:alice WRITE",
 		alice + "write":                 "does not fit: DENY User:alice ALL on TOPIC prefix ord from host 10.0.0.7 (only for host",
 		alice + "write --host 10.0.0.7": "no other ACL can override",
-		alice + "read":                  "(another operation)\n to allow it: gregor acl add --user alice --operation read --topic orders -b " + c.Flags[1] + "\n",
+		alice + "read":                  "(another operation)\n to allow it: gregor security acl create --user alice --operation read --topic orders -b " + c.Flags[1] + "\n",
 		alice + "read --format json":    `"allowed":false,"reason":"no ACL allows it"`,
 
 		"explain --user Alice --topic orders --operation write": "the principal differs in case",

@@ -3,7 +3,7 @@
 // Read topic first: it is a typical administrative command. These follow its pattern: group, txn, acl, user, configs,
 // quota, partitions, health and stats. The others are:
 //
-//	cluster   gregor cluster and gregor replicas
+//	cluster   gregor cluster and gregor topic replicas
 //	apply     applies and prints declared state
 //	produce   writes records
 //	consume   reads records
@@ -17,8 +17,8 @@
 //	scrub     has brokers check their segments for damage
 //	repair    lists what waits for a decision, and carries it out
 //	mirror    manages links to other clusters; mirror/records compares and returns their records
-//	logfiles  gregor log, which reads segment files
-//	archives  gregor archive, which reads archived segments; it also fills the topic of gregor restore --topic
+//	logfiles  gregor data log, which reads segment files
+//	archives  reads archived segments, and fills the topic of gregor backup restore --topic
 //	backup    shows and verifies the backup in the bucket
 //	restore   fills a data directory from the bucket of tiered storage
 //	security  sets up a secured broker; security/pki is its certificate authority

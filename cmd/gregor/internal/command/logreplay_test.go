@@ -24,7 +24,7 @@ func TestFormat5WarnsUntilItIsReplayed(t *testing.T) {
 
 	_, warning, err := c.Run("dump", partition)
 	clitest.Check(t, err)
-	contains(t, warning, "records of acked-0 may be missing", "gregor log replay "+dir)
+	contains(t, warning, "records of acked-0 may be missing", "gregor data log replay "+dir)
 	_, warning, err = c.Run("verify", root)
 	clitest.Check(t, err)
 	contains(t, warning, "acked-0 and 1 other partition")

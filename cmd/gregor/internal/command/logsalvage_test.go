@@ -44,7 +44,7 @@ func TestLogSalvage(t *testing.T) {
 				c.Fails("stop that process", "salvage", partition)
 				clitest.Check(t, b.Shutdown(t.Context()))
 			}
-			startWithProblem("gregor log salvage")
+			startWithProblem("gregor data log salvage")
 
 			c.Prints(lost, "salvage", partition+"/")
 			c.Prints("Nothing to change", "salvage", partition)

@@ -32,7 +32,7 @@ func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 	awaitOutput(`"verdict":"impaired"`, status, "status", "--format", "json")
 	c.await("the strict check to give its advice", func(*topology.Cluster) bool {
 		_, _, err := check.Run("--strict")
-		return strings.HasSuffix(fmt.Sprint(err), "gregor replicas 3 orders")
+		return strings.HasSuffix(fmt.Sprint(err), "gregor topic replicas 3 orders")
 	})
 
 	clitest.Command{T: t, Build: cluster.ReplicasCommand, Flags: flags}.Output("3", "orders")

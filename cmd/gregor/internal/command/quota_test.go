@@ -21,7 +21,7 @@ func TestQuota(t *testing.T) {
 		"list", "--default", "client-id", "--format", "json")
 
 	command.Fails("did you mean producer_byte_rate?", "set", "-u", "alice", "producer_bytes_rate=1")
-	command.Fails("gregor quota remove", "set", "-u", "alice", "producer_byte_rate=0")
+	command.Fails("gregor security quota delete", "set", "-u", "alice", "producer_byte_rate=0")
 	command.Fails("not a number", "set", "-u", "alice", "request_percentage=NaN")
 	command.Fails("INVALID_REQUEST", "set", "-u", "alice", "connection_creation_rate=1", "--dry-run")
 	command.Fails("a flag is missing", "remove")

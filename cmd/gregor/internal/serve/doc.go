@@ -4,6 +4,6 @@
 //	gcpace        makes garbage collections rarer while a small heap is busy
 //	kafkaenv      the defaults that Kafka's container images derive from their environment
 //	logwriter     keeps an output that hangs from stopping the broker
-//	reloadsocket  carries gregor reload to the running broker
+//	reloadsocket  carries gregor config reload to the running broker
 //	sysmon        saves the CPU that the monitor of Go's runtime takes under a light load
 package serve

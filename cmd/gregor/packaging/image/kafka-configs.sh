@@ -5,7 +5,7 @@ set -eu
 pattern='^--alter --bootstrap-server ([^ ]+) --entity-type brokers --entity-name ([0-9]+) '
 pattern+='--add-config advertised\.listeners=\[([^ =]+)\]$'
 if ! [[ $* =~ $pattern ]]; then
-	echo "kafka-configs: in this image it only sets advertised.listeners; use gregor config, gregor user or gregor quota" >&2
+	echo "kafka-configs: in this image it only sets advertised.listeners; use gregor config, gregor security user or gregor security quota" >&2
 	exit 1
 fi
 server=${BASH_REMATCH[1]}

@@ -102,7 +102,7 @@ func failure(p *replica.Partition) error {
 
 func (p placement) redundancyProblems() []problem.Problem {
 	few := p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
-		fmt.Sprintf("unless that is intended, add more with gregor replicas %d TOPIC", p.wanted))
+		fmt.Sprintf("unless that is intended, add more with gregor topic replicas %d TOPIC", p.wanted))
 	return slices.Concat(few, p.nextFailure.Problems(), p.unsynced.problems())
 }
 

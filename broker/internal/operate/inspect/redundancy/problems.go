@@ -89,9 +89,9 @@ func (f *finding) named() []string { return f.topics[:min(len(f.topics), maxName
 func (f *finding) withReplicasCommand(p problem.Problem) problem.Problem {
 	looksLikeFlag := func(topic string) bool { return strings.HasPrefix(topic, "-") }
 	if len(f.topics) == 0 || slices.ContainsFunc(f.named(), looksLikeFlag) {
-		p.Fix += fmt.Sprintf(" with gregor replicas %d TOPIC", f.replicas)
+		p.Fix += fmt.Sprintf(" with gregor topic replicas %d TOPIC", f.replicas)
 	} else {
-		p.Command = fmt.Sprintf("gregor replicas %d %s", f.replicas, strings.Join(f.named(), " "))
+		p.Command = fmt.Sprintf("gregor topic replicas %d %s", f.replicas, strings.Join(f.named(), " "))
 	}
 	return p
 }

@@ -33,7 +33,7 @@ func TestProblems(t *testing.T) {
 		{"aaa", 3, 3, 2, problem.Kind{}, ""},
 		{"aab-", 3, 3, 2, problem.Kind{}, ""},
 		{"ab", 0, 2, 1, problem.Kind{}, ""},
-		{"abc", 3, 2, 2, problem.NoSpareReplica, "or add replicas: gregor replicas 3 t"},
+		{"abc", 3, 2, 2, problem.NoSpareReplica, "or add replicas: gregor topic replicas 3 t"},
 		{"---", 3, 3, 3, problem.NoSpareReplica, "min.insync.replicas=2 --topic TOPIC, or add 1 node"},
 		{"---", 3, 1, 2, problem.DependsOnNode, "only one replica"},
 		{"--", 0, 2, 2, problem.DependsOnNode, "add 1 node"},
@@ -41,7 +41,7 @@ func TestProblems(t *testing.T) {
 		{"aab", 3, 3, 1, problem.DependsOnRack, "2 of the 3 voters; add a node in a third rack"},
 		{"aabc", 3, 4, 2, problem.DependsOnRack, "by itself"},
 		{"aabc", 0, 3, 2, problem.DependsOnRack, "; spread the replicas: gregor cluster balance"},
-		{"aabb", 0, 3, 2, problem.DependsOnRack, "gregor replicas 4 t"},
+		{"aabb", 0, 3, 2, problem.DependsOnRack, "gregor topic replicas 4 t"},
 		{"aaab", 0, 3, 2, problem.DependsOnRack, "add a node in a new rack"},
 	} {
 		s := New(nodesIn(c.racks), ids[:c.voters])
@@ -105,7 +105,7 @@ func follow(advice problem.Problem, racks string, replicas []int32) (string, []i
 	partitions := []placement.Partition{{Replicas: replicas}}
 	moves := placement.Balance(nodesIn(racks), partitions)
 	var factor int
-	if _, err := fmt.Sscanf(advice.Command, "gregor replicas %d t", &factor); err == nil {
+	if _, err := fmt.Sscanf(advice.Command, "gregor topic replicas %d t", &factor); err == nil {
 		moves, _ = placement.Resize(nodesIn(racks), partitions, factor, func(string) bool { return true })
 	}
 	if len(moves) > 0 {

@@ -33,7 +33,7 @@ func (n *narrator) addWarnings(p *protocol.PartitionPlan) {
 		case maintenance.CompactionFailed:
 			warn(p, "The last compaction failed, and will be tried again: %v.", c.Failure)
 		case maintenance.CompactionDamaged:
-			warn(p, "Compaction has stopped: %v. gregor scrub repairs it, or says what to do.", c.Failure)
+			warn(p, "Compaction has stopped: %v. gregor cluster scrub repairs it, or says what to do.", c.Failure)
 		}
 	}
 	future := func(s log.SegmentForecast) bool {

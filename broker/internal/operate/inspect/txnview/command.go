@@ -13,12 +13,12 @@ func abortCommand(id string) string {
 		return ""
 	}
 	if id[0] == '-' {
-		return "gregor txn abort -- " + prose.ShellWord(id)
+		return "gregor cluster txn abort -- " + prose.ShellWord(id)
 	}
-	return "gregor txn abort " + prose.ShellWord(id)
+	return "gregor cluster txn abort " + prose.ShellWord(id)
 }
 
 func abortHangingCommand(p pin) string {
-	return fmt.Sprintf("gregor txn abort --topic %s --partition %d --start-offset %d",
+	return fmt.Sprintf("gregor cluster txn abort --topic %s --partition %d --start-offset %d",
 		prose.ShellWord(p.Partition.Topic), p.Partition.Partition, p.FirstOffset)
 }

@@ -37,7 +37,7 @@ func (a *Authorizer) CheckSuperUsers(mayLogIn func(user string) bool) error {
 	}
 	_, certificates, logins := a.entrances()
 	problem := "no user in super.users can log in; name one there, such as User:admin, " +
-		"and create it with: gregor user add admin --config FILE"
+		"and create it with: gregor security user create admin --config FILE"
 	if certificates {
 		problem = "super.users names no user; name the principal of an administrator's certificate there"
 	} else if !logins {

@@ -158,7 +158,7 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 		return nil, err
 	}
 	if stable := p.Log.LastStable(); stable < r.Next {
-		return nil, fmt.Errorf("the transaction at offset %d is still open; see gregor txn list", stable)
+		return nil, fmt.Errorf("the transaction at offset %d is still open; see gregor cluster txn list", stable)
 	}
 	origin := archive.Origin{
 		Topic: t.Name, TopicID: controller.FormatID(t.ID),

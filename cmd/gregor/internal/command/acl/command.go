@@ -17,7 +17,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// Command returns "gregor acl".
+// Command returns "gregor security acl".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{Use: "acl", Aliases: []string{"acls"}, Short: "Grant and revoke access, and explain denials"}
 	s := admin.NewSession(c, streams)
@@ -31,10 +31,10 @@ func addCommand(s *admin.Session) *cobra.Command {
 		Short:   "Allow or deny operations",
 		Long: `Adds an ACL for each combination of user, host, operation and resource. An ACL that
 denies overrides every ACL that allows.`,
-		Example: `  gregor acl add --user alice --producer --topic orders
-  gregor acl add --user bob --consumer --topic orders --group billing
-  gregor acl add --user team-a --operation all --topic team-a. --prefix
-  gregor acl add --user '*' --deny --operation write --topic orders --host 10.9.0.0/16`,
+		Example: `  gregor security acl create --user alice --producer --topic orders
+  gregor security acl create --user bob --consumer --topic orders --group billing
+  gregor security acl create --user team-a --operation all --topic team-a. --prefix
+  gregor security acl create --user '*' --deny --operation write --topic orders --host 10.9.0.0/16`,
 		Args: usage.Args,
 	}
 	var sel selection
@@ -80,9 +80,9 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Aliases: []string{"ls", "describe"},
 		Short:   "List ACLs",
 		Long:    "Lists the ACLs that match the flags. For a resource, these include the ACLs on * and on its prefixes.",
-		Example: `  gregor acl list
-  gregor acl list --user alice
-  gregor acl list --topic orders`,
+		Example: `  gregor security acl list
+  gregor security acl list --user alice
+  gregor security acl list --topic orders`,
 		Args: usage.Args,
 	}
 	var sel selection
@@ -110,8 +110,8 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 		Short:   "Delete ACLs",
 		Long: `Deletes the ACLs that match the flags, whether they allow or deny. A resource matches
 only the ACLs with exactly that name, not those on * or on its prefixes.`,
-		Example: `  gregor acl delete --user alice --producer --topic orders
-  gregor acl delete --user bob --dry-run`,
+		Example: `  gregor security acl delete --user alice --producer --topic orders
+  gregor security acl delete --user bob --dry-run`,
 		Args: usage.Args,
 	})
 	var sel selection

@@ -20,7 +20,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-var errNotGregor = errors.New("only a gregor broker can answer this; with Apache Kafka, use gregor acl list " +
+var errNotGregor = errors.New("only a gregor broker can answer this; with Apache Kafka, use gregor security acl list " +
 	"and the broker's kafka-authorizer.log")
 
 // inquire asks one broker, and decodes its answer.
@@ -64,8 +64,8 @@ func explainCommand(s *admin.Session) *cobra.Command {
 		Short: "Say whether a user may do something, and why",
 		Long: `Asks a gregor broker how it would decide, and shows the reason, the ACLs that almost
 fit, and the command that would allow it. Without --host, only the ACLs for all hosts count.`,
-		Example: `  gregor acl explain --user alice --operation write --topic orders
-  gregor acl explain --user bob --consumer --topic orders --group billing --host 10.0.0.7`,
+		Example: `  gregor security acl explain --user alice --operation write --topic orders
+  gregor security acl explain --user bob --consumer --topic orders --group billing --host 10.0.0.7`,
 		Args: usage.Args,
 	}
 	var sel selection
@@ -134,12 +134,12 @@ func (e *explanation) show(p *terminal.Page) {
 	if e.Fix != "" {
 		p.Linef("  to allow it: %s", e.Fix)
 	} else if e.DeniedByACL {
-		p.Advicef("  no other ACL can override that one; remove it with gregor acl delete --deny")
+		p.Advicef("  no other ACL can override that one; remove it with gregor security acl delete --deny")
 	}
 }
 
 func addCommandLine(q acls.Rule) string {
-	line := fmt.Sprintf("gregor acl add --user %s --operation %s --%s",
+	line := fmt.Sprintf("gregor security acl create --user %s --operation %s --%s",
 		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.Word(), acls.FlagOf(q.Type).Name)
 	if q.Type != kmsg.ACLResourceTypeCluster {
 		line += " " + terminal.ShellWord(q.Name)
@@ -158,8 +158,8 @@ func deniedCommand(s *admin.Session) *cobra.Command {
 		Short: "List what the brokers have recently denied",
 		Long: `Lists denied operations with their reasons, the latest first. Each gregor broker remembers
 up to 1,000 different ones until it stops.`,
-		Example: `  gregor acl denied
-  gregor acl denied --user alice`,
+		Example: `  gregor security acl denied
+  gregor security acl denied --user alice`,
 		Args: usage.Args,
 	}
 	user := c.Flags().String("user", "", "only the denials of the user with this `name`")

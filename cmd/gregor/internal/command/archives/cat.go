@@ -40,8 +40,8 @@ that several brokers have archived is printed once, and aborted records are not.
 
 Missing offsets are reported on standard error. A damaged file is printed up to the
 damage, and named; the command goes on with the next file, and fails in the end.`,
-		Example: `  gregor archive cat orders /mnt/archive
-  gregor archive cat orders /mnt/archive --partition 2 --from 1500 --to 1600 --format json`,
+		Example: `  gregor data archive cat orders /mnt/archive
+  gregor data archive cat orders /mnt/archive --partition 2 --from 1500 --to 1600 --format json`,
 		Args: usage.Args,
 		RunE: func(c *cobra.Command, args []string) error {
 			if pr.separator != nil && (pr.format == terminal.JSON || pr.batches) {
@@ -60,7 +60,7 @@ damage, and named; the command goes on with the next file, and fails in the end.
 	f := c.Flags()
 	f.VarP(&pr.separator, "key-separator", "K", `print the key and this text, such as : or '\t', before the value`)
 	f.BoolVar(&pr.uncommitted, "read-uncommitted", false, "include aborted transactions")
-	f.BoolVar(&pr.batches, "batches", false, "print a line for each batch, as gregor log dump does")
+	f.BoolVar(&pr.batches, "batches", false, "print a line for each batch, as gregor data log dump does")
 	return c
 }
 

@@ -15,16 +15,16 @@ import (
 	changes "gregor/internal/admin"
 )
 
-// Command returns `gregor archive`.
+// Command returns `gregor data archive`.
 func Command(s terminal.Streams) *cobra.Command {
 	return usage.Parent(&cobra.Command{
 		Use:   "archive",
 		Short: "List, print and restore archived segments",
 		Long: `Reads what topics with gregor.archive=true have moved to gregor.archive.dir.
 If each broker of a cluster has its own folder, name all of them.`,
-		Example: `  gregor archive list /mnt/archive
-  gregor archive cat orders /mnt/archive --format json
-  gregor archive restore orders /mnt/archive --as orders-2025`,
+		Example: `  gregor data archive list /mnt/archive
+  gregor data archive cat orders /mnt/archive --format json
+  gregor data archive restore orders /mnt/archive --as orders-2025`,
 	}, listCommand(s), catCommand(s), restoreCommand(s))
 }
 
@@ -86,7 +86,7 @@ func (sel *selection) oneTopic(topic string, all []*broker.ArchivePartition) ([]
 	}
 	switch ids = slices.Compact(ids); {
 	case len(all) == 0:
-		return nil, fmt.Errorf("these folders have no segments of topic %q; see gregor archive list", topic)
+		return nil, fmt.Errorf("these folders have no segments of topic %q; see gregor data archive list", topic)
 	case len(chosen) == 0:
 		return nil, fmt.Errorf("no topic %q has id %q; the archive has %s", topic, sel.topicID, strings.Join(ids, ", "))
 	case sel.topicID == "" && len(ids) > 1:

@@ -1,3 +1,3 @@
-// Package archives implements `gregor archive list`, `cat` and `restore`. They read the folders of gregor.archive.dir,
-// take no lock and change nothing there. Only restore needs a broker.
+// Package archives implements `gregor data archive list`, `cat` and `restore`. They read the folders of
+// gregor.archive.dir, take no lock and change nothing there. Only restore needs a broker.
 package archives

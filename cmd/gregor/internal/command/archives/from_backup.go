@@ -12,7 +12,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// FromBackup is "gregor restore --topic". A broker makes the topic, as the command does from an archive.
+// FromBackup is "gregor backup restore --topic". A broker makes the topic, as the command does from an archive.
 type FromBackup struct {
 	Topic, As             string
 	At                    time.Time

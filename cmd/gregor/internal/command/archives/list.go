@@ -48,8 +48,8 @@ func listCommand(s terminal.Streams) *cobra.Command {
 		Long: `Prints a line for each archived partition, with the offsets that are missing
 between its first and its last. Missing and truncated files are named, and make the
 command fail. --verify reads everything, and so finds other damage too.`,
-		Example: `  gregor archive list /mnt/archive
-  gregor archive list /mnt/broker1 /mnt/broker2 --topic orders --segments --verify`,
+		Example: `  gregor data archive list /mnt/archive
+  gregor data archive list /mnt/broker1 /mnt/broker2 --topic orders --segments --verify`,
 		Args: usage.Args,
 		RunE: func(c *cobra.Command, dirs []string) error {
 			found, err := broker.FindArchives(dirs, l.topic)

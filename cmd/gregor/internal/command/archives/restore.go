@@ -45,8 +45,8 @@ topic has unlimited retention, and must not exist yet.
 Every file is verified first. If offsets are missing or damaged, nothing is created
 unless --allow-gaps is given. The same holds if two files have different records at
 one offset.`,
-		Example: `  gregor archive restore orders /mnt/archive --as orders-2025
-  gregor archive restore orders /mnt/broker1 /mnt/broker2 --as audit --partition 2 --from 1500`,
+		Example: `  gregor data archive restore orders /mnt/archive --as orders-2025
+  gregor data archive restore orders /mnt/broker1 /mnt/broker2 --as audit --partition 2 --from 1500`,
 		Args: usage.Args,
 	}
 	r := restorer{Session: admin.NewSession(c, s)}
@@ -74,7 +74,7 @@ func (r *restorer) restore(ctx context.Context, original string, dirs []string) 
 	if err := target.Validate(ctx, count, r.replicas); err != nil { // before the long verification
 		if strings.Contains(err.Error(), changes.RestoringKey) {
 			return errors.New("this broker cannot restore at the original offsets; " +
-				"pipe gregor archive cat --format json into gregor produce --format json")
+				"pipe gregor data archive cat --format json into gregor produce --format json")
 		}
 		return err
 	}

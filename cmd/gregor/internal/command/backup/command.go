@@ -36,7 +36,7 @@ func verifyCommand(s *admin.Session) *cobra.Command {
 		Use:   "verify",
 		Short: "Check that the bucket has every object of the newest moment",
 		Long: `Has a broker read the backup's metadata, and look for objects that are missing,
-too short or archived. It downloads no records; gregor restore --read-only does.
+too short or archived. It downloads no records; gregor backup restore --read-only does.
 The exit code is 1 if there is a fault. It needs ALTER on the cluster.`,
 		Example: `  gregor backup verify
   gregor backup verify --at '6 hours ago'`,

@@ -1,2 +1,2 @@
-// Package backup implements "gregor backup", and has what it shares with "gregor restore".
+// Package backup implements "gregor backup", and has what it shares with "gregor backup restore".
 package backup

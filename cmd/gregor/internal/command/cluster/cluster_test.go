@@ -115,7 +115,7 @@ func TestDrain(t *testing.T) {
 	f := startFake(t, 4)
 	f.addTopic("orders", "1", []int32{4, 1, 2}, []int32{1, 3, 4})
 	f.cluster.Fails("only 2 running brokers would be left; start another broker first, or lower the replication "+
-		"factor with gregor replicas 2 orders", "drain", "3", "4")
+		"factor with gregor topic replicas 2 orders", "drain", "3", "4")
 	f.cluster.Previews("drain", "4")
 	f.stop(4)
 	f.cluster.Prints("No replicas are left on broker 4.\n", "drain", "4")
@@ -130,7 +130,7 @@ func TestReplicas(t *testing.T) {
 	f := startFake(t, 3)
 	f.addTopic("Orders", "1", []int32{1})
 	f.addTopic("__transaction_state", "1", []int32{2})
-	f.cluster.Prints("Only one replica: 2 partitions. Add more with gregor replicas 3 -b ", "status")
+	f.cluster.Prints("Only one replica: 2 partitions. Add more with gregor topic replicas 3 -b ", "status")
 	f.replicas.Previews("3")
 	stdout, stderr, err := f.replicas.Run("3")
 	clitest.Check(t, err)

@@ -85,7 +85,7 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
 		fix := "start another broker first"
 		if few.Brokers > 0 {
-			fix += fmt.Sprintf(", or lower the replication factor with gregor replicas %d %s", few.Brokers,
+			fix += fmt.Sprintf(", or lower the replication factor with gregor topic replicas %d %s", few.Brokers,
 				terminal.Operand(few.Topic))
 		}
 		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",

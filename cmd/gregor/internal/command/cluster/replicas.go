@@ -16,7 +16,7 @@ import (
 	"gregor/internal/placement"
 )
 
-// ReplicasCommand returns "gregor replicas".
+// ReplicasCommand returns "gregor topic replicas".
 func ReplicasCommand(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "replicas N [TOPIC...]",
@@ -25,8 +25,8 @@ func ReplicasCommand(streams terminal.Streams) *cobra.Command {
 		Long: `Gives every partition of the topics N replicas, in as many racks as possible.
 Without topics it changes all of them, the internal ones first. Topics that are
 created later get the brokers' default.replication.factor.`,
-		Example: `  gregor replicas 3 --dry-run
-  gregor replicas 3 orders payments --throttle 50MB`,
+		Example: `  gregor topic replicas 3 --dry-run
+  gregor topic replicas 3 orders payments --throttle 50MB`,
 	}
 	s := admin.NewSession(c, streams)
 	m := newMover(c, s)

@@ -296,7 +296,7 @@ func (st *status) showAdvice(p *terminal.Page) {
 	isMissing := func(b brokerStatus) bool { return b.State != topology.Up }
 	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) &&
 		!st.List.Has(problem.FewReplicas) {
-		p.Advicef("Only one replica: %s. Add more with gregor replicas %d.",
+		p.Advicef("Only one replica: %s. Add more with gregor topic replicas %d.",
 			terminal.Count(st.Unreplicated, "partition"), min(len(st.Brokers), 3))
 	}
 	if st.NotPreferred > 0 {

@@ -66,8 +66,8 @@ func showCommand(s *admin.Session) *cobra.Command {
 		Short:   "Show the settings in force and where each comes from",
 		Long: `Shows the named keys, or those that have been set. Without --topic, --group or
 --broker, they are those of the broker with the lowest ID.`,
-		Example: `  gregor config show
-  gregor config show retention.ms --topic orders`,
+		Example: `  gregor config describe
+  gregor config describe retention.ms --topic orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	target := addTarget(c, s)

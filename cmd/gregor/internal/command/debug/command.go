@@ -18,7 +18,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// Command returns "gregor debug". version is that of this program.
+// Command returns "gregor cluster debug". version is that of this program.
 func Command(streams terminal.Streams, version func() string) *cobra.Command {
 	c := &cobra.Command{Use: "debug", Short: "Collect what a bug report needs"}
 	return usage.Parent(c, bundleCommand(admin.NewSession(c, streams), version))
@@ -35,8 +35,8 @@ hosts, files, topics, groups and users.
 It needs ALTER and DESCRIBE_CONFIGS on the cluster, and profiles need
 gregor.pprof.enable=true. The command lists what it could not get, and still
 writes the rest.`,
-		Example: `  gregor debug bundle
-  gregor debug bundle slow-produce.zip --cpu 30s`,
+		Example: `  gregor cluster debug bundle
+  gregor cluster debug bundle slow-produce.zip --cpu 30s`,
 		Args: usage.Args,
 	}
 	cpu := c.Flags().Duration("cpu", 5*time.Second, "how long to sample the CPU; 0 leaves that profile out")

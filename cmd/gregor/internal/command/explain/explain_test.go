@@ -34,7 +34,7 @@ func TestTxn(t *testing.T) {
 	beginTransaction(t, b, "payments")
 	explain.Prints(`Transaction "payments" of client "shop" at 127.0.0.1:`, "txn")
 	explain.Prints("\norders 0 0 1 open ", "txn")
-	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor txn abort -b "+explain.Flags[1]+" payments\n",
+	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor cluster txn abort -b "+explain.Flags[1]+" payments\n",
 		"txn", "payments")
 	explain.Fails("did you mean payments?", "txn", "payment")
 	explain.Fails("is empty", "txn", "")
@@ -59,7 +59,7 @@ func TestTopic(t *testing.T) {
 	beginTransaction(t, b, "payments")
 	explain := b.Command(Command)
 	explain.Prints("PARTITION LEADER SIZE SEGMENTS OUTLOOK\n0 0 68B 1 The oldest", "topic", "orders")
-	explain.Prints("gregor txn abort -b "+explain.Flags[1]+" payments", "topic", "orders")
+	explain.Prints("gregor cluster txn abort -b "+explain.Flags[1]+" payments", "topic", "orders")
 	explain.Prints("BASE-OFFSET SIZE WHY\n0 ", "topic", "orders", "--partition", "0")
 	explain.Fails("did you mean orders?", "topic", "order")
 	explain.Fails("partition 2", "topic", "orders", "-p", "2")

@@ -38,7 +38,8 @@ its partitions.`,
 			answer, err := question.Ask(ctx, s, protocol.ExplainTxn, protocol.Subject{Name: id}, &e)
 			if errors.Is(err, kerr.TransactionalIDNotFound) {
 				listed, _ := s.Admin.ListTransactions(ctx, nil, nil) // a failure only means no suggestion
-				hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()), " (gregor txn list --all shows the IDs)")
+				hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()),
+					" (gregor cluster txn list --all shows the IDs)")
 				return fmt.Errorf("transactional ID %q does not exist%s", id, hint)
 			}
 			if err != nil {

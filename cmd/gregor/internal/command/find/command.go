@@ -48,7 +48,7 @@ type options struct {
 	decoding               registry.DecodeOptions
 }
 
-// Command returns "gregor find".
+// Command returns "gregor topic find".
 func Command(streams terminal.Streams) *cobra.Command {
 	var o options
 	c := &cobra.Command{
@@ -67,12 +67,12 @@ Any topic can be searched. gregor.key.index=true speeds up a search with a key.
 
 The exit code is 3 if everything was searched and no record matches, and 1 if
 the search failed or is incomplete.`,
-		Example: `  gregor find orders --key 42
-  gregor find orders --key 42 --since 2h --format json
-  gregor find prices --key EURUSD --latest
-  gregor find users --key-hex 000000000000002a
-  gregor find logs --text timeout --ignore-case
-  gregor find orders --field customer.id=42 --header source=web`,
+		Example: `  gregor topic find orders --key 42
+  gregor topic find orders --key 42 --since 2h --format json
+  gregor topic find prices --key EURUSD --latest
+  gregor topic find users --key-hex 000000000000002a
+  gregor topic find logs --text timeout --ignore-case
+  gregor topic find orders --field customer.id=42 --header source=web`,
 		Args: usage.Args,
 	}
 	s := admin.NewSession(c, streams)

@@ -35,9 +35,9 @@ data directory. Each file is printed up to its first damage.
 
 With --records --format json, only the records are printed, in the form that
 produce reads. They include the records of aborted transactions.`,
-		Example: `  gregor log dump orders-0/00000000000000000000.log
-  gregor log dump orders-0 --records
-  gregor log dump orders-0 --records --format json | gregor produce saved --format json`,
+		Example: `  gregor data log dump orders-0/00000000000000000000.log
+  gregor data log dump orders-0 --records
+  gregor data log dump orders-0 --records --format json | gregor produce saved --format json`,
 		Args: usage.Args,
 		RunE: func(_ *cobra.Command, paths []string) error {
 			segments, err := find(paths)

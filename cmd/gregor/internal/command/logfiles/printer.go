@@ -11,8 +11,8 @@ import (
 	"gregor/log/batch"
 )
 
-// PrintBatch writes the line that `gregor log dump` has for the batch at a position of a file. The caller has verified
-// its checksum.
+// PrintBatch writes the line that `gregor data log dump` has for the batch at a position of a file. The caller has
+// verified its checksum.
 func PrintBatch(out io.Writer, format terminal.Format, file string, position int64, data []byte) error {
 	entry, err := batch.ReadEntry(data)
 	if err != nil {
@@ -29,7 +29,7 @@ func PrintBatch(out io.Writer, format terminal.Format, file string, position int
 	return err
 }
 
-// PrintRecords writes what `gregor log dump --records` has for a file, up to its first damage.
+// PrintRecords writes what `gregor data log dump --records` has for a file, up to its first damage.
 func PrintRecords(out io.Writer, format terminal.Format, name string, file io.ReaderAt, size int64) error {
 	d := dumper{format: format, records: true, out: bufio.NewWriter(out)}
 	if format == terminal.Text {

@@ -22,8 +22,8 @@ func replayCommand(s terminal.Streams) *cobra.Command {
 of a data directory. A start of the broker writes them to their segments. This command
 does the same without a start, and removes that file. Run it as the broker's user, with
 all of log.dirs, before you give them to Apache Kafka or take a partition out of them.`,
-		Example: `  gregor log replay /var/lib/gregor
-  gregor log replay /disk1/gregor /disk2/gregor`,
+		Example: `  gregor data log replay /var/lib/gregor
+  gregor data log replay /disk1/gregor /disk2/gregor`,
 		Args: usage.Args,
 		RunE: func(_ *cobra.Command, dirs []string) error {
 			logger := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -104,5 +104,5 @@ func commitLogWarning(dir string, named map[string]bool) string {
 		which += " and " + terminal.Count(others, "other partition")
 	}
 	return fmt.Sprintf("acknowledged records of %s may be missing here, because the broker has crashed and they are in "+
-		"its commit log; start the broker, or run gregor log replay %s", which, terminal.ShellWord(dir))
+		"its commit log; start the broker, or run gregor data log replay %s", which, terminal.ShellWord(dir))
 }

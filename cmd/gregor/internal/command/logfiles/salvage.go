@@ -40,9 +40,9 @@ a whole log directory. It refuses if a transaction may have ended among them.
 
 --log-start corrects a log start that hides records which nobody has trimmed, and
 puts back the segments that a start has set aside below it.`,
-		Example: `  gregor log salvage /var/lib/gregor/orders-0 --dry-run
-  gregor log salvage /var/lib/gregor/orders-0
-  gregor log salvage /var/lib/gregor/orders-0 --accept-loss`,
+		Example: `  gregor data log salvage /var/lib/gregor/orders-0 --dry-run
+  gregor data log salvage /var/lib/gregor/orders-0
+  gregor data log salvage /var/lib/gregor/orders-0 --accept-loss`,
 		Args: usage.Args,
 		RunE: s.run,
 	}

@@ -36,8 +36,8 @@ func verifyCommand(s terminal.Streams) *cobra.Command {
 		Long: `Checks the checksum, records and offsets of every batch. A path is a segment, a
 partition's directory or a data directory. The first damage in each file is
 reported with its position, and makes the exit code 1.`,
-		Example: `  gregor log verify /var/lib/gregor
-  gregor log verify /backup/orders-* --format json`,
+		Example: `  gregor data log verify /var/lib/gregor
+  gregor data log verify /backup/orders-* --format json`,
 		Args: usage.Args,
 		RunE: func(_ *cobra.Command, paths []string) error {
 			segments, err := find(paths)

@@ -1,2 +1,2 @@
-// Package partitions implements "gregor partitions", which closes and opens partitions of a gregor broker.
+// Package partitions implements "gregor topic partitions", which closes and opens partitions of a gregor broker.
 package partitions

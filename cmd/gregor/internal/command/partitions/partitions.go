@@ -21,7 +21,7 @@ const (
 	readKey  = "gregor.read.enabled"
 )
 
-// Command returns "gregor partitions".
+// Command returns "gregor topic partitions".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "partitions",
@@ -35,8 +35,8 @@ for producers. It stays closed across restarts.`,
 	closing := &cobra.Command{
 		Use:   "close TOPIC [PARTITIONS]",
 		Short: "Close partitions for producers; with --read for consumers too",
-		Example: `  gregor partitions close orders 0-3,7
-  gregor partitions close orders --read`,
+		Example: `  gregor topic partitions close orders 0-3,7
+  gregor topic partitions close orders --read`,
 		RunE: s.Run(func(ctx context.Context, args []string) error {
 			keys := []string{writeKey}
 			if reads {
@@ -49,7 +49,7 @@ for producers. It stays closed across restarts.`,
 	opening := &cobra.Command{
 		Use:     "open TOPIC [PARTITIONS]",
 		Short:   "Open partitions for everybody",
-		Example: "  gregor partitions open orders",
+		Example: "  gregor topic partitions open orders",
 		RunE: s.Run(func(ctx context.Context, args []string) error {
 			return change(ctx, s, args, []string{writeKey, readKey}, config.PartitionSet.With)
 		}),
@@ -57,7 +57,7 @@ for producers. It stays closed across restarts.`,
 	listing := &cobra.Command{
 		Use:     "list [TOPIC]",
 		Short:   "List which partitions are open",
-		Example: "  gregor partitions list",
+		Example: "  gregor topic partitions list",
 		RunE:    s.Run(func(ctx context.Context, args []string) error { return list(ctx, s, args) }),
 	}
 	for _, sub := range []*cobra.Command{closing, opening, listing} {

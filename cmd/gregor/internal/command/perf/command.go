@@ -15,14 +15,14 @@ type options struct {
 	format  terminal.Format
 }
 
-// Command returns `gregor perf`.
+// Command returns `gregor cluster perf`.
 func Command(s terminal.Streams) *cobra.Command {
 	o := &options{streams: s}
 	c := &cobra.Command{
 		Use:   "perf",
 		Short: "Measure throughput and latency",
-		Example: `  gregor perf produce load-test
-  gregor perf consume load-test`,
+		Example: `  gregor cluster perf produce load-test
+  gregor cluster perf consume load-test`,
 	}
 	o.cluster.AddFlags(c)
 	o.format.AddFlag(c)

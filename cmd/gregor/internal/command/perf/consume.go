@@ -23,8 +23,8 @@ func consumeCommand(o *options) *cobra.Command {
 		Use:   "consume TOPIC",
 		Short: "Read a topic to its end and report throughput",
 		Long:  "Reads and discards the records of a topic, without a group. Ctrl-C ends the run and prints the result.",
-		Example: `  gregor perf consume load-test
-  gregor perf consume orders --from 1h --count 1000000 --format json`,
+		Example: `  gregor cluster perf consume load-test
+  gregor cluster perf consume orders --from 1h --count 1000000 --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -65,7 +65,7 @@ func (o *options) measureReading(ctx context.Context, selection consume.Selectio
 		return err
 	}
 	if count == 0 {
-		return fmt.Errorf("no records were read from topic %q; write some with gregor perf produce", selection.Topics[0])
+		return fmt.Errorf("no records were read from topic %q; write some with gregor cluster perf produce", selection.Topics[0])
 	}
 	r := newResult(count, bytes, elapsed)
 	return o.format.Print(o.streams.Out, r, r.print)

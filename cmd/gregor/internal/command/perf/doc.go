@@ -1,2 +1,3 @@
-// Package perf implements `gregor perf`, which measures the throughput and latency that one client gets from a cluster.
+// Package perf implements `gregor cluster perf`, which measures the throughput and latency that one client gets from a
+// cluster.
 package perf

@@ -46,8 +46,8 @@ func produceCommand(o *options) *cobra.Command {
 until a record is acknowledged. At full speed most of it is spent in the client's
 queue, so use --rate to measure it. Add --linger 0 to send each record at once.
 Ctrl-C ends the run and prints the result.`,
-		Example: `  gregor perf produce load-test --count 1000000 --size 100
-  gregor perf produce load-test --rate 2000 --linger 0 --format json`,
+		Example: `  gregor cluster perf produce load-test --count 1000000 --size 100
+  gregor cluster perf produce load-test --rate 2000 --linger 0 --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(c *cobra.Command, args []string) error {

@@ -66,7 +66,7 @@ func (s *schemas) load(ctx context.Context, cluster *connect.Options, topic stri
 	defer connection.Close()
 	s.encoder, err = schemaclient.NewResolver(connection.Client, schemaclient.NewCache()).Encoder(ctx, topic, s.Choice)
 	if schemaclient.Code(err) == sr.ErrSubjectNotFound.Code {
-		return fmt.Errorf("%w; a schema must be registered first, with gregor schema register", err)
+		return fmt.Errorf("%w; a schema must be registered first, with gregor schema create", err)
 	}
 	return err
 }

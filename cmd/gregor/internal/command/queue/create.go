@@ -94,7 +94,7 @@ func (o *creation) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if p.JobsDiffer {
-		o.Warnf("topic %q exists and differs from -p, -r or -c; change it with gregor topic alter or gregor replicas", args[0])
+		o.Warnf("topic %q exists and differs from -p, -r or -c; change it with gregor topic alter or gregor topic replicas", args[0])
 	}
 	shown := plan{[]newTopic{}, []configs.Difference{}}
 	for _, t := range p.Topics {

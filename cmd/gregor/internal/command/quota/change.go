@@ -53,10 +53,10 @@ func setCommand(s *admin.Session) *cobra.Command {
 		Aliases:    []string{"create"},
 		SuggestFor: []string{"add", "alter"},
 		Short:      "Set quotas",
-		Long:       "Sets quotas, and keeps the others of the entity. gregor quota --help lists the keys.",
-		Example: `  gregor quota set --user alice producer_byte_rate=10MiB
-  gregor quota set --user alice --default client-id request_percentage=50
-  gregor quota set --default ip connection_creation_rate=20 --dry-run`,
+		Long:       "Sets quotas, and keeps the others of the entity. gregor security quota --help lists the keys.",
+		Example: `  gregor security quota set --user alice producer_byte_rate=10MiB
+  gregor security quota set --user alice --default client-id request_percentage=50
+  gregor security quota set --default ip connection_creation_rate=20 --dry-run`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	})
@@ -104,8 +104,8 @@ func removeCommand(s *admin.Session) *cobra.Command {
 		Use:     "delete [KEY...]",
 		Aliases: []string{"remove", "rm"},
 		Short:   "Delete the named quotas of an entity, or all of them",
-		Example: `  gregor quota remove --user alice producer_byte_rate
-  gregor quota remove --default ip --if-exists`,
+		Example: `  gregor security quota delete --user alice producer_byte_rate
+  gregor security quota delete --default ip --if-exists`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.FixedCompletions(keys(), cobra.ShellCompDirectiveNoFileComp),
 	})
@@ -117,7 +117,8 @@ func removeCommand(s *admin.Session) *cobra.Command {
 			return err
 		}
 		if len(old) == 0 && !*ifExists {
-			return fmt.Errorf("%v has no quotas of its own; gregor quota list shows those that are set", entity)
+			return fmt.Errorf("%v has no quotas of its own; gregor security quota list shows those that are set",
+				entity)
 		}
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(old))
@@ -130,7 +131,7 @@ func removeCommand(s *admin.Session) *cobra.Command {
 			case unknown != nil:
 				return unknown
 			case !*ifExists:
-				return fmt.Errorf("%s is not set for %v; gregor quota list shows the quotas", key, entity)
+				return fmt.Errorf("%s is not set for %v; gregor security quota list shows the quotas", key, entity)
 			}
 		}
 		return execute(ctx, s, entity, plan, "Remove %s?", "Removed %s.")

@@ -17,7 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
-// Command returns "gregor quota".
+// Command returns "gregor security quota".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "quota",
@@ -47,8 +47,8 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls", "describe"},
 		Short:   "List all quotas, or those that are set for a user, client ID or address",
-		Example: `  gregor quota list
-  gregor quota list --user alice`,
+		Example: `  gregor security quota list
+  gregor security quota list --user alice`,
 		Args: usage.Args,
 	}
 	selected := addSelection(c)

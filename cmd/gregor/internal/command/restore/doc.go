@@ -1,2 +1,2 @@
-// Package restore implements "gregor restore" and "gregor recall", which both fill a disk from the bucket.
+// Package restore implements "gregor backup restore" and "gregor data recall", which both fill a disk from the bucket.
 package restore

@@ -10,7 +10,8 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-// RecallCommand returns "gregor recall" without the flags for the broker's settings. run calls MetadataTools.Recall.
+// RecallCommand returns "gregor data recall" without the flags for the broker's settings. run calls
+// MetadataTools.Recall.
 func RecallCommand(t terminal.Streams, run func(context.Context, broker.RecallOptions) error) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recall [TOPIC...]",
@@ -21,8 +22,8 @@ before an export, because Apache Kafka cannot read that store.
 
 Without a TOPIC, it takes all tiered topics. It only reads the store. If it is
 interrupted, run it again.`,
-		Example: `  gregor recall --config /etc/gregor/server.properties
-  gregor recall orders --data-dir data --set gregor.remote.url=file:///mnt/tier`,
+		Example: `  gregor data recall --config /etc/gregor/server.properties
+  gregor data recall orders --data-dir data --set gregor.remote.url=file:///mnt/tier`,
 		RunE: func(c *cobra.Command, topics []string) error {
 			steps := &stepProgress{streams: t, printed: time.Now()}
 			defer steps.close()

@@ -36,11 +36,11 @@ there, unless you add --read-only. If the command is interrupted, run it again.
 
 With --topic, it instead has a running cluster read one topic of its backup, and
 write the committed records to a new topic, at their original offsets.`,
-		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
-  gregor restore file:///mnt/tier --data-dir /var/lib/gregor
-  gregor restore file:///mnt/tier --at '10 minutes ago'
-  gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092
-  gregor restore --topic orders --as orders-before --at 14:05`,
+		Example: `  gregor backup restore --config /etc/gregor/server.properties --dry-run
+  gregor backup restore file:///mnt/tier --data-dir /var/lib/gregor
+  gregor backup restore file:///mnt/tier --at '10 minutes ago'
+  gregor backup restore file:///mnt/tier --cluster a:9092,b:9092,c:9092
+  gregor backup restore --topic orders --as orders-before --at 14:05`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -24,9 +24,9 @@ func getCommand(s *session) *cobra.Command {
 		Short:      "Print a schema",
 		Long: `Prints the text of a schema, by default of the latest version.
 --format json adds its id, type and references, in a form that register reads.`,
-		Example: `  gregor schema get orders-value
-  gregor schema get orders-value:1 --format json
-  gregor schema get --id 7`,
+		Example: `  gregor schema describe orders-value
+  gregor schema describe orders-value:1 --format json
+  gregor schema describe --id 7`,
 		Args:              usage.Args,
 		ValidArgsFunction: s.completeSubjects,
 	}

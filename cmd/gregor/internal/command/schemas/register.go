@@ -22,8 +22,8 @@ func registerCommand(s *session) *cobra.Command {
 		Short:      "Add a schema to a subject",
 		Long: `Adds the schema in FILE, or in standard input for -, as the next version.
 The registry refuses it if it is incompatible. A known schema keeps its version.`,
-		Example: `  gregor schema register orders-value order.avsc
-  gregor schema register orders-value order.proto --reference money.proto=money:1`,
+		Example: `  gregor schema create orders-value order.avsc
+  gregor schema create orders-value order.proto --reference money.proto=money:1`,
 	}, s.register)
 }
 

@@ -29,7 +29,7 @@ type scrubbing struct {
 	rate   string
 }
 
-// Command returns "gregor scrub".
+// Command returns "gregor cluster scrub".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "scrub [TOPIC]",
@@ -40,9 +40,9 @@ replicas. Leaders also look for the objects of tiered topics in the store.
 Without a topic or --broker, it also does what gregor backup verify does.
 It waits for the result. The exit code is 1 if damage remains, or if a
 replica could not be checked. It needs ALTER on the cluster.`,
-		Example: `  gregor scrub
-  gregor scrub orders --partition 2
-  gregor scrub --broker 1 --rate 50MiB`,
+		Example: `  gregor cluster scrub
+  gregor cluster scrub orders --partition 2
+  gregor cluster scrub --broker 1 --rate 50MiB`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -68,7 +68,7 @@ replica could not be checked. It needs ALTER on the cluster.`,
 
 func (o *scrubbing) checkFlags(hasTopic bool) error {
 	if o.what.Topic == "" && (hasTopic || o.what.Partition != nil) {
-		return errors.New("the topic is missing; name it, as in gregor scrub orders --partition 2")
+		return errors.New("the topic is missing; name it, as in gregor cluster scrub orders --partition 2")
 	}
 	if o.rate != "" {
 		rate, err := humanize.ParseBytes(o.rate)

@@ -1,2 +1,2 @@
-// Package scrub is gregor scrub, which has brokers check their segments for damage at once.
+// Package scrub is gregor cluster scrub, which has brokers check their segments for damage at once.
 package scrub

@@ -196,7 +196,7 @@ func (s *setup) choosePassword(user, chosen string) (l login, err error) {
 	l.user = user
 	if l.password, err = password.ReadFile(path); err == nil && chosen != "" && chosen != l.password {
 		err = fmt.Errorf("%s has another password; leave out --password-file, and change the password afterwards "+
-			"with gregor user add --replace", path)
+			"with gregor security user create --replace", path)
 	}
 	return l, err
 }
@@ -243,7 +243,7 @@ func (s *setup) addUser(ctx context.Context, l login, serverFile string, store b
 	}
 	if !slices.Contains(strings.Split(strings.ReplaceAll(settings.Values["super.users"], " ", ""), ";"), "User:"+l.user) {
 		return fmt.Errorf("%s exists, and its super.users lacks User:%s; add that and repeat the command, or add "+
-			"an ordinary user with gregor user add", serverFile, l.user)
+			"an ordinary user with gregor security user create", serverFile, l.user)
 	}
 	if !store {
 		return nil

@@ -17,7 +17,7 @@ import (
 )
 
 // copyAndRepeat ends the advice after each step but the last.
-const copyAndRepeat = "run gregor reload for each broker, and repeat this command."
+const copyAndRepeat = "run gregor config reload for each broker, and repeat this command."
 
 // renewal is one run of renew. The files tell which step is next, so a run that is interrupted can be repeated.
 type renewal struct {

@@ -59,7 +59,7 @@ ssl.keystore.location=%s
 ssl.truststore.type=PEM
 ssl.truststore.location=%s
 
-# Add users with gregor user add, and grant them access with gregor acl add.
+# Add users with gregor security user create, and grant them access with gregor security acl create.
 sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
 sasl.mechanism.inter.broker.protocol=%s
 authorizer.class.name=%s

@@ -1,2 +1,3 @@
-// Package stats implements "gregor stats": totals, topics, offsets and live rates, all read through the Kafka protocol.
+// Package stats implements "gregor cluster stats": totals, topics, offsets and live rates, all read through the Kafka
+// protocol.
 package stats

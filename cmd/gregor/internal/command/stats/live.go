@@ -48,8 +48,8 @@ func liveCommand(s *stats) *cobra.Command {
 		Long: `Shows how fast topics grow. Bytes are the growth on the leaders' disks, so they
 are compressed, and too low for an interval in which retention deletes a
 segment.`,
-		Example: `  gregor stats live
-  gregor stats live orders --interval 10s -n 1 --format json`,
+		Example: `  gregor cluster stats live
+  gregor cluster stats live orders --interval 10s -n 1 --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 	}

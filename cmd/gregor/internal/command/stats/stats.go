@@ -19,15 +19,15 @@ type stats struct {
 	internal bool
 }
 
-// Command returns "gregor stats".
+// Command returns "gregor cluster stats".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "stats",
 		Short: "Show totals, topic sizes, offsets and live rates",
-		Example: `  gregor stats
-  gregor stats topics
-  gregor stats offsets orders
-  gregor stats live`,
+		Example: `  gregor cluster stats
+  gregor cluster stats topics
+  gregor cluster stats offsets orders
+  gregor cluster stats live`,
 		Args: usage.UnknownCommand,
 	}
 	s := &stats{Session: admin.NewSession(c, streams)}
@@ -36,14 +36,14 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c.AddCommand(&cobra.Command{
 		Use:               "topics [TOPIC...]",
 		Short:             "Show the records and size of topics, the largest first",
-		Example:           "  gregor stats topics",
+		Example:           "  gregor cluster stats topics",
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 		RunE:              s.Run(s.topics),
 	}, &cobra.Command{
 		Use:               "offsets [TOPIC...]",
 		Short:             "Show the start and end offset of each partition",
-		Example:           "  gregor stats offsets orders",
+		Example:           "  gregor cluster stats offsets orders",
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 		RunE:              s.Run(s.offsets),

@@ -24,8 +24,8 @@ func abortCommand(s *admin.Session) *cobra.Command {
 		Long: `Aborts the open transaction of a transactional ID and fences its producer, which
 has to start again. A hanging transaction is named by the topic, partition and
 start offset that txn list --hanging shows.`,
-		Example: `  gregor txn abort payments-1 --dry-run
-  gregor txn abort --topic orders --partition 0 --start-offset 1200`,
+		Example: `  gregor cluster txn abort payments-1 --dry-run
+  gregor cluster txn abort --topic orders --partition 0 --start-offset 1200`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -89,7 +89,8 @@ func describeOne(ctx context.Context, client *kadm.Client, id string) (kadm.Desc
 	// Listing first avoids a search for the coordinator, which would create the transaction log on a new cluster.
 	listed, err := listInStates(ctx, client, nil)
 	if _, ok := listed[id]; !ok {
-		hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()), " (gregor txn list shows the open transactions)")
+		hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()),
+			" (gregor cluster txn list shows the open transactions)")
 		return kadm.DescribedTransaction{}, cmp.Or(err, fmt.Errorf("transactional ID %q does not exist%s", id, hint))
 	}
 	d, err := kadm.AnyE(client.DescribeTransactions(ctx, id))

@@ -1,2 +1,2 @@
-// Package txn implements "gregor txn": it lists and aborts open and hanging transactions.
+// Package txn implements "gregor cluster txn": it lists and aborts open and hanging transactions.
 package txn

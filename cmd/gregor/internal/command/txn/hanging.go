@@ -127,7 +127,7 @@ func hangingAt(ctx context.Context, s *admin.Session, at location) (openInLog, e
 		}
 	}
 	return openInLog{}, fmt.Errorf("no hanging transaction starts at offset %d of %s-%d; "+
-		"see gregor txn list --hanging, or abort an open one by its transactional ID", at.StartOffset, at.Topic, at.Partition)
+		"see gregor cluster txn list --hanging, or abort an open one by its transactional ID", at.StartOffset, at.Topic, at.Partition)
 }
 
 func abortHanging(ctx context.Context, s *admin.Session, at location) error {

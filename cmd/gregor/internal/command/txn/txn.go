@@ -22,7 +22,7 @@ import (
 // ongoing is the state of a transaction whose outcome is not decided.
 const ongoing = "Ongoing"
 
-// Command returns "gregor txn".
+// Command returns "gregor cluster txn".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{Use: "txn", Aliases: []string{"transactions"}, Short: "List and abort transactions"}
 	s := admin.NewSession(c, streams)
@@ -76,8 +76,8 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Long: `Lists the open transactions, which hold back read_committed consumers. A hanging
 transaction is open in a partition but unknown to its coordinator, so it never
 times out.`,
-		Example: `  gregor txn list
-  gregor txn list --hanging`,
+		Example: `  gregor cluster txn list
+  gregor cluster txn list --hanging`,
 		Args: usage.Args,
 	}
 	all := c.Flags().BoolP("all", "a", false, "include transactional IDs without an open transaction")

@@ -44,7 +44,7 @@ type account struct {
 	ClientFile string   `json:"client_file,omitempty"`
 }
 
-// Command returns "gregor user".
+// Command returns "gregor security user".
 func Command(streams terminal.Streams, offline Offline) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "user",
@@ -87,11 +87,11 @@ func addCommand(s session) *cobra.Command {
 		SuggestFor: []string{"set", "passwd"},
 		Short:      "Create a user, or change its password",
 		Long: `Adds a user. On a terminal it asks for the password; otherwise it reads one line from
-standard input. If the broker has an authorizer, grant access with gregor acl add.`,
-		Example: `  gregor user add alice -F admin.properties
-  gregor user add alice -F admin.properties --generate --replace
-  gregor user add alice -F admin.properties --generate --client-file alice.properties
-  gregor user add admin --config server.properties --password-file admin.password`,
+standard input. If the broker has an authorizer, grant access with gregor security acl create.`,
+		Example: `  gregor security user create alice -F admin.properties
+  gregor security user create alice -F admin.properties --generate --replace
+  gregor security user create alice -F admin.properties --generate --client-file alice.properties
+  gregor security user create admin --config server.properties --password-file admin.password`,
 		Args: usage.Args,
 	}
 	f := c.Flags()
@@ -212,8 +212,8 @@ func listCommand(s session) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the users with their mechanisms",
-		Example: `  gregor user list -F admin.properties
-  gregor user list --config server.properties`,
+		Example: `  gregor security user list -F admin.properties
+  gregor security user list --config server.properties`,
 		Args: usage.Args,
 		RunE: s.run(func(ctx context.Context, users store, _ []string) error {
 			existing, err := users.list(ctx)
@@ -233,7 +233,7 @@ func deleteCommand(s session) *cobra.Command {
 		Short:   "Delete users",
 		Long: `Deletes the passwords of users. Their ACLs, quotas and delegation tokens stay, and so
 do their open connections until they have to log in again.`,
-		Example: "  gregor user delete alice -F admin.properties",
+		Example: "  gregor security user delete alice -F admin.properties",
 		Args:    usage.Args,
 	})
 	ifExists := c.Flags().Bool("if-exists", false, "succeed if a user does not exist")
@@ -246,7 +246,7 @@ do their open connections until they have to log in again.`,
 		missing := func(name string) bool { return len(existing[name]) == 0 }
 		if i := slices.IndexFunc(names, missing); i >= 0 && !*ifExists {
 			return fmt.Errorf("the user %s does not exist%s", names[i],
-				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor user list shows the users"))
+				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor security user list shows the users"))
 		}
 		names = slices.DeleteFunc(names, missing)
 		toDelete := accounts(existing, names)

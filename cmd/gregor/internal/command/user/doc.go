@@ -1,3 +1,3 @@
-// Package user implements "gregor user", which manages SCRAM users through a running broker or in the metadata of a
-// stopped one.
+// Package user implements "gregor security user", which manages SCRAM users through a running broker or in the metadata
+// of a stopped one.
 package user

@@ -1,4 +1,4 @@
-// Package reloadsocket carries a reload request from `gregor reload` to `gregor serve`, and the result back.
+// Package reloadsocket carries a reload request from `gregor config reload` to `gregor serve`, and the result back.
 //
 // The two meet at a Unix socket that is named after the broker's process. Each connection is one request with one
 // JSON response, so results cannot be stale or reach the wrong caller. Nothing is written to the data directory: a

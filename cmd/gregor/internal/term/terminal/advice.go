@@ -23,7 +23,8 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`apply`, `archive restore`, `find`, `restore --topic=\S+ --as=\S+`,
 	}
 	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|usage: gregor|` +
-		`\bgregor (?:(?:topic|cluster|security|backup|data) )??(?:` + strings.Join(commands, "|") + `)\b(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
+		`\bgregor (?:(?:topic|cluster|security|backup|data) )??(?:` + strings.Join(commands, "|") + `)\b` +
+		`(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
 })
 
 // WithFlags adds flags, such as " -b HOST:PORT", to each gregor command in a sentence, so that it reaches the same
