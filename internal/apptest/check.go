@@ -134,10 +134,8 @@ func (c *check) healthIsQuiet(ctx context.Context) error {
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		return nil // an older release
 	}
-	// These are true: the queue has dead letters, and faults make groups rebalance often.
-	others := all.Where(func(p problem.Problem) bool {
-		return p.Kind != problem.QueueFailed && p.Kind != problem.GroupRebalancing
-	})
+	// Faults do make groups rebalance often.
+	others := all.Where(func(p problem.Problem) bool { return p.Kind != problem.GroupRebalancing })
 	if others.Impairment() != "" {
 		return fmt.Errorf("%q", others)
 	}

@@ -22,8 +22,13 @@ var (
 	// Fix: start a worker.
 	QueueNoWorker = Kind{Name: "queue_no_worker", Impact: WorkStalled, Page: "guides/job-queue.md#write-a-worker"}
 
+	// QueueGroupTaken means that a plain consumer has used the name of a queue's group, so no worker can join it.
+	// Symptom: reads.
+	// Fix: give that consumer another group, and run `gregor group delete GROUP`.
+	QueueGroupTaken = Kind{Name: "queue_group_taken", Impact: WorkStalled, Page: "reference/queues.md#the-list-of-queues"}
+
 	// QueueFailed means that a queue has dead letters.
 	// Symptom: reads.
 	// Fix: correct the cause and run `gregor queue replay`. With `--from end`, that discards them instead.
-	QueueFailed = Kind{Name: "queue_failed_jobs", Impact: WorkStalled, Page: "guides/job-queue.md#replay-dead-letters"}
+	QueueFailed = Kind{Name: "queue_failed_jobs", Impact: AtRisk, Page: "guides/job-queue.md#replay-dead-letters"}
 )

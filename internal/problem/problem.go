@@ -25,7 +25,7 @@ type Kind struct {
 	Page string `json:"page,omitempty"`
 	// DataMissing says that records or settings are missing.
 	DataMissing bool `json:"data_missing,omitempty"`
-	// Strict makes gregor health --strict fail, and so holds up a rolling restart.
+	// Strict makes gregor health --strict fail.
 	Strict bool `json:"strict,omitempty"`
 }
 

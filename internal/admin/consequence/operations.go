@@ -18,6 +18,7 @@ const (
 	RemoveNode             Operation = "Remove a node"
 	DeleteGroup            Operation = "Delete a group"
 	ResetGroup             Operation = "Reset a group"
+	DeleteQueue            Operation = "Delete a queue"
 	AbortTransaction       Operation = "Abort a transaction"
 	DeleteSubject          Operation = "Delete a subject or version permanently"
 	DeleteUser             Operation = "Delete a user"
@@ -48,6 +49,8 @@ func operationRows() []operationRow {
 		{RemoveNode, Irreversible, "a node is removed from the cluster for good"},
 		{DeleteGroup, Irreversible, "a deleted group loses its offsets, so it may skip records or read them again"},
 		{ResetGroup, Irreversible, "a reset group skips records or reads them again"},
+		{DeleteQueue, DeletesRecords | Irreversible,
+			"the waiting jobs and the dead letters of a deleted queue are gone for good"},
 		{AbortTransaction, DeletesRecords | Irreversible,
 			"consumers with read_committed never get the records of an aborted transaction"},
 		{DeleteSubject, Irreversible, "records that use a permanently deleted schema can no longer be decoded"},

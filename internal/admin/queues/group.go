@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin"
@@ -40,6 +41,21 @@ func ReadGroup(ctx context.Context, c admin.Cluster, group string) (map[string]a
 		return nil, errors.New("the broker has no dead-letter topics for share groups; use gregor or Kafka 4.4")
 	}
 	return all[group], nil
+}
+
+// ResetGroup returns all settings of a share group to their defaults.
+func ResetGroup(ctx context.Context, c admin.Cluster, group string) error {
+	present, err := ReadGroup(ctx, c, group)
+	if err != nil {
+		return err
+	}
+	values := map[string]*string{}
+	for key, s := range present {
+		if s.Own {
+			values[key] = nil
+		}
+	}
+	return admin.ChangeSettings(ctx, c, false, admin.NewSettingsChange(kmsg.ConfigResourceTypeGroupConfig, group, values))
 }
 
 // checkFeature refuses a cluster that would accept the settings, and then drop the jobs that the group gives up.
@@ -165,5 +181,20 @@ func (p *Plan) planGroup(ctx context.Context) (err error) {
 			p.Group, copyKey, p.Jobs.Name)
 	}
 	p.groupChange, err = p.planSettings(ctx, kmsg.ConfigResourceTypeGroupConfig, p.Group, p.groupSettings, wanted)
+	if p.Lock != nil && errors.Is(err, kerr.InvalidConfig) && strings.Contains(err.Error(), LockKey) {
+		return fmt.Errorf("%w; %s", err, lockFix(*p.Lock))
+	}
 	return err
+}
+
+// lockFix names the key that allows a lock which the brokers have refused. The bounds of these keys are Kafka's.
+func lockFix(lock time.Duration) string {
+	key := "group.share.max.record.lock.duration.ms"
+	switch {
+	case lock < time.Second || lock > time.Hour:
+		return "no setting allows a lock below 1s or above 1h; let the workers renew a shorter one"
+	case lock < 30*time.Second:
+		key = "group.share.min.record.lock.duration.ms"
+	}
+	return fmt.Sprintf("to allow it, set %s=%d on every broker and restart it", key, lock.Milliseconds())
 }

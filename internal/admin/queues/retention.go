@@ -122,6 +122,22 @@ func (h hold) add(ctx context.Context, c admin.Cluster) error {
 	return nil
 }
 
+// Release stops the retention of a topic from waiting for a group. It removes the key along with the last group, since
+// an empty list would keep a later queue from adding its own.
+func Release(ctx context.Context, c admin.Cluster, topic, group string) error {
+	present, err := ReadTopic(ctx, c, topic)
+	groups := admin.ListItems(present[groupsKey].Value)
+	if err != nil || !slices.Contains(groups, group) {
+		return err
+	}
+	change := hold{topic, group}.change(group)
+	change.Configs[0].Op = kmsg.IncrementalAlterConfigOpSubtract
+	if len(groups) == 1 {
+		change = admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, topic, map[string]*string{groupsKey: nil})
+	}
+	return admin.ChangeSettings(ctx, c, false, change)
+}
+
 func (h hold) change(list string) admin.SettingsChange {
 	return admin.NewSettingsChange(kmsg.ConfigResourceTypeTopic, h.topic, map[string]*string{groupsKey: &list})
 }

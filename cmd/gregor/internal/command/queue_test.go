@@ -22,6 +22,7 @@ func TestQueueCreate(t *testing.T) {
 	q.Fails(`must begin with "dlq."`, "create", "jobs", "--dead-letter-topic=failed")
 	q.Fails("needs a --backoff", "create", "jobs", "--max-backoff=1m")
 	q.Fails("gregor.share.backoff.ms", "create", "jobs", "--backoff=2h")
+	q.Fails("set group.share.max.record.lock.duration.ms=300000", "create", "jobs", "--lock=5m")
 	q.Prints("Dry run", "create", "jobs", "--dry-run")
 	if topics, err := b.Admin.ListTopics(t.Context()); err != nil || len(topics) > 0 {
 		t.Fatalf("got the topics %v, %v", topics.Names(), err)

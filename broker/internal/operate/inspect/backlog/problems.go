@@ -90,6 +90,15 @@ func (s status) sum(count func(finding) int64) (records int64, topics string) {
 }
 
 func (q queue) problems() (problems []problem.Problem) {
+	if q.taken {
+		problems = append(problems, problem.Problem{
+			Kind: problem.QueueGroupTaken, Subject: problem.Group(q.Group),
+			Cause:   fmt.Sprintf("a plain consumer has taken group %s, so no worker can join it", prose.Quote(q.Group)),
+			Detail:  "the queue is " + q.Topic,
+			Fix:     "give that consumer another group, and delete this one; the workers then get every stored job",
+			Command: prose.Command("gregor group delete", q.Group, ""),
+		})
+	}
 	if q.replayable && valueOf(q.Failed) > 0 {
 		cause := "group %s has given up %s"
 		if q.FailedShared {
@@ -108,7 +117,7 @@ func (q queue) problems() (problems []problem.Problem) {
 			Kind: problem.QueueNoWorker, Subject: problem.Group(q.Group),
 			Cause:  fmt.Sprintf("group %s has no worker for %s", prose.Quote(q.Group), prose.Count(*q.Waiting, "waiting job")),
 			Detail: "the queue is " + q.Topic,
-			Fix:    "start a worker in that share group, or delete the topic if nobody needs it",
+			Fix:    "start a worker in that share group, or delete the queue if nobody needs it",
 		})
 	}
 	return problems

@@ -16,6 +16,9 @@ import (
 
 const shareType = "share"
 
+// markerBudget limits the batch headers that one survey reads to tell transaction markers from jobs.
+const markerBudget = 200
+
 // subscription is a group that reads a topic. A topic that is created again makes another.
 type subscription struct {
 	topic *replica.Topic
@@ -67,7 +70,11 @@ type queue struct {
 	configured bool
 	// replayable says that a replay commits its position, and so lowers Failed.
 	replayable bool
-	unchanged  time.Duration // see groupState
+	// replayed says that a replay has committed its position, so the topic has the markers of its transactions.
+	replayed  bool
+	unchanged time.Duration // see groupState
+	// taken says that the group is of another type, so that no worker can join it.
+	taken bool
 
 	jobs, letters *span // nil if the offsets are not known
 }
@@ -83,17 +90,19 @@ func (w *Watcher) readQueues(
 	s := w.newSurvey(replies)
 	var queues []queue
 	for _, key := range s.keys {
-		g := s.groups[key.group]
-		isOtherType := g != nil && g.Type != "" && g.Type != shareType
-		if !isOtherType && (only == "" || key.group == only) && keep(key) {
+		if (only == "" || key.group == only) && keep(key) {
 			queues = append(queues, w.addQueue(s, key))
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	w.Meter.Read(ctx, s.readings, peerTimeout/4)
+	headers := markerBudget
 	for i := range queues {
 		q := &queues[i]
+		if q.replayed && q.jobs != nil {
+			w.discountMarkers(ctx, s, *q.jobs, &headers)
+		}
 		q.Failed, _ = s.total(q.letters)
 		q.Waiting, q.OldestMillis = s.total(q.jobs)
 		if q.Waiting == nil {
@@ -150,7 +159,8 @@ func (w *Watcher) newSurvey(replies []relay.Reply[queueState]) *survey {
 func (w *Watcher) addQueue(s *survey, key subscription) queue {
 	q := queue{partitions: len(key.topic.Partitions()), configured: s.configured[key]}
 	q.Queue = protocol.Queue{Topic: key.topic.Name, Group: key.group, DeadLetterTopic: w.deadLetterTopic(key.group)}
-	if g := s.groups[key.group]; g != nil {
+	g := s.groups[key.group]
+	if q.taken = g != nil && g.Type != "" && g.Type != shareType; g != nil && !q.taken {
 		state := g.in(key.topic)
 		q.Started, q.Workers, q.unchanged = g.Type != "", &state.Members, g.Unchanged
 		q.jobs = s.add(key.topic, state.Positions, w.startsAtEarliest(key.group))
@@ -163,7 +173,7 @@ func (w *Watcher) addQueue(s *survey, key subscription) queue {
 	q.FailedShared = s.writers[letters.Name] > 1
 	q.replayable = slices.Contains(letters.Config().RetentionGroups(), replay)
 	if g := s.groups[replay]; g != nil {
-		q.letters = s.add(letters, g.in(letters).Positions, true)
+		q.letters, q.replayed = s.add(letters, g.in(letters).Positions, true), g.Type != ""
 	} else if !q.replayable {
 		q.letters = s.add(letters, nil, true)
 	}
@@ -189,6 +199,14 @@ func (s *survey) add(t *replica.Topic, positions []position, fromStart bool) *sp
 		}
 	}
 	return &span{from, len(s.readings)}
+}
+
+// discountMarkers keeps transaction markers from counting as jobs. A share group may have finished some of them
+// already, so adding the two counts could hide a job.
+func (w *Watcher) discountMarkers(ctx context.Context, s *survey, jobs span, headers *int) {
+	for i := jobs.from; i < jobs.to; i++ {
+		s.finished[i] = max(s.finished[i], w.Meter.CountMarkers(ctx, &s.readings[i], headers))
+	}
 }
 
 // total returns the unfinished records of a span and the age of the oldest. A sum with a part missing is not known.

@@ -11,7 +11,6 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/protocol"
@@ -31,7 +30,7 @@ func describe(ctx context.Context, s *admin.Session, name string) error {
 		show = g.show
 	case len(backlog.Queues) > 0:
 		g = unstarted(name, backlog.Queues)
-		show = func(p *terminal.Page) { queue.Show(p, backlog.Queues) }
+		show = func(p *terminal.Page) { inventory.ShowQueues(p, backlog.Queues) }
 	default:
 		return err
 	}

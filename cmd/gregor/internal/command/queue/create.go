@@ -61,7 +61,7 @@ group already has it changes only those that a flag names.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              s.Run(o.run),
 	}
-	o.addFlags(c)
+	o.addFlags(c, "the name of the topic")
 	f := c.Flags()
 	f.Int32VarP(&o.partitions, "partitions", "p", -1, "`N` partitions for the jobs; -1 is the broker's num.partitions")
 	f.Int16VarP(&o.replicas, "replication-factor", "r", -1, "`N` replicas; -1 is the broker's default.replication.factor")

@@ -36,13 +36,13 @@ its key, value and headers. It stops at the present end of the dead-letter topic
 
 The cluster remembers which dead letters have been replayed. So the command is safe
 to run again, also after it was interrupted.`,
-		Example: `  gregor queue replay jobs --group workers
+		Example: `  gregor queue replay jobs
   gregor queue replay jobs --group workers --from 2h --dry-run`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
 		RunE:              question.Run(s, r.run),
 	}
-	r.addFlags(c)
+	r.addFlags(c, "the only one")
 	position.AddFlag(c, &r.from, "from", "", "pass over the dead letters before this position for good")
 	f := c.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "count the dead letters, and change nothing")
@@ -55,12 +55,16 @@ func (r *replay) run(ctx context.Context, args []string) error {
 	if _, err := connect.Topic(ctx, r.Admin, args[0]); err != nil { // which suggests a similar name
 		return err
 	}
+	group, err := r.findGroup(ctx, args[0])
+	if err != nil {
+		return err
+	}
 	options := queues.ReplayOptions{
 		Cluster: r.Transport(), Records: records{r.Session}, Timeout: r.Connection.Timeout,
-		Topic: args[0], Group: cmp.Or(r.group, args[0]), From: r.from,
+		Topic: args[0], Group: group, From: r.from,
 		DryRun: r.dryRun, SkipMissing: r.skipMissing, AllowDuplicates: r.allowDuplicates,
 	}
-	_, err := question.Ask(ctx, r.Session, protocol.TopicOrigins, struct{}{}, &options.Origins)
+	_, err = question.Ask(ctx, r.Session, protocol.TopicOrigins, struct{}{}, &options.Origins)
 	if err != nil && !question.IsUnknown(err) {
 		return err
 	}
@@ -81,6 +85,23 @@ func (r *replay) run(ctx context.Context, args []string) error {
 			withFix(r.Connection.Explain(err)), terminal.Count(running.Outcome.Replayed, "job"))
 	}
 	return r.Print(running.Outcome, func(p *terminal.Page) { showReplay(p, running) })
+}
+
+// findGroup prefers the group with the name of the topic, which is all that it can find on Apache Kafka.
+func (r *replay) findGroup(ctx context.Context, topic string) (string, error) {
+	if r.group != "" {
+		return r.group, nil
+	}
+	settings, _ := queues.ReadGroup(ctx, r.Transport(), topic) // the user may have no rights on such a group
+	if settings[queues.DeadLetterTopicKey].Value != "" {
+		return topic, nil
+	}
+	list, err := listQueues(ctx, r.Session)
+	if err != nil && !question.IsUnknown(err) {
+		return "", err
+	}
+	group, err := onlyGroup(list.Items, topic)
+	return cmp.Or(group, topic), err
 }
 
 // withFix names the flag that lifts a refusal.
