@@ -25,7 +25,7 @@ var errUnhealthy = errors.New("unhealthy")
 
 // criteria select the problems that fail the check.
 type criteria struct {
-	strict bool // also the warnings that should hold up a restart
+	strict bool // also the serious warnings
 	ready  bool // only the faults of the broker that is asked
 }
 

@@ -36,7 +36,8 @@ they are only risks. It also says so if the loss of one node or rack would stop
 writes. It connects only to the bootstrap address.
 
 With --ready, only the faults of that broker fail the check, as for the route
-/health/ready. Use it where a failed check restarts the broker.`,
+/health/ready. Use it where a failed check restarts the broker. A rolling restart
+waits for another route, /health/replicated.`,
 		Example: `  gregor health
   gregor health --wait 30s && gregor topic create orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -46,7 +47,7 @@ With --ready, only the faults of that broker fail the check, as for the route
 	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 	var failing criteria
 	c.Flags().BoolVar(&failing.strict, "strict", false,
-		"also fail for an under-replicated partition, a node that is away, or a warning that should hold up a restart")
+		"also fail for an under-replicated partition, a node that is away, or another serious warning")
 	c.Flags().BoolVar(&failing.ready, "ready", false, "fail only for a fault of the broker that is asked")
 	c.MarkFlagsMutuallyExclusive("strict", "ready")
 	c.Args = func(c *cobra.Command, args []string) error {
