@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func TestACommandHasTheSameFlagsInEachPlace(t *testing.T) {
 	root := rootCommand(streams{})
 	for commands := root.Commands(); len(commands) > 0; commands = commands[1:] {
 		c := commands[0]
-		commands = append(commands[:len(commands):len(commands)], c.Commands()...)
+		commands = slices.Concat(commands, c.Commands())
 		if usage.Original(c) == "" {
 			continue
 		}
@@ -78,4 +79,51 @@ func visibleFlags(c *cobra.Command) map[string]string {
 		}
 	}
 	return flags
+}
+
+func TestNounsShareTheirVerbs(t *testing.T) {
+	const all = "create list describe delete"
+	for noun, verbs := range map[string]string{
+		"topic": all, "queue": all, "schema": all, "mirror": all, "profile": all,
+		"security user": all, "security acl": all, "security quota": all,
+		"group": "list describe delete", "config": "list describe delete",
+		"cluster txn": "list describe", "data archive": "list describe", "data meta": "list describe",
+		"cluster": "describe", "backup": "describe",
+	} {
+		for verb := range strings.FieldsSeq(verbs) {
+			if _, rest, err := rootCommand(streams{}).Find(strings.Fields(noun + " " + verb)); err != nil || len(rest) > 0 {
+				t.Errorf("there is no gregor %s %s", noun, verb)
+			}
+		}
+	}
+	synonyms := strings.Fields("add new register ls get show remove rm drop")
+	for commands := rootCommand(streams{}).Commands(); len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		commands = slices.Concat(commands, c.Commands())
+		if path := c.CommandPath(); slices.Contains(synonyms, c.Name()) && path != "gregor cluster remove" {
+			t.Errorf("%s should be called one of: %s", path, all)
+		}
+	}
+}
+
+func TestCommandsBelowTheirNouns(t *testing.T) {
+	b, sh := clitest.StartBroker(t), shell{T: t}
+	to := " -b " + b.Addr()
+	file := t.TempDir() + "/records"
+	sh.write(file, "k:hello\n")
+	sh.expect(0, "topic create orders -c retention.ms=1d"+to)
+	sh.expect(0, "topic produce orders -K: "+file+to)
+	sh.expect(0, "topic consume orders --since 1h --to end"+to, "hello")
+	sh.expect(0, "topic find orders --key k --from 1h"+to, "hello")
+	sh.expect(0, "find orders --key k --from start"+to, "hello")
+	sh.expect(3, "topic find orders --key k --from 2999-01-01"+to)
+	sh.expect(1, "topic find orders --key k --from 17"+to, `--from "17" must be an age`)
+	sh.expect(0, "config delete retention.ms --topic orders"+to, "86400000")
+	sh.expect(0, "cluster stats topics"+to, "orders")
+	sh.expect(1, "cluster txn describe none"+to, "gregor cluster txn list --all"+to)
+	sh.expect(0, "security user create alice --password-file "+file+to)
+	sh.expect(0, "security user describe alice"+to, "SCRAM-SHA-512")
+	sh.expect(1, "security user describe bob"+to, "does not exist")
+	sh.expect(0, "mirror list"+to, "LINK")
+	sh.expect(1, "mirror describe none"+to, "there is no mirror link")
 }

@@ -100,7 +100,7 @@ func TestHintsForKafkasHabits(t *testing.T) {
 		{"topic --topic t --describe", "name a command first, as in: gregor topic ", "topic describe t"},
 		{"topic list --brokers a:1", "use -b HOST:PORT", "topic list -b a:1"},
 		{"produce t --port 1", "use -b HOST:PORT", "produce t -b a:1"},
-		{"import --from-beginning", "--from-beginning (gregor data import --help", "import"},
+		{"data import --from-beginning", "--from-beginning (gregor data import --help", "data import"},
 	} {
 		if _, _, errs := call(nil, strings.Fields(c.typed)...); !strings.Contains(errs, c.hint) {
 			t.Errorf("gregor %s: want %q in %s", c.typed, c.hint, errs)

@@ -35,7 +35,7 @@ func TestQueueDelete(t *testing.T) {
 	q, config := b.Command(queue.Command), b.Command(configs.Command)
 	wantTopics := func(want string) {
 		t.Helper()
-		topics, err := b.Admin.ListTopics(t.Context())
+		topics, err := kadm.NewClient(b.Client()).ListTopics(t.Context()) // a client caches its metadata
 		if got := strings.Join(topics.Names(), " "); got != want || err != nil {
 			t.Fatalf("the topics are %q, %v; want %q", got, err, want)
 		}

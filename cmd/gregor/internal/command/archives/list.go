@@ -43,8 +43,9 @@ type listedSegment struct {
 func listCommand(s terminal.Streams) *cobra.Command {
 	var l lister
 	c := &cobra.Command{
-		Use:   "list DIR...",
-		Short: "Show the partitions and offsets in an archive",
+		Use:     "list DIR...",
+		Aliases: []string{"describe"},
+		Short:   "Show the partitions and offsets in an archive",
 		Long: `Prints a line for each archived partition, with the offsets that are missing
 between its first and its last. Missing and truncated files are named, and make the
 command fail. --verify reads everything, and so finds other damage too.`,

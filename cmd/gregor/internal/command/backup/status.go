@@ -25,8 +25,9 @@ type status struct {
 
 func statusCommand(s *admin.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "status",
-		Short: "Show how old the backup is, and what it does not cover",
+		Use:     "status",
+		Aliases: []string{"describe"},
+		Short:   "Show how old the backup is, and what it does not cover",
 		Long: `Shows the newest and the oldest moment that can be restored. The exit code is 1
 if there is no backup, or if it has a problem. It needs DESCRIBE on the cluster.`,
 		Example:           "  gregor backup status",

@@ -67,7 +67,8 @@ type moveStatus struct {
 func statusCommand(s *admin.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:        "status",
-		SuggestFor: []string{"show", "describe", "list", "info", "health"},
+		Aliases:    []string{"describe"},
+		SuggestFor: []string{"show", "list", "info", "health"},
 		Short:      "Show brokers, the quorum, replication problems and moves in progress",
 		Long: `Ends with a verdict, and exits with 0 only for the first two of these:
 

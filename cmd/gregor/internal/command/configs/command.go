@@ -20,7 +20,7 @@ import (
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{Use: "config", Aliases: []string{"configs"}, Short: "Show, change, check and reload settings"}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, showCommand(s), setCommand(s))
+	return usage.Parent(c, showCommand(s), setCommand(s), deleteCommand(s))
 }
 
 // target is the flags that choose a resource.
@@ -116,23 +116,47 @@ are unset.`,
 		if len(values) == 0 {
 			return cmp.Or(err, errors.New("nothing to set; give KEY=VALUE or --unset KEY"))
 		}
-		resource, err := target.resource(ctx, s)
-		if err != nil {
-			return err
-		}
-		update, err := resource.Prepare(ctx, s, values)
-		if err != nil {
-			return err
-		}
-		subject := fmt.Sprintf("%s of %v", terminal.Count(len(values), "setting"), resource)
-		return s.Execute(ctx, admin.Change{
-			Plan:         update.Differences,
-			Show:         func(p *terminal.Page) { ShowDifferences(p, update.Differences) },
-			Consequences: update.Consequences,
-			Question:     "Change " + subject + "?",
-			Apply:        func(ctx context.Context) error { return update.Apply(ctx, s) },
-			Done:         "Changed " + subject + ".",
-		})
+		return target.change(ctx, s, values)
 	})
 	return s.Destructive(c)
+}
+
+func deleteCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:               "delete KEY...",
+		Short:             "Return settings to the values that they inherit",
+		Example:           "  gregor config delete retention.ms --topic orders --dry-run",
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	target := addTarget(c, s)
+	c.RunE = s.Run(func(ctx context.Context, keys []string) error {
+		values, err := Values(nil, keys)
+		if err != nil {
+			return err
+		}
+		return target.change(ctx, s, values)
+	})
+	return s.Destructive(c)
+}
+
+// change sets keys of the target, and unsets those whose value is nil.
+func (t *target) change(ctx context.Context, s *admin.Session, values map[string]*string) error {
+	resource, err := t.resource(ctx, s)
+	if err != nil {
+		return err
+	}
+	update, err := resource.Prepare(ctx, s, values)
+	if err != nil {
+		return err
+	}
+	subject := fmt.Sprintf("%s of %v", terminal.Count(len(values), "setting"), resource)
+	return s.Execute(ctx, admin.Change{
+		Plan:         update.Differences,
+		Show:         func(p *terminal.Page) { ShowDifferences(p, update.Differences) },
+		Consequences: update.Consequences,
+		Question:     "Change " + subject + "?",
+		Apply:        func(ctx context.Context) error { return update.Apply(ctx, s) },
+		Done:         "Changed " + subject + ".",
+	})
 }

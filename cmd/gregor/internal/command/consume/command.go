@@ -87,6 +87,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	o.format.AddFlag(c)
 	o.decoding.AddFlags(c)
 	position.AddFlag(c, &o.selection.From, "from", "o", "where to begin (default start)")
+	position.AddFlag(c, &o.selection.From, "since", "", "the same as --from")
 	position.AddFlag(c, &o.selection.To, "to", "", "stop before this position, at the latest at the present end")
 	f := c.Flags()
 	f.StringVarP(&o.selection.Group, "group", "g", "", "join this consumer group and commit what was printed")
@@ -104,6 +105,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	f.BoolP("kcat-json", "J", false, "") // only to tell users of kcat what to type
 	f.Lookup("kcat-json").Hidden = true
 	c.MarkFlagsMutuallyExclusive("exit", "to")
+	c.MarkFlagsMutuallyExclusive("from", "since")
 	o.cluster.CompleteTopicFlag(c)
 	for _, flag := range []string{"group", "share"} {
 		_ = c.RegisterFlagCompletionFunc(flag, o.cluster.CompleteGroups) // the flag exists
@@ -175,7 +177,7 @@ func (o *options) checkGroupFlags(f *pflag.FlagSet) error {
 	case s.Share == "" && f.Changed("ack"):
 		return errors.New("--ack needs --share")
 	case s.Share == "":
-	case f.Changed("from"):
+	case s.From.IsSet():
 		return errors.New("a share group has one position for all members; omit --from, and use gregor group reset")
 	case s.To.IsSet(), f.Changed("partition"):
 		return errors.New("the broker chooses the records of a share group's member; omit --to and --partition")

@@ -40,7 +40,7 @@ type options struct {
 	key, keyHex, keyBase64 string
 	texts, fields, headers []string
 	ignoreCase             bool
-	since, after           string
+	since, from, after     string
 	latest                 bool
 	partition              int32
 	count                  int64
@@ -88,6 +88,8 @@ the search failed or is incomplete.`,
 	f.StringArrayVarP(&o.headers, "header", "H", nil, "the record has this header, given as `NAME[=VALUE]`")
 	f.StringVar(&o.after, "after", "", "continue a search from the `POSITION` that it printed when it stopped")
 	f.StringVar(&o.since, "since", "", "only records from this `TIME` on: an age (10m, 7d) or 2026-01-31T08:00")
+	f.StringVar(&o.from, "from", "", "the same as --since `TIME`; it also takes start")
+	c.MarkFlagsMutuallyExclusive("from", "since")
 	f.BoolVar(&o.latest, "latest", false, "print only the last matching record")
 	f.Int32VarP(&o.partition, "partition", "p", 0, "search only this `PARTITION`")
 	f.Int64VarP(&o.count, "count", "c", 0, "stop after this many records")
@@ -120,16 +122,29 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 	case f.Changed("partition"):
 		q.Partition = &o.partition
 	}
-	if f.Changed("since") {
-		var ok bool
-		if q.Since, ok = changes.ParseTime(o.since, time.Now()); !ok {
-			return q, fmt.Errorf("--since %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", o.since)
-		}
+	if q.Since, err = o.start(f); err != nil {
+		return q, err
 	}
 	if q.Key, err = o.decodeKey(f); err == nil && q.Key == nil && q.Filter.Empty() {
 		err = errors.New("name what to find with at least one of --key, --text, --field and --header")
 	}
 	return q, err
+}
+
+// start returns the zero time if the search covers the whole topic.
+func (o *options) start(f *pflag.FlagSet) (time.Time, error) {
+	flag, text := "since", o.since
+	if f.Changed("from") {
+		flag, text = "from", o.from
+	}
+	if !f.Changed(flag) || text == "start" {
+		return time.Time{}, nil
+	}
+	t, ok := changes.ParseTime(text, time.Now())
+	if !ok {
+		return t, fmt.Errorf("--%s %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", flag, text)
+	}
+	return t, nil
 }
 
 func bytesOf(texts []string) (all [][]byte) {

@@ -39,8 +39,9 @@ Use it to move to gregor, or to keep a standby cluster. -b, -F and --profile
 name the gregor that holds the copy, and --source names the source.`,
 	}
 	s := &session{Session: admin.NewSession(c, streams), warned: map[string]bool{}}
-	return usage.Parent(c, s.createCommand(), s.statusCommand(), s.verifyCommand(), s.promoteCommand(),
-		s.failoverCommand(), s.pauseCommand(), s.resumeCommand(), s.updateCommand(), s.copyBackCommand(), s.deleteCommand())
+	return usage.Parent(c, s.createCommand(), s.listCommand(), s.describeCommand(), s.statusCommand(),
+		s.verifyCommand(), s.promoteCommand(), s.failoverCommand(), s.pauseCommand(), s.resumeCommand(),
+		s.updateCommand(), s.copyBackCommand(), s.deleteCommand())
 }
 
 // onTopics completes a command whose arguments are topics of a link.

@@ -19,7 +19,7 @@ import (
 func (s *session) statusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:        "status [TOPIC...]",
-		SuggestFor: []string{"list", "describe", "lag"},
+		SuggestFor: []string{"lag"},
 		Short:      "Show the state and the lag of links and their topics",
 		Long: `Shows how far each topic is behind its source, in records and in time. The exit
 code is 1 if a topic has failed. It needs DESCRIBE on the cluster.`,

@@ -41,7 +41,7 @@ not apply to a command with -b or -F.
 GREGOR_BOOTSTRAP_SERVER and GREGOR_COMMAND_CONFIG stand for -b and -F themselves.`,
 	}
 	s := admin.NewSession(c, streams)
-	usage.Parent(c, createCommand(s), listCommand(s), deleteCommand(s))
+	usage.Parent(c, createCommand(s), listCommand(s), describeCommand(s), deleteCommand(s))
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 && (args[0] == "use" || args[0] == "select") {
 			return errors.New("gregor stores no current profile, which would redirect every script; choose one for " +
@@ -128,6 +128,31 @@ func listCommand(s *admin.Session) *cobra.Command {
 				entries = append(entries, describe(s, name, path))
 			}
 			return s.Print(entries, table(entries))
+		},
+	}
+}
+
+func describeCommand(s *admin.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:               "describe NAME",
+		Short:             "Show the brokers and the file of a profile",
+		Example:           "  gregor profile describe prod",
+		Args:              usage.Args,
+		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteProfiles, cobra.ShellCompDirectiveNoFileComp),
+		RunE: func(_ *cobra.Command, args []string) error {
+			dir, err := s.Connection.Profiles()
+			if err != nil {
+				return err
+			}
+			path, err := dir.Find(args[0])
+			if err != nil {
+				return err
+			}
+			e := describe(s, args[0], path)
+			return s.Print(e, func(p *terminal.Page) {
+				table([]entry{e})(p)
+				p.Linef("File: %s", e.File)
+			})
 		},
 	}
 }

@@ -24,9 +24,9 @@ const ongoing = "Ongoing"
 
 // Command returns "gregor cluster txn".
 func Command(streams terminal.Streams) *cobra.Command {
-	c := &cobra.Command{Use: "txn", Aliases: []string{"transactions"}, Short: "List and abort transactions"}
+	c := &cobra.Command{Use: "txn", Aliases: []string{"transactions"}, Short: "List, describe and abort transactions"}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, listCommand(s), abortCommand(s))
+	return usage.Parent(c, listCommand(s), describeCommand(s), abortCommand(s))
 }
 
 type transaction struct {
@@ -102,6 +102,28 @@ times out.`,
 		return s.Print(transactions, table(transactions))
 	})
 	return c
+}
+
+func describeCommand(s *admin.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:               "describe TRANSACTIONAL-ID",
+		Short:             "Show the state and the partitions of a transaction",
+		Example:           "  gregor cluster txn describe payments-1",
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: s.Run(func(ctx context.Context, args []string) error {
+			id := args[0]
+			described, err := s.Admin.DescribeTransactions(ctx, id)
+			switch err = cmp.Or(described[id].Err, err); {
+			case errors.Is(err, kerr.TransactionalIDNotFound):
+				return fmt.Errorf("transactional ID %q does not exist (gregor cluster txn list --all shows the IDs)", id)
+			case err != nil:
+				return fmt.Errorf("transactional ID %q: %w", id, err)
+			}
+			t := newTransaction(described[id])
+			return s.Print(t, table([]transaction{t}))
+		}),
+	}
 }
 
 // listInStates returns what it could list, and an error if that may be incomplete.

@@ -56,7 +56,7 @@ login. A broker without ZooKeeper must be stopped for that.`,
 	}
 	s := session{admin.NewSession(c, streams), offline}
 	offline.AddFlags(c)
-	return usage.Parent(c, addCommand(s), listCommand(s), deleteCommand(s))
+	return usage.Parent(c, addCommand(s), listCommand(s), describeCommand(s), deleteCommand(s))
 }
 
 // run returns a RunE function that calls do with the store that the flags name.
@@ -226,6 +226,31 @@ func listCommand(s session) *cobra.Command {
 	}
 }
 
+func describeCommand(s session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "describe NAME",
+		Short:   "Show the mechanisms of a user",
+		Example: "  gregor security user describe alice -F admin.properties",
+		Args:    usage.Args,
+		RunE: s.run(func(ctx context.Context, users store, names []string) error {
+			existing, err := users.list(ctx, names...)
+			if err != nil {
+				return err
+			}
+			if len(existing[names[0]]) == 0 {
+				return unknownUser(names[0], existing)
+			}
+			found := accounts(existing, names)
+			return s.Print(found[0], table(found))
+		}),
+	}
+}
+
+func unknownUser(name string, existing map[string][]string) error {
+	hint := cmp.Or(usage.Suggest(name, slices.Sorted(maps.Keys(existing))), "; gregor security user list shows the users")
+	return fmt.Errorf("the user %s does not exist%s", name, hint)
+}
+
 func deleteCommand(s session) *cobra.Command {
 	c := s.Destructive(&cobra.Command{
 		Use:     "delete NAME...",
@@ -245,8 +270,7 @@ do their open connections until they have to log in again.`,
 		}
 		missing := func(name string) bool { return len(existing[name]) == 0 }
 		if i := slices.IndexFunc(names, missing); i >= 0 && !*ifExists {
-			return fmt.Errorf("the user %s does not exist%s", names[i],
-				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor security user list shows the users"))
+			return unknownUser(names[i], existing)
 		}
 		names = slices.DeleteFunc(names, missing)
 		toDelete := accounts(existing, names)
