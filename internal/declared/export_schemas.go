@@ -60,6 +60,9 @@ func (e schemaExporter) writeAll(ctx context.Context, names []string) error {
 	if defaults != (schemaclient.Rules{Level: "BACKWARD", Mode: "READWRITE"}) {
 		e.warnf("left out the registry's defaults for new subjects: %v", defaults)
 	}
+	if len(names) > 0 {
+		e.warnf("left out the ids of schemas, deleted versions, and the settings of subjects that have no version")
+	}
 	for _, name := range names {
 		if err := e.readSubject(ctx, name); err != nil {
 			return err
@@ -130,8 +133,12 @@ func (e schemaExporter) write(ctx context.Context, at sr.SubjectVersion, v schem
 	if len(s.history) == 0 {
 		entry = append(entry, field{"compatibility", s.level})
 	}
-	if at.Version != len(s.history)+1 { // an empty registry will give it a lower number
+	if at.Version != len(s.history)+1 {
 		entry = append(entry, field{"version", at.Version})
+	}
+	if at.Version != s.latest.Version+1 {
+		e.warnf("version %d of subject %q follows a deleted one, so another cluster will give it a lower number",
+			at.Version, at.Subject)
 	}
 	var references []string
 	for _, r := range v.References {

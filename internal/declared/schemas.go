@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,6 +63,7 @@ func (p *Plan) planSchemas(ctx context.Context) error {
 			}
 		}
 	}
+	planner.findLaterVersions()
 	return planner.findUndeclaredLevels(ctx)
 }
 
@@ -134,6 +137,10 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 			return err
 		}
 	}
+	if number := s.plannedAs(v.Schema); number > 0 { // a registry keeps a schema only once in a subject
+		s.declared, s.numbers[v.number] = number, number
+		return nil
+	}
 	if precedesRegistered || p.wasRetired(ctx, v) { // registering it would make it the latest
 		p.unchangeable(v.place, Drift{Kind: "schema", Name: v.Subject, Key: "schema", File: v.Text})
 		p.warnf(v.place, "this schema is skipped, because subject %q has a later version; remove the entry", v.Subject)
@@ -162,6 +169,36 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 	p.add(v.place, Change{Kind: "schema", Name: v.Subject, New: details})
 	p.steps = append(p.steps, func(ctx context.Context) error { return v.failure(p.register(ctx, v, number)) })
 	return nil
+}
+
+// plannedAs returns the planned version that equals next, or 0.
+func (s *subject) plannedAs(next schemaclient.Schema) int {
+	for number, planned := range s.planned {
+		if reflect.DeepEqual(planned, next) {
+			return number
+		}
+	}
+	return 0
+}
+
+// findLaterVersions names the subjects whose last entry will not be their latest version, which serializers use.
+func (p *schemaPlanner) findLaterVersions() {
+	last := map[string]int{}
+	for i, v := range p.state.schemas {
+		last[v.Subject] = i
+	}
+	for i, v := range p.state.schemas {
+		s := p.subjects[v.Subject]
+		if last[v.Subject] != i || s.declared == 0 || len(s.versions) == 0 || s.declared >= slices.Max(s.versions) {
+			continue
+		}
+		latest := slices.Max(s.versions)
+		p.Drift = append(p.Drift, Drift{
+			"schema", v.Subject, "version", strconv.Itoa(latest), strconv.Itoa(s.declared), "undeclared", string(v.place),
+		})
+		p.warnf(v.place, "the last entry of subject %q is its version %d, but its latest version is %d; "+
+			"make that one the last entry, or delete it", v.Subject, s.declared, latest)
+	}
 }
 
 // wasRetired reports whether v is a deleted version of a subject that has a later one.

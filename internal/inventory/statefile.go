@@ -13,8 +13,7 @@ func inStateFile(k Kind) Cell {
 	case ACLs, Quotas:
 		return carried("")
 	case Records, Offsets, ShareProgress, ReplayProgress, Deliveries, StreamsGroups, Transactions:
-		return named("a file has no records, progress of groups, transactions, schema ids or deleted schemas; " +
-			"a mirror or a backup copies those")
+		return named("a file has no records, progress of groups or transactions; a mirror or a backup copies those")
 	}
 	return Cell{}
 }

@@ -254,7 +254,9 @@ func (a *Applier) Problems() []problem.Problem {
 	case errors.Is(o.err, kerr.TopicAuthorizationFailed):
 		p.Fix = "add the user that the brokers log in as to super.users"
 	case o.refused:
-		p.Fix = "correct that, and the broker tries again"
+		p.Fix = "correct the file, and the broker tries again"
+	case errors.Is(o.err, errPending):
+		p.Fix = "wait, since thousands of topics take minutes"
 	default:
 		p.Fix = "start any broker that is missing, and wait"
 	}

@@ -193,6 +193,20 @@ func TestApplyDoesNotMakeADeletedSchemaTheLatest(t *testing.T) {
 	applies("create schema s", second)
 }
 
+func TestApplyNamesALatestVersionThatIsNotTheLastEntry(t *testing.T) {
+	t.Parallel()
+	const first, second = `{subject: s, schema: '"int"'}`, `{subject: s, schema: '"long"'}`
+	c := startForApply(t, "schemas: ["+first+","+second+","+first+"]")
+	c.Prints("Made 2 changes.", "-f", "-")
+	for _, c.Stdin = range []string{c.Stdin, "schemas: [" + first + "]"} {
+		if _, warnings, err := c.Run("-f", "-", "--check"); err == nil || !strings.Contains(warnings, "latest version is 2") {
+			t.Errorf("%s: got %v and %q", c.Stdin, err, warnings)
+		}
+	}
+	c.Stdin = "schemas: [" + second + "]"
+	c.Output("-f", "-", "--check")
+}
+
 func TestApplyProtectsInternalTopics(t *testing.T) {
 	t.Parallel()
 	c := startForApply(t, "topics: [{name: __transaction_state, partitions: 1}]")
