@@ -5,17 +5,17 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
-// advice directs the commands that the broker suggests at this broker. It adds nothing until the address is known.
-type advice struct{ connection atomic.Pointer[string] }
+// suggestions directs the commands that the broker suggests at this broker. It adds nothing until the address is known.
+type suggestions struct{ connection atomic.Pointer[string] }
 
 // aim is called with the address of the first listener.
-func (a *advice) aim(address string, layers []config.Layer) {
+func (a *suggestions) aim(address string, layers []config.Layer) {
 	var flags string
 	if address = localAddress(address); address != "127.0.0.1:9092" && address != "localhost:9092" {
-		flags = " -b " + terminal.ShellWord(address)
+		flags = " -b " + advice.Word(address)
 	}
 	if secured, _, _ := protection(layers); secured {
 		flags += " -F CLIENT.properties"
@@ -23,7 +23,7 @@ func (a *advice) aim(address string, layers []config.Layer) {
 	a.connection.Store(&flags)
 }
 
-func (a *advice) flags() string {
+func (a *suggestions) flags() string {
 	if flags := a.connection.Load(); flags != nil {
 		return *flags
 	}
@@ -31,11 +31,11 @@ func (a *advice) flags() string {
 }
 
 // completeAttr implements slog.HandlerOptions.ReplaceAttr. It leaves alone the keys that hold what clients have sent.
-func (a *advice) completeAttr(_ []string, attr slog.Attr) slog.Attr {
+func (a *suggestions) completeAttr(_ []string, attr slog.Attr) slog.Attr {
 	switch attr.Key {
 	case slog.MessageKey, "fix", "command":
 		if attr.Value.Kind() == slog.KindString {
-			attr.Value = slog.StringValue(terminal.WithFlags(attr.Value.String(), a.flags()))
+			attr.Value = slog.StringValue(advice.Connect(attr.Value.String(), a.flags()))
 		}
 	}
 	return attr

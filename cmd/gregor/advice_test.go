@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 func TestLoggedCommandsReachThisBroker(t *testing.T) {
@@ -52,8 +52,8 @@ func TestEverySuggestedCommandGetsTheConnection(t *testing.T) {
 			return
 		}
 		flag := c.Flag("bootstrap-server")
-		if !c.HasSubCommands() && flag != nil && !flag.Hidden && terminal.WithFlags(path, " -b x") != path+" -b x" {
-			t.Errorf("terminal.WithFlags does not know %q", path)
+		if !c.HasSubCommands() && flag != nil && !flag.Hidden && advice.Connect(path, " -b x") != path+" -b x" {
+			t.Errorf("advice.Connect does not know %q", path)
 		}
 		for _, sub := range c.Commands() {
 			visit(sub)

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/kraft"
 	"gregor/cmd/gregor/internal/term/progress"
-	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
 // importOptions are the flags of import.
@@ -117,17 +117,17 @@ func (o *importOptions) nextStep(plan *adopt.Plan) string {
 	if len(o.from) > 0 {
 		logDirs := slices.DeleteFunc(slices.Clone(o.from), func(dir string) bool { return dir == plan.MetadataLogDir })
 		for i, dir := range logDirs {
-			logDirs[i] = terminal.ShellWord(dir)
+			logDirs[i] = advice.Word(dir)
 		}
 		text += " --data-dir " + strings.Join(logDirs, ",")
 		if dir := cmp.Or(plan.MetadataLogDir, o.metadataDir); dir != "" {
-			text += " --set metadata.log.dir=" + terminal.ShellWord(dir)
+			text += " --set metadata.log.dir=" + advice.Word(dir)
 		}
 	}
 	if o.serverFile == "" {
 		return text + "\nadd --config with Kafka's server.properties, or topics that took their retention from it keep records for 7 days"
 	}
-	text += " --config " + terminal.ShellWord(o.serverFile)
+	text += " --config " + advice.Word(o.serverFile)
 	if o.onZooKeeper { // otherwise serve would use ZooKeeper instead of the imported metadata
 		text += " --set zookeeper.connect="
 	}

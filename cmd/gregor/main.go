@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 // streams are what a command reads and writes besides files and sockets, so that tests can hand in their own.
@@ -44,7 +45,7 @@ func run(args []string, s streams) int {
 	if err == nil {
 		return 0
 	}
-	for line := range strings.Lines(terminal.WithFlags(err.Error(), connect.GivenFlags(command))) {
+	for line := range strings.Lines(advice.Connect(err.Error(), connect.GivenFlags(command))) {
 		fmt.Fprintln(s.err, "gregor: "+terminal.Escape(strings.TrimSuffix(line, "\n")))
 	}
 	if errors.Is(err, find.ErrNone) {

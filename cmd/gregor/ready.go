@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/serve/durability"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
 // announceReady tells the user and the supervisor that the broker takes connections.
@@ -159,5 +160,5 @@ func readyLine(addrs []string, dir, metadata, console string) string {
 	}
 	return fmt.Sprintf(
 		"gregor %s listening on %s, data in %s, metadata in %s; %stry: echo hello | gregor produce test -b %s",
-		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, console, terminal.ShellWord(localAddress(addrs[0])))
+		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, console, advice.Word(localAddress(addrs[0])))
 }

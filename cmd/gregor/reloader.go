@@ -20,7 +20,7 @@ type reloader struct {
 	broker  *broker.Broker
 	read    func() ([]config.Layer, error)
 	logger  *slog.Logger
-	advice  *advice
+	advice  *suggestions
 	started chan struct{} // closed once the broker runs
 
 	mu      sync.Mutex        // held for a whole reload, so that an older file never replaces a newer one

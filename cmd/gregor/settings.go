@@ -43,7 +43,7 @@ type options struct {
 	format         terminal.Format
 
 	fileHadSettings bool // when it was last read
-	advice          advice
+	advice          suggestions
 }
 
 func (o *options) flags(c *cobra.Command) {

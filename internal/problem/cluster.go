@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"gregor/internal/problem/advice"
 )
 
 // Cluster is what metadata says about a cluster, which may run Apache Kafka. Register the brokers, add the partitions,
@@ -105,8 +107,8 @@ func (c *Cluster) whyNotLeading(p Partition) string {
 	}
 	text := fmt.Sprintf("; broker %d runs but does not lead %s-%d", members[i], p.Topic, p.Index)
 	if len(members) > 1 {
-		return fmt.Sprintf("%s; if it did not stop cleanly, its log must first be compared with that of another of "+
-			"the brokers %v; it leads without that after ten seconds, unless it lacks committed records", text, members)
+		return fmt.Sprintf("%s; after a crash it waits up to ten seconds to compare its log with another of "+
+			"the brokers %v, and then leads unless it lacks committed records", text, members)
 	}
 	return text + ", of which it is the only in-sync replica, so that replica is incomplete, damaged or an old copy"
 }
@@ -178,16 +180,16 @@ func (c *Cluster) Absence(id int32) Problem {
 	case n.Registered:
 		p.Kind = SilentBroker
 		p.Cause = fmt.Sprintf("broker %d does not answer %s", id, n.Silence)
-		p.Fix = "check that it runs and its advertised.listeners, and look in its log for a lack of file descriptors"
+		p.Fix = "check that it runs, that its advertised.listeners can be reached, and that it has file descriptors left"
 	case n.Replacing: // a drain would be refused
 		p.Cause = fmt.Sprintf("broker %d is down, and its replicas are being rebuilt on the others", id)
 	case n.Replicas == 0:
 		p.Cause = fmt.Sprintf("node %d is down, still starting, or cut off from the leader of the quorum", id)
-		p.Command = fmt.Sprint("gregor cluster remove ", id)
+		p.Command = advice.Command("cluster remove", id)
 		p.Fix = "start it or, if it is gone for good, run " + p.Command
 	default:
 		p.Cause = fmt.Sprintf("broker %d is down and has %s", id, count(n.Replicas, "replica"))
-		p.Command = fmt.Sprint("gregor cluster drain ", id)
+		p.Command = advice.Command("cluster drain", id)
 		p.Fix = "start it or, if it is gone for good, run " + p.Command
 		if c.Irreplaceable(id) {
 			p.Fix = "start it, on an empty disk if its data is lost, or add a node and then run " + p.Command

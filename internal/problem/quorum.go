@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"gregor/internal/problem/advice"
 )
 
 // AwayAfter is how long the leader may have had no contact with a member that is up. It is the default of gregor's
@@ -31,7 +33,7 @@ func (q *Quorum) NoLeader() Problem {
 		p.Fix = "check that a majority of its voters runs"
 	case !q.Surveyed:
 		p.Cause = "the quorum has no leader that this broker can reach"
-		p.Command = "gregor cluster status"
+		p.Command = advice.Command("cluster status")
 		p.Fix = fmt.Sprintf("either fewer than %d of its %d voters run, their CPUs or disks are overloaded, or the "+
 			"network is cut; %s asks all brokers, and says what to do", majority, len(q.Voters), p.Command)
 	case len(q.Voters)-len(q.Away) >= majority:

@@ -9,7 +9,7 @@ var (
 		Name: "no_spare_replica", Impact: AtRisk, Page: "reference/replication.md#surviving-the-next-failure", Strict: true,
 	}
 
-	// DependsOnNode means that topics have one replica, or that the cluster is too small to lose a node.
+	// DependsOnNode means that topics have one replica, or the cluster is too small to lose a node.
 	// Symptom: nodes.
 	// Fix: add replicas or nodes, as the message says.
 	DependsOnNode = Kind{

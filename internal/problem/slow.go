@@ -7,7 +7,7 @@ var (
 	// Fix: check the disk, its I/O limits and what else uses it.
 	DiskSlow = Kind{Name: "disk_slow", Impact: AtRisk, Page: "reference/failures.md#one-slow-disk"}
 
-	// BrokerPausing means that a broker's process stands still again and again.
+	// BrokerPausing means that a broker's process pauses repeatedly.
 	// Symptom: writes.
 	// Fix: check its machine for swapping, CPU limits and snapshots.
 	BrokerPausing = Kind{

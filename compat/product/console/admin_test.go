@@ -20,11 +20,11 @@ func administration(_ *testing.T, b *browser) {
 	b.filter("retention")
 	b.miss("log.segment.bytes")
 	b.follow("log.retention.ms")
-	b.submit("Save setting", "value", "30d")
+	b.submit("Save setting", "value", "6d")
 	b.see("in every topic")
 	b.audit("broker-settings")
 	b.follow("Confirm the change")
-	b.see("2592000000")
+	b.see("518400000")
 	b.follow("Moves")
 	b.see("Nothing is moving")
 

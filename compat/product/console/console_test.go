@@ -21,6 +21,7 @@ func TestConsole(t *testing.T) {
 	})
 	b := startBrowser(t, "http://"+address)
 	b.step("first steps", func(_ *testing.T, b *browser) { firstSteps(b, broker.Addr()) })
+	pasteCommands(t, b.origin, broker.Addr())
 
 	firstOrder := runShop(t, broker)
 	b.step("topics", topics)
@@ -50,6 +51,7 @@ func TestConsole(t *testing.T) {
 	b.step("theme", theme)
 	b.step("without scripts", withoutScripts)
 	b.step("overview", overview)
+	pasteCommands(t, b.origin, broker.Addr())
 }
 
 func firstSteps(b *browser, kafkaAddress string) {

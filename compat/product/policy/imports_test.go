@@ -49,7 +49,7 @@ func mayImport() map[string][]string {
 		"broker/adopt": {"broker/", "log", "internal/admin/consequence",
 			"internal/inventory", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
 
-		"cmd":        {"broker", "internal/units", commandAreas},
+		"cmd":        {"broker", "internal/problem/advice", "internal/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.

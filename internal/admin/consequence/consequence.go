@@ -1,11 +1,4 @@
-// Package consequence is the one table that says which changes are dangerous. Commands, the console, a start and the
-// mirror all read it, so that they ask and warn about the same things in the same words.
-//
-// [OfSettings] judges a change of settings, [OfValues] settings that have no predecessor, such as those of a new topic,
-// and [Of] an operation. The package does no I/O.
 package consequence
-
-//go:generate go test -run ^TestPage$ -update .
 
 import (
 	"cmp"
@@ -96,6 +89,9 @@ func OfSettings(scope Scope, current map[string]string, values map[string]*strin
 		}
 		if r.worse(c) {
 			text := cause + " " + r.effect + unitHint(key, c.next)
+			if scope == Broker && r.keys[Topic] != "" {
+				text += ". This applies in every topic that does not set " + r.keys[Topic]
+			}
 			found = append(found, Consequence{key, r.harm, text, r.needsConsent && scope == Topic})
 		}
 	}

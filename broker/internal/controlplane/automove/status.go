@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -102,16 +103,16 @@ func (r *run) problems(v *view) (all []problem.Problem) {
 		all = append(all, problem.Problem{
 			Kind:    problem.MovesPaused,
 			Cause:   "automatic moves are paused, so no broker is replaced",
-			Fix:     "gregor cluster resume starts them again",
-			Command: "gregor cluster resume",
+			Fix:     "resume them",
+			Command: advice.Command("cluster resume"),
 		})
 	}
 	for _, id := range r.state.Maintenance {
-		command := fmt.Sprintf("gregor cluster maintenance %d --end", id)
+		command := advice.Command("cluster maintenance", id, "--end")
 		all = append(all, problem.Problem{
 			Kind: problem.Maintenance, Subject: problem.Broker(id),
 			Cause:   fmt.Sprintf("broker %d is in maintenance, so it is not replaced if it stays away", id),
-			Fix:     "end that with " + command,
+			Fix:     "when the work is done, run " + command,
 			Command: command,
 		})
 	}
@@ -123,7 +124,7 @@ func (r *run) problems(v *view) (all []problem.Problem) {
 	}
 	for _, id := range r.state.Gone {
 		if !v.holders[id] {
-			command := fmt.Sprint("gregor cluster remove ", id)
+			command := advice.Command("cluster remove", id)
 			all = append(all, problem.Problem{
 				Kind: problem.NodeReplaced, Subject: problem.Broker(id),
 				Cause:   fmt.Sprintf("node %d is gone and has no replicas any more, but still belongs to the quorum", id),
@@ -136,7 +137,7 @@ func (r *run) problems(v *view) (all []problem.Problem) {
 	if len(stalled) > 0 {
 		all = append(all, problem.Problem{
 			Kind: problem.MoveStalled,
-			Cause: fmt.Sprintf("the automatic move of %v has come no closer to its end for %s",
+			Cause: fmt.Sprintf("the automatic move of %v has made no progress for %s",
 				stalled[0].ID, prose.Duration(stalledAfter)),
 			Fix: "if producers write faster than it copies, raise " + rateKey,
 		})

@@ -49,13 +49,13 @@ func keyProblem(key string, byValue groups, deletes bool, down []int32) problem.
 		p.Cause = key + " (or " + retentionHours + ") differs between brokers"
 	}
 	if deletes {
-		p.Cause += ", so only what all would delete is deleted"
+		p.Cause += ", so a record is kept until every broker would delete it"
 	}
 	if !config.IsFixed(key) {
 		p.Fix += ", in their files or as a dynamic setting"
 	}
 	if len(down) > 0 {
-		p.Fix += "; the last value of " + named(down) + " (down) counts until it is started, or drained and removed"
+		p.Fix += "; the last value of " + named(down) + " (down) still counts, so start it, or drain and remove it"
 	}
 	return p
 }
@@ -86,7 +86,7 @@ func registrationProblems(brokers []cluster.Broker) (all []problem.Problem) {
 		if len(protocols) > 1 {
 			report("a listener differs between brokers, so its clients cannot use all of them",
 				fmt.Sprintf("%s is %v", name, protocols),
-				"give it to all brokers, in listeners, advertised.listeners and listener.security.protocol.map")
+				"give every broker the same listener, in listeners, advertised.listeners and listener.security.protocol.map")
 		}
 	}
 	for _, address := range slices.Sorted(maps.Keys(addresses)) {

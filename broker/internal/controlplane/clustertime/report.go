@@ -35,20 +35,20 @@ func (o Offset) problem() problem.Problem {
 	}
 	p := problem.Problem{Kind: problem.ClockDifference, Subject: problem.Broker(o.Broker)}
 	p.Cause = fmt.Sprintf("the clock of broker %d is %s ", o.Broker, difference)
-	const expiry = ", and data expires by the earlier of the two"
+	const expiry = ", and retention uses the earlier of the two times"
 	switch {
 	case !o.disputed:
 		p.Cause += "the cluster's time, and is ignored"
-		p.Fix = "set it, and keep it synchronized with NTP"
+		p.Fix = "set the clock, and keep it synchronized with NTP"
 	case o.witnessed:
 		p.Cause += "that of ZooKeeper" + expiry
-		p.Fix = "set the wrong one, and restart the broker if that was ZooKeeper's"
+		p.Fix = "correct the clock that is wrong; if that is ZooKeeper's, restart the broker afterwards"
 	case o.Broker == o.observer:
 		p.Cause += "the time that it has kept so far" + expiry
 		p.Fix = "set the clock, or restart the broker if the clock is right"
 	default:
 		p.Cause += fmt.Sprint("that of broker ", o.observer, expiry)
-		p.Fix = "set the wrong one, and keep both synchronized with NTP"
+		p.Fix = "correct the clock that is wrong, and keep both synchronized with NTP"
 	}
 	return p
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -76,4 +76,4 @@ func Trim(topic string, partition, leader int32, before int64) Choice {
 }
 
 // Command returns the command that lists the items of a kind, for the fix of a problem.
-func Command(kind string) string { return prose.Command("gregor repair", kind, "") }
+func Command(kind string) string { return advice.Command("repair", kind) }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // The exported methods in this file accept the nil row of an ordinary topic, for which they allow everything.
@@ -105,7 +106,8 @@ func (t *Topic) Problems(s *config.Server, keys map[string]string) []problem.Pro
 	if t == nil {
 		return nil
 	}
-	var wrong, right []string
+	var wrong []string
+	var right []any
 	for _, v := range t.violations(s, keys) {
 		wrong = append(wrong, v.key+"="+v.value)
 		right = append(right, v.key+"="+v.required)
@@ -116,8 +118,8 @@ func (t *Topic) Problems(s *config.Server, keys map[string]string) []problem.Pro
 	return []problem.Problem{{
 		Kind:    problem.InternalTopicSettings,
 		Cause:   fmt.Sprintf("topic %s holds %s, and must not have %s", t.Name, t.Holds, strings.Join(wrong, " or ")),
-		Fix:     "run",
-		Command: fmt.Sprintf("gregor config set %s --topic %s", strings.Join(right, " "), t.Name),
+		Fix:     "correct that",
+		Command: advice.Command("config set", append(right, "--topic", t.Name)...),
 	}}
 }
 

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/inventory"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // status contacts the source only for a fresh comparison.
@@ -183,7 +184,7 @@ func (m *Manager) Problems() (problems []problem.Problem) {
 		add := func(kind problem.Kind, text string) {
 			problems = append(problems, problem.Problem{
 				Kind: kind, Cause: fmt.Sprintf("the mirror link %s %s", w.name, text),
-				Fix: "see gregor mirror status", Command: "gregor mirror status",
+				Fix: "see gregor mirror status", Command: advice.Command("mirror status"),
 			})
 		}
 		topics := w.topics()

@@ -13,10 +13,10 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const retentionFile = "gregor-retention.ledger"
@@ -311,7 +311,7 @@ func (r *Retention) problems() (all []problem.Problem) {
 			Kind: problem.RetentionHeld, Subject: problem.Broker(r.config.NodeID),
 			Cause: fmt.Sprintf("retention and compaction wait on broker %d, because the metadata has lost a change "+
 				"of %s, as after a restore from a backup", r.config.NodeID, path),
-			Fix:     "repeat it with",
+			Fix:     "repeat the change",
 			Command: r.nodes.get(path).command(path),
 		})
 	}
@@ -320,27 +320,29 @@ func (r *Retention) problems() (all []problem.Problem) {
 
 // command returns the command that gives a held node its noted keys again.
 func (s settings) command(path string) string {
-	var set, unset []string
+	topic, isTopic := strings.CutPrefix(path, meta.TopicConfigPath(""))
+	var args []any
+	if isTopic {
+		args = append(args, advice.Operand(topic))
+	} else if name := strings.TrimPrefix(path, controller.BrokerConfigPath("")); name != controller.ClusterDefault {
+		args = append(args, "--broker", name)
+	}
 	for _, key := range slices.Sorted(maps.Keys(s.Keys)) {
-		if found, ok := s.Found[key]; !ok || found != s.Keys[key] {
-			set = append(set, prose.ShellWord(key)+"="+prose.ShellWord(s.Keys[key]))
+		if found, ok := s.Found[key]; ok && found == s.Keys[key] {
+			continue
 		}
+		if isTopic {
+			args = append(args, "-c")
+		}
+		args = append(args, key+"="+s.Keys[key])
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.Found)) {
 		if _, ok := s.Keys[key]; !ok {
-			unset = append(unset, prose.ShellWord(key))
+			args = append(args, "--unset", key)
 		}
 	}
-	if topic, ok := strings.CutPrefix(path, meta.TopicConfigPath("")); ok {
-		return prose.Command("gregor topic alter", topic, eachAfter(" -c ", set)+eachAfter(" --unset ", unset))
+	if isTopic {
+		return advice.Command("topic alter", args...)
 	}
-	scope := ""
-	if name := strings.TrimPrefix(path, controller.BrokerConfigPath("")); name != controller.ClusterDefault {
-		scope = " --broker " + name
-	}
-	return "gregor config set" + scope + eachAfter(" ", set) + eachAfter(" --unset ", unset)
-}
-
-func eachAfter(prefix string, words []string) string {
-	return strings.Join(append([]string{""}, words...), prefix)
+	return advice.Command("config set", args...)
 }

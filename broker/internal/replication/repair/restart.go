@@ -9,11 +9,11 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/decision"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/syserr"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -112,7 +112,7 @@ func (r *Repairer) settle(one local) bool {
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"unless another replica turns out to have them all, restore its directory and restart, keep what it has, "+
 			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
-			"command", "gregor repair --topic="+prose.ShellWord(one.id.Topic))
+			"command", advice.Command("repair", "--topic="+one.id.Topic))
 		return false
 	}
 	if one.loss.kind == incomplete { // see awaitsLeader

@@ -56,7 +56,7 @@ func (m *Manager) UnprovenStarts() (problems []problem.Problem) {
 				Kind: problem.UnprovenLogStart, Subject: problem.Broker(m.nodeID),
 				Cause: fmt.Sprintf("partition %s on broker %d starts at offset %d, but nothing proves that the older "+
 					"records were deleted on purpose, so no new replica can copy it", p.ID(), m.nodeID, start),
-				Fix: fmt.Sprintf("start brokers %v, on empty directories if their data is lost", witnesses),
+				Fix: fmt.Sprintf("start brokers %v, with empty data directories if their data is lost", witnesses),
 			})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -75,7 +76,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	}
 	if slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
 		salvage = decision.Advice("cut out only the damaged batches: " +
-			prose.Command("gregor cluster scrub", p.Topic.Name, "") + " prints the steps")
+			advice.Command("cluster scrub", advice.Operand(p.Topic.Name)) + " prints the steps")
 	}
 	item.Choices = append(item.Choices, salvage)
 	if before, ok := trimPast(p, segments[len(segments)-1]); ok && !isInternal && p.Topic.Config().CleanupPolicy.Delete {

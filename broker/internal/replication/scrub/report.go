@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/log"
 )
@@ -42,7 +43,7 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 		f.Source = &source
 		return f
 	}
-	f.Reason, f.Fix = why.Error(), advice(p, d, left)
+	f.Reason, f.Fix = why.Error(), fixFor(p, d, left)
 	switch {
 	case errors.Is(why, errNoPatch):
 		f.Fix = awaitRebuild
@@ -52,8 +53,8 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 	return f
 }
 
-// advice says what to do about d, of which there is no intact copy. left is all such damage in its segment.
-func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
+// fixFor says what to do about d, of which there is no intact copy. left is all such damage in its segment.
+func fixFor(p *replica.Partition, d log.Damage, left []log.Damage) string {
 	id, end := p.ID(), following(p.Log, d.Segment, min(d.First, d.Next-1), p.Log.EndOffset())
 	if len(left) == 1 && d.First == end {
 		return fmt.Sprintf("the file goes on after its last offset, as when it is restored after a split; stop the broker, "+
@@ -64,7 +65,7 @@ func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
 	}
 	canTrim := p.Topic.Config().CleanupPolicy.Delete
 	trim := func(before int64) string {
-		return prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, before))
+		return advice.Command("topic trim", advice.Operand(id.Topic), "-p", id.Partition, "--before", before)
 	}
 	if slices.ContainsFunc(left, func(d log.Damage) bool { return d.BadHeader }) {
 		text := fmt.Sprintf("a batch header is damaged, so read_committed consumers and searches by time can fail at "+
@@ -86,7 +87,7 @@ func advice(p *replica.Partition, d log.Damage, left []log.Damage) string {
 // batches after each place get their own segment. Each step shortens the file, so they go backwards, and are given only
 // for the first place.
 func cutOut(d log.Damage, all []log.Damage, end int64) string {
-	const advice = "cut out the damage: stop the broker, %sstart the broker and do what gregor health " +
+	const byHand = "cut out the damage: stop the broker, %sstart the broker and do what gregor health " +
 		"says about the missing offsets, which can cost the earlier records too if a transaction was open there"
 	if !slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
 		return "cut out the damage with " + decision.Command(problem.DamagedSegment.Name) +
@@ -103,7 +104,7 @@ func cutOut(d log.Damage, all []log.Damage, end int64) string {
 		}
 		fmt.Fprintf(&steps, "shorten %s to %d bytes, ", d.File, d.Pos)
 	}
-	return fmt.Sprintf(advice, steps.String())
+	return fmt.Sprintf(byHand, steps.String())
 }
 
 // repairNote is the latest repair, and how many there have been with less than repairShown between them.

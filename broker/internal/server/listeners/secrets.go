@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // ChangeSecrets is Change for settings that differ at most in secrets. It needs no metadata, so it also works on a node
@@ -30,7 +30,7 @@ func (s *Set) passwordProblems() []problem.Problem {
 	if live == nil || logins == nil || !logins.AwaitsPassword(s.peerMechanism()) {
 		return nil
 	}
-	user := prose.ShellWord(logins.ClientUser(s.peerMechanism()))
+	user := advice.Word(logins.ClientUser(s.peerMechanism()))
 	return []problem.Problem{{
 		Kind: problem.StaleLogin, Subject: problem.Broker(live.Self),
 		Cause: fmt.Sprintf("broker %d has a new password that the cluster lacks; it logs in with the previous one, "+

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -99,8 +100,9 @@ func describeLosses(all []Loss) problem.Problem {
 	} else {
 		p.Cause = fmt.Sprintf("partition %s lacks records below offset %d that the backup had, and may have used "+
 			"their offsets again", l.Partition, l.Offset)
-		p.Fix = "restore them before their moment expires"
-		p.Command = fmt.Sprintf("gregor backup restore --topic=%s --as=%s-before --at %s", l.Topic, l.Topic, FormatTime(l.Moment))
+		p.Fix = "restore them into a new topic while the backup still has them"
+		p.Command = advice.Command("backup restore",
+			"--topic="+l.Topic, "--as="+l.Topic+"-before", "--at", FormatTime(l.Moment))
 	}
 	if len(all) > 1 {
 		p.Detail = "the topic has " + prose.Count(len(all)-1, "more such report")

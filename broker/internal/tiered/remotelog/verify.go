@@ -2,13 +2,12 @@ package remotelog
 
 import (
 	"context"
-	"fmt"
 	"iter"
 
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -68,7 +67,8 @@ func (p *partition) repair(ctx context.Context, segment segments.Segment, fault 
 		return f
 	}
 	f.Reason = "this broker cannot copy those records again"
-	f.Fix = fix + ", and run " + prose.Command("gregor cluster scrub", p.id.Topic, "") + "; or give up all records up to there with " +
-		prose.Command("gregor topic trim", p.id.Topic, fmt.Sprintf(" -p %d --before %d", p.id.Index, segment.End+1))
+	topic := advice.Operand(p.id.Topic)
+	f.Fix = fix + ", and run " + advice.Command("cluster scrub", topic) + "; or give up all records up to there with " +
+		advice.Command("topic trim", topic, "-p", p.id.Index, "--before", segment.End+1)
 	return f
 }

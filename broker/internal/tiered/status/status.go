@@ -151,14 +151,15 @@ func (r *Reporter) Problems() (problems []problem.Problem) {
 			prose.Duration(time.Since(since)), total.Backlog(), err), "")
 	case total.atRisk > 0:
 		warn(problem.RemoteCopyFailing, "fails to tier "+prose.Count(total.atRisk, "partition")+", and "+total.Backlog(),
-			"its log and gregor explain topic give the cause")
+			"find the cause in the broker's log, or with gregor explain topic")
 	case total.Failing == 0 && total.Waiting() > lateAfter:
 		warn(problem.RemoteCopyLate, "is behind with tiering: "+total.Backlog(),
-			"check the speed of the store, remote.log.manager.copy.max.bytes.per.second and gregor explain txn")
+			"check the speed of the store and remote.log.manager.copy.max.bytes.per.second, and look for open "+
+				"transactions with gregor explain txn")
 	}
 	if s := r.Reader.Stats(); s.Damage != nil && time.Since(s.DamagedAt) < damageShown {
 		warn(problem.RemoteObjectDamaged, "could not serve a consumer, because an object in the remote store is missing "+
-			"or damaged", "its log names the object")
+			"or damaged", "restore the object that the broker's log names")
 	}
 	return append(problems, r.missingOffsets()...)
 }

@@ -3,47 +3,65 @@ package ui
 import (
 	"strings"
 
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/brokerview"
+	"gregor/internal/problem/advice"
 )
 
-// Command returns a command of gregor that can be pasted into a shell. It quotes each word, and adds the flags that
-// reach this broker. Put "--" before an argument that a client has chosen, since that may begin with a hyphen.
-func (v View) Command(words ...any) (string, error) {
-	line := "gregor"
-	for _, word := range words {
-		line += " " + prose.ShellWord(stringOf(word))
-	}
-	return v.Connected(line)
-}
-
-// Connected adds the flags that reach this broker to a command that is already quoted, as those of the views are.
-func (v View) Connected(line string) (string, error) {
+// Command returns a command that reaches this broker. The words after "--" are operands, which a client may have chosen.
+func (v View) Command(command string, words ...any) (string, error) {
 	bootstrap, err := v.bootstrap()
 	if err != nil {
 		return "", err
 	}
-	return withFlags(line, connectionFlags(bootstrap)), nil
+	var args []any
+	areOperands := false
+	for _, word := range words {
+		switch text := stringOf(word); {
+		case areOperands:
+			args = append(args, advice.Operand(text))
+		case text == "--":
+			areOperands = true
+		default:
+			args = append(args, text)
+		}
+	}
+	for _, flag := range connectionFlags(bootstrap) {
+		args = append(args, flag)
+	}
+	return advice.Command(command, args...), nil
+}
+
+// Connected adds the flags that reach this broker to each command in a text of the broker's own.
+func (v View) Connected(text string) (string, error) {
+	if !strings.Contains(text, "gregor ") {
+		return text, nil
+	}
+	bootstrap, err := v.bootstrap()
+	if err != nil {
+		return "", err
+	}
+	var flags string
+	for _, flag := range connectionFlags(bootstrap) {
+		flags += " " + advice.Word(flag)
+	}
+	return advice.Connect(text, flags), nil
+}
+
+// AllConnected is Connected for several sentences.
+func (v View) AllConnected(sentences []string) (all []string, err error) {
+	all = make([]string, len(sentences))
+	for i, sentence := range sentences {
+		if all[i], err = v.Connected(sentence); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // connectionFlags names the file that the first steps on the overview describe, if the listener needs one.
-func connectionFlags(b brokerview.Bootstrap) string {
-	flags := "-b " + prose.ShellWord(b.Address)
-	if b.Protocol != "PLAINTEXT" {
-		flags += " -F client.properties"
+func connectionFlags(b brokerview.Bootstrap) []string {
+	if b.Protocol == "PLAINTEXT" {
+		return []string{"-b", b.Address}
 	}
-	return flags
-}
-
-// withFlags adds flags at the end of a command, or before the word "--", after which they would be arguments.
-func withFlags(line, flags string) string {
-	quoted := false
-	for i := range len(line) {
-		if line[i] == '\'' { // prose.ShellWord leaves no quote inside a word
-			quoted = !quoted
-		} else if !quoted && strings.HasPrefix(line[i:], " -- ") {
-			return line[:i] + " " + flags + line[i:]
-		}
-	}
-	return line + " " + flags
+	return []string{"-b", b.Address, "-F", "client.properties"}
 }

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"time"
 
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/internal/admin/consequence"
 )
@@ -38,7 +37,6 @@ func functions() template.FuncMap {
 		"multiline":    func(value any) string { return Multiline(stringOf(value)) },
 		"clip":         func(limit int, value any) string { return clip(limit, stringOf(value)) },
 		"name":         func(value any) template.HTML { return name(stringOf(value)) },
-		"shell":        prose.ShellWord,
 		"topicURL":     TopicURL,
 		"groupURL":     GroupURL,
 		"queueURL":     QueueURL,

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -51,7 +52,7 @@ func (s status) problems(group string) (problems []problem.Problem) {
 			Cause: fmt.Sprintf("retention deleted %s that group %s had not read",
 				prose.Count(records, "record"), prose.Quote(group)),
 			Fix:     "produce them again if they are needed, raise the retention, and then clear this report",
-			Command: "gregor repair --group=" + prose.ShellWord(group),
+			Command: advice.Command("repair", "--group="+group),
 		})
 	}
 	if records, topics := s.sum(func(f finding) int64 { return f.Expiring }); records > 0 {
@@ -96,7 +97,7 @@ func (q queue) problems() (problems []problem.Problem) {
 			Cause:   fmt.Sprintf("a plain consumer has taken group %s, so no worker can join it", prose.Quote(q.Group)),
 			Detail:  "the queue is " + q.Topic,
 			Fix:     "give that consumer another group, and delete this one; the workers then get every stored job",
-			Command: prose.Command("gregor group delete", q.Group, ""),
+			Command: advice.Command("group delete", advice.Operand(q.Group)),
 		})
 	}
 	if q.replayable && valueOf(q.Failed) > 0 {
@@ -109,7 +110,7 @@ func (q queue) problems() (problems []problem.Problem) {
 			Cause:   fmt.Sprintf(cause, prose.Quote(q.Group), prose.Count(*q.Failed, "job")),
 			Detail:  "the dead letters are in " + q.DeadLetterTopic,
 			Fix:     "fix the cause and replay them, or add --from end to discard them",
-			Command: prose.Command("gregor queue replay", q.Topic, " --group "+prose.ShellWord(q.Group)),
+			Command: advice.Command("queue replay", advice.Operand(q.Topic), "--group", q.Group),
 		})
 	}
 	if q.configured && valueOf(q.Waiting) > 0 && valueOf(q.Workers) == 0 && (!q.Started || q.unchanged >= workerGrace) {
@@ -130,7 +131,7 @@ func listProblems(groups map[string]status, hideTopics bool) (listed []problem.P
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		for _, p := range groups[group].problems(group) {
 			if hideTopics {
-				p.Detail, p.Command = "", prose.Command("gregor explain group", group, "")
+				p.Detail, p.Command = "", advice.Command("explain group", advice.Operand(group))
 				p.Fix = "see the topics and the fix"
 			}
 			counts[p.Kind]++
@@ -144,7 +145,7 @@ func listProblems(groups map[string]status, hideTopics bool) (listed []problem.P
 	for _, kind := range overflowed {
 		listed = append(listed, problem.Problem{
 			Kind: kind, Cause: fmt.Sprintf("%s also applies to %s", kind.Name, prose.Count(counts[kind]-maxOfKind, "other group")),
-			Fix: "they are listed as the first ones are put right",
+			Fix: "they are listed once the first ones are fixed",
 		})
 	}
 	return listed

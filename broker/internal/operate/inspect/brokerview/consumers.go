@@ -14,17 +14,17 @@ const maxListed = 5
 
 func groupProblems(troubled []groupexplain.Trouble) (all []problem.Problem) {
 	for _, t := range troubled[:min(len(troubled), maxListed)] {
-		kind, symptom, fix := problem.GroupRebalancing, "has trouble rebalancing", "check its members"
+		kind, symptom, fix := problem.GroupRebalancing, "has trouble rebalancing", "check why its members join and leave"
 		switch t.Problem {
 		case "gone":
-			kind, symptom = problem.GroupGone, "has a consumer that is gone"
-			fix = "start it again, or delete the group if it is no longer needed"
+			kind, symptom = problem.GroupGone, "has a consumer that has stopped"
+			fix = "start the consumer again, or delete the group if it is no longer needed"
 		case "stuck":
 			kind, symptom = problem.GroupStuck, "has a consumer that has stopped making progress"
-			fix = "look in its log for a record that it cannot process"
+			fix = "look in the consumer's log for a record that it cannot process"
 		case "not_ready":
 			kind, symptom = problem.GroupNotReady, "of a Kafka Streams application gets no tasks"
-			fix = "correct its topics"
+			fix = "create or correct the application's topics"
 		case "slow":
 			kind, symptom = problem.GroupSlow, "has a slow consumer"
 			fix = "unless it is catching up, make it faster or add consumers, up to one for each partition"
@@ -49,12 +49,15 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 		p := problem.Problem{
 			Kind: problem.OldTransaction, Detail: t.Text, Command: t.Command,
 			Cause: "an old transaction holds back read_committed consumers",
-			Fix:   "have the producer that gregor explain txn names end it, or abort it, which discards its records",
+			Fix:   "commit or abort it in the producer, which gregor explain txn names",
+		}
+		if t.Command != "" {
+			p.Fix = "commit or abort it in the producer. To abort it here, which discards its records"
 		}
 		if t.Status == txnview.Hanging {
 			p.Kind = problem.HangingTransaction
 			p.Cause = "a hanging transaction holds back read_committed consumers"
-			p.Fix = "abort it as gregor explain txn says"
+			p.Fix = "abort it, which discards its records; no producer can end it any more"
 		}
 		all = append(all, p)
 	}

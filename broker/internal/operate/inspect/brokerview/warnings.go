@@ -36,9 +36,9 @@ type Warning struct {
 
 // consequences are the reasons of the problems without details.
 var consequences = map[problem.Impact]string{
-	problem.ClientsFail: "some clients fail until this is put right",
+	problem.ClientsFail: "some clients fail until this is fixed",
 	problem.AtRisk:      "this can lead to an outage or to a loss of records",
-	problem.WorkStalled: "work waits until this is put right",
+	problem.WorkStalled: "work waits until this is fixed",
 	problem.Note:        "nothing needs to be done if this is meant",
 }
 

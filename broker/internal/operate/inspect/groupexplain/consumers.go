@@ -116,8 +116,11 @@ func (f *facts) conclude(c *Consumer, name string, o finding) {
 		c.CatchUpMillis = nil // the rates of the past do not last
 	}
 	sentences := []string{fmt.Sprintf("%s is %s: %s.", name, o.verdict.Label(), o.reason)}
-	if o.verdict == Unknown {
+	switch {
+	case o.verdict == Unknown:
 		sentences[0] = fmt.Sprintf("how %s is doing is not known yet: %s.", name, o.reason)
+	case o.verdict == Gone && c.Member == nil: // the group itself still exists
+		sentences[0] = fmt.Sprintf("no consumer is reading for %s: %s.", name, o.reason)
 	}
 	if pace := paceText(c); pace != "" {
 		c.Reason += " " + pace

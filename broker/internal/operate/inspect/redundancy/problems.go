@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // maxNamed is how many topics a problem names.
@@ -27,7 +28,7 @@ func (s *Survey) Problems() []problem.Problem {
 }
 
 func (s *Survey) quorumProblems() []problem.Problem {
-	p := problem.Problem{Fix: "the cluster assigns the votes by itself once all nodes run this release and have caught up"}
+	p := problem.Problem{Fix: "upgrade all nodes and let them catch up; the cluster then chooses its voters by itself"}
 	switch rack, lost := s.racks.Fullest(s.voters); {
 	case s.nodes < 2 || len(s.voters) == 0:
 		return nil
@@ -79,7 +80,7 @@ func (s *Survey) rackProblem(f *finding) problem.Problem {
 		p.Fix = "add replicas"
 		return f.withReplicasCommand(p)
 	}
-	p.Command = "gregor cluster balance"
+	p.Command = advice.Command("cluster balance")
 	return p
 }
 
@@ -87,12 +88,15 @@ func (f *finding) named() []string { return f.topics[:min(len(f.topics), maxName
 
 // withReplicasCommand never gives the command without topics, which would also lower the factor of other topics.
 func (f *finding) withReplicasCommand(p problem.Problem) problem.Problem {
-	looksLikeFlag := func(topic string) bool { return strings.HasPrefix(topic, "-") }
-	if len(f.topics) == 0 || slices.ContainsFunc(f.named(), looksLikeFlag) {
+	if len(f.topics) == 0 {
 		p.Fix += fmt.Sprintf(" with gregor topic replicas %d TOPIC", f.replicas)
-	} else {
-		p.Command = fmt.Sprintf("gregor topic replicas %d %s", f.replicas, strings.Join(f.named(), " "))
+		return p
 	}
+	args := []any{f.replicas}
+	for _, topic := range f.named() {
+		args = append(args, advice.Operand(topic))
+	}
+	p.Command = advice.Command("topic replicas", args...)
 	return p
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/placement"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/seedtest"
 )
 

@@ -74,7 +74,7 @@ func (n *narrator) policy() (sentences []string) {
 		say("Retention runs only on the schedule %s %s.", prose.Quote(line), cite("gregor.retention.schedule"))
 	}
 	if d := n.Disk; d.DeletePercent > 0 {
-		say("While the disk is over %d%% full, closed segments older than %s may go earlier (gregor.disk.delete.percent).",
+		say("While the disk is over %d%% full, closed segments older than %s may be deleted earlier (gregor.disk.delete.percent).",
 			d.DeletePercent, prose.Millis(d.DeleteKeepMs))
 	}
 	if n.Compaction == nil {

@@ -50,7 +50,7 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return fmt.Sprintf("It waits for segment %d, which comes before it but has a newer record, and so it %s",
 			s.Behind, n.expiry(s))
 	case log.KeepWithinBytes:
-		return fmt.Sprintf("It is within retention.bytes, and goes once newer segments hold %s more.",
+		return fmt.Sprintf("It is within retention.bytes, and is deleted once newer segments hold %s more.",
 			prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."

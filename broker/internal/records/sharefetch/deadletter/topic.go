@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // acceptKey is the setting with which a topic accepts dead letters. Kafka checks no ACL for them, and relies on
@@ -92,7 +93,7 @@ func (w *Writer) Problems() (problems []problem.Problem) {
 			Cause: fmt.Sprintf("the dead-letter topic %s of group %s does not exist, so a failed job holds up the queue",
 				prose.Quote(name), prose.Quote(group)),
 			Fix:     "remove the group's errors.deadletterqueue.topic.name, or create the topic",
-			Command: prose.Command("gregor topic create", name, " -c "+acceptKey+"=true"),
+			Command: advice.Command("topic create", advice.Operand(name), "-c", acceptKey+"=true"),
 		})
 	}
 	return problems

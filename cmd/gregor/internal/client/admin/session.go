@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
 // Session holds the flags of a command and, while the command runs, its client.
@@ -93,7 +94,7 @@ func (s *Session) Print(result any, text func(*terminal.Page)) error {
 
 // Warnf writes one line to standard error.
 func (s *Session) Warnf(format string, args ...any) {
-	text := terminal.WithFlags(fmt.Sprintf(format, args...), s.ConnectionFlags)
+	text := advice.Connect(fmt.Sprintf(format, args...), s.ConnectionFlags)
 	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(text))
 }
 

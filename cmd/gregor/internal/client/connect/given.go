@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
 // GivenFlags returns the connection flags that the user gave to c, each after a space, for the commands that c
@@ -14,11 +14,11 @@ import (
 func GivenFlags(c *cobra.Command) (flags string) {
 	f := c.Flags()
 	if servers, err := f.GetStringSlice("bootstrap-server"); err == nil && len(servers) > 0 {
-		flags = " -b " + terminal.ShellWord(strings.Join(servers, ","))
+		flags = " -b " + advice.Word(strings.Join(servers, ","))
 	}
 	for _, names := range [][2]string{{"command-config", "-F"}, {"profile", "--profile"}} {
 		if flag := f.Lookup(names[0]); flag != nil && flag.Changed {
-			flags += " " + names[1] + " " + terminal.ShellWord(flag.Value.String())
+			flags += " " + names[1] + " " + advice.Word(flag.Value.String())
 		}
 	}
 	return flags

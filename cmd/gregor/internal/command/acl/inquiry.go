@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/acls"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -139,12 +140,13 @@ func (e *explanation) show(p *terminal.Page) {
 }
 
 func addCommandLine(q acls.Rule) string {
-	line := fmt.Sprintf("gregor security acl create --user %s --operation %s --%s",
-		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.Word(), acls.FlagOf(q.Type).Name)
-	if q.Type != kmsg.ACLResourceTypeCluster {
-		line += " " + terminal.ShellWord(q.Name)
+	args := []any{
+		"--user", strings.TrimPrefix(q.Principal, "User:"), "--operation", q.Operation.Word(), "--" + acls.FlagOf(q.Type).Name,
 	}
-	return line
+	if q.Type != kmsg.ACLResourceTypeCluster {
+		args = append(args, q.Name)
+	}
+	return advice.Command("security acl create", args...)
 }
 
 type denial struct {

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 	"gregor/log/batch"
 )
 
@@ -191,7 +192,7 @@ func (r *restorer) unfinished(cause error, complete, all int, last restored) err
 		cause = errors.New("interrupted")
 	}
 	return fmt.Errorf("%v\ntopic %q is incomplete, and keeps %s=true: %d of %s restored, and %s of partition %d. "+
-		"Remove it with gregor topic delete %s, and restore again", r.Connection.Explain(cause), r.topic, changes.RestoringKey,
+		"Remove it with %s, and restore again", r.Connection.Explain(cause), r.topic, changes.RestoringKey,
 		complete, terminal.Count(all, "partition"), terminal.Count(last.Records, "record"), last.Partition,
-		terminal.Operand(r.topic))
+		advice.Command("topic delete", advice.Operand(r.topic)))
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/placement"
+	"gregor/internal/problem/advice"
 )
 
 func drainCommand(s *admin.Session) *cobra.Command {
@@ -85,8 +86,8 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
 		fix := "start another broker first"
 		if few.Brokers > 0 {
-			fix += fmt.Sprintf(", or lower the replication factor with gregor topic replicas %d %s", few.Brokers,
-				terminal.Operand(few.Topic))
+			fix += ", or lower the replication factor with " +
+				advice.Command("topic replicas", few.Brokers, advice.Operand(few.Topic))
 		}
 		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",
 			few.Topic, terminal.Count(few.Replicas, "replica"), terminal.Count(few.Brokers, "running broker"), fix)

@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 )
 
 const drainDirHelp = `
@@ -62,7 +63,7 @@ func showDirMoves(p *terminal.Page, moves []reassign.DirMove) {
 func dirDrained(d reassign.DirDrain, stillCordoned []string) string {
 	uncordon := "--unset " + changes.CordonKey
 	if len(stillCordoned) > 0 {
-		uncordon = terminal.ShellWord(changes.CordonKey + "=" + strings.Join(stillCordoned, ","))
+		uncordon = advice.Word(changes.CordonKey + "=" + strings.Join(stillCordoned, ","))
 	}
 	return fmt.Sprintf("%s is cordoned and has no replicas. To remove it, stop the broker. If it holds the metadata, "+
 		"gregor-meta.db or gregor-quorum, move that to another log directory. Take it out of log.dirs and "+

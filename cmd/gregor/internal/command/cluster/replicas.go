@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/placement"
+	"gregor/internal/problem/advice"
 )
 
 // ReplicasCommand returns "gregor topic replicas".
@@ -114,5 +115,5 @@ func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]changes
 }
 
 func raiseMinISR(topic string) string {
-	return fmt.Sprintf("gregor config set %s=2 --topic %s", changes.MinISRKey, topic)
+	return advice.Command("config set", changes.MinISRKey+"=2", "--topic", topic)
 }

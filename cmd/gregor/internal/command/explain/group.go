@@ -57,7 +57,7 @@ func showGroup(p *terminal.Page, e protocol.GroupExplanation) {
 			ago(c.LastHeartbeat), ago(c.LastCommit))
 	}
 	if more := e.ConsumerCount - len(e.Consumers); more > 0 {
-		p.Linef("and %s, doing no worse", terminal.Count(more, "other consumer"))
+		p.Linef("and %s that are no worse off", terminal.Count(more, "other consumer"))
 	}
 
 	var rebalances, incidents []event

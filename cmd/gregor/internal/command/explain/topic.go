@@ -21,7 +21,7 @@ import (
 func topicCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "topic TOPIC",
-		Short: "Say why a topic's segments are still there, and when they will go",
+		Short: "Say why a topic's segments are still there, and when they will be deleted",
 		Long: `Says what retention and compaction will do next if nothing more is written, and
 which transactions hold the topic back. For one partition, it gives the reason
 why each segment is kept.`,

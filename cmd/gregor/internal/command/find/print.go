@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -39,8 +40,8 @@ func (p *printer) print(records []protocol.Record) error {
 		}
 		if cut {
 			p.cut++
-			p.session.Warnf("the record is too large to be printed in full; use gregor consume -p %d --from %d -c 1 %s",
-				r.Partition, r.Offset, terminal.Operand(p.topic))
+			p.session.Warnf("the record is too large to be printed in full; use %s",
+				advice.Command("consume", "-p", r.Partition, "--from", r.Offset, "-c", 1, advice.Operand(p.topic)))
 		}
 	}
 	return p.writer.Write(pending)

@@ -10,6 +10,7 @@ import (
 
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -104,5 +105,5 @@ func commitLogWarning(dir string, named map[string]bool) string {
 		which += " and " + terminal.Count(others, "other partition")
 	}
 	return fmt.Sprintf("acknowledged records of %s may be missing here, because the broker has crashed and they are in "+
-		"its commit log; start the broker, or run gregor data log replay %s", which, terminal.ShellWord(dir))
+		"its commit log; start the broker, or run gregor data log replay %s", which, advice.Word(dir))
 }

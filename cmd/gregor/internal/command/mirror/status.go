@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/problem/advice"
 )
 
 func (s *session) statusCommand() *cobra.Command {
@@ -162,12 +163,12 @@ func printReport(p *terminal.Page, report mirrorapi.Report) {
 }
 
 func printHeading(p *terminal.Page, l mirrorapi.Link) {
-	details := "topics " + terminal.ShellWord(l.TopicPattern)
+	details := "topics " + advice.Word(l.TopicPattern)
 	if l.ExcludePattern != "" {
-		details += " without " + terminal.ShellWord(l.ExcludePattern)
+		details += " without " + advice.Word(l.ExcludePattern)
 	}
 	if l.GroupPattern != "" {
-		details += ", groups " + terminal.ShellWord(l.GroupPattern)
+		details += ", groups " + advice.Word(l.GroupPattern)
 	}
 	if l.ACLs {
 		details += ", ACLs"

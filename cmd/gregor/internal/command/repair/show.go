@@ -8,6 +8,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -64,7 +65,7 @@ func showChoices(p *terminal.Page, item *protocol.RepairItem) {
 	for _, c := range item.Choices {
 		p.Advicef("  - %s", c.Effect)
 		if c.Name != "" {
-			p.Advicef("      gregor repair %s %s", terminal.ShellWord(item.ID), terminal.ShellWord(c.Name))
+			p.Advicef("      %s", advice.Command("repair", item.ID, c.Name))
 		}
 	}
 }

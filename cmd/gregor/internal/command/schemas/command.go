@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/schemaclient"
 )
 
@@ -54,7 +55,7 @@ func (s *session) completeSubjects(c *cobra.Command, _ []string, _ string) (name
 	_ = s.connected(func(ctx context.Context, _ []string) error { // a shell has no place for the error
 		subjects, err := s.registry.Subjects(ctx)
 		for _, subject := range subjects {
-			if terminal.ShellWord(subject) == subject {
+			if advice.Word(subject) == subject {
 				names = append(names, subject)
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"gregor/cmd/gregor/internal/term/password"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 // setup is one run of init.
@@ -271,7 +272,7 @@ func (s *setup) show(p *terminal.Page, nodes []node) {
 		collides := func(other node) bool { return other.hosts[0] == n.hosts[0] && other.dataDir == n.dataDir }
 		if first := slices.IndexFunc(nodes, collides); first < i {
 			p.Linef("Brokers %d and %d have the same host and data directory; change log.dirs in %s.",
-				nodes[first].id, n.id, terminal.ShellWord(filepath.Join(n.dir, serverFile)))
+				nodes[first].id, n.id, advice.Word(filepath.Join(n.dir, serverFile)))
 		}
 	}
 	if len(s.brokers) == 0 {
@@ -280,9 +281,9 @@ func (s *setup) show(p *terminal.Page, nodes []node) {
 		p.Linef("Copy each broker's directory to the same path on its machine, and start it there:")
 	}
 	for _, n := range nodes {
-		p.Linef("  gregor serve --config %s", terminal.ShellWord(filepath.Join(n.dir, serverFile)))
+		p.Linef("  gregor serve --config %s", advice.Word(filepath.Join(n.dir, serverFile)))
 	}
 	p.Linef("Then connect with either of:")
-	p.Linef("  kcat -F %s -L", terminal.ShellWord(s.kcatFile()))
-	p.Linef("  gregor topic list -F %s", terminal.ShellWord(s.javaFile()))
+	p.Linef("  kcat -F %s -L", advice.Word(s.kcatFile()))
+	p.Linef("  gregor topic list -F %s", advice.Word(s.javaFile()))
 }

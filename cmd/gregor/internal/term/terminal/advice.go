@@ -2,55 +2,11 @@ package terminal
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
-	"sync"
+
+	"gregor/internal/problem/advice"
 )
-
-// suggestion matches a command that connects to a cluster, up to a place where flags can stand. It also matches quoted
-// text, which comes from users, and usage lines. Both are passed over. Older brokers name some commands without the
-// noun above them.
-var suggestion = sync.OnceValue(func() *regexp.Regexp {
-	commands := []string{
-		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
-		`replicas \d+`,
-		`mirror (?:create|list|describe|update|status|verify|pause|resume|promote|failover|delete|copy-back)`,
-		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
-		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
-		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `repair`, `consume`,
-		`group accept-loss`, `queue (?:create|list|describe|delete|replay)`, `quota set`,
-		`acl (?:denied|explain)`, `config (?:show|describe|delete)`,
-		`backup (?:status|verify)`, `debug bundle`, `partitions list`, `perf consume`, `stats(?: live| offsets| topics)?`,
-		`apply`, `archive restore`, `find`, `restore --topic=\S+ --as=\S+`,
-	}
-	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|usage: gregor|` +
-		`\bgregor (?:(?:topic|cluster|security|backup|data) )??(?:` + strings.Join(commands, "|") + `)\b` +
-		`(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
-})
-
-// WithFlags adds flags, such as " -b HOST:PORT", to each gregor command in a sentence, so that it reaches the same
-// cluster when it is pasted. The sentence may come from a broker, which cannot know how the user connects.
-func WithFlags(text, flags string) string {
-	if flags == "" || !strings.Contains(text, "gregor ") {
-		return text
-	}
-	return suggestion().ReplaceAllStringFunc(text, func(match string) string {
-		if !strings.HasPrefix(match, "gregor") || strings.HasSuffix(match, "--help") {
-			return match
-		}
-		return match + flags
-	})
-}
-
-// Operand quotes a name as the last argument of a command, which must not take it for a flag.
-func Operand(name string) string {
-	if strings.HasPrefix(name, "-") {
-		return "-- " + ShellWord(name)
-	}
-	return ShellWord(name)
-}
 
 // Advicef adds a line that may suggest commands, and gives them the page's ConnectionFlags.
 func (p *Page) Advicef(format string, args ...any) {
-	p.Linef("%s", WithFlags(fmt.Sprintf(format, args...), p.ConnectionFlags))
+	p.Linef("%s", advice.Connect(fmt.Sprintf(format, args...), p.ConnectionFlags))
 }

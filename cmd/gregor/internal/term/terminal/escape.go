@@ -3,7 +3,6 @@ package terminal
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -36,28 +35,4 @@ func IsControl(r rune) bool {
 		return unicode.IsControl(r)
 	}
 	return unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
-}
-
-// ShellWord quotes text, where needed, for a command that the user will paste into a POSIX shell. Text that
-// cannot be displayed needs the $'...' form of POSIX.1-2024. That has no quote or backslash of the text in it, so an
-// older shell still reads one harmless word.
-func ShellWord(text string) string {
-	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-:/@", r)
-	}
-	if text != "" && !strings.ContainsFunc(text, special) {
-		return text
-	}
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-	}
-	word := []byte("$'")
-	for _, b := range []byte(text) {
-		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
-			word = fmt.Appendf(word, `\%03o`, b)
-		} else {
-			word = append(word, b)
-		}
-	}
-	return string(word) + "'"
 }

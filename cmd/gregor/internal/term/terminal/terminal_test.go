@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"io"
-	"os/exec"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -50,16 +49,4 @@ func FuzzOutputHasNoControlCharacters(f *testing.F) {
 			t.Errorf("%q is printed as %q", text, output)
 		}
 	})
-}
-
-func TestShellWord(t *testing.T) {
-	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skipf("there is no shell to check the quoting with: %v", err)
-	}
-	for _, text := range []string{"orders", "", "CN=a b,O=c", "it's", "$(echo x)", "*", "a\\b\"c", "~", "grüße"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '[%s]' first "+ShellWord(text)).Output()
-		if err != nil || string(out) != "[first]["+text+"]" {
-			t.Errorf("%q came through the shell as %q, %v", text, out, err)
-		}
-	}
 }
