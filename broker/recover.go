@@ -6,12 +6,18 @@ import (
 
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/offline/unblock"
 )
 
 // Recover makes a stopped node the only voter of a cluster whose majority is lost for good (gregor cluster recover).
 // It writes to out what may be lost and calls confirm. If that returns an error, so does Recover, and nothing changes.
 func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func() error) error {
 	return offline.Tools(*m).Recover(ctx, out, confirm)
+}
+
+// OpenForRepair locks the directories of a stopped node for gregor repair. The caller must close the result.
+func (m *MetadataTools) OpenForRepair() (*unblock.Node, error) {
+	return offline.Tools(*m).OpenForRepair()
 }
 
 // RestoreOptions has the flags of gregor backup restore as the fields At, Force, ReadOnly, AcceptMissing,

@@ -51,7 +51,7 @@ func openDamaged(t *testing.T, path, what string) (opened bool) {
 	t.Helper()
 	l, err := OpenLocal(path)
 	if err != nil {
-		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "move it away") {
+		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "gregor repair") {
 			t.Errorf("%s: error %v", what, err)
 		}
 		return false

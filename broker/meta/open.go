@@ -116,7 +116,8 @@ func openError(path string, err error) error {
 	case !errors.Is(err, ErrDamaged):
 		err = fmt.Errorf("%w: %w", ErrDamaged, err) // all else that bbolt says is about the content
 	}
-	return fmt.Errorf("metadata file %s: %w; put a good copy in its place, or move it away to have the topics found again by their directories, without their configurations", path, err)
+	return fmt.Errorf("metadata file %s: %w; put a good copy in its place. To go on without the settings of topics, users "+
+		"and quotas, run gregor repair with the broker's --data-dir or --config", path, err)
 }
 
 func syncDir(dir string) error {

@@ -50,9 +50,10 @@ func addCommands(root *cobra.Command, s streams) {
 		Example: `  gregor data log verify /var/lib/gregor
   gregor data import --from /var/lib/kafka --dry-run`,
 	})
+	repairCommand := repair.CommandWithSettings(t, &brokerSettings{streams: s})
 
 	addGroup(root, "Run a broker:",
-		serveCommand(s), explain.Command(t), repair.Command(t), backupCommand, mirror.Command(t), dataCommand)
+		serveCommand(s), explain.Command(t), repairCommand, backupCommand, mirror.Command(t), dataCommand)
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), schemas.Command(t), queue.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

@@ -79,7 +79,7 @@ func (d *Dir) setAsideStaleCommitLog() error {
 			return fmt.Errorf("setting an outdated commit log aside: %w", err)
 		}
 		d.opts.Logger.Warn("another broker has used the directory since a crash, so its commit log is not replayed; if that "+
-			"was a power cut, the last records before it may be missing; delete the renamed file", "file", path, "renamed", stale)
+			"was a power cut, the last records before it may be missing; gregor repair lists the renamed file", "file", path, "renamed", stale)
 	}
 	return nil
 }

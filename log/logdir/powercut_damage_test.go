@@ -90,7 +90,7 @@ func (h *history) expectReport(c powerCut) {
 		h.verify(c)
 		return
 	}
-	if !errors.Is(err, commitlog.ErrDamaged) || !strings.Contains(err.Error(), commitlog.DamagedName) {
+	if !errors.Is(err, commitlog.ErrDamaged) || !strings.Contains(err.Error(), "gregor repair") {
 		h.t.Fatalf("%s: the error of a replay without a start is %v", c.when, err)
 	}
 	reported := h.mayReportLoss(c)
@@ -198,7 +198,7 @@ func TestReplayWithoutAStartNoticesADeletedCommitLog(t *testing.T) {
 		h.must(c.disk.Remove(commitLogPath))
 		_, listed := logdir.Unreplayed(c.disk, "/d1")
 		for _, err := range []error{listed, logdir.Replay(c.disk, h.options.Dirs, nil)} {
-			if err == nil || !strings.Contains(err.Error(), "create an empty file named "+commitlog.DamagedName) {
+			if err == nil || !strings.Contains(err.Error(), "the file is missing") {
 				t.Fatalf("the error is %v", err)
 			}
 		}

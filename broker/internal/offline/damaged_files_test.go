@@ -49,10 +49,8 @@ func startWithRecord(t *testing.T) *brokertest.Broker {
 func TestAdviceForDamagedMetadataKeepsRecords(t *testing.T) {
 	startWithRecord(t).Kill()
 	replaceInFile(t, "a/"+meta.FileName, "2592000000", "0592000000")
-	brokertest.WantStartError(t, "a,b", "does not match its checksum; put a good copy in its place, or move it away")
-	brokertest.Must(t, os.Rename("a/"+meta.FileName, "away"))
-	brokertest.WantStartError(t, "a,b", "delete gregor-meta.location")
-	brokertest.Must(t, os.Remove("b/gregor-meta.location"))
+	brokertest.WantStartError(t, "a,b", "does not match its checksum; put a good copy in its place")
+	brokertest.Repair(t, "a,b", "unusable_metadata", "rebuild")
 
 	b := brokertest.Start(t, "a,b", "log.retention.ms", "1", "log.cleanup.policy", "compact")
 	if c := b.Topic("t").Config(); c.RetentionMs != -1 || c.RetentionBytes != -1 || c.CleanupPolicy.Compact {

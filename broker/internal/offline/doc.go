@@ -7,6 +7,7 @@
 //	recall         brings remote records back to the disk
 //	restore        fills empty directories from the bucket of tiered storage
 //	securitycheck  runs the security checks of a start without starting, and describes the result
+//	unblock        finds what keeps a node from starting, and carries out the choices of gregor repair for that
 //
 // A broker with a quorum directory is a node of a cluster. Only a recovery changes its copy of the tree.
 // Package export decides when a move from the quorum to ZooKeeper is complete.

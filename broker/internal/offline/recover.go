@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/offline/unblock"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
@@ -53,6 +54,15 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 	_, err = fmt.Fprintf(out, "This node is now the only voter. Its old metadata is kept in %s. Next:\n%s",
 		aside, plan.NextSteps())
 	return err
+}
+
+// OpenForRepair locks the directories of a stopped node, to find what keeps it from starting.
+func (t Tools) OpenForRepair() (*unblock.Node, error) {
+	conf, err := t.settings()
+	if err != nil {
+		return nil, err
+	}
+	return unblock.Open(conf)
 }
 
 // Restore fills an empty data directory from the bucket that the settings name. It uses out and confirm like Recover.

@@ -40,9 +40,10 @@ func mayImport() map[string][]string {
 		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
 		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/lockout", "internal/textfile"},
 
-		"broker":                 {"broker", "wire", "log", "internal/declared", "internal/problem", "internal/jaas", "internal/tlssettings"},
-		brokerAreas:              {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog"},
+		"broker":    {"broker", "wire", "log", "internal/declared", "internal/problem", "internal/jaas", "internal/tlssettings"},
+		brokerAreas: {"broker/", "wire", "log", "internal"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog",
+			"internal/protocol"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/lockout", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "internal/atomicfile", "log/batch", "log/vfs"},

@@ -42,13 +42,9 @@ type Loss struct {
 // Error is for a caller that cannot go on without the frames.
 func (e *Loss) Error() string {
 	suspects := cmp.Or(e.suspects, "any partition in that directory")
-	accept := "rename the file to"
-	if e.cause == errMissing {
-		accept = "create an empty file named"
-	}
 	return fmt.Sprintf("%v: %s: %v; the last acknowledged records of %s may be missing. Start the broker, which copies "+
-		"them from other replicas or reports the offsets. To go on without a start, %s %s",
-		ErrDamaged, e.path, e.cause, suspects, accept, DamagedName)
+		"them from other replicas or reports the offsets. To go on without a start, run gregor repair with its "+
+		"--data-dir or --config", ErrDamaged, e.path, e.cause, suspects)
 }
 
 // Unwrap returns ErrDamaged.

@@ -19,7 +19,7 @@ import (
 // Names of the file in its log directory.
 const (
 	FileName = "gregor-commitlog"
-	// DamagedName is given to the file by an operator, to go on with what can be read. The loss is still reported.
+	// DamagedName is given to the file by gregor repair, to go on with what can be read. The loss is still reported.
 	DamagedName = FileName + ".damaged"
 	// StaleName is a file that is never read again. It is kept because it may have records that no segment has.
 	StaleName = FileName + ".stale"
@@ -27,7 +27,14 @@ const (
 )
 
 // ErrDamaged is a commit log that lacks frames before its end.
-var ErrDamaged = errors.New("commit log is damaged")
+var ErrDamaged error = damage{}
+
+type damage struct{}
+
+func (damage) Error() string { return "commit log is damaged" }
+
+// Names returns the name of the file, and the name that it needs for a replay of what can be read.
+func (damage) Names() (file, accepted string) { return FileName, DamagedName }
 
 // Place says where an append belongs.
 type Place struct {
@@ -143,8 +150,8 @@ func readFile(fsys vfs.FS, path string, o readOptions) (*Contents, error) {
 		r.damaged = true
 	} else if r.Loss != nil && r.failure != nil {
 		return nil, fmt.Errorf("%w: %s: %w; check the disk. Restore the directory, or on a node of a cluster empty it so "+
-			"that it is copied from the others. To accept the loss of the last acknowledged records, rename the file to %s",
-			ErrDamaged, path, r.failure, DamagedName)
+			"that it is copied from the others. To accept the loss of the last acknowledged records, run gregor repair "+
+			"with the broker's --data-dir or --config", ErrDamaged, path, r.failure)
 	}
 	c := r.Contents
 	return &c, nil

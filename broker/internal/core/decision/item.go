@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,19 @@ type Item struct {
 	Dir     string
 	Files   []protocol.SetAsideFile
 	Choices []Choice
+}
+
+// Shown returns the item with its id, in the form that clients get. The broker is nil for a stopped node.
+func (it *Item) Shown(kind string, broker *int32) protocol.RepairItem {
+	shown := protocol.RepairItem{
+		Kind: kind, Broker: broker, Topic: it.Topic, Partition: it.Partition, Group: it.Group, Stake: it.Stake,
+		Path: it.Path, Bytes: it.Bytes, Files: it.Files,
+	}
+	for _, c := range it.Choices {
+		shown.Choices = append(shown.Choices, protocol.RepairChoice{Name: c.Name, Effect: c.Effect})
+	}
+	shown.Identify(it.State)
+	return shown
 }
 
 // Choice is a protocol.RepairChoice with its implementation.
@@ -73,6 +87,11 @@ func Trim(topic string, partition, leader int32, before int64) Choice {
 		return err
 	}
 	return Choice{Name: "trim", Effect: fmt.Sprintf("delete all records before offset %d", before), Do: trim}
+}
+
+// OfflineCommand returns the command that lists what keeps the node with the given directories from starting.
+func OfflineCommand(dirs ...string) string {
+	return advice.Command("repair", "--data-dir", strings.Join(dirs, ","))
 }
 
 // Command returns the command that lists the items of a kind, for the fix of a problem.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -36,6 +37,9 @@ type kind struct {
 	reason  string
 }
 
+// asideSuffix and a number end the name that File gives.
+const asideSuffix = ".aside"
+
 // kinds is the one table of what is set aside. The first row that matches counts.
 var kinds = []kind{
 	{fileOfPartition, "*.torn", true, "an incomplete write, which is normal after a power cut"},
@@ -47,6 +51,7 @@ var kinds = []kind{
 	{fileOfPartition, "*.unconfirmed", true, "records that were never committed, unless the metadata was restored"},
 	{fileOfLogDir, "*.unreplayed", true, "the newest records of a partition that was gone after a crash"},
 	{fileOfLogDir, "gregor-commitlog.stale", false, "a commit log that was damaged or out of date"},
+	{fileOfLogDir, "*" + asideSuffix + "[0-9]*", false, "a file that kept the broker from starting"},
 	{dirOfLogDir, "*-stray", true, "a replica that was replaced; after an accepted loss, an unclean election or two " +
 		"histories, it may have the only copy of some records"},
 	{dirOfLogDir, "gregor-quorum.old[0-9]*", false, "metadata that this node had before it joined its cluster again"},
@@ -72,34 +77,78 @@ func kindOf(e fs.DirEntry, places ...place) (kind, bool) {
 	return kind{}, false
 }
 
+// File durably sets a file of a log directory aside. It replaces none that was set aside before.
+func File(fsys vfs.FS, path string) error {
+	for n := 1; ; n++ {
+		aside := path + asideSuffix + strconv.Itoa(n)
+		if _, err := os.Lstat(aside); err == nil {
+			continue
+		}
+		if err := fsys.Rename(path, aside); err != nil {
+			return err
+		}
+		return fsys.SyncDir(filepath.Dir(path))
+	}
+}
+
 // Kept returns the source of all that is set aside in the given directories and in the partitions of logs. It lists
 // each directory once, and reads no records.
 func Kept(fsys vfs.FS, dirs []string, logs *logdir.Set) decision.Source {
-	return func(ctx context.Context) (items []decision.Item, failure error) {
-		search := func(dir string, of *logdir.TopicPartition, places ...place) {
-			entries, err := fsys.List(dir)
-			for _, e := range entries {
-				if k, ok := kindOf(e, places...); ok {
-					item, failed := describe(fsys, filepath.Join(dir, e.Name()), k, of)
-					if err = cmp.Or(err, failed); failed == nil {
-						items = append(items, item)
-					}
-				}
-			}
-			if !errors.Is(err, fs.ErrNotExist) { // it has just been deleted
-				failure = cmp.Or(failure, err)
-			}
-		}
+	return func(ctx context.Context) ([]decision.Item, error) {
+		s := search{fs: fsys}
 		for _, dir := range dirs {
-			search(dir, nil, fileOfLogDir, dirOfLogDir)
+			s.add(dir, nil, fileOfLogDir, dirOfLogDir)
 		}
 		for _, p := range logs.Partitions() {
 			if ctx.Err() != nil {
-				return items, ctx.Err()
+				return s.items, ctx.Err()
 			}
-			search(p.Dir(), new(p.ID()), fileOfPartition)
+			s.add(p.Dir(), new(p.ID()), fileOfPartition)
 		}
-		return items, cmp.Or(failure, logs.Offline())
+		return s.items, cmp.Or(s.failure, logs.Offline())
+	}
+}
+
+// KeptOffline is Kept for a stopped node. It offers no deletion, because the next start may need what was set aside.
+func KeptOffline(fsys vfs.FS, dirs []string) decision.Source {
+	return func(context.Context) ([]decision.Item, error) {
+		s := search{fs: fsys}
+		for _, dir := range dirs {
+			s.add(dir, nil, fileOfLogDir, dirOfLogDir)
+			survey, err := logdir.Look(fsys, dir)
+			if s.failure = cmp.Or(s.failure, err); err != nil {
+				continue
+			}
+			for _, p := range survey.Partitions {
+				s.add(p.Path, &p.TopicPartition, fileOfPartition)
+			}
+		}
+		for i := range s.items {
+			s.items[i].Choices = s.items[i].Choices[:1]
+		}
+		return s.items, s.failure
+	}
+}
+
+// search collects items, and the first error.
+type search struct {
+	fs      vfs.FS
+	items   []decision.Item
+	failure error
+}
+
+func (s *search) add(dir string, of *logdir.TopicPartition, places ...place) {
+	entries, err := s.fs.List(dir)
+	for _, e := range entries {
+		if k, ok := kindOf(e, places...); ok {
+			item, failed := describe(s.fs, filepath.Join(dir, e.Name()), k, of)
+			if err = cmp.Or(err, failed); failed == nil {
+				s.items = append(s.items, item)
+			}
+		}
+	}
+	if !errors.Is(err, fs.ErrNotExist) { // it has just been deleted
+		s.failure = cmp.Or(s.failure, err)
 	}
 }
 

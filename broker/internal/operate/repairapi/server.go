@@ -65,24 +65,12 @@ func (s *Server) find(ctx context.Context, f protocol.RepairFilter) (items []*it
 			failures = append(failures, fmt.Sprintf("%s: %v", kind, err))
 		}
 		for _, one := range found {
-			if it := s.identify(kind, one); f.Matches(&it.shown) {
+			if it := (&item{one, one.Shown(kind, &s.NodeID)}); f.Matches(&it.shown) {
 				items = append(items, it)
 			}
 		}
 	}
 	return items, failures
-}
-
-func (s *Server) identify(kind string, of decision.Item) *item {
-	shown := protocol.RepairItem{
-		Kind: kind, Broker: &s.NodeID, Topic: of.Topic, Partition: of.Partition, Group: of.Group, Stake: of.Stake,
-		Path: of.Path, Bytes: of.Bytes, Files: of.Files,
-	}
-	for _, c := range of.Choices {
-		shown.Choices = append(shown.Choices, protocol.RepairChoice{Name: c.Name, Effect: c.Effect})
-	}
-	shown.Identify(of.State)
-	return &item{of, shown}
 }
 
 func (it *item) isVisibleTo(req api.Request) bool {

@@ -59,8 +59,6 @@ type situation struct {
 	discarded bool
 	// frozen is why the quorum directory cannot be opened, if its metadata is being moved elsewhere.
 	frozen error
-	// copyMark is the file that shows the quorum directory to be a copy.
-	copyMark string
 	// damaged is set if the quorum directory is damaged. The node is then in no quorum.
 	damaged *damage
 	// diverged is why this node must not follow a leader that it has met.

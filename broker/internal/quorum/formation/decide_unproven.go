@@ -112,8 +112,8 @@ func (s situation) awaitVoters(missing []string) decision {
 		s.doubt(), strings.Join(missing, " and "))
 	// Without its mark, the copy of a whole cluster would call the original.
 	if s.self.Copied && !s.self.listsOnlyNewAddresses() {
-		d.reason += fmt.Sprintf("; if the directory was only moved and the node has not run since it was copied, "+
-			"delete %s and restart the node", s.copyMark)
+		d.reason += "; if the directory was only moved and the node has not run since it was copied, " +
+			"stop the node and run gregor repair with its --data-dir or --config"
 	}
 	return d
 }

@@ -23,7 +23,7 @@ func (s *starter) inspect(ctx context.Context) error {
 	}
 	err := s.withEmbedded(func(tree meta.Tree) error { return s.inspectEmbedded(ctx, tree, &h, &ids) })
 	if errors.Is(err, meta.ErrDamaged) && (s.store != nil || s.damaged != nil) {
-		s.Logger.Warn("the metadata from before this node joined its cluster is damaged; it is not needed, so delete it",
+		s.Logger.Warn("the metadata from before this node joined its cluster is damaged; it is not needed",
 			"file", s.metadataFile())
 	} else if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (s *starter) inspectQuorum(h *hello, ids *claims) (err error) {
 		return err
 	}
 	h.Quorum, h.Member = id.Quorum, id.Self
-	s.copyMark, h.Copied = store.IsCopy(s.MetadataDir)
+	_, h.Copied = store.IsCopy(s.MetadataDir)
 	return ids.add(filepath.Join(s.MetadataDir, store.DirName), id.Self.Node, id.Quorum.Cluster)
 }
 

@@ -100,14 +100,13 @@ func TestWholeClusterIsRestored(t *testing.T) {
 	})
 }
 
-func TestMovedDirectoryVotesOnceItsMarkIsDeleted(t *testing.T) {
+func TestMovedDirectoryVotesOnceItIsMarkedAsTheOriginal(t *testing.T) {
 	inRunningCluster(t, func(t *testing.T, c *testCluster) {
 		c.c.kill()
 		c.a.restore(c.a.backUp())
-		mark := filepath.Join(c.a.MetadataDir, store.DirName, "original")
-		c.a.launch().expectWaiting("delete " + mark)
+		c.a.launch().expectWaiting("run gregor repair")
 		c.a.kill()
-		if err := os.Remove(mark); err != nil {
+		if err := store.MarkOriginal(c.a.MetadataDir); err != nil {
 			t.Fatal(err)
 		}
 		up(c.a)

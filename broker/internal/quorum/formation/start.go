@@ -68,7 +68,6 @@ type starter struct {
 	directory string       // of the member that it applies as; the same in every attempt
 	store     *store.Store // the quorum directory, until the node takes it over
 	frozen    error        // why that cannot be opened
-	copyMark  string       // see situation
 	damaged   *damage
 	diverged  error
 	floor     rpc.Position // see decision
@@ -192,7 +191,7 @@ func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 	defer cancel()
 	now := situation{
 		self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen,
-		copyMark: s.copyMark, damaged: s.damaged,
+		damaged: s.damaged,
 	}
 	addresses := slices.Concat(s.Nodes, s.greeter.fellows(), now.self.contacts(!s.caughtUp))
 	slices.Sort(addresses)

@@ -13,7 +13,7 @@ import (
 // that. The time at which the file system created raft.db does, because no program that copies files can set it.
 // An older raft.db that is copied over the file keeps that time, but is behind the revision file.
 
-// overwritten takes the place of the creation time once raft.db has been found to be an older copy.
+// overwritten takes the place of the creation time once raft.db is known to be an older copy.
 const overwritten = "overwritten\n"
 
 // recordRevision follows each change of raft.db. A revision that is too low raises no false alarm, so it is not worth a
@@ -63,6 +63,15 @@ func IsCopy(dir string) (mark string, copied bool) {
 // MarkOriginal makes the quorum directory in dir count as the original, and later copies of it as copies. Call it when
 // the node has all committed entries.
 func MarkOriginal(dir string) error { return markOriginal(filepath.Join(dir, DirName)) }
+
+// MarkCopy makes the quorum directory in dir count as a copy, for one that cannot be recognized.
+func MarkCopy(dir string) error {
+	path, err := claim(dir)
+	if err != nil {
+		return err
+	}
+	return writeMark(path, overwritten)
+}
 
 func markOriginal(path string) error { return writeMark(path, birth(path)) }
 

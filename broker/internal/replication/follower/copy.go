@@ -132,7 +132,7 @@ func (c *copier) run(ctx context.Context) error {
 			c.connectionFailed(ctx, lost.error)
 		case err != nil && c.rebuilding && !errors.Is(err, kerr.OffsetMovedToTieredStorage):
 			return fmt.Errorf("rebuilding the replica beside its old log; if the disk cannot hold both, "+
-				"stop this broker and delete %s: %w", c.p.Log.Dir(), err)
+				"remove this broker from the partition's replicas and add it again: %w", err)
 		case err != nil || done:
 			return err
 		default:

@@ -139,8 +139,8 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 			f.truncate(ctx, p, end.offset)
 		default:
 			f.fail(p, fmt.Errorf("the leader has offsets %d to %d but not leader epoch %d; if this lasts, the replica "+
-				"is from another history: stop this broker and delete %s: %w",
-				start.offset, end.offset, p.At.LastEpoch, p.Log.Dir(), kerr.OffsetOutOfRange))
+				"is from another history: remove this broker from the partition's replicas and add it again: %w",
+				start.offset, end.offset, p.At.LastEpoch, kerr.OffsetOutOfRange))
 		}
 	}
 	return nil

@@ -73,10 +73,13 @@ func strayOf(t *testing.T, logDir, partition string) string {
 // moveIn follows docs/reference/damage.md to make a directory the log of the topic "recovered".
 func moveIn(t *testing.T, dir string) {
 	target := filepath.Join(filepath.Dir(dir), "recovered-0")
-	brokertest.Must(t, os.Rename(filepath.Join(target, "partition.metadata"), filepath.Join(dir, "partition.metadata")))
-	brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "gregor-set-aside.txt")))
-	brokertest.Must(t, os.RemoveAll(target))
-	brokertest.Must(t, os.Rename(dir, target))
+	segments, err := filepath.Glob(filepath.Join(dir, "*.log"))
+	brokertest.Must(t, err)
+	for _, segment := range segments {
+		data, err := os.ReadFile(segment)
+		brokertest.Must(t, err, os.WriteFile(filepath.Join(target, filepath.Base(segment)), data, 0o644))
+	}
+	brokertest.Must(t, os.RemoveAll(dir)) // as the choice delete does
 }
 
 // restoredCluster has two brokers and the topic t with the record "first".

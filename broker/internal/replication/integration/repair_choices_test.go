@@ -3,8 +3,11 @@ package integration_test
 import (
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
@@ -161,5 +165,66 @@ func TestUnservedLogAndNotesAreSettledWithoutAStop(t *testing.T) {
 	list, err := put(brokertest.Start(t, dir).Dial(), protocol.ListRepairs, protocol.RepairFilter{})
 	if err != nil || len(list.Items) > 0 {
 		t.Errorf("after a restart, the list is %+v, %v", list, err)
+	}
+}
+
+func TestForceAcceptsAGapInATransactionAndIsAudited(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	b, client := brokertest.StartTxns(t, dir)
+	client.CreateTopic("t", 1, "segment.bytes", "100") // a segment for each batch
+	producer := client.InitTxn("p", false)
+	codes := [...]int16{producer.AddPartitions("t", 0), producer.Write(9, "t", 0, "first"), producer.End(true)}
+	if codes != [3]int16{} {
+		t.Fatalf("the transaction gives %v", codes)
+	}
+	kafkatest.WaitFor(t, func() bool { return b.LastStable("t", 0) == 2 })
+	produceValue(t, b, "t", 0, "last")
+	b.Stop()
+	brokertest.RemoveSegment(t, filepath.Join(dir, "t-0"), 1)
+
+	logged := new(kafkatest.LogBuffer)
+	b = brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}, dir).MustStart()
+	client = b.Dial()
+	item := awaitItem(t, client, "missing_offsets")
+	if len(decide(t, client, item, "accept")) != 1 || b.LastStable("t", 0) != 0 {
+		t.Fatalf("%+v does not hold the transaction back", item)
+	}
+	choose(t, b, "missing_offsets", "force")
+	kafkatest.WaitFor(t, func() bool { return b.LastStable("t", 0) == 3 })
+	line := regexp.MustCompile(`msg=repair .*User:ANONYMOUS.* change=force kind=missing_offsets id=` + item.ID + ` topic=t`)
+	if !line.MatchString(logged.String()) {
+		t.Errorf("the choice is not in the audit log:\n%s", logged)
+	}
+}
+
+func TestGroupAcceptsItsLossWithReadRights(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, t.TempDir(), slices.Concat(brokertest.WithUsers("admin", "alice"), kafkatest.QuickGroups(),
+		[]string{"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:admin"})...)
+	admin, alice := b.DialAs("admin"), b.DialAs("alice")
+	admin.FindCoordinator("g")
+	b.AwaitCoordinators()
+	admin.CreateAgedTopic("t")
+	admin.CommitOffset("g", "t", 0)
+	admin.MustAlter(kmsg.ConfigResourceTypeTopic, "t", kafkatest.Set("retention.ms", "0"))
+	stored := b.Partition("t", 0).Log
+	kafkatest.WaitFor(t, func() bool {
+		brokertest.Part[*maintenance.Manager](b).CheckRetention()
+		list, err := put(admin, protocol.ListRepairs, protocol.RepairFilter{Group: "g"})
+		return err == nil && stored.StartOffset() == 5 && len(list.Items) == 1 &&
+			strings.Contains(list.Items[0].Stake, "5 records")
+	})
+	item := awaitItem(t, admin, "unread_deleted")
+
+	allowAlice(t, admin, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "t")
+	allowAlice(t, admin, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "g")
+	if len(decide(t, alice, item, "accept")) != 1 {
+		t.Fatal("a user who may not read the group has accepted its loss")
+	}
+	allowAlice(t, admin, kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "g")
+	failures := decide(t, alice, item, "accept")
+	if list, err := put(admin, protocol.ListRepairs, protocol.RepairFilter{}); len(failures)+len(list.Items) > 0 || err != nil {
+		t.Errorf("the failures are %v, and the list is %+v, %v", failures, list, err)
 	}
 }

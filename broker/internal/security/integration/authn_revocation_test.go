@@ -3,7 +3,6 @@ package integration_test
 import (
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -74,15 +73,14 @@ func TestStartRefusesOlderRevocationList(t *testing.T) {
 	b.Stop()
 
 	install(older)
-	history := filepath.Join(dir, "gregor-revocations.json")
 	err := brokertest.New(t, broker.Config{}, dir, settings...).Start(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "older than") || !strings.Contains(err.Error(), history) {
+	if err == nil || !strings.Contains(err.Error(), "older than") || !strings.Contains(err.Error(), "gregor repair") {
 		t.Fatalf("a start with the earlier list gives %v", err)
 	}
 	install(newer)
 	brokertest.Start(t, dir, settings...).Stop()
 
 	install(older)
-	brokertest.Must(t, os.Remove(history))
+	brokertest.Repair(t, dir, "older_revocations", "forget", settings...)
 	brokertest.Start(t, dir, settings...)
 }

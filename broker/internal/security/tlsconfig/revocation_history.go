@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"gregor/internal/atomicfile"
 	"gregor/internal/keystore"
@@ -35,6 +34,20 @@ type historyEntry struct {
 	keystore.SavedRevocations
 }
 
+// OlderListsError refuses revocation lists that are a step back from those in Files.
+type OlderListsError struct {
+	Cause error
+	Files []string
+}
+
+// Error names the cause and the fix.
+func (e *OlderListsError) Error() string {
+	return e.Cause.Error() + ". To go back on purpose, run gregor repair with the broker's --config"
+}
+
+// Unwrap returns the cause.
+func (e *OlderListsError) Unwrap() error { return e.Cause }
+
 // KeepRevocationsIn has revocation lists remembered across restarts. It must precede Prepare, which only reads dirs.
 func (s *Set) KeepRevocationsIn(fsys vfs.FS, dirs []string) {
 	s.history = history{fs: fsys, dirs: dirs, logger: s.logger}
@@ -54,7 +67,7 @@ func (h *history) check(st *state) error {
 		}
 		for _, previous := range earlier {
 			if err := lists.CheckReplaces(previous); err != nil {
-				return location.Errorf("%v; to go back on purpose, delete %s", err, strings.Join(h.paths(), " and "))
+				return &OlderListsError{Cause: location.Errorf("%v", err), Files: h.paths()}
 			}
 			warnOfDropped(h.logger, st.listener, lists, previous)
 		}

@@ -56,9 +56,7 @@ func Find(fsys vfs.FS, dirs []string) (Location, error) {
 		// Earlier versions created a second file when log.dirs was reordered, and used the one in the first directory.
 		// Every start writes the file, so if that one is also the newest, the broker continues as it last ran.
 		if l.Dir != dirs[0] || !found[0].modified.After(other.modified) {
-			return l, fmt.Errorf("%s is in both %s and %s: compare them with gregor data meta describe --data-dir DIR "+
-				"/config/topics/TOPIC, and move the file that you do not want out of its directory",
-				meta.FileName, found[0], other)
+			return l, &TwinError{found, dirs}
 		}
 		l.Ignored = append(l.Ignored, filepath.Join(other.dir, meta.FileName))
 	}

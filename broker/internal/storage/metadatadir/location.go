@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// locationFile is in every log directory that does not hold the embedded metadata, and names the one that does.
+	// LocationFile is in every log directory that does not hold the embedded metadata, and names the one that does.
 	// Without it, such a directory looks like one of Apache Kafka, and would be given new metadata.
-	locationFile    = "gregor-meta.location"
+	LocationFile    = "gregor-meta.location"
 	maxLocationSize = 8 << 10
 	// maxUnusedMetadataSize is the size of a metadata file with its reserved space, before it grows.
 	maxUnusedMetadataSize = 1 << 20
@@ -41,6 +41,11 @@ func (l Location) NotFound() error {
 		strings.Join(l.Searched, ","), cmp.Or(err, fs.ErrNotExist))
 }
 
+// Twins describes a location that has ignored files.
+func (l Location) Twins(fsys vfs.FS) *TwinError {
+	return &TwinError{metadataFiles(fsys, l.Searched), l.Searched}
+}
+
 // Open opens or creates the metadata. The directories must be locked.
 func (l Location) Open(fsys vfs.FS) (*meta.Local, error) {
 	if !l.Exists && neverWritten(fsys, l.File(), l.Searched) {
@@ -56,7 +61,7 @@ func (l Location) Record(fsys vfs.FS) error {
 	want := []byte(Absolute(l.Dir) + "\n")
 	var errs []error
 	for _, dir := range l.Searched {
-		file := filepath.Join(dir, locationFile)
+		file := filepath.Join(dir, LocationFile)
 		have, err := vfs.ReadFile(fsys, file, maxLocationSize)
 		switch {
 		case dir == l.Dir && err == nil:
@@ -72,11 +77,8 @@ func (l Location) Record(fsys vfs.FS) error {
 // checkNoLocation fails if one of dirs, none of which has the metadata, says that it exists elsewhere.
 func checkNoLocation(fsys vfs.FS, dirs []string) error {
 	for _, dir := range dirs {
-		if home, err := vfs.ReadFile(fsys, filepath.Join(dir, locationFile), maxLocationSize); err == nil {
-			return fmt.Errorf("%s is in none of %s; it was last in %q: mount that disk and name the directory, "+
-				"or restore the file; if it is lost, delete %s from each directory to continue without "+
-				"topic settings, users and quotas",
-				meta.FileName, strings.Join(dirs, ","), bytes.TrimSpace(home), locationFile)
+		if home, err := vfs.ReadFile(fsys, filepath.Join(dir, LocationFile), maxLocationSize); err == nil {
+			return &LostError{Home: string(bytes.TrimSpace(home)), searched: dirs}
 		}
 	}
 	return nil

@@ -19,16 +19,13 @@ func (l Location) CheckCurrent(ctx context.Context, fsys vfs.FS, tree meta.Tree)
 	}
 	dirs := handover.Read(fsys, l.Searched)
 	if file := dirs.Damaged(); file != "" {
-		return fmt.Errorf("%s is damaged, so it is not known whether Kafka has run here since gregor: if it has, move %s "+
-			"and every %s out of the directories, and run gregor data import again; if not, delete the damaged file, and make "+
-			"sure that gregor starts with Kafka's log.retention settings", file, meta.FileName, locationFile)
+		cause := file + " is damaged, so it is not known whether Kafka has run here since gregor"
+		return &OutdatedError{cause, []string{handover.FileName}, l.Searched}
 	}
 	if dirs.KafkaRan() || dirs.Undecided() && kafkaElectedLeaders(ctx, fsys, dirs.KRaft[0], tree) {
-		return fmt.Errorf("%s is out of date, and its retention settings could delete records: Kafka has run on %s since; "+
-			"move that file and every %s out of the directories, and run gregor data import again; "+
-			"if Kafka has not run, or to discard what Kafka changed in topics and settings, "+
-			"delete %s and %s from each directory and start gregor",
-			l.File(), strings.Join(l.Searched, ","), locationFile, handover.FileName, handover.ShutdownFile)
+		cause := fmt.Sprintf("%s is out of date, and its retention settings could delete records: Kafka has run on %s since",
+			l.File(), strings.Join(l.Searched, ","))
+		return &OutdatedError{cause, []string{handover.ShutdownFile, handover.FileName}, l.Searched}
 	}
 	return nil
 }

@@ -29,11 +29,11 @@ func ForEmbedded(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (Locatio
 	}
 	if len(l.Ignored) > 0 {
 		logger.Warn("several log directories have metadata, and settings that are only in the older files do not apply; "+
-			"compare them with gregor data meta describe --data-dir DIR, and move all but one away",
+			"stop the broker, and choose one with gregor repair and its --data-dir or --config",
 			"used", l.File(), "ignored", l.Ignored)
 	}
 	if want := conf.MetadataLogDir; want != "" && !sameDir(want, l.Dir) {
-		logger.Info("the metadata is not in metadata.log.dir; to change that, stop the broker and move the file",
+		logger.Info("the metadata is not in metadata.log.dir; it is used where it is",
 			"file", l.File(), "metadata.log.dir", want)
 	}
 	return l, nil

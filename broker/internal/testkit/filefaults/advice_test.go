@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/internal/problem"
@@ -35,10 +34,8 @@ func (s *scene) startAsAdvised(kind string, rule rule) error {
 		brokertest.Must(s.T, os.Remove(file))
 		err = s.startVictim()
 	}
-	if says("delete " + handover.FileName + " and " + handover.ShutdownFile) {
-		for _, name := range []string{handover.FileName, handover.ShutdownFile} {
-			brokertest.Must(s.T, os.RemoveAll(filepath.Join(s.Dirs[victim], name)))
-		}
+	if says("whose topics and settings to keep") {
+		brokertest.Repair(s.T, s.Dirs[victim], "unusable_metadata", "use-gregor")
 		err = s.startVictim()
 	}
 	if says("delete the object " + owner.Key) {

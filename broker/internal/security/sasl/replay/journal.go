@@ -80,6 +80,16 @@ func (j *journal) read(add func(entry)) (floor int64, err error) {
 	return floor, err
 }
 
+// Floor returns the time up to which the journals in dirs make a broker refuse all logins, and their possible paths.
+func Floor(fsys vfs.FS, dirs []string) (floor time.Time, paths []string) {
+	j := journal{fs: fsys, dirs: dirs}
+	micros, _ := j.read(func(entry) {}) // a start uses what can be read, too
+	for _, dir := range dirs {
+		paths = append(paths, filepath.Join(dir, fileName))
+	}
+	return time.UnixMicro(micros), paths
+}
+
 func (j *journal) isMostlyStale(live int) bool { return j.size/recordSize > int64(2*live+spareRecords) }
 
 // append reports whether the entries are durable. If not, the journal must be rewritten.

@@ -66,7 +66,7 @@ func dirDrained(d reassign.DirDrain, stillCordoned []string) string {
 		uncordon = advice.Word(changes.CordonKey + "=" + strings.Join(stillCordoned, ","))
 	}
 	return fmt.Sprintf("%s is cordoned and has no replicas. To remove it, stop the broker. If it holds the metadata, "+
-		"gregor-meta.db or gregor-quorum, move that to another log directory. Take it out of log.dirs and "+
-		"metadata.log.dir, and start the broker. Then end the cordon with gregor config set --broker %d %s",
-		d.Dir, d.Broker, uncordon)
+		"gregor-meta.db or gregor-quorum, copy the whole directory to a disk that stays, and set metadata.log.dir to "+
+		"the copy. Take it out of log.dirs and metadata.log.dir, and start the broker. Then end the cordon with "+
+		"gregor config set --broker %d %s", d.Dir, d.Broker, uncordon)
 }

@@ -38,9 +38,11 @@ func (r *repairer) choose(ctx context.Context, l *listing, name string) error {
 		r.Warnf("%s cannot be listed now, and will stay as they are; see gregor repair", terminal.Count(left, "item"))
 	}
 	switch {
-	case len(plan) == 0 && (len(l.Unchecked) > 0 || name == protocol.PrintChoice):
+	case len(plan) == 0 && (l.incomplete() != nil || name == protocol.PrintChoice):
 	case len(plan) == 0:
 		err = r.Execute(ctx, admin.NothingToChange())
+	case name == protocol.PrintChoice && r.node != nil:
+		err = r.printOffline(plan)
 	case name == protocol.PrintChoice:
 		err = r.print(plan)
 	case name == electChoice:
@@ -102,6 +104,10 @@ func (r *repairer) change(plan []chosen) admin.Change {
 	}
 	if operation, dangerous := operationOf(&plan[0]); dangerous {
 		change.Consequences = admin.Consequences(operation)
+	}
+	if r.node != nil {
+		change.Apply = func(ctx context.Context) error { return r.decideOffline(ctx, plan) }
+		change.Long = false
 	}
 	if name == "salvage" {
 		change.Done = "Restart the broker of each item with a clean stop. Then run gregor repair again."

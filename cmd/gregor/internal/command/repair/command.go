@@ -31,10 +31,30 @@ type repairer struct {
 	*admin.Session
 	filter protocol.RepairFilter
 	broker *int32
+	node   stoppedNode // nil for a running cluster
 }
 
-// Command returns "gregor repair".
+// Command returns "gregor repair" for a running cluster.
 func Command(streams terminal.Streams) *cobra.Command {
+	c, _ := newCommand(streams)
+	return c
+}
+
+// CommandWithSettings returns "gregor repair", which works on a stopped node if it is given that node's settings.
+func CommandWithSettings(streams terminal.Streams, settings Settings) *cobra.Command {
+	c, r := newCommand(streams)
+	settings.AddFlags(c)
+	online := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if settings.Given() {
+			return r.runOffline(c, args, settings)
+		}
+		return online(c, args)
+	}
+	return c
+}
+
+func newCommand(streams terminal.Streams) (*cobra.Command, *repairer) {
 	c := &cobra.Command{
 		Use:        "repair [ITEM] [CHOICE]",
 		SuggestFor: []string{"fix", "salvage", "recover"},
@@ -47,10 +67,17 @@ ITEM is an id from that list. The id changes with what is at stake, so a choice 
 gives up more than you were shown. ITEM can also be a kind, for all its current items:
 
   missing_offsets   offline_partitions   damaged_segment   disputed_records
-  partitions_lost   settings_lost        unread_deleted    unserved_logs     set_aside`,
+  partitions_lost   settings_lost        unread_deleted    unserved_logs     set_aside
+
+With --data-dir or --config, it works on the files of a stopped node instead. Run it as
+the broker's user. It lists what is set aside, and what keeps the node from starting:
+
+  unusable_metadata   damaged_quorum      copied_quorum   restored_snapshot
+  damaged_commit_log  older_revocations   future_logins`,
 		Example: `  gregor repair
   gregor repair 5d41402abc4b accept
   gregor repair missing_offsets accept --topic orders --dry-run
+  gregor repair --data-dir /var/lib/gregor
   gregor repair 7c211433f020 print --format json | gregor produce saved --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp),
@@ -75,7 +102,7 @@ gives up more than you were shown. ITEM can also be a kind, for all its current 
 		return r.readItem(args)
 	}
 	c.RunE = question.Run(r.Session, r.run)
-	return r.Destructive(c)
+	return r.Destructive(c), r
 }
 
 func (r *repairer) readItem(args []string) error {
@@ -83,7 +110,7 @@ func (r *repairer) readItem(args []string) error {
 	case r.filter.Partition != nil && r.filter.Topic == "":
 		return errors.New("--partition needs --topic")
 	case len(args) == 0:
-	case slices.Contains(kinds, args[0]):
+	case slices.Contains(kinds, args[0]), slices.Contains(offlineKinds, args[0]):
 		r.filter.Kind = args[0]
 	case itemID.MatchString(args[0]):
 		r.filter.ID = args[0]
@@ -95,6 +122,9 @@ func (r *repairer) readItem(args []string) error {
 }
 
 func (r *repairer) run(ctx context.Context, args []string) error {
+	if r.node == nil && slices.Contains(offlineKinds, r.filter.Kind) {
+		return fmt.Errorf("%s is about a stopped node; add its --data-dir or --config", r.filter.Kind)
+	}
 	l, err := r.list(ctx)
 	if err != nil {
 		return err

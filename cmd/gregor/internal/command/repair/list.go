@@ -28,12 +28,17 @@ type listing struct {
 	Unchecked []protocol.Unreachable `json:"unchecked_brokers"`
 	Omitted   int                    `json:"omitted"`
 	Hidden    int                    `json:"hidden"`
+	// Failures say what could not be checked on a stopped node.
+	Failures []string `json:"failures,omitempty"`
 
 	cluster *topology.Cluster
 	offline map[string]topology.Partition // by the id of the item
 }
 
 func (r *repairer) list(ctx context.Context) (*listing, error) {
+	if r.node != nil {
+		return r.listOffline(ctx), nil
+	}
 	c, err := topology.Survey(ctx, r.Session)
 	if err != nil {
 		return nil, err
@@ -123,8 +128,11 @@ func (l *listing) addUnchecked(broker int32, reason string) {
 	l.Unchecked = append(l.Unchecked, protocol.Unreachable{Broker: broker, Reason: reason})
 }
 
-// incomplete returns an error that names the brokers whose items may be missing.
+// incomplete returns an error that says why items may be missing.
 func (l *listing) incomplete() (err error) {
+	for _, failure := range l.Failures {
+		err = errors.Join(err, errors.New(failure))
+	}
 	for _, b := range l.Unchecked {
 		err = errors.Join(err, fmt.Errorf("broker %d may have more to repair: %s", b.Broker, terminal.Escape(b.Reason)))
 	}

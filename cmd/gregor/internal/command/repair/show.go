@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 
@@ -40,7 +41,7 @@ func (l *listing) show(p *terminal.Page, all bool) {
 	switch {
 	case len(l.Items) > 0:
 		p.Linef("%s.", terminal.Count(len(l.Items), "item"))
-	case len(l.Unchecked) > 0 || l.Hidden > 0:
+	case l.incomplete() != nil || l.Hidden > 0:
 		p.Linef("Nothing was found, but the list is not complete.")
 	default:
 		p.Linef("Nothing waits for a decision.")
@@ -54,7 +55,7 @@ func (l *listing) show(p *terminal.Page, all bool) {
 }
 
 func showItem(p *terminal.Page, item *protocol.RepairItem) {
-	p.Linef("%s  %s  %s", item.ID, item.Kind, subject(item))
+	p.Linef("%s", strings.TrimSpace(item.ID+"  "+item.Kind+"  "+subject(item)))
 	if item.Path != "" {
 		p.Linef("  %s (%s)", item.Path, humanize.IBytes(uint64(item.Bytes)))
 	}
