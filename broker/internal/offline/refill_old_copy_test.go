@@ -76,9 +76,9 @@ func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 	s.want("never synced", []any{s.values(b, "never-synced"), b.Partition("never-synced", 0).Log.Losses()}, "[[b c] []]")
 	s.want("empty", s.values(b, "empty"), "[b c]")
 	s.awaitProblem(b, "offsets from 3 on may be missing (the log was an old copy")
-	s.awaitProblem(b, "move this log's directory away")
+	s.awaitProblem(b, "stop the broker and run gregor repair")
 	b.Stop()
-	s.must(os.RemoveAll(filepath.Join(b.DataDir(), "trimmed-0")))
+	brokertest.Repair(t, b.DataDir(), "old_log", "use-backup")
 	start()
 	s.want("trimmed", s.values(b, "trimmed"), "[c]")
 }

@@ -54,6 +54,7 @@ func (n *Node) sources() map[string]decision.Source {
 		"copied_quorum":       n.copiedQuorum,
 		"restored_snapshot":   n.restoredSnapshot,
 		"damaged_commit_log":  n.damagedCommitLogs,
+		"old_log":             n.oldLogs,
 		"older_revocations":   n.olderRevocations,
 		"future_logins":       n.futureLogins,
 		protocol.SetAsideKind: setaside.KeptOffline(n.fs, metadatadir.Existing(n.fs, n.dirs)),

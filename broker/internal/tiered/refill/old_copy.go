@@ -19,6 +19,10 @@ import (
 	"gregor/log/logdir"
 )
 
+// NotConnected is the reason of the loss in a log that cannot be continued from its backup. It is stored with the loss,
+// and gregor repair finds such a log by it.
+const NotConnected = "the backup has them; to use it, stop the broker and run gregor repair with its --config"
+
 // CatchUpOldCopies continues those of the logs that end below their backup although they show no loss, as in a log
 // directory that was put back from a snapshot. They must have no other replica, and not be in use yet. It uses the store
 // only if there are any, and then waits for it rather than let them use offsets again.
@@ -105,7 +109,7 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 	if err != nil {
 		r.Logger.Error("an old copy of a log cannot be continued from the bucket", "partition", t.TopicPartition.String(),
 			"error", err)
-		return t.passOver(storedEnd, "the backup has them; to use it, stop the broker and move this log's directory away")
+		return t.passOver(storedEnd, NotConnected)
 	}
 	r.logFilled(s, t, p)
 	if r.syncsLate(s, t.Topic) {

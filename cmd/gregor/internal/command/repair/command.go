@@ -73,7 +73,7 @@ With --data-dir or --config, it works on the files of a stopped node instead. Ru
 the broker's user. It lists what is set aside, and what keeps the node from starting:
 
   unusable_metadata   damaged_quorum      copied_quorum   restored_snapshot
-  damaged_commit_log  older_revocations   future_logins`,
+  damaged_commit_log  older_revocations   future_logins   old_log`,
 		Example: `  gregor repair
   gregor repair 5d41402abc4b accept
   gregor repair missing_offsets accept --topic orders --dry-run
