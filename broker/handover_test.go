@@ -227,7 +227,7 @@ func TestHandoverDamaged(t *testing.T) {
 	damage(handoverInM)
 	brokertest.Start(t, "data,m").Stop() // the other directory knows
 	damage(handoverInData)
-	brokertest.WantStartError(t, "data", "if not, delete the damaged file")
+	brokertest.WantStartError(t, "data", "not known whether Kafka has run")
 	brokertest.Must(t, os.Remove(handoverInData))
 	if brokertest.Start(t, "data").Topic("t0") == nil {
 		t.Error("the topic is gone")
