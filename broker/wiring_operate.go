@@ -20,7 +20,7 @@ import (
 // inspectionParts holds what the console and the commands get their answers from.
 type inspectionParts struct {
 	questions     *relay.Registry
-	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
+	replicas      *monitoring.Replicas // nil for a single broker
 	problems      *brokerview.Reporter
 	tiered        *status.Reporter
 	backlog       *backlog.Watcher
@@ -111,9 +111,11 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)
 	}
-	if b.monitor != nil {
-		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
-	}
+	s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
+	monitoring.AnswerReplicated(questions, &monitoring.Sources{
+		Checks: b.checks.Problems, Replicas: s.inspection.replicas, Quorum: b.quorumStatus(),
+		Loading: func() int { return s.coordinators.groups.Loading() + s.coordinators.txns.Loading() },
+	})
 	s.inspection.problems = reporter
 	s.inspection.questions = questions
 	testhook.Visit(ctx, &questions, &recorder, &reporter, &s.inspection.backlog)

@@ -67,7 +67,7 @@ func TestProfiles(t *testing.T) {
 
 	expect("", 0, "topic create orders -c retention.ms=7d --timeout 2m --profile dev", "Created")
 	expect(selected, 0, "topic alter orders -c retention.ms=1h --timeout 2m",
-		"Cluster: "+b.Addr()+" (from profile dev) KEY OLD NEW retention.ms 604800000 3600000")
+		"Cluster: "+b.Addr()+" (from profile dev) gregor: warning: retention.ms=3600000 will delete older records")
 	expect("", 1, "user list --profile dev --data-dir "+t.TempDir(), "give either")
 	expect("", 0, "profile delete dev", "Deleted")
 	expect(selected, 1, "topic list", "there is no profile")

@@ -38,7 +38,7 @@ func TestNamesAndBytes(t *testing.T) {
 		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
 		exchange(t, DescribeMoves), exchange(t, OrderMoves),
 		exchange(t, ListQueues), exchange(t, GroupBacklog), exchange(t, AcceptLoss),
-		exchange(t, ListRepairs), exchange(t, DecideRepair), exchange(t, ReadSetAside),
+		exchange(t, ListRepairs), exchange(t, DecideRepair), exchange(t, ReadSetAside), exchange(t, CheckReplicated),
 		exchange(t, DebugMetrics), exchange(t, DebugWarnings), exchange(t, DebugProfile), string(DescribeBroker) + "\n",
 		"ExplainACLTag < " + sample[ACLVerdict](t), "DenialsTag < " + sample[[]Denial](t),
 	}, "")

@@ -39,8 +39,11 @@ func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 	check.Output("--strict", "--wait")
 	awaitOutput("The cluster is healthy.", status, "status")
 
+	status.Output("maintenance", "3")
+	check.Output("--replicated", "--wait")
 	clitest.Check(t, c.nodes[2].Shutdown(t.Context()))
 	awaitOutput("ready, but a node is away", check)
+	check.Fails("broker 3", "--replicated")
 	producer, err := kgo.NewClient(kgo.SeedBrokers(c.nodes[0].Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RecordDeliveryTimeout(c.Connection.Timeout))
 	clitest.Check(t, err)
@@ -48,4 +51,7 @@ func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 	for p := range int32(3) {
 		clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: p}).FirstErr())
 	}
+
+	c.start(3)
+	check.Output("--replicated", "--wait")
 }

@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/placement"
 	"gregor/internal/problem"
-	"gregor/internal/problem/advice"
 	"gregor/internal/seedtest"
 )
 

@@ -67,8 +67,8 @@ moves give it no replicas. It serves clients as before, and may be down already.
 The mark stays until you end it. --end also lets automatic moves use a broker
 that has been drained.
 
-The command waits for nothing. Before you stop a broker, wait until
-/health/replicated passes on every node. Maintenance does not fail that check.`,
+The command waits for nothing. Before you stop a broker, wait for
+gregor health --replicated, which passes during maintenance too.`,
 		Example: `  gregor cluster maintenance 3
   gregor cluster maintenance 3 --end`,
 		ValidArgsFunction: s.Connection.CompleteBrokers,

@@ -15,7 +15,7 @@ import (
 // Starting a broker does not help a partition whose electable replicas run already.
 func TestStatusSaysWhyARunningBrokerDoesNotLead(t *testing.T) {
 	c := &topology.Cluster{Brokers: []topology.Broker{{ID: 1, State: topology.Up}}}
-	for want, elr := range map[string][]int32{"only in-sync replica": nil, "must first be compared": {2}} {
+	for want, elr := range map[string][]int32{"only in-sync replica": nil, "to compare its log": {2}} {
 		p := topology.Partition{Leader: -1, ELR: elr}
 		p.ISR = []int32{1}
 		c.Partitions = []topology.Partition{p}

@@ -27,6 +27,8 @@ var errUnhealthy = errors.New("unhealthy")
 type criteria struct {
 	strict bool // also the serious warnings
 	ready  bool // only the faults of the broker that is asked
+	// replicated selects those faults too, and whatever makes it unsafe to stop a node.
+	replicated bool
 }
 
 type report struct {
@@ -90,6 +92,9 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 			continue
 		}
 		r, err = examine(ctx, seed, metadata, c, connection.Timeout/3)
+		if err == nil && c.replicated {
+			err = r.checkReplicated(ctx, seed)
+		}
 		var status protocol.BackupStatus
 		_ = question.AskBroker(ctx, seed, protocol.DescribeBackup, struct{}{}, &status) // not every broker or user has it
 		r.BackupAgeMs = status.AgeMs
@@ -105,6 +110,7 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 func examine(
 	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, c criteria, quorumLimit time.Duration,
 ) (r report, err error) {
+	c.ready = c.ready || c.replicated
 	r, view := assess(metadata)
 	loading := checkGroupsLoaded(ctx, seed)
 	reported := question.ClusterProblems(ctx, seed)

@@ -36,10 +36,13 @@ they are only risks. It also says so if the loss of one node or rack would stop
 writes. It connects only to the bootstrap address.
 
 With --ready, only the faults of that broker fail the check, as for the route
-/health/ready. Use it where a failed check restarts the broker. A rolling restart
-waits for another route, /health/replicated.`,
+/health/ready. Use it where a failed check restarts the broker.
+
+With --replicated, it passes when the next node may stop: all nodes run, and
+/health/replicated passes on each. A rolling restart waits for this.`,
 		Example: `  gregor health
-  gregor health --wait 30s && gregor topic create orders`,
+  gregor health --wait 30s && gregor topic create orders
+  gregor health --replicated --wait 10m`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	s := admin.NewSession(c, streams)
@@ -49,7 +52,8 @@ waits for another route, /health/replicated.`,
 	c.Flags().BoolVar(&failing.strict, "strict", false,
 		"also fail for an under-replicated partition, a node that is away, or another serious warning")
 	c.Flags().BoolVar(&failing.ready, "ready", false, "fail only for a fault of the broker that is asked")
-	c.MarkFlagsMutuallyExclusive("strict", "ready")
+	c.Flags().BoolVar(&failing.replicated, "replicated", false, "fail only while it is not safe to stop a node")
+	c.MarkFlagsMutuallyExclusive("strict", "ready", "replicated")
 	c.Args = func(c *cobra.Command, args []string) error {
 		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
 		if len(args) == 1 && c.Flags().Changed("wait") {
