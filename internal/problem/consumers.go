@@ -7,7 +7,7 @@ var (
 	// Fix: run `gregor explain group GROUP`, and look for a record that the consumer cannot process.
 	GroupStuck = Kind{Name: "group_stuck", Impact: WorkStalled, Page: "guides/groups.md#what-is-this-group-doing"}
 
-	// GroupGone means that a consumer is gone, and records wait for it.
+	// GroupGone means that a consumer has stopped, and records wait for it.
 	// Symptom: reads.
 	// Fix: start it, or delete the group.
 	GroupGone = Kind{Name: "group_gone", Impact: AtRisk, Page: "guides/groups.md#what-is-this-group-doing"}
@@ -38,7 +38,7 @@ var (
 
 	// OldTransaction means that an open transaction holds back `read_committed` consumers.
 	// Symptom: reads.
-	// Fix: have its producer end it.
+	// Fix: commit or abort it in the producer.
 	OldTransaction = Kind{
 		Name: "old_transaction", Impact: WorkStalled, Page: "guides/groups.md#which-transaction-holds-consumers-back",
 	}

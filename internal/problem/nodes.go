@@ -110,7 +110,7 @@ var (
 
 	// ReplacementBlocked means that replicas of a lost broker cannot be rebuilt.
 	// Symptom: nodes.
-	// Fix: remove the obstacle in the message.
+	// Fix: fix the cause that the message names.
 	ReplacementBlocked = Kind{
 		Name: "replacement_blocked", Impact: WorkStalled, Strict: true,
 		Page: "reference/replication.md#automatic-moves",

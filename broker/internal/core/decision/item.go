@@ -84,6 +84,9 @@ func Trim(topic string, partition, leader int32, before int64) Choice {
 				err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
 			}
 		}
+		if kerr.IsRetriable(err) {
+			return fmt.Errorf("%w; choose it again once the partition has a leader", err)
+		}
 		return err
 	}
 	return Choice{Name: "trim", Effect: fmt.Sprintf("delete all records before offset %d", before), Do: trim}

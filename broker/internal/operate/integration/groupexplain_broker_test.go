@@ -158,7 +158,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 	await(f.Broker, "held", `held back: it has read held-0 up to transaction "tx-held"`)
 
 	f.ahead.Store(int64(time.Hour))
-	await(f.Broker, "stuck", "gone: it has stopped committing")
+	await(f.Broker, "stuck", "reading for the group: it has stopped committing")
 	kafkatest.WantCode(t, "the same offset", c.CommitOffset("stuck", "stuck", 0), nil)
 	await(f.Broker, "stuck", "stuck: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
 	await(f.Broker, "aborted", "idle: it has nothing to read")

@@ -196,7 +196,7 @@ func TestWarningsOfGroups(t *testing.T) {
 	commit(client, "<stuck>", "orders", 1)
 	await("group_stuck group_gone")
 	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "group_stuck group_gone" })
-	c.Get("/").Want(200, "has a consumer that is gone.", "no members", `href="/groups/left"`)
+	c.Get("/").Want(200, "has a consumer that has stopped.", "no members", `href="/groups/left"`)
 	c.Get("/").Want(200, "has stayed at 1", `href="/groups/%3Cstuck%3E"`).Without("<stuck>", "/groups/done")
 
 	for i := range 4 {

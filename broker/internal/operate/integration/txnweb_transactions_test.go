@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/twophase"
+	"gregor/internal/problem/advice"
 	"gregor/log/batch"
 )
 
@@ -109,7 +110,7 @@ func TestOpenTransaction(t *testing.T) {
 	}
 	console.Get("/transactions").Want(http.StatusOK, `href="/transactions/payments"`, "orders-1").Without("refunds")
 	console.Get("/transactions/payments").Want(http.StatusOK, "4 records in orders-0 and 1 other partition",
-		got.Command+" -b "+console.Broker.Addr())
+		advice.Connect(got.Command, " -b "+console.Broker.Addr()))
 	console.Get("/transactions?q=nothing").Want(http.StatusOK, "No transaction matches")
 	console.Get("/api/v1/transactions?sort=size").Want(http.StatusBadRequest, "records_waiting")
 
@@ -138,7 +139,7 @@ func TestHangingTransactions(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	console.Get("/transactions").Want(http.StatusOK, "No coordinator knows it",
-		got.Command+" -b "+console.Broker.Addr())
+		advice.Connect(got.Command, " -b "+console.Broker.Addr()))
 	kafkatest.WantCode(t, "abort", c.WriteMarker("orders", 77, false), nil)
 
 	// A coordinator knows this producer, but not that it has written to partition 1.

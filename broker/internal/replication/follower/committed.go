@@ -39,7 +39,8 @@ func (e *disputeError) describe() string {
 }
 
 func (e *disputeError) Error() string {
-	return e.describe() + "; set this replica's records aside with " + decision.Command(problem.DisputedRecords.Name)
+	return fmt.Sprintf("%s; set the records of broker %d aside with %s",
+		e.describe(), e.self, decision.Command(problem.DisputedRecords.Name))
 }
 
 // checkTruncation returns nil if the log may be cut at offset. It runs in the background.
@@ -134,8 +135,8 @@ func (m *Manager) Disputes(context.Context) (items []decision.Item, _ error) {
 			Topic: p.Topic.Name, Partition: new(p.Index), Stake: d.describe(), State: fmt.Sprint(p.Topic.ID, p.epoch),
 			Choices: []decision.Choice{{
 				Name: "follow", Do: giveWay,
-				Effect: "set this replica aside, where you can print its records, and copy the leader's; " +
-					"this needs disk space for both",
+				Effect: "copy the leader's records, and set this replica aside; consumers never get its differing " +
+					"records, but you can print them; this needs disk space for both",
 			}},
 		})
 	}

@@ -72,7 +72,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	isInternal := systemtopic.Named(p.Topic.Name) != nil
 	if !isInternal {
 		item.Choices = append(item.Choices, decision.Advice(fmt.Sprintf(
-			"skip the first damage: move consumers to offset %d with gregor group reset", all[0].Next)))
+			"skip the first damage: move each group to offset %d, as gregor group reset --help shows", all[0].Next)))
 	}
 	if slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
 		salvage = decision.Advice("cut out only the damaged batches: " +

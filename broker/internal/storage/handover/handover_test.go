@@ -138,7 +138,7 @@ func TestWhoRanLast(t *testing.T) {
 		"kafka-killed import kafka-killed":              "KafkaRan",
 		"kafka import gregor":                           "KRaftOutdated",
 		"kafka import gregor-killed power-cut":          "KRaftOutdated",
-		"kafka import gregor data import":               "KRaftOutdated",
+		"kafka import gregor import":                    "KRaftOutdated",
 		"kafka import gregor kafka":                     "KafkaRan",
 		"kafka import gregor kafka import":              "",
 		"kafka import gregor export":                    "",

@@ -78,7 +78,8 @@ func explain(err error, replayed int64) error {
 	case errors.Is(err, queues.ErrJobGone):
 		text += "; gregor queue replay --skip-missing passes over such dead letters"
 	case code == kerr.ProducerFenced, code == kerr.InvalidProducerEpoch:
-		text = "another replay of these dead letters has taken over, or the transaction has timed out"
+		text = "another replay of these dead letters has taken over, or the transaction has timed out; " +
+			"it is safe to replay again"
 	}
 	if replayed > 0 {
 		text += " (" + prose.Count(replayed, "job") + " replayed)"

@@ -66,7 +66,8 @@ func (w *writer) write(ctx context.Context, records []*kgo.Record) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
-		return errors.New("another replay from the dead-letter topic has taken over, or the transaction has timed out")
+		return errors.New("another replay from the dead-letter topic has taken over, or the transaction has timed out; " +
+			"it is safe to replay again")
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("%w; raise max.message.bytes of the jobs' topic", err)
 	case ctx.Err() != nil && w.rejections.Latest() != "":

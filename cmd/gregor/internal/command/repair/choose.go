@@ -98,7 +98,7 @@ func (r *repairer) change(plan []chosen) admin.Change {
 			}
 		},
 		Question: fmt.Sprintf("Choose %s for %s?", name, items),
-		Apply:    func(ctx context.Context) error { return r.decide(ctx, plan) },
+		Apply:    func(ctx context.Context) error { return r.decide(ctx, distinctActions(plan)) },
 		Long:     true,
 		Done:     "Done for " + items + ".",
 	}
@@ -123,6 +123,20 @@ func operationOf(one *chosen) (_ consequence.Operation, dangerous bool) {
 		return consequence.DeleteSetAside, true
 	}
 	return consequence.AcceptMissing, one.Kind == problem.MissingOffsets.Name && one.Choice.Name != "salvage"
+}
+
+// distinctActions leaves out the items that an earlier one settles. A trim applies to all replicas of its partition.
+func distinctActions(plan []chosen) []chosen {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(plan), func(one chosen) bool {
+		if one.Choice.Name != "trim" || one.Partition == nil {
+			return false
+		}
+		action := fmt.Sprintf("%s-%d: %s", one.Topic, *one.Partition, one.Choice.Effect)
+		repeated := seen[action]
+		seen[action] = true
+		return repeated
+	})
 }
 
 // decide goes on after a failure, since the items do not depend on each other.
