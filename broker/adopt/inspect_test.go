@@ -233,6 +233,11 @@ func TestFindings(t *testing.T) {
 			opts:    Options{Configs: Configs{Described: map[string]Described{"t": {ID: [16]byte{9}, Partitions: 2}}}},
 			blocked: "the file has",
 		},
+		"a topic has Kafka's flush.messages": {
+			change: func(*fixture) {},
+			opts:   Options{Configs: Configs{Topics: map[string]map[string]string{"t": {"flush.messages": "9223372036854775807"}}}},
+			note:   "before they are synced",
+		},
 		"the file has a topic more": {
 			change: func(*fixture) {},
 			opts:   Options{Configs: Configs{Topics: map[string]map[string]string{"u": {}}}},

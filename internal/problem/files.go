@@ -19,12 +19,12 @@ var (
 
 	// FewInodes means that the file system of a log directory uses 90% of its inodes.
 	// Symptom: disks.
-	// Fix: remove files, delete a topic or enlarge the file system.
+	// Fix: remove other programs' files, delete a topic or enlarge the file system.
 	FewInodes = Kind{Name: "few_inodes", Impact: AtRisk, Page: "reference/failures.md#file-descriptors-and-inodes"}
 
 	// NoInodes means that a file system has free space, but cannot create files.
 	// Symptom: writes.
-	// Fix: remove files, delete a topic or enlarge the file system.
+	// Fix: remove other programs' files, delete a topic or enlarge the file system.
 	NoInodes = Kind{
 		Name: "no_inodes", Impact: ClientsFail, Strict: true, Page: "reference/failures.md#file-descriptors-and-inodes",
 	}

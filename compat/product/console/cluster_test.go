@@ -18,7 +18,7 @@ import (
 )
 
 // TestIncident opens the console of three nodes only when one of them is down, a consumer is slow and another is stuck.
-// It is long because a consumer counts as stuck after two minutes. The top of "slow-group" is docs/guides/console.png.
+// It is long because a consumer counts as stuck after two minutes.
 func TestIncident(t *testing.T) {
 	long.Only(t)
 	t.Parallel()

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"fmt"
 	"html"
 	"io"
 	"net/http"
@@ -11,8 +12,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/health"
+	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/internal/admin/consequence"
 )
@@ -79,6 +82,13 @@ func TestCommandsAndConsoleAgreeOnDangerousSettings(t *testing.T) {
 			if err != nil || !strings.Contains(warning, key) {
 				t.Errorf("config set %s: %v, with the warning %q", key, err, warning)
 			}
+			if scope == consequence.Topic {
+				file := b.Command(apply.Command)
+				file.Stdin = fmt.Sprintf("topics: [{name: %s, config: {%[1]s: %q}}]", key, example[0])
+				if _, stderr, err := file.Run("-f", "-", "--dry-run"); err != nil || !strings.Contains(stderr, warning) {
+					t.Errorf("apply does not warn of %s with %q: %v, %q", key, warning, err, stderr)
+				}
+			}
 			form := url.Values{"action": {"set"}, "name": {key}, "value": {example[0]}}
 			shown := postForm(t, "http://"+b.HTTPAddr()+page+"/settings", form)
 			if !strings.Contains(shown, warning) || !strings.Contains(shown, "Confirm the change") {
@@ -108,6 +118,12 @@ func TestUnsyncedTopicsAreReported(t *testing.T) {
 	shown := postForm(t, "http://"+b.HTTPAddr()+"/topics", url.Values{"name": {"c"}, "settings": {setting}})
 	if !strings.Contains(shown, warning) {
 		t.Errorf("the console does not ask: %s", shown)
+	}
+	link := clitest.StartBroker(t).Command(mirror.Command)
+	out, stderr, err := link.Run("create", "old", sourceFlag(t, "bootstrap.servers="+b.Addr()), "--topics", "a",
+		"--include-settings", "flush.messages", "--timeout=1m")
+	if err != nil || !strings.Contains(out+stderr, warning) {
+		t.Errorf("mirror create: %v, %q", err, out+stderr)
 	}
 	check.Prints("note: a power cut can lose acknowledged records of 2 topics with flush.messages above 1: a, b;",
 		"--strict")

@@ -15,6 +15,7 @@ type Severity string
 const (
 	Critical  Severity = "critical" // clients fail now, or are about to
 	Attention Severity = "attention"
+	Note      Severity = "note" // nothing needs to be done
 )
 
 // Warning is a problem in the form of the console. Its texts are complete sentences.
@@ -54,6 +55,8 @@ func warningOf(p problem.Problem) Warning {
 	}
 	if p.Critical() {
 		w.Severity = Critical
+	} else if p.Kind.Impact == problem.Note {
+		w.Severity = Note
 	}
 	switch p.Subject.Type {
 	case problem.BrokerType:
