@@ -56,8 +56,8 @@ func (o *owned) producerID(addr, id, topic string) int64 {
 	return producer
 }
 
-// TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor data meta, and back: the broker serves the same on either, and
-// does not start on what was moved away.
+// TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor data meta, and back: the
+// broker serves the same on either, and does not start on what was moved away.
 func TestMoveMetadata(t *testing.T) {
 	t.Parallel()
 	server, dir := peer.ZooKeeper(t), t.TempDir()

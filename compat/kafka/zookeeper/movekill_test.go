@@ -188,8 +188,8 @@ func (m *moved) killedOnce(verb, zk string, writes int, late bool) (killed bool)
 	return killed
 }
 
-// TestMoveKilled kills gregor data meta at each of its writes to ZooKeeper, once before it arrives and once after: a broker starts on one side at most, and the
-// command can be repeated.
+// TestMoveKilled kills gregor data meta at each of its writes to ZooKeeper, once before it arrives and once after: a
+// broker starts on one side at most, and the command can be repeated.
 func TestMoveKilled(t *testing.T) {
 	long.Only(t)
 	m := &moved{t: t, dir: t.TempDir(), exec: startExecutioner(t, peer.ZooKeeper(t))}

@@ -102,7 +102,8 @@ func TestCommandsAndFlags(t *testing.T) {
 	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
 }
 
-// addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the parent.
+// addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the
+// parent.
 func addUnlisted(t *testing.T, to names, path []string) {
 	parent := gregor(t, append(slices.Clone(path[:len(path)-1]), "--help")...)
 	if !slices.Equal(parent, gregor(t, append(slices.Clone(path), "--help")...)) {

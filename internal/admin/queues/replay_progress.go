@@ -66,7 +66,8 @@ func (r *Replay) awaitProgress(ctx context.Context) error {
 	}
 }
 
-// checkProgressTopic refuses a topic that would forget the progress. It trusts one whose settings the user may not read.
+// checkProgressTopic refuses a topic that would forget the progress. It trusts one whose settings the user may not
+// read.
 func (r *Replay) checkProgressTopic(ctx context.Context, topic string) error {
 	settings, _ := ReadTopic(ctx, r.Cluster, topic)
 	if policy, known := settings[policyKey]; known && policy.Value != "compact" {

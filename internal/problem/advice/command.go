@@ -10,8 +10,8 @@ import (
 // Operand is an argument that a user has chosen, such as the name of a topic. It may begin with a hyphen.
 type Operand string
 
-// Command returns a command line such as "gregor topic trim orders -p 3". The command is "topic trim", and each argument
-// becomes one word. If an operand would be taken for a flag, all operands go last, after "--".
+// Command returns a command line such as "gregor topic trim orders -p 3". The command is "topic trim", and each
+// argument becomes one word. If an operand would be taken for a flag, all operands go last, after "--".
 func Command(command string, args ...any) string {
 	var inOrder, flags, operands []string
 	looksLikeFlag := false

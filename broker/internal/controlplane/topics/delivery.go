@@ -129,7 +129,8 @@ func (a *Admin) checkDelivery(c *change) error {
 	}
 	target := c.next.Delivery.To
 	if c.by == byLink {
-		// A link acts without a user, so it may deliver only to its own mirrors: the source decides their records anyway.
+		// A link acts without a user, so it may deliver only to its own mirrors: the source decides their records
+		// anyway.
 		keys, err := c.others(target)
 		if err != nil {
 			return err

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/problem/advice"
 )
 
-// Command returns a command that reaches this broker. The words after "--" are operands, which a client may have chosen.
+// Command returns a command that reaches this broker. The words after "--" are operands, which a client may have
+// chosen.
 func (v View) Command(command string, words ...any) (string, error) {
 	bootstrap, err := v.bootstrap()
 	if err != nil {

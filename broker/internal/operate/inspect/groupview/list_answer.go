@@ -86,7 +86,8 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 		}
 		r := rank{ID: rawID(g.ID), Type: g.Type, State: g.State, Members: g.Members}
 		if isLagColumn(column) {
-			// A sample has the lag in all topics. It stands in for that in one, which would take as long to measure again.
+			// A sample has the lag in all topics. It stands in for that in one, which would take as long to measure
+			// again.
 			if t, ok := sampled.visibleTotal(g.ID, visible); ok {
 				r.Records, r.Millis = t.records, t.millis
 			} else {
