@@ -121,6 +121,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		if !stoodStill && !m.standstill.recent() {
 			m.noteLapse(w.id, conn.roundTrip)
 		}
+		w.allow(m.conf.Timeout) // or a tick could find it silent again, and the same pause would count twice
 		m.notePause(w.id, stoodStill)
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
 		w.replacedUs.Store(namesAsReplaced(resp, m.conf.Cluster.Snapshot().Self))
