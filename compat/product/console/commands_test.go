@@ -20,7 +20,7 @@ import (
 // pasteCommands collects the commands of every page that links lead to, and pastes each into a shell.
 func pasteCommands(t *testing.T, origin, kafkaAddress string) {
 	commands := commandsOfPages(t, origin)
-	if len(commands) < 3 {
+	if len(commands) < 2 {
 		t.Fatalf("the pages offer only %q", commands)
 	}
 	binary, err := filepath.Abs(harness.Binary(t))

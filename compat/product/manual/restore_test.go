@@ -9,7 +9,8 @@ func TestRestoringFromABucket(t *testing.T) {
 	t.Parallel()
 	const shown = "file:///mnt/tier"
 	sh, url := newShell(t), "file://"+t.TempDir()
-	sh.prelude = strings.Replace(prelude, "\t*)", "\trestore) \"$BINARY\" \"$@\" ;;\n\t*)", 1)
+	const withoutBroker = `backup) if [ "$2" = restore ]; then "$BINARY" "$@"; else "$BINARY" "$@" -b "$ADDR"; fi ;;`
+	sh.prelude = strings.Replace(prelude, "\t*)", "\t"+withoutBroker+"\n\t*)", 1)
 	sh.run("gregor serve --backup " + url + " -s gregor.remote.backup.interval.ms=100")
 	sh.run(`gregor topic create sessions --config gregor.backup.enable=false
 gregor topic create orders
