@@ -29,7 +29,10 @@ func offeredCommands(t *testing.T) []string {
 		switch n := n.(type) {
 		case *ast.CallExpr:
 			if isName(n.Fun, "advice", "Command") && literal(n.Args[0]) != "" {
-				commands[exampleOf(n)] = true
+				example := exampleOf(n)
+				if !strings.Contains(example, " --data-dir ") { // that works on a stopped node
+					commands[example] = true
+				}
 			}
 		case *ast.KeyValueExpr:
 			if key, ok := n.Key.(*ast.Ident); ok && key.Name == "Command" && namesGregor(n.Value) {

@@ -82,7 +82,7 @@ func TestCommandsAndConsoleAgreeOnDangerousSettings(t *testing.T) {
 			if err != nil || !strings.Contains(warning, key) {
 				t.Errorf("config set %s: %v, with the warning %q", key, err, warning)
 			}
-			if scope == consequence.Topic {
+			if scope == consequence.Topic && key != "gregor.retention.groups" { // a file only adds to that list
 				file := b.Command(apply.Command)
 				file.Stdin = fmt.Sprintf("topics: [{name: %s, config: {%[1]s: %q}}]", key, example[0])
 				if _, stderr, err := file.Run("-f", "-", "--dry-run"); err != nil || !strings.Contains(stderr, warning) {
