@@ -109,8 +109,8 @@ func (n *Node) outdatedMetadata(outdated *metadatadir.OutdatedError) decision.It
 
 // readQuorum returns the data directory that has the quorum directory, if any, and the damage of the latter.
 func (n *Node) readQuorum() (dir string, damage *store.DamageError, err error) {
-	if dir, err = store.Find(n.dirs...); dir == "" {
-		return "", nil, nil // unusableMetadata reports the error
+	if dir, _ = store.Find(n.dirs...); dir == "" { // unusableMetadata reports the error
+		return "", nil, nil
 	}
 	if _, err = store.ReadOffline(dir); errors.As(err, &damage) {
 		return dir, damage, nil
