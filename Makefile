@@ -77,7 +77,7 @@ e2e: ## Test the real binary with a Go client, kill -9 included, and the command
 	go -C compat test -vet=off -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
 # These start no goroutines, and their simulations are slow under the race detector.
-SEQUENTIAL = broker/group broker/metamove broker/txn internal/placement log/batch \
+SEQUENTIAL = broker/group broker/metamove broker/txn internal/admin/placement log/batch \
 	$(addprefix broker/internal/,storage/archive replication/election replication/isr records/delivery/timetable \
 		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
 		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup streamsgroup task topology))

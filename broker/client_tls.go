@@ -3,7 +3,7 @@ package broker
 import (
 	"crypto/tls"
 
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
 )
 
 // ClientTLS returns the TLS configuration that the ssl.* settings of a Kafka client describe, and reads their PEM,

@@ -1,6 +1,6 @@
 package broker
 
-import "gregor/internal/jaas"
+import "gregor/internal/login/jaas"
 
 // ParseJAAS reads the value of sasl.jaas.config, or the section KafkaClient in the text of a JAAS file, and returns the
 // class of the login module with its options. The error names the place of a mistake and holds no secret.

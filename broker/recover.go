@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/offline"
-	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/offline/unblock"
 )
 

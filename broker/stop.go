@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/internal/replication/repair"
-	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/integrity/repair"
 	"gregor/log/logdir"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 )
 
 // declaredParts is empty unless the settings declare a state.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/decision"
-	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/integrity/repair"
+	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/operate/repairapi"
-	"gregor/broker/internal/replication/repair"
 	"gregor/internal/problem"
 )
 

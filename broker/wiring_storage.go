@@ -5,12 +5,12 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/replication/repair"
+	"gregor/broker/internal/integrity/repair"
+	"gregor/broker/internal/integrity/scrub"
+	"gregor/broker/internal/integrity/vanished"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
-	"gregor/broker/internal/storage/filewatch"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/logdirapi"
 	"gregor/broker/meta"
@@ -20,7 +20,7 @@ import (
 type storageParts struct {
 	diskAlarm  *replica.DiskAlarm
 	disks      *diskspace.Guard
-	files      *filewatch.Watcher
+	files      *vanished.Watcher
 	keyIndexes *keyindex.Indexer
 	archiver   *archiver.Archiver
 	scrubber   *scrub.Scrubber
@@ -50,7 +50,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 
 // createFileWatcher notes which files the broker has opened. They are watched from serve on.
 func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
-	s.storage.files, err = filewatch.New(filewatch.Config{
+	s.storage.files, err = vanished.New(filewatch.Config{
 		NodeID:           b.store.NodeID,
 		FS:               b.fs,
 		Dirs:             b.store.Dirs,

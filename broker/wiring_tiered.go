@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
-	"gregor/broker/internal/tiered/refill"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/internal/tiered/segments"
 )

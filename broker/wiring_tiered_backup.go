@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/refill"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/offline/restore"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/internal/tiered/refill"
 	"gregor/log/logdir"
 )
 

@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/backup/backupapi"
 	"gregor/broker/internal/operate/inspect/adminrelay"
-	"gregor/broker/internal/tiered/backupapi"
 )
 
 // answerBackupQuestions also runs without a bucket, so that the commands can say what is missing.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/syserr"
 	"gregor/log/batch"
 	"gregor/log/producer"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"

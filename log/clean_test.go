@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 // contents is what the files of a log must hold. It names only what is durable, so no crash makes it untrue.

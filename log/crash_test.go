@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )

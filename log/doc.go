@@ -27,7 +27,7 @@
 // there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone
 // or a marker, and a Rebuild replaces its log if so. purges.mu is a leaf.
 //
-// Tiered storage (tier*.go, reached through internal/tierlog). A log with a tier mark may start below its first
+// Tiered storage (tier*.go, reached through internal/logapi/tierlog). A log with a tier mark may start below its first
 // segment. Its leader epochs reach back to the log start, and it keeps the producer snapshot at its first segment.
 //
 // # Files

@@ -9,7 +9,7 @@ import (
 	"sort"
 	"strconv"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"

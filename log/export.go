@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/internal/uncached"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )

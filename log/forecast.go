@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 // Forecast is what retention would do to a log now, and what it will do later if nothing is appended. Times are in

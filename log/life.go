@@ -3,7 +3,7 @@ package log
 import (
 	"fmt"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

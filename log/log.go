@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/mirrorlog"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/producer"

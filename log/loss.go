@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -3,7 +3,7 @@ package log
 import (
 	"testing"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 func TestTieringWaitsForMissingOffsets(t *testing.T) {

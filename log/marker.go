@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"

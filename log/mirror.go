@@ -3,7 +3,7 @@ package log
 import (
 	"fmt"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 )
 

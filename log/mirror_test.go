@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/mirrorlog"
-	"gregor/internal/seedtest"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"

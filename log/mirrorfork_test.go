@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/producer"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/internal/pacing"
+	"gregor/internal/limits/pacing"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )

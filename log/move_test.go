@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/vfs"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )

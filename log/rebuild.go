@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 )
 
 // A rebuild is written to a subdirectory of the log, whose name tells Open how far it got. Apache Kafka ignores

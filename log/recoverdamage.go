@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )

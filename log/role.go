@@ -4,7 +4,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 )
 
 // role says who may write to a log. Guarded by Log.mu.

@@ -1,7 +1,7 @@
 package log
 
 import (
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 

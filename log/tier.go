@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 // These have unexported names, so that embedding them exports nothing.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"

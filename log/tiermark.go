@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/syserr"
-	"gregor/internal/tierlog"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )

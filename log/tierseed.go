@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/atomicfile"
-	"gregor/internal/tierlog"
+	"gregor/internal/files/atomicfile"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )

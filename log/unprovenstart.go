@@ -3,7 +3,7 @@ package log
 import (
 	"fmt"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 // unprovenStart is a replica's log start for which there is only a number without a checksum, or only the absence of

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"gregor/internal/deferred"
+	"gregor/internal/logapi/deferred"
 )
 
 const (

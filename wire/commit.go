@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/deferred"
+	"gregor/internal/logapi/deferred"
 )
 
 const (

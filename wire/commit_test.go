@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/deferred"
+	"gregor/internal/logapi/deferred"
 )
 
 // fakeDisk handles Produce requests as the broker does: it defers their commit, and they are ready after it.

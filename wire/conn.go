@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/budget"
-	"gregor/internal/deferred"
+	"gregor/internal/limits/budget"
+	"gregor/internal/logapi/deferred"
 )
 
 // conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.

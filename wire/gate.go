@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 const (

@@ -3,7 +3,7 @@ package wire
 import (
 	"net/netip"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 const (

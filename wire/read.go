@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 // room returns where the next bytes go. As long as frames are small a whole chunk is read at once. Of a large frame exactly the rest and the

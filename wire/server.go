@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 // ErrShutdown is the context.Cause of a request's context that Shutdown has ended.

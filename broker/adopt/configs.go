@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // Configs is what the directories do not tell of topics.

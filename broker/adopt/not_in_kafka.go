@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // NotInKafka describes the state in a cluster's metadata that Apache Kafka would not serve, in one line for each kind.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"

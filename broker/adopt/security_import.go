@@ -18,7 +18,7 @@ import (
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // securityImportedPath exists in a tree that began with the ACLs, credentials and tokens of Kafka's metadata. Only then

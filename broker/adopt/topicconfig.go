@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/kraft"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 // configure gives each topic its own settings.

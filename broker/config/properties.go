@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // MaxPropertiesSize limits a properties file, in bytes.

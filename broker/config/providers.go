@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // Kafka's own config providers (KIP-297, KIP-632, KIP-887).

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/internal/units"
+	"gregor/internal/limits/units"
 )
 
 // quantity matches a number followed by a word, such as "7d" or "1.5 GB", and the rest of a value like "1h30m".

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestRandom lets clients of all kinds do anything at any time, with writes that fail and restarts, and checks after every event what must

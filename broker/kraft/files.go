@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )

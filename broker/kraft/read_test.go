@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 )

@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/internal/core/loglimit"
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // ErrAuthentication says that a broker is running, but that the TLS handshake or the SASL login with it has failed.

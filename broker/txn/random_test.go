@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestRandom lets processes that share a transactional id do anything at any time, with writes that fail, markers that fail, and crashes between

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/pagetest"
+	"gregor/internal/testkit/pagetest"
 )
 
 var update = flag.Bool("update", false, "write the reference of commands")

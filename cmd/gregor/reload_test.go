@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // syncBuffer is written to by one goroutine and read by another.

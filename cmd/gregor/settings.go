@@ -17,7 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/units"
+	"gregor/internal/limits/units"
 )
 
 const clusterKey = "gregor.cluster"

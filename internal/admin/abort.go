@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/txnabort"
 )
 

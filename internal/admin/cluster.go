@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 // Cluster sends requests in the name of one user. It must be safe for concurrent use.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // The keys of a broker that concern moves between its log directories.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/consequence"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // ChangesPerRequest keeps each request short: a controller writes to its metadata for each partition or topic in it.

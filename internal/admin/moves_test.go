@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func TestCheckRacks(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Partition is a partition as Metadata describes it.

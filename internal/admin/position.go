@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // PositionForms lists the ways to write a position, for help texts.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 // restoreAttempts is for how many timeouts a partition may be unavailable, which lets a restore outlast an election.

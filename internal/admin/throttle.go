@@ -14,7 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // The keys of a broker that limit the copying of throttled replicas.

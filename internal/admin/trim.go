@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Trim says which records to delete.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/pagetest"
 	"gregor/internal/problem"
 	"gregor/internal/problem/problemtest"
+	"gregor/internal/testkit/pagetest"
 )
 
 var update = flag.Bool("update", false, "write the tables of the page on troubleshooting")

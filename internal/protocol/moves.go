@@ -1,6 +1,6 @@
 package protocol
 
-import "gregor/internal/placement"
+import "gregor/internal/admin/placement"
 
 // Any broker passes these on to the controller.
 const (

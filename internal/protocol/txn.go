@@ -3,7 +3,7 @@ package protocol
 import (
 	"time"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // ExplainTxn asks any broker about a transactional id or, without one, about all transactions that hold something back.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/schema/schematest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 func TestReprints(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 )
 
 // DefaultMaxDecompressed bounds what a compressed batch may inflate to, in bytes, when Rules do not say.

@@ -1,6 +1,6 @@
 package batch
 
-import "gregor/internal/recordhook"
+import "gregor/internal/logapi/recordhook"
 
 // hook has an unexported name, so that embedding it exports nothing.
 type hook = recordhook.Slot

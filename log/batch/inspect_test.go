@@ -7,7 +7,7 @@ import (
 	"math"
 	"testing"
 
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 )
 
 func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 )
 
 // pass is one walk over the records of a batch.

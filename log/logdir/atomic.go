@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/vfs"

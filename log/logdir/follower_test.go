@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"

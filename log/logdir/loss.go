@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log"
 	"gregor/log/vfs"
 )

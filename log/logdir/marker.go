@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log"
 )
 

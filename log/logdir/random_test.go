@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/syserr"
-	"gregor/internal/tierlog"
 	"gregor/log"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

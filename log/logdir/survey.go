@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs/crashfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )

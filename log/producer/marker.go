@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 )
 
 // Marker is a transaction marker (control batch) of a producer.

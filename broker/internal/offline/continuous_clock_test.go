@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gregor/broker"
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/internal/tiered/backup"
 )
 
 func TestClockThatGoesBackKeepsThePast(t *testing.T) {

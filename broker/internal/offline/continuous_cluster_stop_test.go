@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/internal/tiered/backup"
 )
 
 // startRarelyBackedUp starts three nodes that store a moment only when they are asked to.

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/extents"
 )
 
 func TestBackupCatchesUpWithAFasterCleaner(t *testing.T) {

@@ -14,15 +14,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/extents"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 )

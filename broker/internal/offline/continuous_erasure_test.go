@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
 )
 
 // erase does what the manual says.

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
-	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/objectstore"
 )
 

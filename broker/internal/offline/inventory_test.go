@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 func TestExportNamesWhatKafkaLacksAndImportBringsItBack(t *testing.T) {

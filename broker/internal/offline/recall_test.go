@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"

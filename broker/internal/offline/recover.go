@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gregor/broker/adopt"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/offline/unblock"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"

@@ -8,13 +8,13 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/offline/recall"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/meta"
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/internal/protocol"
 )
 

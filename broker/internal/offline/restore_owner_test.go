@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func (s *site) startError(dir string, more ...string) error {

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/backup/restore"
 )
 
 const initialUsers = "gregor.initial.scram.users"

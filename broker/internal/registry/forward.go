@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

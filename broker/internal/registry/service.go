@@ -17,8 +17,8 @@ import (
 	"gregor/broker/internal/registry/store"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/security/audit"
-	"gregor/internal/lru"
-	"gregor/internal/registryapi"
+	"gregor/internal/limits/lru"
+	"gregor/internal/protocol/registryapi"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 // question is answered by every broker, which forwards it to the leader if it has to.

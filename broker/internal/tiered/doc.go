@@ -13,7 +13,7 @@
 //	reader       serves remote segments to consumers from a cache
 //	extents      keeps ranges of logs in shared objects
 //	backup       stores consistent moments of the whole cluster
-//	seed         fills a log from the segments and the backup, for offline/restore and refill
+//	seed         fills a log from the segments and the backup, for backup/restore and refill
 //	refill       brings back what no replica has any more
 //	backupapi    answers gregor backup, and reads one topic of a moment
 //	status       sums all this up for health checks and metrics

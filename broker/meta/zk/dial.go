@@ -17,7 +17,7 @@ import (
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/network"
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // firstGreeting is how long a server has for its first response. A ZooKeeper that is starting accepts connections

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 func TestDigestOfTheExampleInRFC2831(t *testing.T) {

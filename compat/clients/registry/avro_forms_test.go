@@ -11,7 +11,7 @@ import (
 	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/internal/schema/schematest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // avroProof talks to a registry and to one run of AvroForms.java.

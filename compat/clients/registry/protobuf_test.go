@@ -14,7 +14,7 @@ import (
 	"gregor/compat/internal/maven"
 	"gregor/compat/jars"
 	"gregor/internal/schema/schematest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // protobufProof talks to a registry and to one run of ProtobufForms.java.

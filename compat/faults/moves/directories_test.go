@@ -11,8 +11,8 @@ import (
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
 	"gregor/compat/peer"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
 )
 
 // The application keeps running, since the broker keeps its address.

@@ -11,9 +11,9 @@ import (
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/poll"
 	"gregor/compat/internal/seaweed"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/apptest"
 )
 
 func TestBrokerLosesItsDisk(t *testing.T) { loseAllDisks(t, 1, 1) }

@@ -14,9 +14,9 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
-	"gregor/internal/seedtest"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // hangLimit catches a step that never ends. It measures nothing.

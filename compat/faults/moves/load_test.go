@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/compat/internal/long"
-	"gregor/internal/apptest"
+	"gregor/internal/testkit/apptest"
 )
 
 // The faults follow each other without a pause, so they meet clients that are still recovering from the last one.

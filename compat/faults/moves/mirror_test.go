@@ -11,8 +11,8 @@ import (
 
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/poll"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
 )
 
 // link is a mirror of everything between two sites.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
 )
 
 func TestRestoreFromTheBucket(t *testing.T) {

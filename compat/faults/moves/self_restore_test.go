@@ -21,8 +21,8 @@ import (
 	"gregor/compat/internal/maven"
 	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
 )
 
 func TestClientsStayUpThroughASelfRestore(t *testing.T) {

@@ -10,47 +10,47 @@ import (
 // longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"internal": {"internal/textfile", "internal/certtest"},
-		"wire":     {"wire", "internal/backoff", "internal/budget", "internal/deferred"},
-		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/openfile", "internal/recordhook", "internal/syserr",
-			"internal/atomicfile", "internal/pacing", "internal/tierlog"},
+		"internal": {"internal/files/textfile", "internal/testkit/certtest"},
+		"wire":     {"wire", "internal/limits/backoff", "internal/limits/budget", "internal/logapi/deferred"},
+		"log": {"log", "internal/filelimit", "internal/logapi/mirrorlog", "internal/openfile", "internal/logapi/recordhook", "internal/syserr",
+			"internal/files/atomicfile", "internal/limits/pacing", "internal/logapi/tierlog"},
 
-		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/backoff", "internal/placement",
+		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/limits/backoff", "internal/admin/placement",
 			"internal/txnabort", "internal/admin", "internal/protocol", "log/batch"},
-		"internal/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/backoff", "internal/inventory",
-			"internal/protocol", "internal/registryapi", "internal/schema", "internal/schemaclient", "internal/textfile", "internal/units"},
+		"internal/admin/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/limits/backoff", "internal/admin/inventory",
+			"internal/protocol", "internal/protocol/registryapi", "internal/schema", "internal/schema/schemaclient", "internal/files/textfile", "internal/limits/units"},
 
-		"internal/apptest":                  {"broker/peers", "internal/inventory", "internal/problem", "internal/protocol", "internal/registryapi"},
+		"internal/testkit/apptest":          {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "internal/protocol/registryapi"},
 		brokerAreas + "/testkit/simulation": {"broker", "log", "internal"},
 
-		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru", "internal/textfile"},
+		"internal/schema/schemaclient": {"internal/schema", "internal/protocol/registryapi", "internal/limits/lru", "internal/files/textfile"},
 
-		"internal/clientauth":  {"internal/lockout", "internal/oauthclient"},
-		"internal/oauthclient": {"internal/lockout", "internal/textfile"},
-		"internal/tlssettings": {"broker/config", "internal/keystore", "internal/tlsverify"},
+		"internal/login/clientauth":  {"internal/login/lockout", "internal/login/oauthclient"},
+		"internal/login/oauthclient": {"internal/login/lockout", "internal/files/textfile"},
+		"internal/login/tlssettings": {"broker/config", "internal/login/keystore", "internal/tlsverify"},
 
-		"internal/atomicfile": {"log/vfs"},
-		"internal/mirrorlog":  {"log/batch"},
-		"internal/problem":    {"internal/problem"},
-		"internal/protocol":   {"internal/placement", "internal/problem"},
-		"internal/txnabort":   {"internal/protocol"},
+		"internal/files/atomicfile": {"log/vfs"},
+		"internal/logapi/mirrorlog": {"log/batch"},
+		"internal/problem":          {"internal/problem"},
+		"internal/protocol":         {"internal/admin/placement", "internal/problem"},
+		"internal/txnabort":         {"internal/protocol"},
 
 		"internal/schema": {"internal/schema"},
 		// KAFKA_OPTS may name the JAAS file and krb5.conf.
-		"internal/jaas":     {"internal/javaopts", "internal/textfile"},
-		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/lockout", "internal/textfile"},
+		"internal/login/jaas":     {"internal/javaopts", "internal/files/textfile"},
+		"internal/login/kerberos": {"internal/login/kerberos", "internal/javaopts", "internal/login/lockout", "internal/files/textfile"},
 
-		"broker":    {"broker", "wire", "log", "internal/declared", "internal/problem", "internal/jaas", "internal/tlssettings"},
+		"broker":    {"broker", "wire", "log", "internal/admin/declared", "internal/problem", "internal/login/jaas", "internal/login/tlssettings"},
 		brokerAreas: {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/certtest", "internal/kerberos", "internal/tierlog",
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/testkit/certtest", "internal/login/kerberos", "internal/logapi/tierlog",
 			"internal/protocol"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/":      {"broker/", "internal/lockout", "internal/syserr", "internal/textfile", "internal/units"},
-		"broker/kraft": {"broker/", "internal/atomicfile", "log/batch", "log/vfs"},
+		"broker/":      {"broker/", "internal/login/lockout", "internal/syserr", "internal/files/textfile", "internal/limits/units"},
+		"broker/kraft": {"broker/", "internal/files/atomicfile", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/admin/consequence",
-			"internal/inventory", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
+			"internal/admin/inventory", "internal/logapi/mirrorlog", "internal/files/textfile", "internal/logapi/tierlog"},
 
-		"cmd":        {"broker", "internal/problem/advice", "internal/units", commandAreas},
+		"cmd":        {"broker", "internal/problem/advice", "internal/limits/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.
@@ -59,7 +59,7 @@ func mayImport() map[string][]string {
 		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
 		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
 
-		"compat/faults/moves": {"compat", "internal/apptest", "internal/inventory", "internal/protocol"}, // a client, and what it may expect
+		"compat/faults/moves": {"compat", "internal/testkit/apptest", "internal/admin/inventory", "internal/protocol"}, // a client, and what it may expect
 
 		"compat/clients/registry": {"compat", "internal/schema/schematest"}, // only generates its input
 	}
@@ -85,7 +85,7 @@ func httpUsers() []string {
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
 func stateMachines() []string {
 	return slices.Concat(
-		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/placement"},
+		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/admin/placement"},
 		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
 			"registry/model",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
@@ -158,7 +158,7 @@ func (l layers) checkImports(f *source) []violation {
 // testMayImport lifts the rules for the tests of the broker and the commands. Those of wire and log stay independent
 // of the broker, and those in compat see it only from outside.
 func testMayImport(dir, pkg string) bool {
-	return withinAny(pkg, "internal/pagetest", "internal/seedtest") ||
+	return withinAny(pkg, "internal/testkit/pagetest", "internal/testkit/seedtest") ||
 		withinAny(dir, "broker", "cmd") && !within(pkg, "compat")
 }
 

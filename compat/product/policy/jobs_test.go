@@ -22,13 +22,13 @@ func unsupervised() map[string][]string {
 		},
 		"their result is checked: the ISR, the copied offsets, the damage that remains": {
 			"replication/isrchange:checkFollowers", "mirror/fetcher",
-			"replication/scrub:runRetries", "replication/scrub:runSuspects",
+			"integrity/scrub:runRetries", "integrity/scrub:runSuspects",
 		},
 		"they serve requests, whose clients get the error": {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",
 			"controlplane/activecontroller:renew", "controlplane/clusterwide:awaitReplacement",
 		},
-		"they end by a deadline, and cannot fail": {"tiered/backup:releaseHolds"},
+		"they end by a deadline, and cannot fail": {"backup:releaseHolds"},
 		"they only tend a cache or a chart":       {"operate/inspect/history:run", "tiered/reader:maintain"},
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/pagetest"
+	"gregor/internal/testkit/pagetest"
 )
 
 var update = flag.Bool("update", false, "write the tables of the page on dangerous changes")

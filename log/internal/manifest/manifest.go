@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/log/logdir"
 )
 

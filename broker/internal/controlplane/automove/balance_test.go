@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

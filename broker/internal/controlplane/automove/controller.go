@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Controller is the active controller under one controller epoch. The values for one epoch are equal.

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // describeTimeout is how long a broker has to describe its disks.

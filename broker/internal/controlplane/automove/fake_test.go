@@ -19,7 +19,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // The time between two steps.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

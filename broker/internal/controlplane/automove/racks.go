@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/knownbrokers"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // loadRacks reads the racks of the brokers that were already down when this controller was elected.

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 	"gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

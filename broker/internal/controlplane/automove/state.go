@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // forgetDrained is how long a drained broker of a cluster on ZooKeeper may be absent before its id counts as free.

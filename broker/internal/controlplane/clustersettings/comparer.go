@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 

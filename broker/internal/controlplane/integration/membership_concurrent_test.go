@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/logdir"
 )
 

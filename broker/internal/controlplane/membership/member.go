@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/tombstone"
-	"gregor/broker/internal/replication/ledger"
+	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 // Shutdown configures the controlled shutdown.

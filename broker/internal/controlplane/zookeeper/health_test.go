@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/certtest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestOnlyALastingOutageIsAProblem(t *testing.T) {

@@ -3,7 +3,7 @@ package zookeeper
 import (
 	"gregor/broker/config"
 	"gregor/broker/meta/zk"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
 )
 
 // loadLogin returns the user in the Client section of the JAAS file, or nil if there is no such section.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/internal/certtest"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestClientSectionIsUsedOrRefused(t *testing.T) {

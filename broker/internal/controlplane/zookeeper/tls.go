@@ -8,7 +8,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
 )
 
 // loadTLS reads the stores of zookeeper.ssl.*. The result is zero for a connection without TLS.

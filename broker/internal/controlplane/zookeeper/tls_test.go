@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/broker/config"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestPEMFilesSavedOnWindows(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/vfs/faultfs"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 // The delay before a retry doubles from minBackoff to maxBackoff.

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/txnabort"
 	"gregor/log"
 	"gregor/log/producer"

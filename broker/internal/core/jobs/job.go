@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/shortage"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 

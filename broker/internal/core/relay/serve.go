@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/peers"
-	"gregor/internal/deferred"
+	"gregor/internal/logapi/deferred"
 	"gregor/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // carrier is the mirror's code for one kind of state. Both functions report with comparison.lacks, and may be nil.

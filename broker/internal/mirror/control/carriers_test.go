@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"testing"
 
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 func TestEveryKindHasOneCarrier(t *testing.T) {

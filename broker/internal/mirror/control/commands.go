@@ -6,7 +6,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func (m *Manager) pause(ctx context.Context, req api.Request, s mirrorapi.Selection) (mirrorapi.Result, error) {

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // offsetsRequest asks a group coordinator to commit copied offsets. The answer has a result for each group.

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 )

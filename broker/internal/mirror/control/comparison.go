@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/peers"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // comparison collects what the source has and this side lacks. It is not safe for concurrent use.

@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/peers"
-	"gregor/internal/inventory"
-	"gregor/internal/placement"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/admin/placement"
 )
 
 const deliverToKey = "gregor.deliver.to"

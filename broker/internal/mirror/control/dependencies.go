@@ -10,9 +10,9 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // This file finds the topics that an application needs although the link's pattern does not match them.

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // readHistories returns what the source tells of the topics' own mirrors. A topic that it does not describe is left out.

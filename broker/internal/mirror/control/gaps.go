@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // This file keeps the result of a link's last comparison, which status, verify, failover and health report. It is also

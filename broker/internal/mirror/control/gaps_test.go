@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/mirror/link"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 func TestStoredGapsKeepTheirBytes(t *testing.T) {

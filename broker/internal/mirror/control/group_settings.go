@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/progress"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // groupPlaces tells by their topics on which side groups run.

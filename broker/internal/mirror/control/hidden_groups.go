@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/security/acl"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // nameHidden says where the rights of the link's user may hide groups or their topics. Nothing else names those, so the

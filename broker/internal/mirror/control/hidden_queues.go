@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/protocol"
 )
 

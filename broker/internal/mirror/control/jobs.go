@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // graceRounds is how many rounds a part of a link may fail. They outlast an election on either side.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/api"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // uncreated is the gap for a topic that a later round may still create.

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // A group that the source has deleted may have progress here that is not marked as a copy: that of a share group, or

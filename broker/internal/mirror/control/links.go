@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/meta"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

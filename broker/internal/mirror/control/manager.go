@@ -28,8 +28,8 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/meta"
-	"gregor/internal/clientauth"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/login/clientauth"
 	"gregor/internal/problem"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // membersTimeout keeps a source that hangs from holding up the status.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 const readAdvice = "allow it READ and DESCRIBE_CONFIGS on them, or name them in gregor mirror update --exclude"

@@ -16,9 +16,9 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/placement"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.

@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
-	"gregor/internal/lockout"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/lockout"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // plan is a new or changed link that is checked against both clusters before it is stored.

@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/inventory"
-	"gregor/internal/placement"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/admin/placement"
 )
 
 // storeTimeout limits the wait for this cluster's coordinators.

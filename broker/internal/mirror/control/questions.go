@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/quota"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // In this file, the name of a quota is the path of its entity, a slash and its key.

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/peers"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

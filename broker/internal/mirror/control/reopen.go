@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // splitTopics returns the link's topics that belong to this side, and the others apart from the sorted moving ones.

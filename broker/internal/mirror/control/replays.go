@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/peers"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/protocol"
 )
 

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // thoroughRounds is how many rounds there are for each thorough one.

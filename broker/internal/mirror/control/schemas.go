@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // Schemas travel as the records of their topic. This file sees to it that no id comes to mean two schemas.

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // settingsPerRound limits the work that a link with many topics causes at its source.

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // copyShares copies the progress of the matching share groups.

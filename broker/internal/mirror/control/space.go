@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // checkSpace follows checkTopics, which finds out what is tiered on each side.

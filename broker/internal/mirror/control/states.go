@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // topic is a local topic of a link, as it was at one moment.

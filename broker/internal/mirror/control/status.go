@@ -14,10 +14,10 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // status contacts the source only for a fresh comparison.

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 const maxPatternBytes = 32 << 10

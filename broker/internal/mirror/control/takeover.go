@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/quota"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // A link changes only the ACLs, users and quotas that it owns. On the way back they all exist already, so --adopt takes

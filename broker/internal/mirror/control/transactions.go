@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
 )
 

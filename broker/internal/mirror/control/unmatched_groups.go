@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // compareGroups names the groups that read the link's topics, and that its pattern leaves out. That takes the offsets

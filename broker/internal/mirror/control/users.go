@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/quota"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 func principalOf(user string) string { return "User:" + user }

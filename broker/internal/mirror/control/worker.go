@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/inventory"
-	"gregor/internal/lockout"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/login/lockout"
 )
 
 // worker runs one link under one controller epoch.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/emptyfetch"
+	"gregor/internal/protocol/emptyfetch"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/mirrorlog"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/replication/isr"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/mirrorlog"
-	"gregor/internal/seedtest"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 )
 

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
 )
 

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/mirror/link"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // Report implements link.Reporter.

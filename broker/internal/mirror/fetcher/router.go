@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/peers"
-	"gregor/internal/pacing"
+	"gregor/internal/limits/pacing"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/isr"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // A follower may have copied more from an earlier leader, and would keep that if it were elected.

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const byteRate, sha256Key = "producer_byte_rate", "SCRAM-SHA-256"

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log/batch"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestTheConsoleShowsLinks(t *testing.T) {

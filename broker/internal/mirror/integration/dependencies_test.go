@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const schemas = "_schemas"

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log/batch"
 )
 

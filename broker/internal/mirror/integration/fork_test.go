@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 	"gregor/log/batch"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestStandbyThatLacksATopic(t *testing.T) {

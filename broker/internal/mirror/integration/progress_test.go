@@ -17,8 +17,8 @@ import (
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const groupConfig = kmsg.ConfigResourceTypeGroupConfig

@@ -18,7 +18,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // proxy makes a source look like an old Kafka, and can let it hang or be replaced.

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestAQueueOfThisSideKeepsItsGroupSettings(t *testing.T) {

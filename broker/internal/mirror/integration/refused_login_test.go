@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/lockout"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/lockout"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestRefusedPasswordIsPausedUntilAnUpdate(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func (s *side) adoptWithAccess(source *side) (plan string) {

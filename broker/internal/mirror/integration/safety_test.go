@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestRecordsThatCannotBeComparedAreNotGivenUp(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 var manyTopics = flag.Int("topics", 120, "the topics of TestManyTopics, each with two partitions; -v shows its times")

@@ -19,11 +19,11 @@ import (
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/certtest"
-	"gregor/internal/clientauth"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/oauthclient"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/certtest"
 )
 
 func loginAt(source *side, user string) mirrorapi.LinkRequest {

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/mirrorapi"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func (s *side) awaitKey(topic, key, value string) {

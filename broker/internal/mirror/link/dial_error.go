@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/lockout"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/lockout"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // dialError is an error of package peers, whose advice is for the brokers of one cluster, with advice for a link.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gregor/broker/meta"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 )
 
 // GapsPath has the result of the last comparison. It is no node of its own, so that an older gregor can delete the link.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // Guards remembers the refused logins of a broker's links. The fetchers and the controller share it, because their

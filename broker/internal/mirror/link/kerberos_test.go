@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/tickettest"
-	"gregor/internal/kerberos"
-	"gregor/internal/lockout"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/kerberos"
+	"gregor/internal/login/lockout"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestKerberosTakesNothingFromTheBroker(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/clientauth"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func FuzzParseTopic(f *testing.F) {

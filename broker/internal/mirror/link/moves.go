@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"gregor/broker/meta"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // CheckNone returns an error if a tree has a link, so that it must not go where Apache Kafka may use it.

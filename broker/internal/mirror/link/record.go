@@ -1,6 +1,6 @@
 package link
 
-import "gregor/internal/mirrorapi"
+import "gregor/internal/protocol/mirrorapi"
 
 // TopicsPath has a Record for each topic of a link.
 func TopicsPath(link string) string { return Path(link) + "/topics" }

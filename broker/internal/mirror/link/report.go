@@ -1,6 +1,6 @@
 package link
 
-import "gregor/internal/mirrorapi"
+import "gregor/internal/protocol/mirrorapi"
 
 // Reporter returns the mirror partitions of a link that this broker leads, in any state. It does no I/O.
 type Reporter func(link string) []PartitionReport

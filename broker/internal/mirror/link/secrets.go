@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/passwordencoder"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

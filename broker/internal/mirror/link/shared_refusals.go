@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // refusedQuestion has the controller try the login of a link, and say whether its password or key is refused.

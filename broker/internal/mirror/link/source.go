@@ -15,10 +15,10 @@ import (
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/clientauth"
-	"gregor/internal/lockout"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/lockout"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/meta"
-	"gregor/internal/clientauth"
+	"gregor/internal/login/clientauth"
 )
 
 // Sources gives a broker the sources of the stored links. It reads nothing until it is asked.

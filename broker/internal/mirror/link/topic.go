@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // TopicKey is the hidden key that makes a topic a mirror. A promoted topic does not have it.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 )
 
 func TestStoredFormOfAStop(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/mirror/link"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

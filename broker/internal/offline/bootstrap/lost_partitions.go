@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

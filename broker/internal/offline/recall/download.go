@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/atomicfile"
+	"gregor/internal/files/atomicfile"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"

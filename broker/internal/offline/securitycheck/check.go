@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 	"gregor/log/logdir"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/security/sasl"
-	"gregor/internal/kerberos/initiator"
+	"gregor/internal/login/kerberos/initiator"
 )
 
 const kdcTimeout = 10 * time.Second

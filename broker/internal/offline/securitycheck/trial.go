@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/peers"
-	"gregor/internal/clientauth"
+	"gregor/internal/login/clientauth"
 )
 
 // tryListener connects to a copy of a listener, once for its TLS and once with each mechanism.

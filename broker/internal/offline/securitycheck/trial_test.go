@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/certtest"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestTrials(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/protocol"
 	"gregor/log/vfs"

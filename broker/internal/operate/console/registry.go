@@ -11,7 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/web"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 // forwardCost is how many times its size a body takes on its way to the leader and back.

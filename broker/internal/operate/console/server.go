@@ -23,7 +23,7 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 const (

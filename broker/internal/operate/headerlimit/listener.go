@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"sync"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 const (

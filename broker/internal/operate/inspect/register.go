@@ -33,7 +33,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/status"
 	"gregor/broker/quota"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

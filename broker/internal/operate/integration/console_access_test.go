@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 const brokers = "/api/v1/brokers"

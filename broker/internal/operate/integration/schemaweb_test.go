@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 const registryListener = "gregor.registry.listener"

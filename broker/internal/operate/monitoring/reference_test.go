@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/pagetest"
+	"gregor/internal/testkit/pagetest"
 )
 
 var update = flag.Bool("update", false, "write the reference of metrics")

@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/replication/scrub"
+import "gregor/broker/internal/integrity/scrub"
 
 func writeScrub(p *page, s scrub.Stats) {
 	p.gauge("gregor_scrub_damaged_segments", "Segments with damage that has not been repaired.").set(s.Damaged)

@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/meta"
 	"gregor/internal/admin"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/internal/problem"
 )
 

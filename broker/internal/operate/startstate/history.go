@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 )
 
 func must(t *testing.T, err error) {

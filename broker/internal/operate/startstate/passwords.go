@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/filewatch"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 )
 
 // passwordTimeout is short, because other secrets wait for the watcher meanwhile.

@@ -13,10 +13,10 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry"
 	"gregor/internal/admin"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/internal/protocol"
-	"gregor/internal/registryapi"
-	"gregor/internal/schemaclient"
+	"gregor/internal/protocol/registryapi"
+	"gregor/internal/schema/schemaclient"
 )
 
 // requestTimeout leaves a slow disk time for thousands of new partitions.

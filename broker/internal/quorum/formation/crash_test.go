@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/quorum/quorumtest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // The delays spread the forming over a few seconds, so that the crashes fall between any two of its steps.

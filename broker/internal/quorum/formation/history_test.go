@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // simulated is a node that takes one small step at a time: it asks one node, decides, or writes to its disk. Anything

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // restore gives the machine a backup, and skips the test if the file system cannot tell that from the original.

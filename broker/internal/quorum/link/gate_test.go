@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 const withAuthorizer = "authorizer.class.name=" + config.StandardAuthorizer

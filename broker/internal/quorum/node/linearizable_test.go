@@ -20,7 +20,7 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/meta"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestLinearizable checks histories of concurrent calls under faults. A seed fixes the kinds of faults and calls, but

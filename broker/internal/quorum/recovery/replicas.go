@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/setaside"
+	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // parseRacks reads one letter a node. A node with - has no rack, and one with ? has not registered.

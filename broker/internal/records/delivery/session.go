@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/records/delivery/timetable"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/log"
 )
 

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 

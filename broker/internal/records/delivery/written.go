@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/internal/mirrorlog"
+	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"

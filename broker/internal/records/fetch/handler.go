@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/quota"
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/wire"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/integrity/scrub"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
-	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )

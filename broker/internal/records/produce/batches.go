@@ -6,7 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 	"gregor/log"
 	"gregor/log/batch"
 )

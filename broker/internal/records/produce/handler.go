@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
-	"gregor/internal/deferred"
+	"gregor/internal/logapi/deferred"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 	"gregor/log/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/golang/snappy"
 	"github.com/klauspost/compress/zstd"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 	"gregor/log/batch"
 )
 

@@ -8,8 +8,8 @@ import (
 	"weak"
 
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/budget"
-	"gregor/internal/lru"
+	"gregor/internal/limits/budget"
+	"gregor/internal/limits/lru"
 	"gregor/internal/schema"
 )
 

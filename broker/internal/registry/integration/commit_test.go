@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 	"gregor/log/vfs/faultfs"
 )
 

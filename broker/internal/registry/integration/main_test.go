@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

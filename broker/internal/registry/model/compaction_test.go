@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // compact leaves the last record of each key below end, at its offset.

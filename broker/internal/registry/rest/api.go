@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
 	"gregor/broker/internal/security/audit"
-	"gregor/internal/budget"
-	"gregor/internal/registryapi"
+	"gregor/internal/limits/budget"
+	"gregor/internal/protocol/registryapi"
 )
 
 const (

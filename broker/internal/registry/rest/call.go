@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // call is a request in progress.

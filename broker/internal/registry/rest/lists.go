@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 // page encodes the items that offset and limit select.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 // route is a handler with the requests that it serves. http.ServeMux would not do: it redirects paths with a dot or a

@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/registry/compare"
 	"gregor/broker/internal/registry/model"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 	"gregor/internal/schema"
 )
 

@@ -3,7 +3,7 @@ package validation
 import (
 	"fmt"
 
-	"gregor/internal/recordhook"
+	"gregor/internal/logapi/recordhook"
 	"gregor/internal/schema/schemaid"
 )
 

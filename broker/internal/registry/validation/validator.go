@@ -12,8 +12,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
-	"gregor/internal/lru"
-	"gregor/internal/recordhook"
+	"gregor/internal/limits/lru"
+	"gregor/internal/logapi/recordhook"
 	"gregor/internal/schema/schemaid"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/fetchclient"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

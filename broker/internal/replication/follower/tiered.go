@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an Apache Kafka or an older gregor that " +

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // The simulation runs three to five replicas and a controller over a network that delays, reorders and loses messages,

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // bufferedPipe lets a client send its alert while the server is still writing.

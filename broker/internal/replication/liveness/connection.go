@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/core/dialing"
 	"gregor/broker/peers"
-	"gregor/internal/kerberos/initiator"
+	"gregor/internal/login/kerberos/initiator"
 	"gregor/internal/protocol"
 )
 

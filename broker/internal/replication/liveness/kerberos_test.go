@@ -18,9 +18,9 @@ import (
 	"gregor/broker/internal/testkit/tickettest"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
-	"gregor/internal/kerberos"
-	"gregor/internal/kerberos/initiator"
-	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/login/kerberos"
+	"gregor/internal/login/kerberos/initiator"
+	"gregor/internal/login/kerberos/krb5conf"
 )
 
 // hungKDC takes all of its time to find that there is no KDC.

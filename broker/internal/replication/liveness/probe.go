@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
-	"gregor/internal/mirrorlog"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
-	"gregor/internal/tierlog"
 	"gregor/log"
 )
 

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

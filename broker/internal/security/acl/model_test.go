@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 const (

@@ -2,7 +2,7 @@ package authn
 
 import (
 	"gregor/broker/internal/security/sasl"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // BeginKerberos starts a login without SaslHandshake, as clients of Kafka 0.9 expect, if the first byte of a

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/certtest"
+	"gregor/internal/login/tlssettings"
 	"gregor/internal/problem"
-	"gregor/internal/tlssettings"
+	"gregor/internal/testkit/certtest"
 	"gregor/internal/tlsverify"
 )
 

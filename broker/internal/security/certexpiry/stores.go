@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/keystore"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/keystore"
+	"gregor/internal/login/tlssettings"
 )
 
 // Stores are the key store and the trust store of a listener or a client.

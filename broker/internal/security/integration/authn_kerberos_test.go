@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tickettest"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestRevocationEndsOpenConnections(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.

@@ -8,9 +8,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/internal/clientauth"
-	"gregor/internal/jaas"
-	"gregor/internal/lockout"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/lockout"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/oauth"
-	"gregor/internal/clientauth"
-	"gregor/internal/jaas"
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/oauthclient"
 )
 
 const (

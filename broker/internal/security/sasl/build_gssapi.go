@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"gregor/broker/internal/security/sasl/gssapi"
-	"gregor/internal/clientauth"
-	"gregor/internal/jaas"
-	"gregor/internal/kerberos"
-	"gregor/internal/kerberos/initiator"
-	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/kerberos"
+	"gregor/internal/login/kerberos/initiator"
+	"gregor/internal/login/kerberos/krb5conf"
 )
 
 // GSSAPI is the name of the mechanism for Kerberos.

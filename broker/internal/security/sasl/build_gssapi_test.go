@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/security/sasl/gssapi"
 	"gregor/broker/internal/testkit/tickettest"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
 )
 
 func TestKerberosSettings(t *testing.T) {

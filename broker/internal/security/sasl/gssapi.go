@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/security/sasl/gssapi"
 	"gregor/broker/internal/security/sasl/replay"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // gssapiExchange is a login with Kerberos (RFC 4752). The client sends its ticket, then an empty token if it has asked

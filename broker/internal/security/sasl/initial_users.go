@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
 )
 
 const initialUsersKey = "gregor.initial.scram.users"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
 )
 
 const (

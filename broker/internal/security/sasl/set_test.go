@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"gregor/broker/config"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/internal/jaas"
-	"gregor/internal/keystore"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/keystore"
+	"gregor/internal/login/tlssettings"
 )
 
 // trustOptions say who may sign the identity provider's certificate. Kafka takes them from the login module.

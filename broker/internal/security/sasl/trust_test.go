@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestProviderTrustIgnoresUnmarkedCertificates(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"sync"
 
-	"gregor/internal/keystore"
+	"gregor/internal/login/keystore"
 )
 
 // connections are the open connections that a revocation would end.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // fixture is a Set with the listener SSL, whose stores are files.

@@ -9,8 +9,8 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/internal/certtest"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestClientCertificates(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/certtest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/certtest"
 )
 
 func (f *fixture) wantProblems(kinds ...problem.Kind) {

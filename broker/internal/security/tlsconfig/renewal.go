@@ -14,7 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // settle lets the Set look at its files until it has acted on them.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/keystore"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/keystore"
+	"gregor/internal/login/tlssettings"
 )
 
 // revocationLists is the prefix of the key that names the file of revoked certificates.

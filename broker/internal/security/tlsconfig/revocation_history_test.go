@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 	"gregor/log/vfs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 const listsKey = revocationLists + ".location"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
 )
 
 const (

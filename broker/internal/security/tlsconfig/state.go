@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/broker/internal/security/tlsconfig/certname"
-	"gregor/internal/keystore"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/keystore"
+	"gregor/internal/login/tlssettings"
 	"gregor/internal/tlsverify"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/certtest"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
+	"gregor/internal/testkit/certtest"
 )
 
 func TestDefaultTrustStoreVerifiesOnlyServers(t *testing.T) {

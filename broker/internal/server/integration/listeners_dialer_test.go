@@ -19,8 +19,8 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/certtest"
-	"gregor/internal/jaas"
+	"gregor/internal/login/jaas"
+	"gregor/internal/testkit/certtest"
 	"gregor/log/batch"
 )
 

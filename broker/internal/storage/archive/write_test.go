@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"

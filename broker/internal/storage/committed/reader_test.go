@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/log"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 const tieredKey = "remote.storage.enable"

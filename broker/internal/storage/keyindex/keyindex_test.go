@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/compact"

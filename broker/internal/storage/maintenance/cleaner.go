@@ -14,7 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/pacing"
+	"gregor/internal/limits/pacing"
 	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/compact"

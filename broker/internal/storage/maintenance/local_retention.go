@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 	"gregor/internal/syserr"
 	"gregor/log"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

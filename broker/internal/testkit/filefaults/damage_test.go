@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 var all = flag.Bool("all", false, "give each kind of file every damage, instead of one that the seed chooses")

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // addFramesInFlight makes the victim's commit log look as if four more writes had been in flight at the kill, of which

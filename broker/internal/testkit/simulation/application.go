@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/apptest"
+	"gregor/internal/testkit/apptest"
 	"gregor/log/batch"
 )
 

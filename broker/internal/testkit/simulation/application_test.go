@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/memstore"
-	"gregor/internal/apptest"
 	"gregor/internal/problem"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // onOneBroker returns a run in which something happens to the application on a single broker.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/memstore"
-	"gregor/broker/internal/tiered/backup"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
+	"gregor/internal/admin/inventory"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/apptest"
 )
 
 const (

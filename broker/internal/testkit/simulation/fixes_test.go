@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/apptest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // change returns a hook that changes the part of type T in every broker.

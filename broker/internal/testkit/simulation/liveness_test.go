@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 var application = flag.Bool("application", true, "whether TestSoundCoreServes runs the application, which costs the most")

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/apptest"
 )
 
 // copyTime is how far a sound mirror may be behind: two of its rounds, and the time that one takes.

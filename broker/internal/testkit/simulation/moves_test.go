@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"gregor/broker/internal/mirror/control"
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
-	"gregor/internal/seedtest"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 func TestApplicationSurvivesMoves(t *testing.T) {

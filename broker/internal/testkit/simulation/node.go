@@ -13,12 +13,12 @@ import (
 	"sync/atomic"
 
 	"gregor/broker"
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/simnet"
-	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/vfs/crashfs"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/internal/apptest"
+	"gregor/internal/testkit/apptest"
 	"gregor/log/batch"
 )
 

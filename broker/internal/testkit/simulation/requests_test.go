@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // billedStore counts the requests that package bucket sends to S3 for small objects and short listings.

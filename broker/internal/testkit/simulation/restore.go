@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 )

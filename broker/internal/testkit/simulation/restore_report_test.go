@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
-	"gregor/internal/seedtest"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // reportTest is a single broker with the application, and with topics about which a restore has more to say.

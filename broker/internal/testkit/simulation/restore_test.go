@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // asBucket has a broker check the owner of its store as seldom as it does on S3.

@@ -13,8 +13,8 @@ import (
 
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
-	"gregor/internal/apptest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/apptest"
 	"gregor/log/batch"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/apptest"
-	"gregor/internal/inventory"
-	"gregor/internal/seedtest"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // stopAmidWork stops a single broker cleanly, often while a transaction is open.

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 var (

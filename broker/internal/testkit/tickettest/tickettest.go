@@ -21,7 +21,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // The usual realm, and the usual principal of a broker.

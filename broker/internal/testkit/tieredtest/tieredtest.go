@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 

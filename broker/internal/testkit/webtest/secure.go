@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 // Security is the TLS, the users and the authorizer of one broker or a cluster.

@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"gregor/broker/internal/core/setting"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // credentialsOf uses exactly one source. A chain would hide a mistake by falling back to the machine's role.

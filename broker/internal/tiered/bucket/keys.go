@@ -5,7 +5,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/internal/clientauth"
+	"gregor/internal/login/clientauth"
 )
 
 // Keys returns the AWS keys of "instance" or of a file, for a login at another service. Nothing is read until they are

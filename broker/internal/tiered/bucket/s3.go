@@ -17,7 +17,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // s3 uses minio-go's single requests. Its own uploader chooses its buffers, and cannot abort an upload whose context

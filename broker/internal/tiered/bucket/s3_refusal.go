@@ -7,7 +7,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"gregor/internal/lockout"
+	"gregor/internal/login/lockout"
 )
 
 // guarded sends a request, unless the server has just refused the present keys.

@@ -24,7 +24,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/certtest"
+	"gregor/internal/testkit/certtest"
 )
 
 func fakeS3(t *testing.T) http.HandlerFunc {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/filewatch"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // trustingTransport follows ca.file. The authorities of an http.Transport cannot change, so it is replaced as a whole.

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"gregor/broker"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/testkit/brokertest"
@@ -20,8 +22,6 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/backup"
-	"gregor/broker/internal/tiered/extents"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/batch"
 )

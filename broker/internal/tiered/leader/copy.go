@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

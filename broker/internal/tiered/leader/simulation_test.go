@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 const settle = 3 * time.Minute

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

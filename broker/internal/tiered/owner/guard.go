@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 )
 
 const (

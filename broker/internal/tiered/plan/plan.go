@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/lru"
+	"gregor/internal/limits/lru"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/filelimit"
-	"gregor/internal/lru"
+	"gregor/internal/limits/lru"
 	"gregor/log"
 	"gregor/log/vfs"
 )

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

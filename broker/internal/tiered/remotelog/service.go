@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/pacing"
+	"gregor/internal/limits/pacing"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/tierlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 

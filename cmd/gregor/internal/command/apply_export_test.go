@@ -17,8 +17,8 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/queue"
-	"gregor/internal/inventory"
-	"gregor/internal/seedtest"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/testkit/seedtest"
 )
 
 // randomCluster is built and read through Kafka's and the registry's clients, so that it owes nothing to apply.

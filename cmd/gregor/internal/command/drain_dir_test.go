@@ -14,7 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/health"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func TestDrainLogDir(t *testing.T) {

@@ -25,8 +25,8 @@ import (
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/mirror"
-	"gregor/internal/certtest"
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/oauthclient"
+	"gregor/internal/testkit/certtest"
 )
 
 const rightSecret, wrongSecret = "right-hush", "wrong-hush"

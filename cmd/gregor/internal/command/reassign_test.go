@@ -25,7 +25,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // threeNodes is a cluster with the brokers 1, 2 and 3, and a session with it.

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestSimulation runs clients of both protocols through lost responses, failed writes, timeouts, reloads, conversions

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // Members, administrators and topics act at random, while responses get lost, writes and calls fail, and the

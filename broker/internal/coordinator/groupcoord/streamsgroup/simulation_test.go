@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 	"gregor/broker/internal/coordinator/groupcoord/task"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // simulation runs clients against a group, with lost messages, crashes, reloads and changes of topics and settings.

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/accessview"
-	"gregor/internal/units"
+	"gregor/internal/limits/units"
 )
 
 // quotaURL returns the address of an entity's form.

@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/internal/lru"
+	"gregor/internal/limits/lru"
 )
 
 const (

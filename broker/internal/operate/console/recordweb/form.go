@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 	"gregor/log/batch"
 )
 

@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
-	"gregor/internal/recordjson"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/recordjson"
+	"gregor/internal/schema/schemaclient"
 	"gregor/log/batch"
 )
 

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 	"gregor/log/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/schemaview"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 //go:embed templates

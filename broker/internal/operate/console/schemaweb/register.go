@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/schema"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // maxSchemaBody leaves room for the largest schema, escaped in a form or in JSON.

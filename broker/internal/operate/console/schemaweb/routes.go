@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/schemaview"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // requestMemory covers a schema of the largest size as the registry sends it, as it is indented, and as HTML.

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/operate/inspect/topicview"
-	"gregor/internal/units"
+	"gregor/internal/limits/units"
 )
 
 //go:embed templates

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 // pipeWriter is the ResponseWriter of a request whose client is at the other end of a pipe.

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 
-	"gregor/internal/budget"
+	"gregor/internal/limits/budget"
 )
 
 func request(target, body string) *Request {

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/internal/protocol"
 )
 

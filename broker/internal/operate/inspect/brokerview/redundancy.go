@@ -3,7 +3,7 @@ package brokerview
 import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/operate/inspect/redundancy"
-	planner "gregor/internal/placement"
+	planner "gregor/internal/admin/placement"
 	"gregor/internal/problem"
 )
 

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/control"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // Explain says what a link does with a topic. It returns nothing for an ordinary topic, and while the controller does

@@ -6,7 +6,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/operate/inspect/listing"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // Mirrors is all links, and one page of their topics.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Plan is a set of moves to start or to cancel.

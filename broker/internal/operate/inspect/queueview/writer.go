@@ -16,9 +16,9 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/internal/admin"
+	"gregor/internal/admin/placement"
 	"gregor/internal/admin/queues"
-	"gregor/internal/backoff"
-	"gregor/internal/placement"
+	"gregor/internal/limits/backoff"
 	"gregor/log/batch"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 	"gregor/log/batch"
 )
 

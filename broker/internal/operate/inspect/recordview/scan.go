@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/protocol"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -3,7 +3,7 @@ package redundancy
 import (
 	"slices"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // nodesIn takes the rack of each node as a letter, or - for none.

@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/files/textfile"
 	"gregor/internal/schema"
-	"gregor/internal/schemaclient"
-	"gregor/internal/textfile"
+	"gregor/internal/schema/schemaclient"
 )
 
 // Proposal is a schema as a user gives it.

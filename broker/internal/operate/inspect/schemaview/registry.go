@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry"
-	"gregor/internal/registryapi"
-	"gregor/internal/schemaclient"
+	"gregor/internal/protocol/registryapi"
+	"gregor/internal/schema/schemaclient"
 )
 
 // askCache returns the broker's parsed schemas. Only a broker with a registry answers it.

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/internal/schema"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // Summary names one version of a subject.

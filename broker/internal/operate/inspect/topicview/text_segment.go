@@ -8,8 +8,8 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
-	"gregor/internal/tierlog"
 	"gregor/log"
 )
 

@@ -8,8 +8,8 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/status"
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
-	"gregor/internal/tierlog"
 )
 
 // tieringQuestion is GetTiering for gregor topic describe.

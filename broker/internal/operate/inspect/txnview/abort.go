@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/txn"
 	"gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/txnabort"
 )
 

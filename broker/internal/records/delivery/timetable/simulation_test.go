@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // record has either a time of its own, or the rule's delay after its timestamp.

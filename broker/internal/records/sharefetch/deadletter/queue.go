@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/unfinished"
-	"gregor/internal/backoff"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 

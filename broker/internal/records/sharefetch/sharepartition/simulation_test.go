@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-	"gregor/internal/seedtest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // simulation drives a partition with random members, failures and reloads, and checks it against a model.

@@ -14,7 +14,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"gregor/broker/internal/security/sasl/replay"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // maxTokenBytes is twice the largest token of Active Directory.

@@ -17,7 +17,7 @@ import (
 
 	"gregor/broker/internal/security/sasl/replay"
 	"gregor/broker/internal/testkit/tickettest"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // flagsOffset is where the checksum of an authenticator has the flags of the context (RFC 4121, 4.1.1).

@@ -8,7 +8,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 
 	"gregor/broker/internal/core/filewatch"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // maxTriedKeys limits the work that a client can cause without a valid ticket.

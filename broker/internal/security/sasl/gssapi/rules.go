@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/broker/internal/security/javaregexp"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 // RulesKey is the setting that has the Rules.

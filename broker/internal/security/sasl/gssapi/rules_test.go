@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/kerberos"
+	"gregor/internal/login/kerberos"
 )
 
 func userOf(list, principal string) (string, error) {

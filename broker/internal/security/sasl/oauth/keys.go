@@ -12,8 +12,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"gregor/internal/backoff"
-	"gregor/internal/oauthclient"
+	"gregor/internal/limits/backoff"
+	"gregor/internal/login/oauthclient"
 )
 
 // minBackoff limits the rate of fetches, whatever the settings say.

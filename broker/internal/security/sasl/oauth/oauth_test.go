@@ -14,7 +14,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/oauthclient"
 )
 
 // provider is an identity provider with a clock that the test moves.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/internal/clientauth"
-	"gregor/internal/lockout"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/lockout"
 )
 
 // guardedLogin keeps franz-go from trying a refused password at every seed, and again for as long as a command runs.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/emptyfetch"
+	"gregor/internal/protocol/emptyfetch"
 )
 
 var (

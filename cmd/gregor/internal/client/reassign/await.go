@@ -14,8 +14,8 @@ import (
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
-	"gregor/internal/backoff"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
+	"gregor/internal/limits/backoff"
 )
 
 // Small moves finish at once, and large ones should not load the controller.

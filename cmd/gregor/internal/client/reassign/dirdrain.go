@@ -12,7 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // dirMoveAttempts allows for a move that finishes while the broker lists its directories, and so looks like a failure.

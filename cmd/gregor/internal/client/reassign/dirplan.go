@@ -10,7 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // DirMove moves a replica to another log directory of its broker.

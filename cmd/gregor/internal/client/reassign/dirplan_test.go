@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func TestPlanDir(t *testing.T) {

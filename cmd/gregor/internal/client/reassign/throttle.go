@@ -8,7 +8,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Rate is the value of --throttle: bytes per second for each broker, or 0 for no limit.

@@ -14,8 +14,8 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/internal/registryapi"
-	"gregor/internal/schemaclient"
+	"gregor/internal/protocol/registryapi"
+	"gregor/internal/schema/schemaclient"
 )
 
 const retryPause = 200 * time.Millisecond

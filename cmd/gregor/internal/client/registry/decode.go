@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // maxWarnings is the number of records that a command names because it cannot decode them.

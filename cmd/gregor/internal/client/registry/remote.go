@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
-	"gregor/internal/registryapi"
+	"gregor/internal/protocol/registryapi"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Running returns the IDs of the brokers that are up.

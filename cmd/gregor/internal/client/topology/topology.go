@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // Cluster is the metadata of a cluster.

@@ -15,9 +15,9 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/acls"
-	"gregor/internal/declared"
+	"gregor/internal/admin/declared"
 	"gregor/internal/protocol"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // ErrDiffers is the result of --check for a cluster that is not as the files say.

@@ -1,2 +1,2 @@
-// Package apply is gregor apply, the command for gregor/internal/declared.
+// Package apply is gregor apply, the command for gregor/internal/admin/declared.
 package apply

@@ -11,7 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func contains(t *testing.T, got any, wants ...string) {

@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
 )
 

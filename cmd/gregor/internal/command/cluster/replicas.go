@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func waitCommand(s *admin.Session) *cobra.Command {

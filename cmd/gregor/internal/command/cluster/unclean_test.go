@@ -7,7 +7,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 func TestCandidatesShowWhatIsLost(t *testing.T) {

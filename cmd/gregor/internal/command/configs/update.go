@@ -15,7 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/units"
+	"gregor/internal/limits/units"
 )
 
 // Difference is the change of one key. New is nil if the key goes back to the value that it inherits.

@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	changes "gregor/internal/admin"
-	"gregor/internal/placement"
+	"gregor/internal/admin/placement"
 )
 
 // listBounds returns the selected partitions with their present bounds. If it succeeds, it has updated r.topics.

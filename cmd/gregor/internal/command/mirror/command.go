@@ -14,8 +14,8 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const pollInterval = 200 * time.Millisecond

@@ -11,8 +11,8 @@ import (
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // copyBack is one run of the command. Its exported fields are its result.

@@ -11,7 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // workers is how many partitions are read at once. Each holds one fetch of either cluster in memory.

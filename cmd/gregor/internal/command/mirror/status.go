@@ -13,8 +13,8 @@ import (
 
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/mirrorapi"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func (s *session) statusCommand() *cobra.Command {

@@ -16,8 +16,8 @@ import (
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/inventory"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/admin/inventory"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

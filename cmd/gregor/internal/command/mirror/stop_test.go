@@ -3,7 +3,7 @@ package mirror
 import (
 	"testing"
 
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 func TestOnlyALateFailoverWarnsOfRetention(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // verifiedTopic is the result for one topic.

@@ -14,8 +14,8 @@ import (
 
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/recordjson"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
+	"gregor/internal/schema/recordjson"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/registry"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // warningWait is how long a record waits for the warning about it, which otherwise comes when the command ends.

@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 func deleteCommand(s *session) *cobra.Command {

@@ -13,7 +13,7 @@ import (
 
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 func getCommand(s *session) *cobra.Command {

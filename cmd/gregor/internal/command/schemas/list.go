@@ -14,7 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/schema"
-	"gregor/internal/schemaclient"
+	"gregor/internal/schema/schemaclient"
 )
 
 // row is one version of a subject.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
 )
 
 // maxSecretSize limits a file with a password or a key.

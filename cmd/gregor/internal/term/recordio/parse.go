@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/recordjson"
+	"gregor/internal/schema/recordjson"
 )
 
 // JSONParser reads records from lines of JSON, and allocates only for headers. The zero value is ready to use.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"gregor/internal/keystore"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
+	"gregor/internal/login/keystore"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/clientauth"
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/oauthclient"
 	"gregor/internal/tlsverify"
 )
 

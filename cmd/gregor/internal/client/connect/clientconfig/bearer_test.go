@@ -13,7 +13,7 @@ import (
 	"github.com/youmark/pkcs8"
 
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/oauthclient"
+	"gregor/internal/login/oauthclient"
 )
 
 func TestBearer(t *testing.T) {

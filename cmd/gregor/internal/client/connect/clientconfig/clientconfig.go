@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/internal/clientauth"
+	"gregor/internal/login/clientauth"
 )
 
 // Config says how to connect. The zero value is a plaintext connection without authentication.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/clientauth"
+	"gregor/internal/login/clientauth"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/internal/clientauth"
-	"gregor/internal/jaas"
 	"gregor/internal/javaopts"
-	"gregor/internal/kerberos"
-	"gregor/internal/kerberos/initiator"
-	"gregor/internal/kerberos/krb5conf"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/kerberos"
+	"gregor/internal/login/kerberos/initiator"
+	"gregor/internal/login/kerberos/krb5conf"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/jaas"
-	"gregor/internal/kerberos"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/kerberos"
 )
 
 const kerberosLine = jaasKey + "=" + jaas.KerberosModule + " required "

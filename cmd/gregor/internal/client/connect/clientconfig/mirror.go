@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/clientauth"
-	"gregor/internal/keystore"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/keystore"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 // MirrorSource returns the connection in the form that brokers store for a link. They open none of the user's files, so

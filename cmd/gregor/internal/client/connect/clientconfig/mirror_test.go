@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/mirrorapi"
+	"gregor/internal/protocol/mirrorapi"
 )
 
 const (

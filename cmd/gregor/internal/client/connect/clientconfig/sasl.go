@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/clientauth"
-	"gregor/internal/jaas"
+	"gregor/internal/files/textfile"
 	"gregor/internal/javaopts"
-	"gregor/internal/textfile"
+	"gregor/internal/login/clientauth"
+	"gregor/internal/login/jaas"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/internal/javaopts"
-	"gregor/internal/tlssettings"
+	"gregor/internal/login/tlssettings"
 	"gregor/internal/tlsverify"
 )
 

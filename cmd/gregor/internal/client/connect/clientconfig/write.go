@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"gregor/internal/jaas"
-	"gregor/internal/kerberos"
-	"gregor/internal/textfile"
+	"gregor/internal/files/textfile"
+	"gregor/internal/login/jaas"
+	"gregor/internal/login/kerberos"
 )
 
 // maxStoreSize is the limit of the code that reads stores.

@@ -1,0 +1,106 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strconv"
+
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/meta"
+)
+
+// checkAuthorizer refuses settings under which the ACLs would protect less than they did.
+func (p *plan) checkAuthorizer() error {
+	old, now := p.backup, p.Settings.Authorization
+	switch {
+	case old.Authorizer && !now.Enabled:
+		return errors.New("the old cluster enforced ACLs, and with these settings every client could do everything; " +
+			"give --config a file with authorizer.class.name, super.users and the listeners' logins, such as " +
+			"gregor security init writes")
+	case old.Authorizer && now.AllowIfNoACL && !old.AllowIfNoACL:
+		return errors.New("allow.everyone.if.no.acl.found=true would open what the old cluster kept closed; remove it")
+	}
+	return nil
+}
+
+// expires reports whether a topic gets records that retention may delete.
+func (t *topic) expires() bool {
+	return (t.tiered || t.continuous) && systemtopic.Named(t.name) == nil && t.config["cleanup.policy"] != "compact"
+}
+
+// keepRetention gives a topic with records its old retention as its own, if the new broker's default is shorter. Otherwise a
+// lost configuration file would cost the records in the bucket.
+func (p *plan) keepRetention() error {
+	dynamic, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	if err != nil {
+		return err
+	}
+	for _, t := range p.topics {
+		if t.expires() && p.NoRetention {
+			t.config["retention.ms"], t.config["retention.bytes"] = "-1", "-1"
+		}
+	}
+	var changed []string
+	for _, old := range p.backup.Tiered {
+		t := p.topic(old.Topic)
+		if t.partition(old.Index) == nil || !t.tiered && !t.continuous {
+			continue
+		}
+		part := t.partitions[old.Index]
+		if part.old = old; !p.IgnoreLogStart {
+			part.Start = old.LogStart
+		}
+		if !t.expires() {
+			continue
+		}
+		now := p.Settings.Defaults
+		for key, limits := range map[string][2]int64{
+			"retention.ms": {old.RetentionMs, now.RetentionMs}, "retention.bytes": {old.RetentionBytes, now.RetentionBytes},
+		} {
+			if t.config[key] == "" && dynamic["log."+key] == "" && uint64(limits[1]) < uint64(limits[0]) { // -1 is no limit
+				t.config[key], changed = strconv.FormatInt(limits[0], 10), append(changed, t.name)
+			}
+		}
+	}
+	if changed != nil {
+		p.notef("These settings have a shorter retention than the old cluster had, so the old one is set on: %s.",
+			listed(slices.Compact(changed)))
+	}
+	return nil
+}
+
+// inheritBackupSettings exempts the backup's own settings from a restore of the past. Those of an erasure would delete
+// the later moments at the start.
+func (p *plan) inheritBackupSettings(newest backup.Tree) error {
+	keys, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	current, errCurrent := newest.Config(meta.DefaultBrokerConfigPath)
+	if err := cmp.Or(err, errCurrent); err != nil {
+		return err
+	}
+	for _, name := range []string{setting.BackupRetention.Name, setting.BackupScope.Name} {
+		delete(keys, name)
+		if value, set := current[name]; set {
+			keys[name] = value
+		}
+	}
+	p.backup.Tree[meta.DefaultBrokerConfigPath] = meta.EncodeConfig(keys)
+	p.backup.RetentionMs = p.newest.RetentionMs
+	return nil
+}
+
+// keepPast does for the moments what keepRetention does for the records, unless the new settings name a retention.
+func (p *plan) keepPast() error {
+	name, old := setting.BackupRetention.Name, p.backup.RetentionMs
+	keys, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	given := keys[name] != "" || p.Settings.Static().Values[name] != ""
+	if err != nil || given || old <= setting.BackupRetention.Of(p.Settings).Milliseconds() {
+		return err
+	}
+	keys[name] = strconv.FormatInt(old, 10)
+	p.backup.Tree[meta.DefaultBrokerConfigPath] = meta.EncodeConfig(keys)
+	p.notef("The old cluster had %s=%d, which becomes a dynamic setting so that its moments stay.", name, old)
+	return nil
+}

@@ -1,0 +1,48 @@
+package seed
+
+import (
+	"gregor/internal/logapi/tierlog"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// The bounds of the number of offsets that are left out after a loss.
+const minReserve, maxReserve = tierlog.MinSkipped, 1 << 29
+
+// Beyond returns where a log continues if it is known to have reached end, and may have had more records. A reader that
+// has seen those would skip new ones at the same offsets.
+func Beyond(end int64) int64 { return end + min(max(end, minReserve), maxReserve) }
+
+// BeyondUnknown is Beyond for a log that may have grown for any time since it was at end.
+func BeyondUnknown(end int64) int64 { return end + maxReserve }
+
+// PassLostEnd continues a log at next, in a new leader epoch. That epoch begins with the lost offsets, so a former
+// leader truncates them, and a client that checks epochs learns of the loss.
+func PassLostEnd(l *log.Log, f *log.Follower, epoch int32, next int64) error {
+	if err := span(l, f, epoch, next); err != nil {
+		return err
+	}
+	if err := l.Flush(); err != nil {
+		return err
+	}
+	return f.SetHighWatermark(next)
+}
+
+// SkipLost continues a log at next, in its latest epoch.
+func SkipLost(l *log.Log, f *log.Follower, next int64) error {
+	epoch, _ := l.LatestEpoch()
+	return span(l, f, epoch, next)
+}
+
+// span begins at the log end, so that retention keeps that position valid; see tierlog.OnlySkips.
+func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
+	end := l.EndOffset()
+	_, err := f.Append(batch.AppendEmpty(nil, &batch.Header{
+		BaseOffset: end, LastDelta: int32(min(next-end, maxReserve) - 1), LeaderEpoch: epoch, Magic: 2, MaxTimestamp: -1,
+		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+	}))
+	if err == nil && l.EndOffset() < next { // one batch cannot span that many
+		err = SkipTo(l, f, next)
+	}
+	return err
+}
