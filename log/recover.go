@@ -1,246 +1,345 @@
 package log
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
+	"io"
+	"math"
+	"slices"
 
-	"gregor/log/internal/commitlog"
+	"gregor/internal/syserr"
+	"gregor/log/batch"
 )
 
-// Open opens the log in o.Dir, or makes it, and recovers it as far as needed: after a clean stop the newest segment is looked at,
-// after a crash everything above the recovery point is checked and what is not whole is cut off. Damage below the recovery
-// point is a *CorruptError and nothing is changed, but a Loss in a log that has Options.Contents and no replicas.
-//
-// When the log was not closed cleanly, the high watermark starts at the recovery point and moves on with the first sync.
-func Open(o Options) (*Log, error) {
-	l := newLog(o)
-	l.fs = l.handles.Reclaiming(l.fs)
-	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
-		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
-		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents, checkStart: o.CheckStart}
-	shared := commitLogOf(o.Committer)
-	err := r.readCommitLog(shared)
-	defer r.redo.Close()
-	if err == nil {
-		err = r.run(max(o.LogStart, 0))
-	}
-	if err != nil {
-		for _, s := range r.list {
-			s.retire()
+// loadNewest reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
+func (r *recovery) loadNewest(i int) (damage, err error) {
+	s := r.list[i]
+	if i > 0 && r.list[i-1].writer.pinned {
+		if err := r.sealRecovered(r.list[i-1]); err != nil {
+			return nil, err
 		}
-		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
-	l.snapshots.offsets = r.inv.snapshots
-	l.purges.add(l.EndOffset(), nil)
-	l.changed = l.changed || !r.clean
-	if err = r.proveUnsynced(); err == nil {
-		err = r.holdUndecided()
-	}
-	if err == nil {
-		err = r.keepBelowStart()
-	}
-	if err == nil && !r.replicated {
-		err = l.SkipLostEnd()
-	}
+	f, err := r.fs.Open(s.path(logExt))
 	if err != nil {
-		l.Abandon()
-		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
+		return nil, err
 	}
-	l.flush.Lock()
-	l.flush.gaps.inDoubt = len(r.inv.bases) > 0
-	l.flush.Unlock()
-	r.joinCommitLog(shared)
-	unsynced := l.unsynced()
+	s.pin(f)
 	if !r.clean {
-		l.needDirSync() // a killed process may have left new entries that a power cut can still take back
+		s.recovered = r.now().UnixMilli()
 	}
-	if unsynced {
-		l.markDirty()
+	if damage, err = r.load(s); err == nil && len(r.redo.Entries) > 0 {
+		var extended bool
+		if extended, err = r.replayCommitLog(s); extended {
+			damage, err = r.loadFrom(s, place{pos: s.size.Load(), offset: r.end})
+		}
 	}
-	l.recovered.Store(true)
-	l.keepFileLimit()
-	return l, nil
+	if err == nil && r.trust && !r.fast {
+		switch {
+		case damage != nil:
+			err = fmt.Errorf("%w: %s at byte %d: %w", errNotClean, s.path(logExt), s.size.Load(), damage)
+		case r.point > 0 && r.end != r.point:
+			err = fmt.Errorf("%w: it is offset %d, the recovery point is %d", errNotClean, r.end, r.point)
+		}
+	}
+	return damage, err
 }
 
-// recovery is the state of an Open.
-type recovery struct {
-	*Log
-	inv     *inventory
-	point   int64 // recovery point
-	visible int64 // what consumers may have seen for sure: a log start that was moved is below the high watermark
-	clean   bool  // everything is durable
-	trust   bool  // look at headers only
-	fast    bool  // and do not even compare with what should be there
-
-	keepGaps bool               // Options.KeepGaps
-	link     func(string) error // Options.Link
-
-	replicated bool  // Options.Replicated
-	committed  int64 // Options.HighWatermark
-	checkStart bool  // Options.CheckStart
-
-	list   segments
-	end    int64     // log end offset so far
-	high   mark      // the first point between batches at visible or above, or the end if there is none
-	cut    bool      // something was cut off or removed
-	stored epochList // the checkpoint; nil: none
-	epoch  epochList // with the epochs of the batches that were read
-
-	contents string          // Options.Contents
-	sizes    map[int64]int64 // see fileSize
-	reached  mark            // see reach
-
-	replayed []*segment // whose transaction index comes from the replay
-
-	redo   *commitlog.Replay // what the commit log has above the recovery point
-	redone int               // how many of its entries are in the segments
-	tailEvidence
+// joins looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
+func (r *recovery) joins(i int, damage error) (bool, error) {
+	s := r.list[i]
+	if damage != nil && r.end < r.point && !r.fast {
+		if !r.salvagesCheckpointed() {
+			return false, r.unreadable(s, damage)
+		}
+		r.provenEnd = max(r.provenEnd, r.point)
+	}
+	if salvaged, err := r.salvage(i, damage); err != nil {
+		return false, err
+	} else if salvaged {
+		damage = nil
+	}
+	if i < len(r.list)-1 {
+		next := r.list[i+1]
+		if r.end > next.base {
+			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
+		}
+		if damage != nil && r.end == next.base { // no offset is missing, so the later segments stay
+			return true, r.cutTail(s, damage)
+		}
+		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
+			return true, nil
+		}
+		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
+		if err := r.removeAbove(i); err != nil {
+			return false, err
+		}
+	}
+	if damage != nil {
+		return false, r.cutTail(s, damage)
+	}
+	return false, nil
 }
 
-func (r *recovery) run(logStart int64) error {
-	var err error
-	if r.inv, err = r.takeInventory(r.contents); err != nil {
+// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
+// a recovery point with a checksum. A replica is copied from the others instead.
+func (r *recovery) salvagesCheckpointed() bool { return r.contents != "" && !r.replicated && !r.fast }
+
+// unreadable is the error for damage that ends s below the recovery point.
+func (r *recovery) unreadable(s *segment, damage error) error {
+	return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: fmt.Errorf(
+		"offsets %d to %d were durable and cannot be read: %w; unless another replica has them, %s",
+		r.end, r.point-1, damage, missingAdvice)}
+}
+
+// acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
+func (r *recovery) acceptsGap(base int64) bool {
+	if r.lostUpTo(base) || base <= r.provenEnd {
+		return true
+	}
+	compacted := r.cfg.Load().Compacted
+	if !r.replicated {
+		// gregor compacts only below the checkpointed recovery point. In its own log, the gap is thus from a power cut,
+		// and a producer's retry of the lost records would pass for a duplicate.
+		foreign := r.contents == "" && r.syncPoint.Offset == 0
+		return r.keepGaps || compacted && foreign || base-r.end >= wideGap
+	}
+	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
+	// have been durable cannot have such a gap.
+	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
+	return r.keepGaps || compacted && durable || base-r.end >= wideGap
+}
+
+// sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
+func (r *recovery) sealRecovered(s *segment) error {
+	if err := s.seal(); syserr.NoSpace(err) {
+		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
+	} else if err != nil {
 		return err
 	}
-	if err := r.inv.visitLinks(r.link); err != nil {
-		return err
-	}
-	if r.stored, err = r.readEpochs(r.inv); err != nil {
-		return err
-	}
-	if err := r.reviewLosses(); err != nil {
-		return err
-	}
-	if err := r.checkContents(logStart); err != nil {
-		return err
-	}
-	if err := r.allowForLostEnd(); err != nil {
-		return err
-	}
-	r.epoch = r.stored
-	if err := r.recreateSegments(); err != nil {
-		return err
-	}
-	logStart = r.confirmedTieredStart(logStart)
-	if err := r.loadAll(logStart); err != nil {
-		return err
-	}
-	if err := r.checkEnd(); err != nil {
-		return err
-	}
-	if r.end < r.point && !r.fast {
-		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(),
-			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.point, missingAdvice)}
-	}
-	if err := r.markKafkasTier(logStart); err != nil {
-		return err
-	}
-	if logStart > r.end && r.doubtsStart() {
-		logStart = 0 // the other replicas would delete everything for it
-	}
-	r.publish(max(logStart, r.lowestStart()))
-	r.judgeStart(logStart)
-	if err := r.checkHoles(); err != nil {
-		return err
-	}
-	if err := r.loadEpochs(); err != nil {
-		return err
-	}
-	if err := r.loadProducers(); err != nil {
-		return err
-	}
-	if r.cut {
-		return r.fs.SyncDir(r.Dir())
+	s.appendable.Store(false)
+	s.unpin()
+	for _, ext := range append(s.indexes(), logExt) {
+		r.needSync(&fileSync{r.Log, s.name(ext)})
 	}
 	return nil
 }
 
-// loadAll fills list and end.
-func (r *recovery) loadAll(logStart int64) error {
-	if len(r.inv.bases) == 0 {
-		return r.startEmpty(logStart)
+// removeAbove removes the segments after i.
+func (r *recovery) removeAbove(i int) error {
+	gone := slices.Clone(r.list[i+1:])
+	if gone[0].base < r.point && !r.fast {
+		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
+			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.point)}
 	}
-	if r.fast && !r.clean && r.endsInPadding() {
-		// A write that was torn within padding has left its header and the file's size intact, so checksums must be
-		// verified. A wrong one below the recovery point is then damage, and no reason to cut the log.
-		r.trust, r.fast = false, false
-	}
-	err := r.loadSegments()
-	if errors.Is(err, errNotClean) {
-		r.logger.Warn("log is not as a clean stop leaves it, checking it as after a crash", "dir", r.Dir(), "reason", err)
-		for _, s := range r.list {
-			s.retire()
-		}
-		r.list, r.high, r.clean, r.trust, r.epoch = nil, mark{}, false, false, r.stored
-		err = r.loadSegments()
-	}
-	if r.lostUpTo(r.point) && r.salvagesCheckpointed() {
-		r.point = min(r.point, r.end)
-	}
-	// A power cut during an earlier startOver may have left any of the segments.
-	complete := r.end >= r.point || logStart >= r.point && r.contents != ""
-	if err == nil && r.end < logStart && complete && !(r.replicated && r.doubtsStart()) {
-		err = r.startOver(logStart)
-	}
-	return err
-}
-
-const missingAdvice = "restore the missing data, or accept the loss with gregor repair or, " +
-	"on a stopped broker, gregor data log salvage"
-
-// errNotClean is damage after a stop that claims to have been clean.
-var errNotClean = errors.New("unexpected end of the log")
-
-// loadSegments fills list: segments below the recovery point as they are, the others read.
-func (r *recovery) loadSegments() error {
-	for _, base := range r.inv.bases {
-		r.list = append(r.list, newSegment(r.Log, base))
-	}
-	first := len(r.list) - 1
-	if !r.trust {
-		// Of the segment that begins at the recovery point nothing was durable, but all of the one before was.
-		first = max(r.list.find(r.point), 0)
-	}
-	for i, s := range r.list[:first] {
-		if err := r.loadSealed(s); err != nil {
+	r.list = r.list[:i+1]
+	r.cut = true
+	for _, s := range slices.Backward(gone) {
+		if err := r.setAside(s); err != nil {
 			return err
 		}
-		if !r.clean && r.list[i+1].base > r.point {
-			r.needSync(&fileSync{r.Log, s.name(logExt)})
+	}
+	return removeAll(gone)
+}
+
+// setAside keeps the records of a segment after the cut under another name. After a power cut they were never synced,
+// but a segment that was deleted or truncated by hand leaves the same gap.
+func (r *recovery) setAside(s *segment) error {
+	info, err := r.fs.Stat(s.path(logExt))
+	if err != nil || info.Size() == 0 {
+		return err
+	}
+	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
+	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
+		"a segment was deleted or truncated; gregor repair prints or deletes the renamed file",
+		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
+	return r.fs.Rename(s.path(logExt), kept)
+}
+
+// load reads s from where its indexes are known to be good. damage is why it ended before the end of the file; err is a failure
+// to read, which proves nothing.
+func (r *recovery) load(s *segment) (damage, err error) {
+	size, err := s.data.file.Size()
+	if err != nil {
+		return nil, err
+	}
+	from, err := r.resume(s, size)
+	if err != nil {
+		return nil, err
+	}
+	s.inherited = from.pos + int64(from.size)
+	return r.loadFrom(s, from)
+}
+
+func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
+	size, err := s.data.file.Size()
+	if err != nil {
+		return nil, err
+	}
+	chunks := &r.handles.chunks
+	buf := chunks.get()
+	defer chunks.put(buf)
+	scan := scanner{file: s.data.file, pos: from.pos, end: size, buf: buf.b, verify: !r.trust}
+	s.size.Store(from.pos)
+	r.end = max(from.offset, s.base)
+	check := headerCheck{recovery: r, segment: s, scan: &scan}
+	for err = check.next(); err == nil; err = check.next() {
+		if damage := r.take(s, &scan); damage != nil {
+			return damage, nil
 		}
 	}
-	for i := first; i < len(r.list); i++ {
-		damage, err := r.loadNewest(i)
+	r.note(s)
+	switch {
+	case err == io.EOF:
+		return nil, nil
+	case isDamage(err):
+		return err, nil
+	}
+	return nil, fmt.Errorf("reading %s: %w", s.path(logExt), err)
+}
+
+// take adds the scanner's entry to s, or says why it cannot be there.
+func (r *recovery) take(s *segment, scan *scanner) error {
+	e := &scan.entry
+	follows := e.LastOffset >= r.end && (e.Magic < 2 || e.BaseOffset >= r.end) && s.fits(e.LastOffset)
+	// Offsets are outside the checksum. A batch began at the recovery point: one that comes after a gap around it has a wrong one.
+	if e.BaseOffset > r.point && r.end < r.point && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
+		follows = false
+	}
+	if !follows {
+		return fmt.Errorf("offsets %d to %d do not follow %d", e.BaseOffset, e.LastOffset, r.end)
+	}
+	r.note(s)
+	s.account(scan.at, e)
+	s.size.Store(scan.pos)
+	r.end, r.lastEpoch = e.LastOffset+1, e.LeaderEpoch
+	if e.LastOffset >= r.point && r.epoch.contradicts(e) {
+		r.epoch = r.epoch.truncateEnd(e.BaseOffset) // no checksum covers this part of the checkpoint
+	}
+	if r.replicated && e.LastOffset >= r.point {
+		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
+	} else {
+		r.epoch, _ = r.epoch.assign(e.LeaderEpoch, e.BaseOffset)
+	}
+	return nil
+}
+
+// tornExt names the copy of a tail that looks like a torn write. A power cut can take the sync point that would have
+// shown it to be damage.
+const tornExt = ".torn"
+
+// cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may
+// be records beyond the first hole in it, which later appends must not link up with.
+func (r *recovery) cutTail(s *segment, damage error) error {
+	t, err := r.openTail(s)
+	if err != nil {
+		return err
+	}
+	if !isPadding(s.data.file, t.start, t.scan.end) {
+		name, err := t.keep()
 		if err != nil {
 			return err
 		}
-		if ok, err := r.joins(i, damage); !ok || err != nil {
+		r.logger.Warn("cutting a torn tail off the log; that is normal after a crash, but damage to the last second of "+
+			"writes before a power cut looks the same", "file", s.path(logExt), "position", t.start,
+			"bytes", t.scan.end-t.start, "offset", r.end, "reason", damage, "copy", cmp.Or(name, "none"))
+	}
+	return r.cutSegment(s)
+}
+
+// keep copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
+func (t *segmentTail) keep() (name string, err error) {
+	_, hasBatches := t.nextIntact(math.MaxInt64)
+	if _, ok := t.batchAt(t.start, true); ok {
+		hasBatches = true
+	}
+	if !hasBatches && t.isBlank() || t.err != nil {
+		return "", t.err
+	}
+	t.pruneSaved(tornExt)
+	name = t.savedName(t.end, tornExt)
+	if err = t.copyAside(name, t.section(t.start, t.scan.end)); syserr.NoSpace(err) && !hasBatches {
+		return "", nil
+	}
+	return name, err
+}
+
+func (t *segmentTail) isBlank() bool {
+	step := int64(len(t.scan.buf))
+	for pos := t.start; pos < t.scan.end; pos += step {
+		if !isZeros(t.bytes(pos, step)) {
+			return false
+		}
+	}
+	return true
+}
+
+// cutSegment durably ends the file of s after its last valid batch.
+func (r *recovery) cutSegment(s *segment) error {
+	r.cut = true
+	if err := r.cutIndexes(s); err != nil {
+		return err
+	}
+	if err := s.data.file.Truncate(s.size.Load()); err != nil {
+		return err
+	}
+	return s.data.file.Sync()
+}
+
+// cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of
+// segment.cutIndexes.
+func (r *recovery) cutIndexes(s *segment) error {
+	for _, x := range []*sparse{&s.offsets, &s.times} {
+		if _, ok := r.inv.files[fileKey{s.base, x.ext}]; !ok {
+			continue
+		}
+		if err := x.cut(x.entries()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// loadSealed takes a segment below the recovery point as it is. Its indexes are looked at when they are needed, unless the last
-// stop was unclean.
-func (r *recovery) loadSealed(s *segment) error {
-	size, err := r.fileSize(s.base)
+// maxPadding bounds the zeros that releases up to format 4 wrote ahead of the records of an active segment.
+const maxPadding = 288 << 10
+
+// isPadding reports whether the bytes of a segment from pos to size, its end, look like those zeros.
+func isPadding(file io.ReaderAt, pos, size int64) bool {
+	if pos < 0 || size-pos > maxPadding || size%writebackAlign != 0 { // a kill can end a write at any page
+		return false
+	}
+	b := make([]byte, size-pos)
+	n, _ := file.ReadAt(b, pos)
+	return n == len(b) && isZeros(b)
+}
+
+// endsInPadding reports whether the newest segment may have padding. A failure to tell is left to the reading of it.
+func (r *recovery) endsInPadding() bool {
+	file, err := r.openRead(fileName(slices.Max(r.inv.bases), logExt))
 	if err != nil {
-		return err
+		return false
 	}
-	s.size.Store(size)
-	s.inherited = size
-	if r.trust && (r.fast || r.inv.hasIndexes(s.base)) {
-		return nil
+	defer file.Close()
+	size, err := file.Size()
+	return err == nil && isPadding(file, size-batch.OverheadSize, size)
+}
+
+// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
+// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
+// find.
+func SurveySize(file io.ReaderAt, size int64) int64 {
+	if !isPadding(file, size-1, size) {
+		return size
 	}
-	err = s.ensure()
-	damage, damaged := errors.AsType[*CorruptError](err)
-	if !damaged {
-		return err
+	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that
+	// point.
+	for from := int64(0); ; {
+		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
+		switch {
+		case isPadding(file, end, size):
+			return end
+		case end == from:
+			return size
+		}
+		from = end
 	}
-	if !r.replicated {
-		return nil // no other replica can serve the rest of the log, and Scrub names the damage
-	}
-	return &CorruptError{File: damage.File, Pos: damage.Pos,
-		Err: fmt.Errorf("%w; unless another replica has the records, %s", damage.Err, missingAdvice)}
 }

@@ -1,14 +1,18 @@
 package log
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"math"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/log/batch"
 )
 
 // leftovers are what a clean left that a crash ended, by the base offsets of their segments.
@@ -126,4 +130,114 @@ func (l *Log) removeReplaced(base, end int64, entries []fs.DirEntry) error {
 		}
 	}
 	return l.fs.SyncDir(l.Dir())
+}
+
+// swapHasBegun reports whether originals of a swap may be gone. Before the first goes, Contents has the size of the new
+// segment, and sized says that it does.
+func (l *Log) swapHasBegun(base int64, recorded string) (begun, sized bool, err error) {
+	c, err := decodeContents(recorded)
+	if err != nil {
+		return false, false, err
+	}
+	path := filepath.Join(l.Dir(), fileName(base, logExt))
+	i := slices.IndexFunc(c.segments, func(s segmentSpan) bool { return s.base == base })
+	if i < 0 {
+		_, err := l.fs.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return true, false, nil
+		}
+		return base >= c.end, false, err
+	}
+	info, err := l.fs.Stat(path + swapExt)
+	if errors.Is(err, fs.ErrNotExist) {
+		return true, true, nil // it has its final name, under which checkContents looks for it
+	}
+	if want := c.segments[i].size; err == nil && info.Size() < want {
+		err = &CorruptError{File: path + swapExt, Pos: info.Size(), Err: fmt.Errorf("it has %d of its %d bytes; restore it, "+
+			"or move the *.swap files out of the directory to see which offsets are missing", info.Size(), want)}
+	}
+	return true, true, err
+}
+
+// swapEnd returns the offset after the last entry of a .log with .swap. The segments below it are about to be deleted,
+// and no checksum covers an offset, so that entry is compared with its original if that still exists.
+func (l *Log) swapEnd(base int64, entries []fs.DirEntry) (int64, error) {
+	path := filepath.Join(l.Dir(), fileName(base, logExt)+swapExt)
+	last, compacted, err := l.readEntryAt(path, math.MaxInt64)
+	if err != nil || compacted == nil {
+		return base, err
+	}
+	holder, newest := int64(-1), int64(-1)
+	for _, e := range entries {
+		if offset, ext, ok := parseFileName(e.Name()); ok && ext == logExt {
+			newest = max(newest, offset)
+			if offset <= last.LastOffset {
+				holder = max(holder, offset)
+			}
+		}
+	}
+	if holder < base {
+		return last.LastOffset + 1, nil // all that it replaces is gone
+	}
+	found, original, err := l.readEntryAt(filepath.Join(l.Dir(), fileName(holder, logExt)), last.LastOffset)
+	if err != nil {
+		return 0, err
+	}
+	reached := original != nil && found.LastOffset >= last.LastOffset
+	if reached && !hasRecordsOf(original, compacted) || !reached && holder == newest {
+		return 0, &CorruptError{File: path, Err: fmt.Errorf("its last batch claims offset %d, where the log has other "+
+			"records; move the *.swap files out of the directory", last.LastOffset)}
+	}
+	return last.LastOffset + 1, nil
+}
+
+// readEntryAt verifies a file up to the entry that holds offset, or else to its last one, and returns that entry with
+// its bytes. They are nil for an empty file.
+func (l *Log) readEntryAt(path string, offset int64) (e batch.Entry, data []byte, err error) {
+	f, err := l.fs.OpenRead(path)
+	if err != nil {
+		return e, nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil || size == 0 {
+		return e, nil, err
+	}
+	scan := scanner{file: f, end: size, verify: true, buf: make([]byte, chunkBytes)}
+	for previous := int64(-1); previous < offset && scan.pos < size; previous = scan.entry.LastOffset {
+		switch err := scan.next(); {
+		case err == nil && scan.entry.BaseOffset <= previous:
+			return e, nil, &CorruptError{File: path, Pos: scan.at, Err: errors.New("its offsets do not ascend")}
+		case err != nil && isDamage(err):
+			return e, nil, &CorruptError{File: path, Pos: scan.pos, Err: err}
+		case err != nil:
+			return e, nil, err
+		}
+	}
+	data = make([]byte, scan.entry.Size)
+	_, err = io.ReadFull(io.NewSectionReader(f, scan.at, int64(len(data))), data)
+	return scan.entry, data, err
+}
+
+// hasRecordsOf reports whether original has every record of compacted, at the same offset.
+func hasRecordsOf(original, compacted []byte) bool {
+	var all, kept batch.Reader
+	defer all.Release()
+	defer kept.Release()
+	if all.Reset(original, math.MaxInt32) != nil || kept.Reset(compacted, math.MaxInt32) != nil {
+		return false
+	}
+	var want batch.Record
+	got := batch.Record{Offset: -1}
+	for kept.Next(&want) {
+		for got.Offset < want.Offset {
+			if !all.Next(&got) {
+				return false
+			}
+		}
+		if got.Offset != want.Offset || !bytes.Equal(got.Key, want.Key) || !bytes.Equal(got.Value, want.Value) {
+			return false
+		}
+	}
+	return true
 }

@@ -1,0 +1,115 @@
+package log
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"sync"
+
+	"gregor/log/vfs"
+)
+
+// place is where an entry lies.
+type place struct {
+	pos    int64
+	size   int
+	offset int64 // base offset
+}
+
+// seek finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
+func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
+	if s.seekPoints.Load() == nil {
+		if err := s.ensure(); err != nil {
+			return place{}, err
+		}
+	}
+	if at, ok := s.lastSeek.get(offset, end); ok {
+		return at, nil
+	}
+	blocks := &s.log.handles.blocks
+	buf := blocks.get()
+	defer blocks.put(buf)
+	scan := scanner{file: file, end: end, buf: buf.b}
+	err := s.startScan(&scan, offset)
+	for err == nil && scan.entry.LastOffset < offset {
+		err = scan.next()
+	}
+	if err != nil {
+		return place{}, s.damaged(&scan, err)
+	}
+	at := place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
+	s.lastSeek.set(offset, at)
+	return at, nil
+}
+
+// seekOrEnd is seek, but returns an empty place at end instead of io.EOF.
+func (s *segment) seekOrEnd(file vfs.File, offset, end int64) (place, error) {
+	at, err := s.seek(file, offset, end)
+	if err == io.EOF {
+		return place{pos: end}, nil
+	}
+	return at, err
+}
+
+// startScan reads the first entry for a scan that looks for offset, where the index says. An index whose ends are right may still
+// be wrong in between: what is found there cannot be an entry, or begins after offset. Then the scan starts with the segment.
+func (s *segment) startScan(scan *scanner, offset int64) error {
+	pos, err := s.lookup(offset, scan.end)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // an index that somebody deleted is only slow
+		return &readError{err}
+	}
+	scan.pos = pos
+	err = scan.next()
+	if pos == 0 || err == nil && scan.entry.BaseOffset <= offset || err != nil && !isDamage(err) {
+		return err
+	}
+	s.log.logger.Warn("index entry is wrong, reading the segment from its start", "file", s.path(indexExt), "offset", offset, "position", pos)
+	scan.pos = 0
+	return scan.next()
+}
+
+// lookup is a position at or before the entry that holds offset.
+func (s *segment) lookup(offset, end int64) (int64, error) {
+	points := s.seekPoints.Load()
+	intact := min(points.floor(offset).pos, end)
+	if points != nil && !s.loaded.Load() {
+		return intact, nil
+	}
+	indexed, err := s.lookupInIndex(offset, end)
+	return max(indexed, intact), err
+}
+
+func (s *segment) lookupInIndex(offset, end int64) (int64, error) {
+	at, err := s.offsets.floor(offset - s.base)
+	if err != nil || at.number < 0 {
+		return 0, err
+	}
+	_, pos := offsetEntry(at.entry[:])
+	if pos >= end {
+		// An entry that a reader may not see yet, or a wrong one: the start is always right.
+		return 0, nil
+	}
+	return pos, nil
+}
+
+// lastSeek remembers where the latest read of a segment began. Consumers at the end of a partition all ask for the same
+// offset, and only the first of them has to look into the file for it. An entry never moves: truncation and compaction
+// make new segments.
+type lastSeek struct {
+	mu     sync.Mutex
+	offset int64
+	found  place // its size is 0 before the first read
+}
+
+// get returns the place of offset, if that is the one remembered and its entry lies below position end.
+func (c *lastSeek) get(offset, end int64) (place, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.found, c.offset == offset && c.found.size > 0 && c.found.pos+int64(c.found.size) <= end
+}
+
+func (c *lastSeek) set(offset int64, found place) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.offset, c.found = offset, found
+}
