@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/security/credentialapi"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 )
 
 // inspectionParts holds what the console and the commands get their answers from.
@@ -22,7 +22,7 @@ type inspectionParts struct {
 	questions     *relay.Registry
 	replicas      *monitoring.Replicas // nil for a single broker
 	problems      *brokerview.Reporter
-	tiered        *status.Reporter
+	tiered        *remotelog.Reporter
 	backlog       *backlog.Watcher
 	searchedBytes atomic.Int64 // read by searches for records
 }
@@ -60,7 +60,7 @@ func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.A
 func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	questions := b.newRelay()
 	b.router.Add(questions.Routes()...)
-	s.inspection.tiered = &status.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
+	s.inspection.tiered = &remotelog.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
 	b.checks.Add(s.inspection.tiered.Problems)
 	s.inspection.backlog = b.watchBacklog(s, questions)

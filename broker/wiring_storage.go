@@ -50,7 +50,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 
 // createFileWatcher notes which files the broker has opened. They are watched from serve on.
 func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
-	s.storage.files, err = vanished.New(filewatch.Config{
+	s.storage.files, err = vanished.New(vanished.Config{
 		NodeID:           b.store.NodeID,
 		FS:               b.fs,
 		Dirs:             b.store.Dirs,

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"gregor/internal/files/osfile"
 	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/syserr"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -161,10 +161,10 @@ func (l *Log) takeBack(s *segment, err error) error {
 
 // storageFailed tells a full disk and a process without file handles, which pass, from a failing disk, which takes the log offline.
 func (l *Log) storageFailed(err error) error {
-	if syserr.NoSpace(err) {
+	if osfile.NoSpace(err) {
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	}
-	if errors.Is(err, io.ErrShortWrite) || syserr.NoFiles(err) {
+	if errors.Is(err, io.ErrShortWrite) || osfile.NoFiles(err) {
 		return err
 	}
 	return l.setOffline(err)

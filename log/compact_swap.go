@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 )
 
@@ -49,7 +49,7 @@ func (c *clean) swap(out *output, old segments) error {
 			c.handles.release(f)
 		}
 	}
-	if syserr.NoSpace(err) {
+	if osfile.NoSpace(err) {
 		_ = c.Flush() // the log is opened again without its unsynced records; a failure takes it offline too
 	}
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -80,7 +80,7 @@ func (c *clean) group(old segments) error {
 
 // cannotWrite says where an error comes from; a full disk is told from others.
 func (c *clean) cannotWrite(err error) error {
-	if syserr.NoSpace(err) {
+	if osfile.NoSpace(err) {
 		return fmt.Errorf("%w: cleaning %s: %w", ErrNoSpace, c.Dir(), err)
 	}
 	return fmt.Errorf("cleaning %s: %w", c.Dir(), err)

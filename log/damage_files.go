@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 )
 
 // fileCheckInterval is how long appends rely on the last check of the active segment.
@@ -35,7 +35,7 @@ func (l *Log) CheckFiles() {
 	}
 	l.fileChecks.nextSealed = (l.fileChecks.nextSealed + 1) % (len(list) - 1)
 	sealed := list[l.fileChecks.nextSealed]
-	if err := openfile.Check(l.fs.Stat, sealed.path(logExt), nil); err != nil {
+	if err := osfile.CheckInPlace(l.fs.Stat, sealed.path(logExt), nil); err != nil {
 		_ = sealed.corrupt(0, err) // Scrub tells whether retention or compaction did that
 	}
 }
@@ -59,7 +59,7 @@ func (s *segment) checkFile() error {
 	var open fs.FileInfo
 	if s.writer.pinned {
 		l.fileChecks.last = time.Since(l.opened)
-		open = openfile.Describe(s.data.file)
+		open = osfile.Describe(s.data.file)
 	}
 	if open != nil && open.Size() < s.size.Load() {
 		return l.setOffline(s.shrunkTo(open.Size()))
@@ -67,7 +67,7 @@ func (s *segment) checkFile() error {
 	if err := s.checkWritten(); err != nil {
 		return err
 	}
-	return l.offlineIf(openfile.Check(l.fs.Stat, s.path(logExt), open))
+	return l.offlineIf(osfile.CheckInPlace(l.fs.Stat, s.path(logExt), open))
 }
 
 // noteWrite precedes a write at the end of s, the active segment. If there is no earlier write to read back, it checks
@@ -79,7 +79,7 @@ func (s *segment) noteWrite() error {
 		return nil
 	}
 	c.written, c.probe = s, c.latest
-	if open := openfile.Describe(s.data.file); open != nil && open.Size() < c.latest {
+	if open := osfile.Describe(s.data.file); open != nil && open.Size() < c.latest {
 		return s.log.setOffline(s.shrunkTo(open.Size()))
 	}
 	return nil
@@ -94,7 +94,7 @@ func (s *segment) checkWritten() error {
 	var offsetAndLength, zeros [12]byte
 	if _, err := s.data.file.ReadAt(offsetAndLength[:], c.probe); err == nil && offsetAndLength == zeros {
 		return s.log.setOffline(fmt.Errorf("%s has zeros at position %d, as after a truncation: its content was %w",
-			s.path(logExt), c.probe, openfile.ErrVanished))
+			s.path(logExt), c.probe, osfile.ErrVanished))
 	}
 	c.probe = c.latest
 	return nil
@@ -103,5 +103,5 @@ func (s *segment) checkWritten() error {
 // shrunkTo is the error for a file that another program has truncated, or overwritten with an older copy.
 func (s *segment) shrunkTo(size int64) error {
 	return fmt.Errorf("%s has %d bytes instead of %d: its content was %w", s.path(logExt), size, s.size.Load(),
-		openfile.ErrVanished)
+		osfile.ErrVanished)
 }

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -36,7 +36,7 @@ func TestAppendNoticesThatItsSegmentHasVanished(t *testing.T) {
 				must(t, change(fsys, l.Dir(), l.list.Load().active().path(logExt)))
 				time.Sleep(fileCheckInterval)
 				_, err := appendTo(l, batchOf(t, 1, 10, 1, batch.Options{}), 0)
-				if !errors.Is(err, ErrOffline) || !errors.Is(err, openfile.ErrVanished) {
+				if !errors.Is(err, ErrOffline) || !errors.Is(err, osfile.ErrVanished) {
 					t.Fatalf("the append returns %v", err)
 				}
 			})
@@ -104,7 +104,7 @@ func TestTruncationIsNoticedAlthoughAWriteRestoresTheSize(t *testing.T) {
 		must(t, errors.Join(f.Truncate(size), f.Close()))
 		_, _ = appendTo(l, batchOf(t, 1, 10, 1, batch.Options{}), 0) // it may be the one to notice
 		l.CheckFiles()
-		if !errors.Is(l.Err(), openfile.ErrVanished) {
+		if !errors.Is(l.Err(), osfile.ErrVanished) {
 			t.Errorf("%s: the log's error is %v", name, l.Err())
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/batch"
 )
 
@@ -111,7 +111,7 @@ func (r *recovery) acceptsGap(base int64) bool {
 
 // sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
 func (r *recovery) sealRecovered(s *segment) error {
-	if err := s.seal(); syserr.NoSpace(err) {
+	if err := s.seal(); osfile.NoSpace(err) {
 		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
 	} else if err != nil {
 		return err
@@ -257,7 +257,7 @@ func (t *segmentTail) keep() (name string, err error) {
 	}
 	t.pruneSaved(tornExt)
 	name = t.savedName(t.end, tornExt)
-	if err = t.copyAside(name, t.section(t.start, t.scan.end)); syserr.NoSpace(err) && !hasBatches {
+	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
 		return "", nil
 	}
 	return name, err

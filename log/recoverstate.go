@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -38,7 +38,7 @@ func (r *recovery) loadEpochs() error {
 		return nil
 	}
 	err := r.writeEpochs(list)
-	if syserr.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.epochsStart()), list) {
+	if osfile.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.epochsStart()), list) {
 		r.setEpochsInMemory(list) // the next Open gets the same list from the old checkpoint
 		return nil
 	}

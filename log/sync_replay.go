@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sort"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/internal/commitlog"
 )
 
@@ -68,7 +68,7 @@ func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
 			break
 		}
 		// A full disk does not keep a log from being read whose records are all there.
-		if n, err := s.data.file.WriteAt(b, e.Position); n < len(b) && (present < len(b) || !syserr.NoSpace(err)) {
+		if n, err := s.data.file.WriteAt(b, e.Position); n < len(b) && (present < len(b) || !osfile.NoSpace(err)) {
 			return false, fmt.Errorf("replaying the commit log into %s: %w", s.path(logExt), cmp.Or(err, io.ErrShortWrite))
 		}
 		end = max(end, e.Position+int64(len(b)))

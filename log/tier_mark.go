@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/osfile"
 	"gregor/internal/logapi/tierlog"
-	"gregor/internal/syserr"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
@@ -103,7 +103,7 @@ func (l *Log) setTierMark(m *tierMark) error {
 func (l *Log) markBelow(base int64) error {
 	err := l.updateTierMark()
 	start, m := l.StartOffset(), l.tierMark.Load()
-	if syserr.NoSpace(err) && m != nil && slices.Equal(m.epochs.between(start, base), l.epochs().between(start, base)) {
+	if osfile.NoSpace(err) && m != nil && slices.Equal(m.epochs.between(start, base), l.epochs().between(start, base)) {
 		err = nil // only deleting frees space
 	}
 	if err != nil {

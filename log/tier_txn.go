@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -73,7 +73,7 @@ func (l *Log) markOpenAt(base int64) error {
 	if m.open = openAmong(entries, base); err != nil || len(m.open.first) == 0 {
 		return err
 	}
-	if err = l.setTierMark(&m); syserr.NoSpace(err) {
+	if err = l.setTierMark(&m); osfile.NoSpace(err) {
 		return nil // the snapshot is durable, and only deleting frees space
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 // TruncateTo cuts the log so that its end offset is at most offset; a batch that holds offset goes as a whole. The
@@ -169,7 +169,7 @@ func (l *Log) truncate(cut mark) error {
 	l.install(append(slices.Clone(list[:i]), s), cut)
 	old.retire()
 	epochs := l.epochs().truncateEnd(cut.offset)
-	if err := l.setEpochs(epochs); syserr.NoSpace(err) {
+	if err := l.setEpochs(epochs); osfile.NoSpace(err) {
 		l.setEpochsInMemory(epochs)
 	} else if err != nil {
 		return err

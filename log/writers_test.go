@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -212,8 +212,8 @@ func TestReopenTakesTheDescriptorOfAnotherLog(t *testing.T) {
 
 func TestSegmentChangedWhileClosed(t *testing.T) {
 	for want, change := range map[error]func(vfs.FS, string) error{
-		fs.ErrNotExist:       vfs.FS.Remove,
-		openfile.ErrVanished: func(fsys vfs.FS, path string) error { return writeFile(fsys, path, nil) },
+		fs.ErrNotExist:     vfs.FS.Remove,
+		osfile.ErrVanished: func(fsys vfs.FS, path string) error { return writeFile(fsys, path, nil) },
 	} {
 		c := newCrowd(t, 4, Config{})
 		l, _ := c.evicted(t)

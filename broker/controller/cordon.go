@@ -7,14 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
 )
 
 // readCordoned returns the brokers whose log directories are all cordoned.
 func (c *Controller) readCordoned(ctx context.Context, registered map[int32]meta.BrokerNode) (ids []int32, err error) {
 	if c.conf.Shared {
-		if ids, err = knownbrokers.Cordoned(ctx, c.tree, registered); err != nil {
+		if ids, err = metanode.Cordoned(ctx, c.tree, registered); err != nil {
 			return nil, err
 		}
 	}

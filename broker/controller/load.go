@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
 )
 
@@ -310,7 +310,7 @@ func (c *Controller) readConfigNode(ctx context.Context, path string) (map[strin
 	}
 	decode := meta.DecodeConfig
 	if Groups.contains(path) {
-		decode = groupnode.Decode
+		decode = metanode.DecodeGroupConfig
 	}
 	own, err := decode(data)
 	return own, version, at(path, err)

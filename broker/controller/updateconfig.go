@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
@@ -110,7 +110,7 @@ func (c *Controller) writeConfig(
 	}
 	encode := meta.EncodeConfig
 	if Groups.contains(path) {
-		encode = groupnode.Encode
+		encode = metanode.EncodeGroupConfig
 	}
 	unused := len(keys) == 0 && (Groups.contains(path) || ClientMetrics.contains(path))
 	switch {

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/syserr"
-
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"gregor/internal/files/osfile"
 )
 
 // Local is a Tree in one file. It has one user: the process that opened it.
@@ -261,7 +261,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 // canRetry tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func canRetry(err error) bool {
 	var pe *fs.PathError
-	return errors.As(err, &pe) && (pe.Op == "write" || pe.Op == "truncate") && syserr.NoSpace(err)
+	return errors.As(err, &pe) && (pe.Op == "write" || pe.Op == "truncate") && osfile.NoSpace(err)
 }
 
 // unwrapResize restores the cause when the file could not grow for lack of space, which bbolt reports only as text.
@@ -269,7 +269,7 @@ func (l *Local) unwrapResize(err error) error {
 	if err == nil {
 		return nil
 	}
-	for _, errno := range syserr.NoSpaceErrnos() {
+	for _, errno := range osfile.NoSpaceErrnos() {
 		cause := &fs.PathError{Op: "truncate", Path: l.path, Err: errno}
 		if err.Error() == "file resize error: "+cause.Error() {
 			return cause

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/kraft"
-	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem/advice"
 )
 
@@ -153,7 +153,7 @@ func runImport(ctx context.Context, o *importOptions, s streams) error {
 		defer f.Close()
 		o.what.Configs = f
 	}
-	bar := progress.New(s.terminal(), "Checking", progress.Bytes)
+	bar := terminal.NewProgressBar(s.terminal(), "Checking", terminal.Bytes)
 	o.what.Progress = bar.Set
 	plan, err := broker.ImportKafka(ctx, o.what)
 	bar.Close()

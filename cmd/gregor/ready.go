@@ -16,7 +16,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/durability"
+	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem/advice"
@@ -44,7 +44,7 @@ func announceReady(b *broker.Broker, layers []config.Layer, o *options, out io.W
 		logger.Info("only this machine can connect, because every listener is on loopback; to accept others, " + fix)
 	}
 	for _, dir := range b.LogDirs() {
-		if risk := durability.Risk(dir); risk != "" && !o.dev {
+		if risk := serve.DurabilityRisk(dir); risk != "" && !o.dev {
 			logger.Warn("a power cut can lose acknowledged records in a log directory, because "+risk, "dir", dir)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/reloadsocket"
+	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -55,11 +55,11 @@ func (o *reloadOptions) reload(s streams) error {
 	if err != nil {
 		return err
 	}
-	result, err := reloadsocket.Reload(pid, o.timeout)
+	result, err := serve.RequestReload(pid, o.timeout)
 	switch {
 	case err == nil || hasChanges(result):
 		return errors.Join(err, o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) }))
-	case !errors.Is(err, reloadsocket.ErrNoSocket):
+	case !errors.Is(err, serve.ErrNoReloadSocket):
 		return err
 	case o.pid != 0:
 		return fmt.Errorf("--pid %d is not a running `gregor serve`; check the ID, or use --data-dir", pid)
@@ -86,11 +86,11 @@ func (o *reloadOptions) process() (int, error) {
 	return pid, err
 }
 
-func hasChanges(r reloadsocket.Result) bool {
+func hasChanges(r serve.ReloadResult) bool {
 	return len(r.Applied)+len(r.NeedRestart)+len(r.Overridden) > 0
 }
 
-func printReload(p *terminal.Page, r reloadsocket.Result) {
+func printReload(p *terminal.Page, r serve.ReloadResult) {
 	if hasChanges(r) {
 		p.Row("SETTING", "OLD", "NEW", "RESULT")
 	} else {

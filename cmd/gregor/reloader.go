@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/reloadsocket"
+	"gregor/cmd/gregor/internal/serve"
 )
 
 // reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor config reload`.
@@ -29,12 +29,12 @@ type reloader struct {
 
 // listen answers `gregor config reload` until stop is called. A request that arrives during the start waits for it.
 func (r *reloader) listen() (stop func()) {
-	server, err := reloadsocket.Listen(func(ctx context.Context) (reloadsocket.Result, error) {
+	server, err := serve.ListenForReloads(func(ctx context.Context) (serve.ReloadResult, error) {
 		select {
 		case <-r.started:
 			return r.reload(ctx, "gregor config reload")
 		case <-ctx.Done():
-			return reloadsocket.Result{}, errors.New("the broker has stopped; its log says why")
+			return serve.ReloadResult{}, errors.New("the broker has stopped; its log says why")
 		}
 	})
 	if err != nil {
@@ -48,7 +48,7 @@ func (r *reloader) onSignal() {
 	_, _ = r.reload(context.Background(), "SIGHUP") // the log has the result
 }
 
-func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Result, error) {
+func (r *reloader) reload(ctx context.Context, trigger string) (serve.ReloadResult, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	layers, err := r.read()
@@ -60,13 +60,13 @@ func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Res
 		r.logger.Error(trigger+": a file was rejected", "error", err)
 	} else if err != nil {
 		r.logger.Error(trigger+": the settings cannot be used, nothing changes", "error", err)
-		return reloadsocket.Result{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
+		return serve.ReloadResult{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
 	}
 	r.logger.Info(trigger+": settings read again", "in force", strings.Join(keys.Applied, " "),
 		"need a restart", strings.Join(keys.Restart, " "), "without effect", strings.Join(keys.Unknown, " "))
 
 	next := config.Merge(layers...)
-	result := reloadsocket.Result{
+	result := serve.ReloadResult{
 		Applied:     changedValues(keys.Applied, r.current, next),
 		NeedRestart: changedValues(keys.Restart, r.current, next),
 		NoEffect:    append([]string{}, keys.Unknown...),
@@ -79,7 +79,7 @@ func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Res
 		for i := range fixes[c.Key] {
 			fixes[c.Key][i] += r.advice.flags()
 		}
-		result.Overridden = append(result.Overridden, reloadsocket.Overridden{Change: c, Fixes: fixes[c.Key]})
+		result.Overridden = append(result.Overridden, serve.Overridden{ReloadedSetting: c, Fixes: fixes[c.Key]})
 	}
 	for _, key := range slices.Concat(keys.Applied, overridden) {
 		delete(r.current, key)
@@ -103,10 +103,10 @@ func unsetCommands(overrides []broker.Override) map[string][]string {
 	return commands
 }
 
-func changedValues(keys []string, old, next map[string]string) []reloadsocket.Change {
-	changes := make([]reloadsocket.Change, len(keys))
+func changedValues(keys []string, old, next map[string]string) []serve.ReloadedSetting {
+	changes := make([]serve.ReloadedSetting, len(keys))
 	for i, key := range keys {
-		changes[i] = reloadsocket.Change{Key: key, Old: visibleValue(old, key), New: visibleValue(next, key)}
+		changes[i] = serve.ReloadedSetting{Key: key, Old: visibleValue(old, key), New: visibleValue(next, key)}
 	}
 	return changes
 }

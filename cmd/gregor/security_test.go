@@ -14,7 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/cmd/gregor/internal/command/security/pki"
+	"gregor/cmd/gregor/internal/command/security"
 )
 
 // shell runs command lines without quotes in an empty directory.
@@ -203,7 +203,7 @@ func TestSecurityCheckFindings(t *testing.T) {
 
 	pair, err := tls.LoadX509KeyPair("secure/ca-key.pem", "secure/ca-key.pem")
 	clitest.Check(t, err)
-	authority := pki.FromPair(pair)
+	authority := security.IdentityOf(pair)
 	for daysLeft, code := range map[int]int{10: 0, -10: 1} {
 		id, err := authority.Issue("broker", []string{"localhost"}, time.Now().AddDate(-1, 0, daysLeft))
 		clitest.Check(t, err)

@@ -14,10 +14,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/gcpace"
+	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
-	"gregor/cmd/gregor/internal/serve/logwriter"
-	"gregor/cmd/gregor/internal/serve/sysmon"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -70,17 +68,17 @@ func serveCommand(s streams) *cobra.Command {
 					return err
 				}
 			}
-			return serve(&o, s)
+			return runServe(&o, s)
 		},
 	}
 	o.flags(c)
 	return c
 }
 
-func serve(o *options, s streams) error {
+func runServe(o *options, s streams) error {
 	parent := os.Getppid() // before anything that can wait, such as a configuration file that is a pipe
 	var logger *slog.Logger
-	output := logwriter.New(s.err, func(lines int) {
+	output := serve.NewLogWriter(s.err, func(lines int) {
 		logger.Warn("log lines were dropped, because standard error did not take them; check its disk or its reader",
 			"lines", lines)
 	})
@@ -140,7 +138,7 @@ func serve(o *options, s streams) error {
 		stopReloads()
 		return err
 	}
-	stopSysmon := sysmon.Start()
+	stopSysmon := serve.CalmSysmon()
 	defer stopSysmon()
 	o.advice.aim(b.Addrs()[0], layers)
 	close(reloads.started)
@@ -148,7 +146,7 @@ func serve(o *options, s streams) error {
 	dev.warnOfBusyPorts(b.HTTPAddr(), b.RegistryAddr(), logger)
 	announceReady(b, layers, o, s.out, logger)
 	if !hasVariable(s.environ, "GOGC") {
-		stopPacing := gcpace.Start() // only now, or the start would count as load
+		stopPacing := serve.PaceGC() // only now, or the start would count as load
 		defer stopPacing()
 	}
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)

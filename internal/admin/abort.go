@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/placement"
-	"gregor/internal/txnabort"
+	"gregor/internal/protocol"
 )
 
 // Transaction is the latest transaction of a transactional id, as its coordinator has described it.
@@ -39,12 +39,12 @@ func (t Transaction) CheckAbort() (warnings []string, err error) {
 // Abort makes the coordinator abort the transaction in all partitions, and waits up to a limit while it is busy. gregor
 // refuses if that transaction has ended. Apache Kafka aborts whichever is open, and also does what Fence does.
 func (t Transaction) Abort(ctx context.Context, c Cluster, limit time.Duration) (fenced bool, err error) {
-	return t.initProducer(ctx, c, limit, txnabort.Request(t.ID, t.Started))
+	return t.initProducer(ctx, c, limit, protocol.AbortRequest(t.ID, t.Started))
 }
 
 // Fence initializes the transactional id as a new producer would, so that the present producer has to start again.
 func (t Transaction) Fence(ctx context.Context, c Cluster, limit time.Duration) error {
-	req := txnabort.Request(t.ID, t.Started)
+	req := protocol.AbortRequest(t.ID, t.Started)
 	req.UnknownTags = kmsg.Tags{}
 	_, err := t.initProducer(ctx, c, limit, req)
 	return err
@@ -77,7 +77,7 @@ func (t Transaction) initProducer(
 // after a marker in one partition, the rest of a known transaction could commit.
 type HangingTransaction struct {
 	placement.ID
-	txnabort.Hanging
+	protocol.HangingAbort
 	Leader           int32
 	ProducerID       int64
 	ProducerEpoch    int16

@@ -70,7 +70,7 @@ const (
 	LeaderTag = 0x6772
 	// OriginTag tells the controller why a broker sends CreateTopics.
 	OriginTag = 0x6772
-	// AbortConditionTag limits a request that aborts a transaction to the one that the user saw; see package txnabort.
+	// AbortConditionTag limits a request that aborts a transaction to the one that the user saw; see abort.go.
 	AbortConditionTag = 0x6772
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 // advise adds to an error of taking the directory what its operator can do about it.
@@ -22,9 +22,9 @@ func advise(err error) error {
 		advice = "this user may not: change the owner or mode of the directory or of the one above it, or name another (log.dirs, --data-dir)"
 	case errors.Is(err, syscall.EMFILE):
 		advice = "too many open files: raise the limit (ulimit -n, LimitNOFILE=)"
-	case errors.Is(err, syserr.ErrNoInodes):
+	case errors.Is(err, osfile.ErrNoInodes):
 		advice = "remove files (see df -i), or enlarge the file system"
-	case syserr.NoSpace(err):
+	case osfile.NoSpace(err):
 		advice = "the disk is full: make room, or name another directory (log.dirs, --data-dir)"
 	}
 	if advice == "" || strings.Contains(err.Error(), advice) { // a caller may have been told already

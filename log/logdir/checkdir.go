@@ -3,7 +3,7 @@ package logdir
 import (
 	"path/filepath"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 )
 
 // CheckDir returns an error if the directory that was opened at path has been removed, emptied, replaced or unmounted.
@@ -20,11 +20,11 @@ func (s *Set) CheckDir(path string) error {
 
 func (d *Dir) checkFiles() error {
 	// The lock file stands for the directory, because it is always open.
-	if err := openfile.Check(d.opts.FS.Stat, filepath.Join(d.Path(), lockFile), openfile.Describe(d.lock)); err != nil {
+	if err := osfile.CheckInPlace(d.opts.FS.Stat, filepath.Join(d.Path(), lockFile), osfile.Describe(d.lock)); err != nil {
 		return err
 	}
 	// rm DIR/* leaves the lock file.
-	if err := openfile.Check(d.opts.FS.Stat, filepath.Join(d.Path(), metaFile), nil); err != nil {
+	if err := osfile.CheckInPlace(d.opts.FS.Stat, filepath.Join(d.Path(), metaFile), nil); err != nil {
 		return err
 	}
 	d.commitLog.CheckFile()

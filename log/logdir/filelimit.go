@@ -3,7 +3,7 @@ package logdir
 import (
 	"sync"
 
-	"gregor/internal/filelimit"
+	"gregor/internal/files/osfile"
 	"gregor/log"
 )
 
@@ -23,7 +23,7 @@ func (s *Set) reserveFiles() (wait func()) {
 		partitions += len(d.read[recoveryPoints])
 	}
 	var reserving sync.WaitGroup
-	reserving.Go(func() { filelimit.Reserve(min(partitions, s.opts.FileLimit/2)) })
+	reserving.Go(func() { osfile.ReserveDescriptors(min(partitions, s.opts.FileLimit/2)) })
 	return reserving.Wait
 }
 

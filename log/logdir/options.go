@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"gregor/internal/filelimit"
+	"gregor/internal/files/osfile"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -128,7 +128,7 @@ func (o Options) withDefaults() Options {
 		o.Parallel = 2 * runtime.GOMAXPROCS(0)
 	}
 	if o.FileLimit <= 0 {
-		o.FileLimit = filelimit.Current()
+		o.FileLimit = osfile.Limit()
 	}
 	if o.Config == nil {
 		o.Config = func(string) log.Config { return log.Config{} }

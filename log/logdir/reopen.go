@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/internal/files/osfile"
 	"gregor/internal/logapi/tierlog"
-	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -32,13 +32,13 @@ type reopening struct {
 
 // mayOpenLater reports whether the reason why a log did not open may pass.
 func mayOpenLater(err error) bool {
-	return syserr.Passes(err) || errors.Is(err, errBrokenLink) || errors.Is(err, syscall.EROFS)
+	return osfile.Transient(err) || errors.Is(err, errBrokenLink) || errors.Is(err, syscall.EROFS)
 }
 
 // awaitsRoom reports whether p is to be opened again.
 func (p *Partition) awaitsRoom() bool {
 	l := p.Log()
-	return p.retry != nil || l != nil && syserr.Passes(l.Err())
+	return p.retry != nil || l != nil && osfile.Transient(l.Err())
 }
 
 // awaitingRoom returns the partitions that are to be opened again, by directory.

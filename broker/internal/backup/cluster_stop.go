@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/limits/backoff"
 )
 
 // A moment needs a majority of the quorum, and all leaders. So nodes that stop together wait for each other's last
@@ -90,7 +90,7 @@ func (s *Service) awaitOtherFlushes(ctx context.Context) {
 	ctx, cancel := withHalfOfTheTime(ctx)
 	defer cancel()
 	for ctx.Err() == nil && s.askForPhases(ctx).anyFlushing {
-		_ = ctxtime.Sleep(ctx, phaseInterval)
+		_ = backoff.Sleep(ctx, phaseInterval)
 	}
 }
 
@@ -109,7 +109,7 @@ func (s *Service) releaseHolds(ctx context.Context) {
 		}
 		deadline := time.Now().Add(maxHold)
 		for time.Now().Before(deadline) && !s.isMajority(s.askForPhases(ctx).serving) {
-			if ctxtime.Sleep(ctx, phaseInterval) != nil {
+			if backoff.Sleep(ctx, phaseInterval) != nil {
 				return
 			}
 		}

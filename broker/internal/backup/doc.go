@@ -1,4 +1,11 @@
-// Package backup keeps in the bucket what a restore needs besides the segments. See docs/design/restore.md.
+// Package backup is the area that keeps consistent moments of the whole cluster in the bucket of tiered storage, and
+// brings them back. See docs/design/restore.md. This package makes the backups. Read the others after it:
+//
+//	extents    keeps ranges of logs in shared objects
+//	seed       fills one log from the remote segments and the backup
+//	restore    fills the empty directories of a new cluster
+//	refill     brings back records that no replica of a running cluster has
+//	backupapi  answers gregor backup, and reads one topic of a moment
 //
 // A backup is an index and the objects that it names. These never change, and later backups share them. The controller
 // makes the backups, and each leader uploads from its own logs.

@@ -9,13 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/limits/backoff"
 )
 
 const flushQuestion relay.Question[flushRequest, struct{}] = "backup.flush"
@@ -149,7 +149,7 @@ func (s *Service) askToFlush(ctx context.Context) error {
 		if errors.Is(err, errCatchingUp) || single && s.storeMayReturn() {
 			attempt--
 		}
-		if err == nil || attempt == flushAttempts || ctxtime.Sleep(ctx, firstRetry) != nil {
+		if err == nil || attempt == flushAttempts || backoff.Sleep(ctx, firstRetry) != nil {
 			return err
 		}
 	}
@@ -161,7 +161,7 @@ func (s *Service) syncTree(ctx context.Context) error {
 		limited, cancel := context.WithTimeout(ctx, time.Second)
 		err := metatree.Sync(limited, s.config.Tree)
 		cancel()
-		if err == nil || s.config.Voters == nil || s.lacksMajority(ctx) || ctxtime.Sleep(ctx, firstRetry) != nil {
+		if err == nil || s.config.Voters == nil || s.lacksMajority(ctx) || backoff.Sleep(ctx, firstRetry) != nil {
 			return err
 		}
 	}

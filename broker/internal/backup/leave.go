@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/limits/backoff"
 )
 
 // ErrNodeIncomplete is the error of Leave. The backup lacks records that no other node is going to store.
@@ -132,7 +132,7 @@ func (s *Service) flushUpTo(ctx context.Context, ends acknowledged) (missing []*
 		}
 		missing = s.findMissing(ctx, ends)
 		if len(missing) == 0 || attempt == flushAttempts || err == uncommitted ||
-			s.lacksMajority(limited) || ctxtime.Sleep(limited, firstRetry) != nil {
+			s.lacksMajority(limited) || backoff.Sleep(limited, firstRetry) != nil {
 			return missing, err
 		}
 	}

@@ -9,7 +9,6 @@
 //	groupcoord/sharegroup     the state machine of a share group's members
 //	groupcoord/streamsgroup   the state machine of a streams group
 //	groupcoord/memberset      member lookup, limits and timeouts of consumer and streams groups
-//	groupcoord/presence       notices that a member has no connection left, for gregor.dev.mode
 //	groupcoord/topology       checks the topology of a streams group, and derives its tasks and internal topics
 //	groupcoord/task           sets of tasks, and the sticky assignor with its standby and warm-up tasks
 //	groupcoord/assignor       sets of partitions, and the uniform, range and simple assignors

@@ -14,11 +14,8 @@
 //
 //	metatree    the tree that brokers share, with its session and its changes as a queue of events
 //	configsync  keeps memory equal to the stored configuration
-//	groupnode   the stored form of a group's settings
-//	schemaids   the highest schema ids that were given out
+//	metanode    the stored form of known brokers, tombstones, groups' settings and schema ids
 //	topiclock   orders the changes of each topic
-//	tombstone   the topics that were deleted without a broker
-//	knownbrokers  the brokers that belong to the cluster although they are down
 //
 // The rest are small, and independent of each other:
 //
@@ -29,12 +26,10 @@
 //	diskwatch notices that a broker cannot store records
 //	shortage  reports a lack of file descriptors or inodes
 //	decision  what waits for a person, with its choices
-//	setaside  lists what was set aside, and reports logs that may be the only copy
 //	stamp     a line of text with a checksum, as a witness for another file
 //	boltfile  checks the pages of a bbolt file before it is opened
 //	sessioncache  the fetch sessions of clients and followers
 //	throttle  rates for quotas, and the limit for replicas that catch up
-//	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines
 //	schedule  the cron lines of retention schedules
 //	setting   typed declarations of settings

@@ -5,7 +5,6 @@
 //
 //	bootstrap      opens the metadata and the log directories for a start, and adopts Kafka's data
 //	recall         brings remote records back to the disk
-//	restore        fills empty directories from the bucket of tiered storage
 //	securitycheck  runs the security checks of a start without starting, and describes the result
 //	unblock        finds what keeps a node from starting, and carries out the choices of gregor repair for that
 //

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/internal/limits/backoff"
 )
 
 // The name of a new container may be unknown, or lead to its predecessor, until the caches of the DNS have expired.
@@ -97,7 +97,7 @@ func awaitOwnName(
 			logger.Warn("waiting for a listed name to resolve to this machine", "limit", namesWait, "reason", err)
 		}
 		progress(err.Error())
-		if err := ctxtime.Sleep(ctx, namesInterval); err != nil {
+		if err := backoff.Sleep(ctx, namesInterval); err != nil {
 			return "", err
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/internal/limits/backoff"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 // connections would keep it the leader, and no node that restarts could call it.
 func (n *Node) resignWhileExpired(ctx context.Context) {
 	var limit loglimit.Limiter
-	for ctxtime.Sleep(ctx, expiryInterval) == nil {
+	for backoff.Sleep(ctx, expiryInterval) == nil {
 		if !n.Node.IsLeader() || time.Now().Before(n.config.Gate.Listeners.CertificateExpiry()) {
 			continue
 		}

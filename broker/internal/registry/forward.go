@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/model"
@@ -74,7 +73,7 @@ func atLeader[T any](
 		} else {
 			return r.Value, nil
 		}
-		if !again || ctxtime.Sleep(ctx, retry.Next(firstBackoff, maxBackoff)) != nil {
+		if !again || backoff.Sleep(ctx, retry.Next(firstBackoff, maxBackoff)) != nil {
 			return none, failure
 		}
 	}
@@ -87,11 +86,11 @@ func whileLeading[T any](
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watch := time.AfterFunc(leaderCheck, func() { // most requests end before they need a goroutine
-		for ctxtime.Sleep(ctx, leaderCheck) == nil {
+		for backoff.Sleep(ctx, leaderCheck) == nil {
 			if current, err := s.Leader(); err != nil || current == leader {
 				continue
 			}
-			if repeatable || ctxtime.Sleep(ctx, deposedWait) == nil {
+			if repeatable || backoff.Sleep(ctx, deposedWait) == nil {
 				cancel(store.ErrUncertain)
 			}
 		}

@@ -20,9 +20,6 @@
 //	transfer  replicates acknowledged records before a planned change of leader
 //	liveness  notices killed and silent brokers before their sessions end
 //	logend    asks replicas where their logs end, before an election
-//	repair    keeps replicas that have lost records from being elected, and has them rebuilt
-//	ledger    protects records from metadata that is older than the logs
-//	scrub     finds damage in stored segments, and repairs it from other replicas
 //
 // Package integration tests all of these in running brokers.
 package replication

@@ -2,9 +2,8 @@
 //
 // Read it in the order in which a connection meets it. First comes TLS:
 //
-//	tlsconfig           TLS configurations from the ssl.* settings, and renewed files
-//	tlsconfig/certname  user names from certificates
-//	certexpiry          the certificates and authorities that have expired or soon will
+//	tlsconfig   TLS configurations from the ssl.* settings, renewed files, and user names from certificates
+//	certexpiry  the certificates and authorities that have expired or soon will
 //
 // Then the login:
 //

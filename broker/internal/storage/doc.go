@@ -5,7 +5,6 @@
 //
 //	maintenance  timed syncs, retention and compaction
 //	diskspace    stops producers before a disk is full, and deletes to make room
-//	filewatch    notices files and directories that vanish while they are in use
 //	logdirapi    the requests that describe log directories and move partitions between them
 //
 // These read logs, and write files of their own:

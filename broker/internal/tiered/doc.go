@@ -9,14 +9,8 @@
 //	metastore    keeps those records in __remote_log_metadata
 //	plan         decides what to copy, expire and delete
 //	leader       does that for one partition, in an order that survives crashes
-//	remotelog    the service, which schedules the work and answers for the views
+//	remotelog    the service, which schedules the work and reports its state
 //	reader       serves remote segments to consumers from a cache
-//	extents      keeps ranges of logs in shared objects
-//	backup       stores consistent moments of the whole cluster
-//	seed         fills a log from the segments and the backup, for backup/restore and refill
-//	refill       brings back what no replica has any more
-//	backupapi    answers gregor backup, and reads one topic of a moment
-//	status       sums all this up for health checks and metrics
 //
-// Package integration tests all of these in running brokers.
+// Package integration tests all of these in running brokers. The area backup stores its objects in the same bucket.
 package tiered

@@ -10,45 +10,29 @@ import (
 // longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"internal": {"internal/files/textfile", "internal/testkit/certtest"},
-		"wire":     {"wire", "internal/limits/backoff", "internal/limits/budget", "internal/logapi/deferred"},
-		"log": {"log", "internal/filelimit", "internal/logapi/mirrorlog", "internal/openfile", "internal/logapi/recordhook", "internal/syserr",
-			"internal/files/atomicfile", "internal/limits/pacing", "internal/logapi/tierlog"},
+		"wire": {"wire", "internal/limits", "internal/logapi"},
+		"log":  {"log", "internal/files", "internal/limits", "internal/logapi"},
 
-		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "internal/limits/backoff", "internal/admin/placement",
-			"internal/txnabort", "internal/admin", "internal/protocol", "log/batch"},
-		"internal/admin/declared": {"broker/controller", "broker/quota", "internal/admin", "internal/limits/backoff", "internal/admin/inventory",
-			"internal/protocol", "internal/protocol/registryapi", "internal/schema", "internal/schema/schemaclient", "internal/files/textfile", "internal/limits/units"},
+		"internal":          {},
+		"internal/limits":   {},
+		"internal/files":    {"log/vfs"},
+		"internal/logapi":   {"log/batch"},
+		"internal/problem":  {"internal/problem"},
+		"internal/protocol": {"internal/admin/placement", "internal/problem"},
+		"internal/login":    {"broker/config", "internal/files", "internal/login"},
+		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
+		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "log/batch", "internal/admin", "internal/files",
+			"internal/limits", "internal/protocol", "internal/schema"},
+		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol"},
 
-		"internal/testkit/apptest":          {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "internal/protocol/registryapi"},
-		brokerAreas + "/testkit/simulation": {"broker", "log", "internal"},
-
-		"internal/schema/schemaclient": {"internal/schema", "internal/protocol/registryapi", "internal/limits/lru", "internal/files/textfile"},
-
-		"internal/login/clientauth":  {"internal/login/lockout", "internal/login/oauthclient"},
-		"internal/login/oauthclient": {"internal/login/lockout", "internal/files/textfile"},
-		"internal/login/tlssettings": {"broker/config", "internal/login/keystore", "internal/tlsverify"},
-
-		"internal/files/atomicfile": {"log/vfs"},
-		"internal/logapi/mirrorlog": {"log/batch"},
-		"internal/problem":          {"internal/problem"},
-		"internal/protocol":         {"internal/admin/placement", "internal/problem"},
-		"internal/txnabort":         {"internal/protocol"},
-
-		"internal/schema": {"internal/schema"},
-		// KAFKA_OPTS may name the JAAS file and krb5.conf.
-		"internal/login/jaas":     {"internal/javaopts", "internal/files/textfile"},
-		"internal/login/kerberos": {"internal/login/kerberos", "internal/javaopts", "internal/login/lockout", "internal/files/textfile"},
-
-		"broker":    {"broker", "wire", "log", "internal/admin/declared", "internal/problem", "internal/login/jaas", "internal/login/tlssettings"},
-		brokerAreas: {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/problem", "internal/testkit/certtest", "internal/login/kerberos", "internal/logapi/tierlog",
-			"internal/protocol"},
+		"broker":                 {"broker", "wire", "log", "internal/admin/declared", "internal/login", "internal/problem"},
+		brokerAreas:              {"broker/", "wire", "log", "internal"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/":      {"broker/", "internal/login/lockout", "internal/syserr", "internal/files/textfile", "internal/limits/units"},
-		"broker/kraft": {"broker/", "internal/files/atomicfile", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log", "internal/admin/consequence",
-			"internal/admin/inventory", "internal/logapi/mirrorlog", "internal/files/textfile", "internal/logapi/tierlog"},
+		"broker/": {"broker/", "internal/files/osfile", "internal/files/textfile", "internal/limits",
+			"internal/login/lockout"},
+		"broker/kraft": {"broker/", "internal/files", "log/batch", "log/vfs"},
+		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
 		"cmd":        {"broker", "internal/problem/advice", "internal/limits/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
@@ -158,7 +142,7 @@ func (l layers) checkImports(f *source) []violation {
 // testMayImport lifts the rules for the tests of the broker and the commands. Those of wire and log stay independent
 // of the broker, and those in compat see it only from outside.
 func testMayImport(dir, pkg string) bool {
-	return withinAny(pkg, "internal/testkit/pagetest", "internal/testkit/seedtest") ||
+	return within(pkg, "internal/testkit") ||
 		withinAny(dir, "broker", "cmd") && !within(pkg, "compat")
 }
 

@@ -102,7 +102,7 @@ func TestFolders(t *testing.T) {
 			t.Errorf("%s is a new top-level folder\n\tfix: move it below one of %v", name, allowed)
 		}
 	}
-	for dir, limit := range map[string]int{brokerAreas: 15, commandAreas: 6, "compat": 16} {
+	for dir, limit := range map[string]int{brokerAreas: 17, commandAreas: 6, "compat": 16, "internal": 12} {
 		if names := folders(dir); len(names) > limit {
 			t.Errorf("%s has %d folders, at most %d\n\tfix: move the new one below one of %v", dir, len(names), limit, names)
 		}

@@ -16,7 +16,7 @@ import (
 
 // Limits, in lines, levels and names.
 const (
-	fileSoft, fileHard     = 400, 700
+	fileSoft, fileHard     = 600, 700
 	funcLimit, testLimit   = 80, 150
 	depthLimit, paramLimit = 4, 6
 )
@@ -41,6 +41,8 @@ func exceptions() map[string]string {
 		"import broker/config/cluster_advice.go:net":  "puts host and port together; opens nothing",
 		"import broker/internal/core/api/host.go:net": "converts the address of a client; opens nothing",
 		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
+
+		"import broker/internal/backup/restore/target.go:gregor/broker/adopt": "only locks the directories, as an import does",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 

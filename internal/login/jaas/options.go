@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"gregor/internal/javaopts"
 )
 
 // UserOption starts the options of a login module that define a user of PLAIN.
@@ -101,7 +99,7 @@ func (p *parser) property(name string) string {
 	}
 	if _, known := p.properties[name]; !known && len(p.properties) < maxProperties {
 		if options := os.Getenv("KAFKA_OPTS"); strings.Contains(options, name) {
-			p.properties[name], _ = javaopts.Property(options, name)
+			p.properties[name], _ = SystemProperty(options, name)
 		}
 	}
 	return p.properties[name]

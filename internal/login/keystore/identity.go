@@ -49,7 +49,7 @@ func (s *Store) Identity(keyPassword string) (identity tls.Certificate, warning 
 	var unusable error
 	skipped, w := slices.Clone(s.skipped), new(work)
 	for i, key := range s.keys {
-		switch id, err := s.identityOf(key, keyPassword, w); {
+		switch id, err := s.IdentityOf(key, keyPassword, w); {
 		case errors.Is(err, ErrKeyPassword), errors.Is(err, errTooMuchWork): // this may be the key that is meant
 			return identity, "", err
 		case err != nil:
@@ -103,7 +103,7 @@ func choose(ids []tls.Certificate, now time.Time) (tls.Certificate, error) {
 	return best, nil
 }
 
-func (s *Store) identityOf(entry keyEntry, password string, w *work) (tls.Certificate, error) {
+func (s *Store) IdentityOf(entry keyEntry, password string, w *work) (tls.Certificate, error) {
 	key, err := entry.open(password, w)
 	switch {
 	case err != nil && strings.Contains(err.Error(), oidDSA):

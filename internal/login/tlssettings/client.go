@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/internal/login/keystore"
-	"gregor/internal/tlsverify"
 )
 
 // HostCheckKey is the setting that is empty if a client accepts any host name.
@@ -37,7 +36,7 @@ func (get Lookup) Client() (Client, error) {
 		return Client{}, err
 	}
 	if !checkHost {
-		tlsverify.Server(c, "")
+		VerifyServer(c, "")
 	}
 	return Client{Config: c, Trust: trust, Warning: strings.Trim(untrusted+"; "+unused, "; ")}, nil
 }

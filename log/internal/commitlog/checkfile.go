@@ -1,6 +1,6 @@
 package commitlog
 
-import "gregor/internal/openfile"
+import "gregor/internal/files/osfile"
 
 // CheckFile gives up the file if another program has removed or replaced it. Nothing is lost, because the segments have
 // all its records and are synced at once.
@@ -11,7 +11,7 @@ func (l *Log) CheckFile() {
 	if len(handles) == 0 {
 		return
 	}
-	err := openfile.Check(l.opts.FS.Stat, path, openfile.Describe(handles[0].File))
+	err := osfile.CheckInPlace(l.opts.FS.Stat, path, osfile.Describe(handles[0].File))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	stillInUse := l.path == path && l.id == id && !l.retiring && !l.closed

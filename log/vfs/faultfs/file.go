@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 )
 
@@ -111,4 +111,4 @@ func (f *file) Close() error {
 	return err
 }
 
-func (f *file) Stat() (fs.FileInfo, error) { return openfile.Stat(f.inner) }
+func (f *file) Stat() (fs.FileInfo, error) { return osfile.Stat(f.inner) }

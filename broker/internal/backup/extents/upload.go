@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/limits/pacing"
 	"gregor/log"
 )
@@ -132,13 +132,13 @@ func (u Uploader) putAll(ctx context.Context, packs [][]*piece) error {
 				if err := u.put(ctx, pack); err != nil || working.Err() != nil || len(queue) == 0 {
 					return err
 				}
-				if err := ctxtime.Sleep(ctx, time.Until(next)); err != nil {
+				if err := backoff.Sleep(ctx, time.Until(next)); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
-		if ctxtime.Sleep(working, workerDelay) != nil {
+		if backoff.Sleep(working, workerDelay) != nil {
 			break
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -79,7 +79,7 @@ func (p *plan) newTree(backupNumber []byte) backup.Tree {
 	}
 	if c := p.Settings.Cluster; len(p.NodeIDs) == 0 {
 		for _, address := range c.Nodes { // an empty node gets an id that has replicas only if it has that id's address
-			tree[fmt.Sprint(knownbrokers.MembersPath, "/", formation.Position(c.Nodes, address))] = []byte(address)
+			tree[fmt.Sprint(metanode.MembersPath, "/", formation.Position(c.Nodes, address))] = []byte(address)
 		}
 	}
 	for _, t := range p.topics {

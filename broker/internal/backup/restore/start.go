@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/limits/backoff"
 )
 
 // ownerPoll is how often a broker looks whether the owner of its bucket has stopped.
@@ -40,7 +40,7 @@ func AtStart(ctx context.Context, c Config, store objectstore.Store) error {
 		}
 		c.Waiting(fmt.Errorf("cluster %s has not stopped cleanly, and counts as running until %s; if it cannot be, "+
 			"start with --restore-if-empty=force", alive.clusterID, moment(alive.until)))
-		if err := ctxtime.Sleep(ctx, min(ownerPoll, setting.BackupInterval.Of(c.Settings))); err != nil {
+		if err := backoff.Sleep(ctx, min(ownerPoll, setting.BackupInterval.Of(c.Settings))); err != nil {
 			return err
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -117,7 +117,7 @@ func (c *Controller) Handle(ctx context.Context, path string) error {
 		return t.handleTopics(ctx)
 	case meta.DeleteTopicsPath:
 		return t.handleDeletions(ctx)
-	case knownbrokers.RemovedPath:
+	case metanode.RemovedPath:
 		t.RetryDeletions()
 		return t.topics.ForgetRemovedBrokers(ctx)
 	case meta.ReassignmentPath:

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
+	"gregor/internal/limits/backoff"
 	"gregor/log/logdir"
 )
 
@@ -84,7 +84,7 @@ func (t *term) balanceLeaders() {
 	})
 	defer job.Forget()
 	// A transfer pauses producers, so a partition that fails waits for the next check.
-	for wait := min(firstBalanceCheck, interval); ctxtime.Sleep(t.ctx, wait) == nil; wait = interval {
+	for wait := min(firstBalanceCheck, interval); backoff.Sleep(t.ctx, wait) == nil; wait = interval {
 		_ = job.Do(t.ctx, func(ctx context.Context) error {
 			errs := t.electLeaders(ctx, t.imbalanced(int(settings.ImbalancePercentage)), preferred, "automatic leader balance")
 			if slices.Contains(errs, nil) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
+	"gregor/internal/limits/backoff"
 	"gregor/log/logdir"
 )
 
@@ -27,7 +27,7 @@ func (prepare PrepareTransfer) renew(
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		for ctxtime.Sleep(ctx, renewInterval) == nil {
+		for backoff.Sleep(ctx, renewInterval) == nil {
 			_ = prepare(ctx, leader, partitions) // the move cannot be taken back any more
 		}
 	})

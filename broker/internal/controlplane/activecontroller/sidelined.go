@@ -3,8 +3,8 @@ package activecontroller
 import (
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/election"
+	"gregor/internal/limits/backoff"
 	"gregor/log/logdir"
 )
 
@@ -35,7 +35,7 @@ func sidelines() []sideline {
 func (t *term) avoid(s sideline) {
 	avoid := func(logdir.TopicPartition) rule { return s.move }
 	var checks map[int32]int
-	for wait := sidelineCheckInterval; ctxtime.Sleep(t.ctx, wait) == nil; {
+	for wait := sidelineCheckInterval; backoff.Sleep(t.ctx, wait) == nil; {
 		wait, checks = sidelineCheckInterval, t.countSidelined(s, checks)
 		partitions := t.movableFromSidelined(s, checks)
 		if len(partitions) == 0 {

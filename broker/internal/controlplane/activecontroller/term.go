@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -87,7 +87,7 @@ func (c *Controller) Activate(ctx context.Context) (err error) {
 		meta.ISRChangesPath, meta.LogDirEventsPath,
 	}
 	if c.settings().InQuorum() {
-		paths = append(paths, knownbrokers.RemovedPath)
+		paths = append(paths, metanode.RemovedPath)
 	}
 	if err = t.watch(paths...); err == nil {
 		err = t.start(ctx)

@@ -5,13 +5,13 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/internal/admin/placement"
 )
 
 // loadRacks reads the racks of the brokers that were already down when this controller was elected.
 func (r *run) loadRacks(ctx context.Context) error {
-	known, err := knownbrokers.Read(ctx, r.Tree)
+	known, err := metanode.KnownBrokers(ctx, r.Tree)
 	for id, registration := range known {
 		r.racks[id] = registration.Rack
 	}

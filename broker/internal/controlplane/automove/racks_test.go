@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
 	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
@@ -89,7 +89,7 @@ func TestExplicitAssignmentOutlastsRestarts(t *testing.T) {
 func TestNewControllerKnowsTheRackOfABrokerThatIsDown(t *testing.T) {
 	w := newWorld(t, 5)
 	w.setRacks("abcbc")
-	check(t, knownbrokers.Record(t.Context(), w.tree, func(context.Context) (map[int32]meta.BrokerNode, error) {
+	check(t, metanode.RecordBrokers(t.Context(), w.tree, func(context.Context) (map[int32]meta.BrokerNode, error) {
 		return map[int32]meta.BrokerNode{1: {Rack: "b"}}, nil
 	}))
 	w.add(2, 0, 1, 2)

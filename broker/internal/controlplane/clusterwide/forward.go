@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/limits/backoff"
 	"gregor/wire"
 )
 
@@ -45,7 +45,7 @@ func (f *Front) atController(next api.Interceptor) api.Interceptor {
 			if reply.Body != nil && !needsController(wire.MessageOf(reply.Body)) {
 				return reply
 			}
-			if time.Now().After(deadline) || ctxtime.Sleep(ctx, tick) != nil {
+			if time.Now().After(deadline) || backoff.Sleep(ctx, tick) != nil {
 				break
 			}
 		}
@@ -88,7 +88,7 @@ func (f *Front) forward(ctx context.Context, req api.Request, deadline time.Time
 
 // awaitReplacement returns when a controller's response is no longer worth waiting for, or ctx ends.
 func (f *Front) awaitReplacement(ctx context.Context, controller int32, deadline time.Time) {
-	for ctxtime.Sleep(ctx, tick) == nil {
+	for backoff.Sleep(ctx, tick) == nil {
 		if time.Now().After(deadline) && !f.config.Fit(controller) {
 			return
 		}

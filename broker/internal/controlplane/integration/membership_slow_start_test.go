@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
@@ -37,7 +37,7 @@ func restartWithTimeout(t *testing.T, failing int64, made bool) int64 {
 		brokertest.Must(t, c.Sessions[id].Expire())
 	}
 	c.Brokers[1] = nil
-	ops, err := tombstone.CreateOps(t.Context(), c.ZooKeeper, 0, []tombstone.Tombstone{{Topic: "deleted", ID: [16]byte{1}}})
+	ops, err := metanode.TombstoneOps(t.Context(), c.ZooKeeper, 0, []metanode.Tombstone{{Topic: "deleted", ID: [16]byte{1}}})
 	brokertest.Must(t, err)
 	c.change(ops...) // the start removes it
 

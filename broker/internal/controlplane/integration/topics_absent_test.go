@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -47,7 +47,7 @@ func TestRunningBrokerReplacesATopicThatWasDeletedWithoutIt(t *testing.T) {
 	var away atomic.Bool
 	away.Store(true)
 	c.Sessions[1].Intercept(func(call brokertest.Call) error {
-		if away.Load() && (call.Writes(meta.BrokerPath(1)) || call.Path == tombstone.Path(1)) {
+		if away.Load() && (call.Writes(meta.BrokerPath(1)) || call.Path == metanode.TombstonesPath(1)) {
 			return syscall.ECONNREFUSED
 		}
 		return nil

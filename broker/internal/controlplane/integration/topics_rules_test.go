@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/topics"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -66,7 +66,7 @@ func (s settingPaths) register(zk *brokertest.ZooKeeper, capabilities []string) 
 	}
 	brokertest.Must(t, session.Multi(t.Context(), meta.CreateOp(meta.BrokerPath(7), node.Encode(), meta.Ephemeral)))
 	kafkatest.WaitFor(t, func() bool {
-		known, err := knownbrokers.Read(t.Context(), session)
+		known, err := metanode.KnownBrokers(t.Context(), session)
 		return err == nil && slices.Equal(known[7].Capabilities, capabilities)
 	})
 	return session

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
@@ -83,7 +83,7 @@ func Start(c Config) *Detector {
 				return
 			case <-changed:
 			}
-			for d.round(ctx) && ctxtime.Sleep(ctx, pause) == nil {
+			for d.round(ctx) && backoff.Sleep(ctx, pause) == nil {
 			}
 		}
 	})

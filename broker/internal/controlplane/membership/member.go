@@ -10,14 +10,14 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 )
 
 // Config is what a Member uses.
@@ -126,14 +126,14 @@ func (m *Member) retryTimeouts(ctx context.Context, step func(context.Context) e
 		if m.joinTimeouts.Allow() {
 			m.logger.Warn("cannot join the cluster yet, trying again; check the quorum or ZooKeeper", "error", err)
 		}
-		if err := ctxtime.Sleep(ctx, joinRetryDelay); err != nil {
+		if err := backoff.Sleep(ctx, joinRetryDelay); err != nil {
 			return err
 		}
 	}
 }
 
 func (m *Member) watchOwnNodes(context.Context) error {
-	err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID), tombstone.Path(m.nodeID))
+	err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID), metanode.TombstonesPath(m.nodeID))
 	m.replicas.TombstonesChanged() // they were read before they were watched
 	return err
 }
@@ -181,7 +181,7 @@ func (m *Member) watchSession(ctx context.Context, expired <-chan struct{}) {
 		m.control.Resign()
 		m.events.Notify(meta.ControllerPath)
 		m.events.Notify(meta.BrokerPath(m.nodeID))
-		m.events.Notify(tombstone.Path(m.nodeID))
+		m.events.Notify(metanode.TombstonesPath(m.nodeID))
 		m.configEvents.Notify(meta.ConfigChangesPath)
 	}
 }
@@ -197,7 +197,7 @@ func (m *Member) Handle(ctx context.Context, path string) error {
 			m.events.Notify(meta.BrokersPath) // the endpoints may have changed
 		}
 		return err
-	case tombstone.Path(m.nodeID):
+	case metanode.TombstonesPath(m.nodeID):
 		m.replicas.TombstonesChanged()
 		return nil
 	case deletedTopicsEvent:

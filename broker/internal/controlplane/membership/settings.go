@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
 )
 
@@ -27,7 +27,7 @@ type Settings struct {
 }
 
 // PublishCordon tells the controller, in the background, whether this broker takes new replicas.
-func (m *Member) PublishCordon() { m.configEvents.Notify(knownbrokers.CordonedPath) }
+func (m *Member) PublishCordon() { m.configEvents.Notify(metanode.CordonedPath) }
 
 // CatchUpSettings applies the configurations, users and quotas that this broker can read now.
 func (m *Member) CatchUpSettings(ctx context.Context) error {
@@ -42,7 +42,7 @@ func (m *Member) CatchUpFeatures(ctx context.Context) error {
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
 	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath,
-		m.settings.CapablePath, knownbrokers.Path)
+		m.settings.CapablePath, metanode.KnownBrokersPath)
 	if err != nil {
 		return err
 	}
@@ -61,18 +61,18 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	switch path {
 	case m.settings.FeaturesPath:
 		return m.settings.RefreshFeatures(ctx)
-	case knownbrokers.CordonedPath:
+	case metanode.CordonedPath:
 		if err := m.control.SameCluster(ctx); err != nil {
 			return err
 		}
-		return knownbrokers.SetCordoned(ctx, m.tree, m.nodeID, m.settings.Cordoned())
+		return metanode.SetCordoned(ctx, m.tree, m.nodeID, m.settings.Cordoned())
 	case meta.BrokersPath:
 		m.PublishCordon() // at the start, and after another process has tried to use this broker's id
 		if err := m.settings.RefreshBrokers(ctx); err != nil {
 			return err
 		}
-		return knownbrokers.Record(ctx, m.tree, m.control.Brokers)
-	case m.settings.CapablePath, knownbrokers.Path:
+		return metanode.RecordBrokers(ctx, m.tree, m.control.Brokers)
+	case m.settings.CapablePath, metanode.KnownBrokersPath:
 		return m.settings.RefreshBrokers(ctx)
 	}
 	// A notification can come before watchSession has woken, and may be the only one left of those that were missed.

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
@@ -83,7 +82,7 @@ func (m *Member) handOver(ctx context.Context) {
 	}
 	moved := len(slices.DeleteFunc(slices.Clone(led), leads))
 	if moved > 0 {
-		_ = ctxtime.Sleep(ctx, linger)
+		_ = backoff.Sleep(ctx, linger)
 	}
 
 	logger := m.logger.With("moved", moved, "remaining", len(led)-moved, "took", time.Since(began).Round(time.Millisecond))
@@ -144,7 +143,7 @@ func (m *Member) askWithRetries(ctx context.Context) (remaining map[*replica.Par
 
 // awaitController returns the controller once there is one that is not suspected, or -1 when ctx ends.
 func (m *Member) awaitController(ctx context.Context) int32 {
-	for ; ctx.Err() == nil; ctxtime.Sleep(ctx, pollInterval) {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, pollInterval) {
 		if id := m.cluster.Snapshot().Controller; id >= 0 && m.shutdown.Liveness.State(id) == liveness.Healthy {
 			return id
 		}
@@ -201,6 +200,6 @@ func leads(p *replica.Partition) bool { return p.Leadership().IsLeader && !p.Top
 // poll waits until done returns true or ctx ends.
 func poll(ctx context.Context, done func() bool) {
 	for ctx.Err() == nil && !done() {
-		_ = ctxtime.Sleep(ctx, pollInterval)
+		_ = backoff.Sleep(ctx, pollInterval)
 	}
 }

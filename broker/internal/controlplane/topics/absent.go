@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/knownbrokers"
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 )
 
 // A deletion does not wait for a broker that cannot delete its replicas now, provided that the broker will find them
@@ -42,15 +41,15 @@ func (a *Admin) hurryDeletions(ctx context.Context, names []string) ([]string, e
 }
 
 // heldUp returns the deletions among names that wait for brokers which are unavailable or have failed, by broker.
-func (a *Admin) heldUp(names []string) map[int32][]tombstone.Tombstone {
+func (a *Admin) heldUp(names []string) map[int32][]metanode.Tombstone {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	held := map[int32][]tombstone.Tombstone{}
+	held := map[int32][]metanode.Tombstone{}
 	for _, name := range names {
 		if d := a.deletion(name); d != nil {
 			for broker := range d.waiting {
 				if d.failed[broker] || !a.announcer.Available(broker) {
-					held[broker] = append(held[broker], tombstone.Tombstone{Topic: name, ID: d.id})
+					held[broker] = append(held[broker], metanode.Tombstone{Topic: name, ID: d.id})
 				}
 			}
 		}
@@ -67,7 +66,7 @@ func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
 	}
 	a.excusing.Lock()
 	defer a.excusing.Unlock()
-	known, err := knownbrokers.Read(ctx, a.tree)
+	known, err := metanode.KnownBrokers(ctx, a.tree)
 	if err != nil {
 		return err
 	}
@@ -79,11 +78,11 @@ func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
 	for _, broker := range slices.Sorted(maps.Keys(held)) {
 		topics := held[broker]
 		if !slices.Contains(removed, broker) {
-			if !slices.Contains(known[broker].Capabilities, tombstone.Capability) {
+			if !slices.Contains(known[broker].Capabilities, metanode.TombstoneCapability) {
 				a.logWait(broker, topics)
 				continue
 			}
-			topics = slices.DeleteFunc(topics, func(t tombstone.Tombstone) bool { return t.ID == [16]byte{} })
+			topics = slices.DeleteFunc(topics, func(t metanode.Tombstone) bool { return t.ID == [16]byte{} })
 			if err := a.writeTombstones(ctx, broker, topics); err != nil {
 				return fmt.Errorf("recording deleted topics for broker %d: %w", broker, err)
 			}
@@ -95,8 +94,8 @@ func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
 	return nil
 }
 
-func (a *Admin) writeTombstones(ctx context.Context, broker int32, topics []tombstone.Tombstone) error {
-	ops, err := tombstone.CreateOps(ctx, a.tree, broker, topics)
+func (a *Admin) writeTombstones(ctx context.Context, broker int32, topics []metanode.Tombstone) error {
+	ops, err := metanode.TombstoneOps(ctx, a.tree, broker, topics)
 	if err != nil || len(ops) == 0 {
 		return err
 	}
@@ -109,9 +108,9 @@ func (a *Admin) writeTombstones(ctx context.Context, broker int32, topics []tomb
 }
 
 // logWait says once for each deletion why it waits for a broker.
-func (a *Admin) logWait(broker int32, topics []tombstone.Tombstone) {
+func (a *Admin) logWait(broker int32, topics []metanode.Tombstone) {
 	a.mu.Lock()
-	topics = slices.DeleteFunc(topics, func(t tombstone.Tombstone) bool {
+	topics = slices.DeleteFunc(topics, func(t metanode.Tombstone) bool {
 		d := a.deletion(t.Topic)
 		if d == nil || d.logged {
 			return true
@@ -131,7 +130,7 @@ func (a *Admin) removedBrokers(ctx context.Context) ([]int32, error) {
 	if !a.settings().InQuorum() {
 		return nil, nil
 	}
-	return knownbrokers.Removed(ctx, a.tree)
+	return metanode.RemovedNodes(ctx, a.tree)
 }
 
 // ForgetRemovedBrokers removes the tombstones of the nodes that have left the quorum for good.
@@ -141,7 +140,7 @@ func (a *Admin) ForgetRemovedBrokers(ctx context.Context) error {
 		return err
 	}
 	for _, broker := range removed {
-		all, err := tombstone.List(ctx, a.tree, broker)
+		all, err := metanode.Tombstones(ctx, a.tree, broker)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 )
@@ -61,11 +61,11 @@ func (a *Admin) findBrokerWithout(ctx context.Context, capability, topic string)
 	if !a.settings().InCluster() {
 		return 0, false, nil
 	}
-	members, err := knownbrokers.Members(ctx, a.tree)
+	members, err := metanode.QuorumMembers(ctx, a.tree)
 	if err != nil {
 		return 0, false, err
 	}
-	known, err := knownbrokers.Read(ctx, a.tree)
+	known, err := metanode.KnownBrokers(ctx, a.tree)
 	if err != nil {
 		return 0, false, err
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -14,15 +14,15 @@ func (a *Admin) buryRemoteSegments(ctx context.Context, names []string) error {
 	if a.catalog.ByName(replica.RemoteMetadataTopic) == nil {
 		return nil
 	}
-	var all []tombstone.Tombstone
+	var all []metanode.Tombstone
 	a.mu.Lock()
 	for _, name := range names {
 		if d := a.deletion(name); d != nil && d.id != [16]byte{} {
-			all = append(all, tombstone.Tombstone{Topic: name, ID: d.id})
+			all = append(all, metanode.Tombstone{Topic: name, ID: d.id})
 		}
 	}
 	a.mu.Unlock()
-	ops, err := tombstone.CreateOps(ctx, a.tree, tombstone.TieredStorage, all)
+	ops, err := metanode.TombstoneOps(ctx, a.tree, metanode.TieredStorage, all)
 	if err == nil && len(ops) > 0 {
 		err = a.control.Commit(ctx, ops...)
 	}

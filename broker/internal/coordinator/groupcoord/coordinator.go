@@ -10,7 +10,6 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
-	"gregor/broker/internal/coordinator/groupcoord/presence"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
@@ -51,8 +50,8 @@ type Coordinator struct {
 	topics *topicCache
 	resets resetFilter
 
-	presence  *presence.Tracker // nil without gregor.dev.mode
-	resolvers chan struct{}     // has an element for each running match of regular expressions
+	presence  *presenceTracker // nil without gregor.dev.mode
+	resolvers chan struct{}    // has an element for each running match of regular expressions
 }
 
 // New returns a coordinator that is not started yet.
@@ -65,7 +64,7 @@ func New(conf Config) *Coordinator {
 	}
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Offsets, conf.Settings), c.newShard)
 	if setting.DevMode.Of(conf.Settings) {
-		c.presence = presence.NewTracker(c.After)
+		c.presence = newPresenceTracker(c.After)
 	}
 	return c
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groupcoord/presence"
 	"gregor/broker/internal/coordinator/groupcoord/streamsgroup"
 )
 
@@ -28,7 +27,7 @@ func (c *Coordinator) leaveOnDisconnect(conn context.Context, d departure, leave
 	if c.presence == nil {
 		return
 	}
-	c.presence.Watch(conn, presence.Member{Group: d.group, ID: d.member}, func() {
+	c.presence.Watch(conn, memberKey{Group: d.group, ID: d.member}, func() {
 		p, err := c.Find(d.group)
 		if err != nil {
 			return // the session timeout still applies

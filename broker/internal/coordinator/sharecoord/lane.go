@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/internal/limits/backoff"
 )
 
@@ -146,7 +145,7 @@ func (l *lane) isTransient(err *kerr.Error) bool {
 // calls that have run out of time.
 func (l *lane) retry(cause sharestate.Reply) {
 	c := l.client
-	_ = ctxtime.Sleep(c.ctx, l.backoff.Next(minBackoff, maxBackoff))
+	_ = backoff.Sleep(c.ctx, l.backoff.Next(minBackoff, maxBackoff))
 	var calls, expired []call
 	for _, a := range l.inFlight {
 		calls = append(calls, a.calls...)

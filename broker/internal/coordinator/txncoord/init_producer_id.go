@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/twophase"
 	"gregor/broker/txn"
-	"gregor/internal/txnabort"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -28,7 +28,7 @@ const (
 // Version 6 (KIP-939) can ask for transactions without a timeout, and to keep the open transaction, which the response
 // then names. Apache Kafka 4.4 rejects the latter with UNSUPPORTED_VERSION; this follows the KIP.
 //
-// A request from package txnabort only aborts the transaction that it names.
+// A protocol.AbortRequest only aborts the transaction that it names.
 func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request) wire.Reply {
 	r := twophase.Of(req.Body)
 	respond := func(reply txn.Reply) kmsg.Response { return initResponse(r.Version, reply) }
@@ -42,7 +42,7 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 		TwoPhase: r.Enable2PC,
 		Keep:     r.KeepPreparedTxn,
 	}
-	init.OnlyAbort = txnabort.Started(&r.InitProducerIDRequest)
+	init.OnlyAbort = protocol.AbortStarted(&r.InitProducerIDRequest)
 	if r.Version >= initProducerVersion {
 		init.Expected = txn.Producer{ID: r.ProducerID, Epoch: r.ProducerEpoch}
 	}

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/txnabort"
+	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/producer"
 )
@@ -140,7 +140,7 @@ func (d *delivery) subject() []any {
 // committed, which is also when read_committed consumers see it. only is nil unless the marker is for one hanging
 // transaction.
 func (c *Coordinator) appendMarker(
-	p *replica.Partition, m producer.Marker, only *txnabort.Hanging, w coordinator.Waiter,
+	p *replica.Partition, m producer.Marker, only *protocol.HangingAbort, w coordinator.Waiter,
 ) error {
 	if err := p.CheckLeader(); err != nil {
 		return err

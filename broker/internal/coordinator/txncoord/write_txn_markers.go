@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/txnabort"
+	"gregor/internal/protocol"
 	"gregor/log/producer"
 	"gregor/wire"
 )
@@ -34,11 +34,11 @@ const (
 //   - Apache Kafka's coordinators retry after only a few errors, such as NOT_LEADER_OR_FOLLOWER. After any other they
 //     leave the transaction open.
 //   - Version 2 has the transaction version. From 2 on, the marker's epoch must be above the transaction's (KIP-890).
-//   - With the condition of package txnabort, a transaction that has ended or got more records is INVALID_TXN_STATE.
+//   - With a protocol.AbortCondition, a transaction that has ended or got more records is INVALID_TXN_STATE.
 func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.WriteTxnMarkersRequest)
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
-	p := &pendingMarkers{wake: req.Wake, resp: resp, only: txnabort.Condition(r)}
+	p := &pendingMarkers{wake: req.Wake, resp: resp, only: protocol.AbortCondition(r)}
 	denied := authorizeMarkers(req)
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(r.Markers))
 	for i := range r.Markers {
@@ -87,9 +87,9 @@ func (c *Coordinator) markTopic(
 }
 
 // stillHangs reports whether a producer's transaction in a partition is as an operator has seen it.
-func stillHangs(p *replica.Partition, producerID int64, seen txnabort.Hanging) bool {
+func stillHangs(p *replica.Partition, producerID int64, seen protocol.HangingAbort) bool {
 	state, ok := p.Log.Producer(producerID)
-	return ok && seen == txnabort.Hanging{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
+	return ok && seen == protocol.HangingAbort{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
 }
 
 // pendingMarkers is a WriteTxnMarkers that waits until its markers are committed and groups have applied theirs. The
@@ -98,7 +98,7 @@ type pendingMarkers struct {
 	wake    func()
 	resp    *kmsg.WriteTxnMarkersResponse
 	markers []*requestedMarker // in flight
-	only    *txnabort.Hanging
+	only    *protocol.HangingAbort
 
 	began           time.Time
 	followerTimeout time.Duration

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
+	"gregor/internal/limits/backoff"
 )
 
 type conn struct{ closed atomic.Bool }
@@ -23,7 +23,7 @@ func (c *conn) Close() error {
 type connectFunc = func(context.Context) (*conn, error)
 
 func after(d time.Duration, c *conn) connectFunc {
-	return func(ctx context.Context) (*conn, error) { return c, ctxtime.Sleep(ctx, d) }
+	return func(ctx context.Context) (*conn, error) { return c, backoff.Sleep(ctx, d) }
 }
 
 func withPool(t *testing.T, test func(*testing.T, *Pool[*conn])) {
@@ -64,7 +64,7 @@ func TestRetriesDoNotFeedAnOverload(t *testing.T) {
 		free := time.Now().Add(backlog)
 		proxy := func(ctx context.Context) (*conn, error) {
 			turn := free.Add(time.Duration(queued.Add(1)) * setup)
-			return new(conn), ctxtime.Sleep(ctx, time.Until(turn))
+			return new(conn), backoff.Sleep(ctx, time.Until(turn))
 		}
 		var running sync.WaitGroup
 		for range callers {
@@ -98,7 +98,7 @@ func TestLateErrorIsQuoted(t *testing.T) {
 	withPool(t, func(t *testing.T, p *Pool[*conn]) {
 		failure := errors.New("no route to host")
 		_, err := retry(p, 5*time.Second, func(ctx context.Context) (*conn, error) {
-			return nil, errors.Join(failure, ctxtime.Sleep(ctx, 3*time.Second))
+			return nil, errors.Join(failure, backoff.Sleep(ctx, 3*time.Second))
 		})
 		if errors.Is(err, failure) || !strings.Contains(err.Error(), failure.Error()) {
 			t.Errorf("got %v", err)

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/internal/core/shortage"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 )
 
@@ -89,11 +89,11 @@ func (d *disk) tick() (faults []fault, suspect bool) {
 
 func causeOf(failure error) Cause {
 	switch {
-	case syserr.NoFiles(failure):
+	case osfile.NoFiles(failure):
 		return NoDescriptors
-	case errors.Is(failure, syserr.ErrNoInodes):
+	case errors.Is(failure, osfile.ErrNoInodes):
 		return NoInodes
-	case syserr.NoSpace(failure):
+	case osfile.NoSpace(failure):
 		return NoSpace
 	}
 	return Failing
@@ -112,7 +112,7 @@ func (d *disk) probe() {
 		return
 	}
 	before, size := d.failure.Load(), smallProbeBytes
-	if before != nil && syserr.NoSpace(*before) {
+	if before != nil && osfile.NoSpace(*before) {
 		size = largeProbeBytes
 	}
 	if err := d.storeAndRemove(filepath.Join(d.path, probeName), size); err != nil {

@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"sync/atomic"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 )
 
@@ -71,4 +71,4 @@ func (f *file) writeback(call func(vfs.Writeback, int64, int64) error, off, leng
 	return op.end(call(inner, off, length))
 }
 
-func (f *file) Stat() (fs.FileInfo, error) { return openfile.Stat(f.File) }
+func (f *file) Stat() (fs.FileInfo, error) { return osfile.Stat(f.File) }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/health"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 
@@ -123,7 +123,7 @@ func (w *watcher) run(ctx context.Context) {
 		}
 		w.awake.Store(true)
 		w.probeIfAsked()
-		if ctxtime.Sleep(ctx, w.timeout/ticksPerTimeout) == nil {
+		if backoff.Sleep(ctx, w.timeout/ticksPerTimeout) == nil {
 			w.publish(w.compare(w.judge.tick(w.faults())))
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -172,7 +172,7 @@ func TestFailures(t *testing.T) {
 		{syscall.EDQUOT, twoDirs, "disk_full"},
 		{syscall.EMFILE, oneDir, "no_file_descriptors"},
 		{syscall.ENFILE, oneDir, "no_file_descriptors"},
-		{syserr.ErrNoInodes, twoDirs, "no_inodes"},
+		{osfile.ErrNoInodes, twoDirs, "no_inodes"},
 	} {
 		run(t, tt.dirs, func(f *fixture) {
 			remove := f.faults.Add(faultfs.Rule{Kind: faultfs.Write, Path: "/a/", Err: tt.err})
@@ -183,7 +183,7 @@ func TestFailures(t *testing.T) {
 			}
 			f.after(timeout+ms, diskwatch.Stalled)
 			f.after(time.Minute, diskwatch.Stalled)
-			f.wantProblem(tt.kind, tt.kind == "disk_failing" || syserr.NoFiles(tt.err), tt.err.Error())
+			f.wantProblem(tt.kind, tt.kind == "disk_failing" || osfile.NoFiles(tt.err), tt.err.Error())
 			remove()
 			f.after(7*time.Second, diskwatch.Working)
 			if entries, _ := f.List("/a"); len(entries) != 1 {

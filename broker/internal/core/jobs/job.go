@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/shortage"
 	"gregor/internal/limits/backoff"
@@ -130,7 +129,7 @@ func (j *Job) Retry(ctx context.Context, attempt func(context.Context) error) {
 	defer j.Forget()
 	var retry backoff.Backoff
 	for j.Do(ctx, attempt) != nil {
-		if ctxtime.Sleep(ctx, retry.Next(firstRetry, lastRetry)) != nil || j.moot() {
+		if backoff.Sleep(ctx, retry.Next(firstRetry, lastRetry)) != nil || j.moot() {
 			return
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 
@@ -42,7 +42,7 @@ func (h *Hosts) Follow(peers func() []string) {
 	h.running.Go(func() {
 		for {
 			h.report(h.refreshAll(peers()))
-			if ctxtime.Sleep(h.ctx, tick) != nil {
+			if backoff.Sleep(h.ctx, tick) != nil {
 				return
 			}
 		}

@@ -8,8 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gregor/internal/filelimit"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 func inodes(dir string) usage {
@@ -21,7 +20,7 @@ func inodes(dir string) usage {
 }
 
 func descriptors() usage {
-	limit := uint64(filelimit.Current())
+	limit := uint64(osfile.Limit())
 	path := "/dev/fd"
 	if runtime.GOOS == "linux" {
 		path = "/proc/self/fd"
@@ -31,7 +30,7 @@ func descriptors() usage {
 		}
 	}
 	dir, err := os.Open(path)
-	if syserr.NoFiles(err) {
+	if osfile.NoFiles(err) {
 		return usage{used: limit, limit: limit}
 	}
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 // The advice for each shortage.
@@ -36,10 +36,10 @@ func inodeUsage(inodes, freeInodes, freeBytes uint64) usage {
 	return usage{used: inodes - freeInodes, limit: inodes}
 }
 
-// Explain adds syserr.ErrNoInodes to an error of a write below dir, if that is its cause.
+// Explain adds osfile.ErrNoInodes to an error of a write below dir, if that is its cause.
 func Explain(dir string, err error) error {
 	if errors.Is(err, syscall.ENOSPC) && inodes(dir).exhausted() {
-		return fmt.Errorf("%w (%w)", err, syserr.ErrNoInodes)
+		return fmt.Errorf("%w (%w)", err, osfile.ErrNoInodes)
 	}
 	return err
 }
@@ -47,9 +47,9 @@ func Explain(dir string, err error) error {
 // Fix returns the advice for an error that a shortage has caused, and otherwise "".
 func Fix(err error) string {
 	switch {
-	case syserr.NoFiles(err):
+	case osfile.NoFiles(err):
 		return FixDescriptors
-	case errors.Is(err, syserr.ErrNoInodes):
+	case errors.Is(err, osfile.ErrNoInodes):
 		return FixInodes
 	}
 	return ""

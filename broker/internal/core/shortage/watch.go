@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/health"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 )
 
@@ -43,7 +43,7 @@ func Watch(broker int32, dirs []string, checks *health.Checks, logger *slog.Logg
 					logger.Warn(p.String())
 				}
 			}
-			if ctxtime.Sleep(ctx, rest) != nil {
+			if backoff.Sleep(ctx, rest) != nil {
 				return
 			}
 		}

@@ -8,12 +8,12 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -66,7 +66,7 @@ func (l *Ledger) Review(
 	} {
 		err := step()
 		// Calls to the metadata time out when all nodes recover their logs at once.
-		for errors.Is(err, context.DeadlineExceeded) && ctxtime.Sleep(ctx, retryInterval) == nil {
+		for errors.Is(err, context.DeadlineExceeded) && backoff.Sleep(ctx, retryInterval) == nil {
 			l.config.Logger.Warn("cannot compare the logs with the metadata yet, trying again", "error", err)
 			err = step()
 		}

@@ -8,10 +8,10 @@ import (
 	"net/url"
 	"strings"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 )
 
 // holdsPath has a child for each held configuration node, with the settings that it has lost. The brokers that have not
@@ -44,7 +44,7 @@ func (r *Retention) shareHolds(ctx context.Context) {
 			return err
 		})
 		if err != nil {
-			_ = ctxtime.Sleep(ctx, retryInterval) // the loop handles the end of ctx
+			_ = backoff.Sleep(ctx, retryInterval) // the loop handles the end of ctx
 			continue
 		}
 		select {

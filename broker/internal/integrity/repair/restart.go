@@ -12,9 +12,9 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/files/osfile"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
-	"gregor/internal/syserr"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -213,7 +213,7 @@ func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 		l.kind, l.cause = foreign, replica.ErrOtherTopic
 	case isDamage(dir.Err()):
 		l.kind, l.cause = unreadable, dir.Err()
-	case dir.Err() != nil && !syserr.NoSpace(dir.Err()): // a suspension would keep StopReplica from making room
+	case dir.Err() != nil && !osfile.NoSpace(dir.Err()): // a suspension would keep StopReplica from making room
 		l.kind, l.cause = unavailable, dir.Err()
 	case dir.Log() != nil && len(dir.Log().Losses()) > 0:
 		losses := dir.Log().Losses()

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
@@ -103,7 +102,7 @@ func (s *Scrubber) runRemoteRechecks(ctx context.Context) {
 		}
 		job.Report(failure)
 		if len(states) > 0 {
-			_ = ctxtime.Sleep(ctx, time.Second) // the loop ends with the context
+			_ = backoff.Sleep(ctx, time.Second) // the loop ends with the context
 			continue
 		}
 		select {

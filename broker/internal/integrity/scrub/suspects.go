@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/limits/backoff"
 	"gregor/log"
 )
 
@@ -54,7 +54,7 @@ func (s *Scrubber) runSuspects(ctx context.Context) {
 			return
 		case r := <-s.refetched:
 			if r.log.Verify(r.offset, r.bytes) == nil { // else the log reports it, if it is damage
-				_ = ctxtime.Sleep(ctx, refetchPause)
+				_ = backoff.Sleep(ctx, refetchPause)
 			}
 		case <-s.suspected:
 			s.mu.Lock()
@@ -79,5 +79,5 @@ func (s *Scrubber) checkSuspect(ctx context.Context, p *replica.Partition) {
 			return
 		}
 	}
-	_ = ctxtime.Sleep(ctx, suspectPause)
+	_ = backoff.Sleep(ctx, suspectPause)
 }

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/log/vfs"
@@ -85,7 +85,7 @@ func (r *Report) Add(dir string) {
 
 // Watch follows the removal of the directories until ctx ends.
 func (r *Report) Watch(ctx context.Context) {
-	for ctxtime.Sleep(ctx, recheckInterval) == nil {
+	for backoff.Sleep(ctx, recheckInterval) == nil {
 		dirs := r.list()
 		for _, dir := range dirs {
 			if r.lacksNote(dir) {

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
@@ -54,7 +54,7 @@ func (c *partitionChecker) checkNext() {
 // findVanished returns the partitions whose logs have gone offline because a file is gone.
 func (c *partitionChecker) findVanished() []*logdir.Partition {
 	vanished := slices.DeleteFunc(c.config.Dirs.Partitions(), func(p *logdir.Partition) bool {
-		return p.Log() == nil || !openfile.Vanished(p.Log().Err())
+		return p.Log() == nil || !osfile.Vanished(p.Log().Err())
 	})
 	if len(vanished) > 0 {
 		c.checkDirs() // a log may be the first to notice that its whole log directory is gone

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 )
@@ -106,7 +106,7 @@ func (w *Watcher) checkMetadata() {
 	if w.metadata == nil {
 		return
 	}
-	err := openfile.Check(os.Stat, w.config.MetadataFile, w.metadata)
+	err := osfile.CheckInPlace(os.Stat, w.config.MetadataFile, w.metadata)
 	if err == nil {
 		return
 	}

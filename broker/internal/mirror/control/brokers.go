@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
@@ -127,7 +127,7 @@ func (c *Config) brokersWithout(ctx context.Context, capability string) (lacking
 	if !c.Settings().InCluster() {
 		return nil, nil
 	}
-	known, err := knownbrokers.Read(ctx, c.Tree)
+	known, err := metanode.KnownBrokers(ctx, c.Tree)
 	if err != nil {
 		return nil, err
 	}

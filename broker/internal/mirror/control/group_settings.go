@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/internal/admin/inventory"
@@ -145,7 +145,7 @@ func (c *Config) deadLetterTopic(groupKeys map[string]string) string {
 // The copier stays, so that nobody gets copies of records here that they may not read.
 func (c *comparison) knownGroupKeys(id string, keys map[string]string) map[string]string {
 	known := maps.Clone(keys)
-	delete(known, groupnode.CopierKey)
+	delete(known, metanode.CopierKey)
 	if err := c.here.Settings().ValidateGroup(known); err != nil {
 		c.lacks(inventory.Gap{
 			Level: inventory.Notice, Name: id,
@@ -153,8 +153,8 @@ func (c *comparison) knownGroupKeys(id string, keys map[string]string) map[strin
 		})
 	}
 	maps.DeleteFunc(known, func(key, _ string) bool { return !config.IsGroupKey(key) })
-	if copier := keys[groupnode.CopierKey]; copier != "" {
-		known[groupnode.CopierKey] = copier
+	if copier := keys[metanode.CopierKey]; copier != "" {
+		known[metanode.CopierKey] = copier
 	}
 	return known
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -86,7 +86,7 @@ func onController[In, Out any](
 		for waited := time.Duration(0); ; waited += roleInterval {
 			out, err = askController(ctx, m.Questions.Caller(req), forwarded, in)
 			again := errors.Is(err, kerr.NotController) || repeatable && errors.Is(err, kerr.BrokerNotAvailable)
-			if !again || waited >= electionWait || ctxtime.Sleep(ctx, roleInterval) != nil {
+			if !again || waited >= electionWait || backoff.Sleep(ctx, roleInterval) != nil {
 				return out, err
 			}
 		}
@@ -104,7 +104,7 @@ func askController[In, Out any](ctx context.Context, user relay.Caller, q relay.
 	defer watch.Wait()
 	defer cancel()
 	watch.Go(func() {
-		for ctxtime.Sleep(asking, roleInterval) == nil {
+		for backoff.Sleep(asking, roleInterval) == nil {
 			if user.Cluster().Controller != controller {
 				cancel()
 			}

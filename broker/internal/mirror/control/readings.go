@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/peers"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -143,7 +143,7 @@ func (r *round) endsAfterReading(ctx context.Context, topics []topic) (map[strin
 func (r *round) awaitBarrier(ctx context.Context, b *rules.Barrier, topics []topic) string {
 	for pause := 5 * time.Millisecond; ; pause *= 4 {
 		name := b.Lacking(r.gather(ctx, topics, false))
-		if name == "" || pause > min(maxBarrierWait, r.Interval/2) || ctxtime.Sleep(ctx, pause) != nil {
+		if name == "" || pause > min(maxBarrierWait, r.Interval/2) || backoff.Sleep(ctx, pause) != nil {
 			return name
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/schemaids"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
@@ -35,7 +35,7 @@ func (m *Manager) schemaIDs(ctx context.Context, req api.Request, _ struct{}) (m
 	if err := req.Check(api.Read, api.Topic(systemtopic.Schemas)); err != nil {
 		return nil, err
 	}
-	return schemaids.Read(ctx, m.Tree)
+	return metanode.SchemaIDs(ctx, m.Tree)
 }
 
 // copySchemaIDs stores the highest ids of the copied records, and those that a gregor tells, which may be higher.
@@ -73,7 +73,7 @@ func (w *worker) raiseSchemaIDs(ctx context.Context, highest map[string]int32) e
 		return fmt.Errorf("the source has %d schema contexts, and a link copies at most %d", len(highest), maxSchemaContexts)
 	}
 	for schemaContext, id := range highest {
-		if err := schemaids.Raise(ctx, w.Tree, schemaContext, id); err != nil {
+		if err := metanode.RaiseSchemaID(ctx, w.Tree, schemaContext, id); err != nil {
 			return err
 		}
 	}
@@ -180,7 +180,7 @@ func (w *worker) skipSchemaIDs(ctx context.Context, topics []topic) error {
 		return nil
 	}
 	_, unread := w.retireCopiedIDs(ctx)
-	highest, err := schemaids.Read(ctx, w.Tree)
+	highest, err := metanode.SchemaIDs(ctx, w.Tree)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (w *worker) skipSchemaIDs(ctx context.Context, topics []topic) error {
 			"other than %s", unread, systemtopic.Schemas)
 	}
 	for schemaContext, id := range highest {
-		if err := schemaids.Raise(ctx, w.Tree, schemaContext, schemaids.Beyond(id)); err != nil {
+		if err := metanode.RaiseSchemaID(ctx, w.Tree, schemaContext, metanode.SchemaIDBeyond(id)); err != nil {
 			return err
 		}
 	}

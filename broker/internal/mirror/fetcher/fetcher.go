@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/peers"
+	"gregor/internal/limits/backoff"
 )
 
 const (
@@ -75,7 +75,7 @@ func (f *fetcher) run(ctx context.Context) {
 		if f.session.Len() == 0 {
 			f.idle(ctx)
 		} else if wait := time.Until(f.notBefore); wait > 0 {
-			_ = ctxtime.Sleep(ctx, min(wait, maxWait))
+			_ = backoff.Sleep(ctx, min(wait, maxWait))
 		} else if err := f.round(ctx); err != nil {
 			f.disconnect()
 			err = fmt.Errorf("cannot fetch from the source: %w", err)

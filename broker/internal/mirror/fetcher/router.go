@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/peers"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/limits/pacing"
 )
 
@@ -55,7 +55,7 @@ func (r *router) run(ctx context.Context) {
 			continue
 		}
 		r.postponeAll(r.takeDue(time.Now()), err)
-		_ = ctxtime.Sleep(ctx, maxBackoff)
+		_ = backoff.Sleep(ctx, maxBackoff)
 	}
 }
 
@@ -75,7 +75,7 @@ func (r *router) serve(ctx context.Context) {
 	defer refresh.Stop()
 	for ctx.Err() == nil {
 		r.assign(ctx, r.takeDue(time.Now()))
-		_ = ctxtime.Sleep(ctx, lookupInterval)
+		_ = backoff.Sleep(ctx, lookupInterval)
 		var due <-chan time.Time
 		if len(r.waiting) > 0 {
 			first := slices.MinFunc(r.waiting, func(a, b *partition) int { return a.due.Compare(b.due) })

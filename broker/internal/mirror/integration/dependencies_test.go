@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/schemaids"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -22,13 +22,13 @@ const schemas = "_schemas"
 func withSchemas(source *side) *side {
 	source.fill("t")
 	source.fill(schemas, "cleanup.policy", "compact")
-	brokertest.Must(source.T, schemaids.Raise(source.T.Context(), source.broker.Tree(), ".", 7))
+	brokertest.Must(source.T, metanode.RaiseSchemaID(source.T.Context(), source.broker.Tree(), ".", 7))
 	return source
 }
 
 func (s *side) wantHighestSchemaID(want int32) {
 	s.T.Helper()
-	if highest, err := schemaids.Read(s.T.Context(), s.broker.Tree()); highest["."] != want {
+	if highest, err := metanode.SchemaIDs(s.T.Context(), s.broker.Tree()); highest["."] != want {
 		s.T.Errorf("the highest schema ids are %v (%v), want %d", highest, err, want)
 	}
 }

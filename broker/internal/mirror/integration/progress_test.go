@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/progress"
@@ -284,7 +284,7 @@ func TestProgressNeedsRightsAtTheSource(t *testing.T) {
 	wantText(t, mirror.awaitRefusal(), "DESCRIBE_CONFIGS on them")
 	source.allow("copy", api.DescribeConfigs, api.Group("g"))
 	mirror.promoteUntil("")
-	wantText(t, mirror.stores.GroupSettings.Keys("g")[groupnode.CopierKey], "name=admin")
+	wantText(t, mirror.stores.GroupSettings.Keys("g")[metanode.CopierKey], "name=admin")
 }
 
 func TestProgressPassesThroughACluster(t *testing.T) {

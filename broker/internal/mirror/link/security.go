@@ -23,7 +23,6 @@ import (
 	"gregor/internal/login/oauthclient"
 	"gregor/internal/login/tlssettings"
 	"gregor/internal/protocol/mirrorapi"
-	"gregor/internal/tlsverify"
 )
 
 // newSecurity refuses a setting that the protocol would not apply.
@@ -38,7 +37,7 @@ func (s *Source) newSecurity(settings mirrorapi.Source) (*peers.Security, error)
 		if err != nil {
 			return nil, err
 		}
-		security.TLS = func(host string) (*tls.Config, error) { return tlsverify.ForHost(c, host), nil }
+		security.TLS = func(host string) (*tls.Config, error) { return tlssettings.ForHost(c, host), nil }
 	} else if len(settings.TLS) > 0 {
 		return nil, fmt.Errorf("the ssl settings have no effect with security.protocol=%s; use SSL or SASL_SSL", protocol)
 	}
@@ -143,5 +142,5 @@ func (s *Source) tokenEndpoint(o *mirrorapi.OAuth) (none oauthclient.Endpoint, e
 	if err != nil {
 		return none, err
 	}
-	return oauthclient.NewEndpoint(o.URL, tlsverify.ForHost(trust, u.Hostname()))
+	return oauthclient.NewEndpoint(o.URL, tlssettings.ForHost(trust, u.Hostname()))
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/txn"
+	"gregor/internal/limits/backoff"
 )
 
 // maxCommitPause ends the wait for markers after about a third of a second.
@@ -30,7 +30,7 @@ func (s *Stores) commits(ctx context.Context, req api.Request, _ struct{}) (answ
 		started[t.ID] = t.Started.UnixMilli()
 	}
 	for pause := 4 * time.Millisecond; len(pending) > 0 && pause <= maxCommitPause; pause *= 4 {
-		if err := ctxtime.Sleep(ctx, pause); err != nil {
+		if err := backoff.Sleep(ctx, pause); err != nil {
 			return answer, err
 		}
 		var again []int32

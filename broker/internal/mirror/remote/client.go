@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/peers"
+	"gregor/internal/limits/backoff"
 )
 
 const (
@@ -153,7 +153,7 @@ func (c *Client) dialAny(ctx context.Context, addresses []string) (first *peers.
 				cancel()
 			}
 		})
-		if ctxtime.Sleep(attempt, dialStagger) != nil && ctx.Err() != nil {
+		if backoff.Sleep(attempt, dialStagger) != nil && ctx.Err() != nil {
 			break
 		}
 	}

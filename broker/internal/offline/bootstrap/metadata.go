@@ -9,8 +9,7 @@ import (
 	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/knownbrokers"
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
@@ -119,8 +118,8 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		maxReplication = 1
 	}
 	capabilities := append(topics.Capabilities(s.config.Initial),
-		features.GroupProtocols, features.StreamsGroups, election.Capability, tombstone.Capability,
-		link.Capability, link.ForksCapability, knownbrokers.CordonCapability, clustersettings.Capability)
+		features.GroupProtocols, features.StreamsGroups, election.Capability, metanode.TombstoneCapability,
+		link.Capability, link.ForksCapability, metanode.CordonCapability, clustersettings.Capability)
 	return controller.Config{
 		BrokerID:        s.NodeID,
 		ClusterID:       d.ClusterID(),

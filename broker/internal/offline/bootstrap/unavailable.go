@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 )
 
 // unavailableBrokers implements controller.Config.Unavailable.
@@ -24,7 +24,7 @@ func (s *Store) unavailableBrokers(ctx context.Context, registered []int32) (map
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	known, err := knownbrokers.Read(ctx, s.Tree)
+	known, err := metanode.KnownBrokers(ctx, s.Tree)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (s *Store) unavailableBrokers(ctx context.Context, registered []int32) (map
 // broker counts for as long as it has replicas.
 func (s *Store) members(ctx context.Context) (ids []int32, err error) {
 	if s.config.Initial.InQuorum() {
-		return knownbrokers.Members(ctx, s.Tree)
+		return metanode.QuorumMembers(ctx, s.Tree)
 	}
 	seen := map[int32]bool{}
 	for _, t := range s.config.Replicas.Catalog().Unsorted() {

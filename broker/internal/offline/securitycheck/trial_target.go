@@ -8,7 +8,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/tlsconfig"
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 // target is a listener to connect to.
@@ -80,7 +80,7 @@ func (t *target) hasClientCertificate() bool {
 		return false
 	}
 	chain := t.certificates.Chain()
-	if _, err := tlsverify.Chain(chain, t.server.ClientCAs, x509.ExtKeyUsageClientAuth); err != nil {
+	if _, err := tlssettings.VerifyChain(chain, t.server.ClientCAs, x509.ExtKeyUsageClientAuth); err != nil {
 		return false
 	}
 	_, _, err := t.certificates.NameOf(chain[0])

@@ -31,7 +31,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/quota"
 	"gregor/internal/admin/declared"
 	"gregor/internal/problem"
@@ -66,7 +66,7 @@ type Parts struct {
 	Disks       *diskspace.Guard
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
-	Tiered      *status.Reporter
+	Tiered      *remotelog.Reporter
 	Delivery    *delivery.Engine
 	Unfinished  *unfinished.Tracker
 	Losses      *unfinished.Losses

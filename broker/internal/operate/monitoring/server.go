@@ -40,7 +40,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/telemetry"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
@@ -96,7 +96,7 @@ type Sources struct {
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
 	ScheduledRuns func() int64
 	KeyIndexes    func() keyindex.Stats
-	Tiered        *status.Reporter
+	Tiered        *remotelog.Reporter
 	Registry      *registry.Service // nil while it is off
 	// SearchedBytes counts what lookups by key have read.
 	SearchedBytes func() int64

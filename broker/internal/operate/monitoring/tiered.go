@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 )
 
-func writeTiered(p *page, r *status.Reporter) {
+func writeTiered(p *page, r *remotelog.Reporter) {
 	all, total := r.Topics()
 	p.gauge("gregor_remote_failing_partitions", "Tiered partitions led here whose copies or deletions fail.").
 		set(int64(total.Failing))
@@ -33,15 +33,15 @@ func writeTiered(p *page, r *status.Reporter) {
 	p.gauge("gregor_remote_queued_reads", "Reads that wait for their turn.").set(reads.QueuedLoads)
 	p.gauge("gregor_remote_cache_bytes", "Disk space of the cache of remote records.").set(reads.CachedBytes)
 
-	slices.SortFunc(all, func(a, b status.Topic) int { return strings.Compare(a.Name, b.Name) })
-	var topics []labeled[status.Usage]
+	slices.SortFunc(all, func(a, b remotelog.TopicStatus) int { return strings.Compare(a.Name, b.Name) })
+	var topics []labeled[remotelog.Usage]
 	for _, t := range admit(p, all, 3) {
-		topics = append(topics, labeled[status.Usage]{labels("topic", t.Name), t.Usage})
+		topics = append(topics, labeled[remotelog.Usage]{labels("topic", t.Name), t.Usage})
 	}
 	addEach(p.gauge("gregor_remote_size_bytes", "Bytes in the remote store, of the partitions led here."),
-		topics, func(u status.Usage) int64 { return u.Bytes })
+		topics, func(u remotelog.Usage) int64 { return u.Bytes })
 	addEach(p.gauge("gregor_remote_segments", "Segments in the remote store, of the partitions led here."),
-		topics, func(u status.Usage) int64 { return int64(u.Segments) })
+		topics, func(u remotelog.Usage) int64 { return int64(u.Segments) })
 	addEach(p.gauge("gregor_remote_pending_bytes", "Bytes of closed segments that are not copied."),
-		topics, func(u status.Usage) int64 { return u.PendingBytes })
+		topics, func(u remotelog.Usage) int64 { return u.PendingBytes })
 }

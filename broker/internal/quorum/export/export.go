@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
+	"gregor/internal/limits/backoff"
 )
 
 // GenerationPath holds the generation of the cluster's last quorum that was exported. It moves with the tree, so that
@@ -121,7 +121,7 @@ func (e *Export) withLedger(ctx context.Context, do func(*ledger) error) error {
 			return err
 		}
 		// Without a pause, two runs that both copy would overtake each other forever.
-		if err := ctxtime.Sleep(ctx, rand.N(1+time.Duration(attempt)*time.Since(began))); err != nil {
+		if err := backoff.Sleep(ctx, rand.N(1+time.Duration(attempt)*time.Since(began))); err != nil {
 			return err
 		}
 	}

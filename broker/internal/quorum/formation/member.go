@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/node"
@@ -18,6 +17,7 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 )
 
 const (
@@ -157,7 +157,7 @@ func ensureClusterID(ctx context.Context, tree meta.Tree, id string) error {
 		if err = metatree.MarkIfNew(ctx, tree); err == nil {
 			_, err = controller.Open(ctx, tree, controller.Config{Shared: true, ClusterID: id})
 		}
-		if err == nil || errors.Is(err, meta.ErrClosed) || ctxtime.Sleep(ctx, maxInterval) != nil {
+		if err == nil || errors.Is(err, meta.ErrClosed) || backoff.Sleep(ctx, maxInterval) != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func awaitVoters(ctx context.Context, n *node.Node) error {
 func (s *starter) watch(ctx, starting context.Context, m *Member) error {
 	var conflicts loglimit.Limiter
 	n, askedAbsent := m.Node, time.Now()
-	for asked := time.Now(); ctxtime.Sleep(ctx, watchInterval) == nil && n.Err() == nil; {
+	for asked := time.Now(); backoff.Sleep(ctx, watchInterval) == nil && n.Err() == nil; {
 		self := s.greeter.current()
 		s.caughtUp = starting.Err() != nil
 		hasLeader := self.Leader != rpc.Server{}

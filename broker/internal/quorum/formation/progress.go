@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/internal/limits/backoff"
 )
 
@@ -53,7 +52,7 @@ func (p *progress) report(d decision) {
 
 // pause waits until the next attempt is due.
 func (p *progress) pause(ctx context.Context) error {
-	err := ctxtime.Sleep(ctx, backoff.Jitter(p.interval))
+	err := backoff.Sleep(ctx, backoff.Jitter(p.interval))
 	p.interval = min(p.interval*5/4, maxInterval)
 	return err
 }

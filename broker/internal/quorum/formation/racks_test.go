@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
 )
 
@@ -13,7 +13,7 @@ func TestQuorumSurvivesTheRackThatFoundedIt(t *testing.T) {
 	inRunningCluster(t, func(t *testing.T, c *testCluster) {
 		d := c.add("d", "a,b,c,d")
 		up(d)
-		must(t, knownbrokers.Record(t.Context(), d.member.Node, func(context.Context) (map[int32]meta.BrokerNode, error) {
+		must(t, metanode.RecordBrokers(t.Context(), d.member.Node, func(context.Context) (map[int32]meta.BrokerNode, error) {
 			return map[int32]meta.BrokerNode{1: {Rack: "x"}, 2: {Rack: "x"}, 3: {Rack: "y"}, 4: {Rack: "z"}}, nil
 		}))
 		pass(15 * time.Second)

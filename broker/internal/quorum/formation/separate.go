@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 )
 
 // The copy of a whole cluster has the identity of its original, and metadata that leads there. Its nodes call only
@@ -47,7 +47,7 @@ func (s *starter) separate(ctx context.Context, n *node.Node) error {
 		return nil
 	}
 	for s.trySeparation(ctx, n) != nil {
-		if err := errors.Join(ctxtime.Sleep(ctx, separationInterval), n.Err()); err != nil {
+		if err := errors.Join(backoff.Sleep(ctx, separationInterval), n.Err()); err != nil {
 			return err
 		}
 	}

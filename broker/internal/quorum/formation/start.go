@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 	"gregor/log/vfs"
 )
 
@@ -142,7 +142,7 @@ func (s *starter) form(ctx context.Context) error {
 		case announce:
 			continue
 		case refuse:
-			_ = ctxtime.Sleep(ctx, lingerPeriod)
+			_ = backoff.Sleep(ctx, lingerPeriod)
 			return errors.New(d.reason)
 		case found:
 			return s.found(ctx, d.quorum, now.founderID())

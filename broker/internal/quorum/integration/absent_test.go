@@ -10,15 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/knownbrokers"
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 
 func tombstones(t *testing.T, q *brokertest.Quorum, node int32) int {
-	all, err := tombstone.List(t.Context(), q.Controller().Tree(), node)
+	all, err := metanode.Tombstones(t.Context(), q.Controller().Tree(), node)
 	brokertest.Must(t, err)
 	return len(all)
 }
@@ -96,7 +95,7 @@ func TestDeletionWaitsForAnOlderNodeUntilItIsRemoved(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool {
 		return !slices.ContainsFunc(q.Running(), func(b *brokertest.Broker) bool { return b.Exists(meta.BrokerPath(old)) })
 	})
-	controller.Change(meta.SetOp(knownbrokers.Path, []byte("{}"), meta.AnyVersion)) // it has never registered the capability
+	controller.Change(meta.SetOp(metanode.KnownBrokersPath, []byte("{}"), meta.AnyVersion)) // it has never registered the capability
 
 	deleteTopics(t, q, "t")
 	createTopic(t, q, "u", nil) // which continues all deletions that can go on

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
+	"gregor/internal/limits/backoff"
 )
 
 // propose hands an entry to the leader until applied reports true. The entry must be harmless to repeat.
@@ -87,7 +87,7 @@ func (n *Node) CallLeader(ctx context.Context, kind rpc.Kind, body []byte) ([]by
 		if ctx.Err() == nil {
 			lastErr = err
 		}
-		_ = ctxtime.Sleep(ctx, n.retryPause())
+		_ = backoff.Sleep(ctx, n.retryPause())
 	}
 	return nil, n.explain(ctx.Err(), lastErr)
 }

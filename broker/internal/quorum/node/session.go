@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
+	"gregor/internal/limits/backoff"
 )
 
 // WaitReady waits until the node has a session. It has then applied all that was committed before it started. If ctx
@@ -106,7 +106,7 @@ func (n *Node) keepSession() {
 
 // awaitHeard waits until a heartbeat reaches the leader. While only small messages pass, a new session would end again.
 func (n *Node) awaitHeard() {
-	for n.sendHeartbeat() != nil && ctxtime.Sleep(n.ctx, n.retryPause()) == nil {
+	for n.sendHeartbeat() != nil && backoff.Sleep(n.ctx, n.retryPause()) == nil {
 	}
 }
 

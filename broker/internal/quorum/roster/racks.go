@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 )
@@ -17,7 +17,7 @@ const steadyAfter = 10 * time.Second
 type racks map[int32]string
 
 func readRacks(ctx context.Context, tree meta.Tree) (racks, error) {
-	known, err := knownbrokers.Read(ctx, tree)
+	known, err := metanode.KnownBrokers(ctx, tree)
 	all := make(racks, len(known))
 	for id, registration := range known {
 		all[id] = registration.Rack

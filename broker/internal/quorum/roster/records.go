@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
@@ -17,9 +17,9 @@ const (
 	Path = "/gregor/quorum"
 	// addressesPath has the address of each node id. Unlike raft's configuration it outlives a replacement and a
 	// recovery, so a node that has lost its disk gets its id back, and with it its replicas.
-	addressesPath = knownbrokers.MembersPath
+	addressesPath = metanode.MembersPath
 	// removedPath has a tombstone for each removed node id.
-	removedPath = knownbrokers.RemovedPath
+	removedPath = metanode.RemovedPath
 )
 
 // records is what the tree says about node ids.

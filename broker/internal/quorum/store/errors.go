@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/meta"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 // Errors to match with errors.Is. Damage matches [meta.ErrDamaged], and a failed write [meta.ErrFailed].
@@ -60,7 +60,7 @@ func explain(path string, err error) error {
 // isDiskFull tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func isDiskFull(err error) bool {
 	var pathErr *fs.PathError
-	for _, errno := range syserr.NoSpaceErrnos() {
+	for _, errno := range osfile.NoSpaceErrnos() {
 		if errors.As(err, &pathErr) && pathErr.Op != "sync" && errors.Is(err, errno) {
 			return true
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/deliverystate"
@@ -63,7 +62,7 @@ func (w *worker) run(ctx context.Context) {
 		if s.completed {
 			b.Reset()
 		}
-		_ = ctxtime.Sleep(ctx, w.failed(&b, began, err))
+		_ = backoff.Sleep(ctx, w.failed(&b, began, err))
 	}
 }
 
@@ -104,7 +103,7 @@ func (w *worker) retry(ctx context.Context, attempt func() error) error {
 			return err
 		}
 		if ctx.Err() == nil {
-			_ = ctxtime.Sleep(ctx, w.failed(&b, began, err))
+			_ = backoff.Sleep(ctx, w.failed(&b, began, err))
 		}
 	}
 	return ctx.Err()

@@ -11,7 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -142,13 +142,13 @@ func TestCopierSurvivesARestart(t *testing.T) {
 
 const (
 	groupPath = "/config/groups/" + deadLetterGroup
-	copierKey = groupnode.CopierKey
+	copierKey = metanode.CopierKey
 )
 
 func TestClientsCannotTouchTheCopier(t *testing.T) {
 	t.Parallel()
 	f := startSecured(t, t.TempDir())
-	admin := groupnode.Copier{Type: "User", Name: "admin"}.String()
+	admin := metanode.Copier{Type: "User", Name: "admin"}.String()
 	for _, got := range []string{
 		set(f.alice, copierKey, admin),
 		f.alice.AlterConfigs(groupResource, deadLetterGroup, false, topicKey, "dlq.mine", copyKey, "true", copierKey, admin),

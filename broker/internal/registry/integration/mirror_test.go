@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"gregor/broker/internal/core/schemaids"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
@@ -22,7 +22,7 @@ func ask(c *kafkatest.Client, question string, in any) {
 func awaitHighest(b *brokertest.Broker, id int32) {
 	b.T.Helper()
 	kafkatest.WaitFor(b.T, func() bool {
-		highest, _ := schemaids.Read(b.T.Context(), b.Tree())
+		highest, _ := metanode.SchemaIDs(b.T.Context(), b.Tree())
 		return highest["."] == id
 	})
 }

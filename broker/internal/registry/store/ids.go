@@ -5,7 +5,7 @@ import (
 	"context"
 	"strconv"
 
-	"gregor/broker/internal/core/schemaids"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/registry/model"
 )
 
@@ -35,7 +35,7 @@ func (i IDs) Retire(ctx context.Context, schemaContext string, id int32) error {
 	if err != nil || i.saved[schemaContext] >= id {
 		return err
 	}
-	if err := schemaids.Write(ctx, i.store.config.Metadata, schemaContext, id, version); err != nil {
+	if err := metanode.WriteSchemaID(ctx, i.store.config.Metadata, schemaContext, id, version); err != nil {
 		return unavailable("the highest id cannot be stored in the cluster's metadata: %v", err)
 	}
 	i.saved[schemaContext] = id
@@ -60,14 +60,14 @@ func (i IDs) retirePlanned(ctx context.Context, records []model.Record) error {
 }
 
 func (i IDs) read(ctx context.Context, schemaContext string) (version int32, err error) {
-	data, version, err := i.store.readCurrent(ctx, schemaids.Path(schemaContext))
+	data, version, err := i.store.readCurrent(ctx, metanode.SchemaIDPath(schemaContext))
 	if err != nil {
 		return 0, err
 	}
 	id, err := strconv.ParseInt(string(data), 10, 32)
 	if err != nil && version >= 0 {
 		return 0, model.StoreFailed.Errorf("%s in the metadata holds %.50q; set it to the highest id ever used",
-			schemaids.Path(schemaContext), data)
+			metanode.SchemaIDPath(schemaContext), data)
 	}
 	i.saved[schemaContext] = int32(id)
 	return version, nil

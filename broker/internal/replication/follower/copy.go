@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/fetchclient"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
@@ -364,6 +364,6 @@ func (c *copier) pace(ctx context.Context, size int) {
 	}
 	c.throttle.Record(size, time.Now())
 	for c.position() < c.committed && !c.inSync(c.original) && c.throttle.Exceeded(time.Now()) && ctx.Err() == nil {
-		_ = ctxtime.Sleep(ctx, throttlePause)
+		_ = backoff.Sleep(ctx, throttlePause)
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/peers"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
 
@@ -297,7 +297,7 @@ func (f *fetcher) hurryLeader(ctx context.Context, parked *kmsg.FetchRequest) {
 	req.ReplicaID, req.ReplicaState = parked.ReplicaID, parked.ReplicaState
 	for err == nil {
 		if _, err = conn.Do(ctx, req); err == nil {
-			err = ctxtime.Sleep(ctx, hurryRepeat)
+			err = backoff.Sleep(ctx, hurryRepeat)
 		}
 	}
 }

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/limits/backoff"
 )
 
 // syncer is a tree that several brokers share, whose reads may lag. No other has eligible leader replicas.
@@ -37,7 +37,7 @@ func (s *Sender) storeExclusions(ctx context.Context, tree syncer) {
 				break
 			}
 		}
-		_ = ctxtime.Sleep(ctx, minBackoff)
+		_ = backoff.Sleep(ctx, minBackoff)
 		return err
 	})
 }

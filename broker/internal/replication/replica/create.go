@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 )
 
 // Create adds topics that this broker has just written to the metadata, with one sync for all their logs. If a log
@@ -74,7 +74,7 @@ func (m *Manager) openAndPublish(starting bool, changes ...*change) error {
 	local := localPartitions(changes)
 	if err := m.openLogs(local); err != nil {
 		alone := slices.ContainsFunc(local, func(p *Partition) bool { return !p.Leadership().Replicated() })
-		if alone && !(starting && syserr.Passes(err)) {
+		if alone && !(starting && osfile.Transient(err)) {
 			return err
 		}
 		m.logUncreated(m.openEach(local))

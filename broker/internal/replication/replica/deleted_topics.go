@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
@@ -38,7 +38,7 @@ func (m *Manager) RemoveDeletedTopics(ctx context.Context) (err error) {
 			m.tombstonesDue.Store(true)
 		}
 	}()
-	all, err := tombstone.List(ctx, m.tombstones, m.nodeID)
+	all, err := metanode.Tombstones(ctx, m.tombstones, m.nodeID)
 	if err != nil || len(all) == 0 {
 		return err
 	}
@@ -82,11 +82,11 @@ func (m *Manager) RemoveReplaced(ctx context.Context, updates []Update) error {
 	if err := metatree.Sync(ctx, m.tombstones); err != nil {
 		return fmt.Errorf("looking for deleted topics: %w", err)
 	}
-	all, err := tombstone.List(ctx, m.tombstones, m.nodeID)
+	all, err := metanode.Tombstones(ctx, m.tombstones, m.nodeID)
 	if err != nil {
 		return err
 	}
-	_, err = m.bury(ctx, slices.DeleteFunc(all, func(t tombstone.Tombstone) bool { return !replaced[t.Topic] }))
+	_, err = m.bury(ctx, slices.DeleteFunc(all, func(t metanode.Tombstone) bool { return !replaced[t.Topic] }))
 	if errors.Is(err, errNotRemoved) {
 		m.TombstonesChanged() // the new replicas are offline until that succeeds
 		return nil
@@ -108,7 +108,7 @@ func (m *Manager) withoutBuried(ctx context.Context, updates []Update) ([]Update
 		if !buried(u) {
 			continue
 		}
-		revoked, err := tombstone.Tombstone{Topic: u.Name, ID: u.ID}.Revoked(ctx, m.tombstones)
+		revoked, err := metanode.Tombstone{Topic: u.Name, ID: u.ID}.Revoked(ctx, m.tombstones)
 		if err != nil {
 			return nil, fmt.Errorf("reading the deleted topic %s: %w", u.Name, err)
 		}
@@ -139,7 +139,7 @@ var errNotRemoved = errors.New("replicas of deleted topics cannot be removed yet
 
 // bury takes deleted topics out of the catalog and deletes the directories that have their ids. A directory of such a
 // name without an id is only set aside. It returns the topics with a directory that cannot be read yet.
-func (m *Manager) bury(ctx context.Context, all []tombstone.Tombstone) (unreadable map[string]bool, err error) {
+func (m *Manager) bury(ctx context.Context, all []metanode.Tombstone) (unreadable map[string]bool, err error) {
 	deleted := map[string][][16]byte{}
 	for _, t := range all {
 		revoked, err := t.Revoked(ctx, m.tombstones)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -20,7 +20,7 @@ func TestOldNewsDoesNotBringADeletedTopicBack(t *testing.T) {
 		tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), meta.FileName))
 		must(t, err)
 		defer tree.Close()
-		ops, err := tombstone.CreateOps(ctx, tree, self, []tombstone.Tombstone{{Topic: deleted.Name, ID: deleted.ID}})
+		ops, err := metanode.TombstoneOps(ctx, tree, self, []metanode.Tombstone{{Topic: deleted.Name, ID: deleted.ID}})
 		must(t, err)
 		must(t, tree.Multi(ctx, ops...))
 		want := func(when string, exists bool) {

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/shortage"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log"
 )
 
@@ -51,7 +51,7 @@ func (d *DiskAlarm) NoteAppend(err error) {
 		d.logger.Error("too many open files: writes that need a new segment are rejected; "+
 			"raise the limit (ulimit -n, LimitNOFILE=) or lower max.connections", "error", err)
 	}
-	if errors.Is(err, syserr.ErrNoInodes) {
+	if errors.Is(err, osfile.ErrNoInodes) {
 		if d.files.Allow() {
 			d.logger.Error("no free inodes: writes that need a new segment are rejected; "+shortage.FixInodes, "error", err)
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/syserr"
+	"gregor/internal/files/osfile"
 	"gregor/log/logdir"
 )
 
@@ -24,7 +24,7 @@ func (p *Partition) isOffline() bool { return p.Err != nil || p.Log != nil && p.
 
 // stoppedForNow reports whether the local replica is offline for a reason that says nothing against its disk.
 func (p *Partition) stoppedForNow() bool {
-	return syserr.Passes(p.Err) || p.Log != nil && syserr.Passes(p.Log.Err())
+	return osfile.Transient(p.Err) || p.Log != nil && osfile.Transient(p.Log.Err())
 }
 
 // LogsChanged says that a log has gone offline or was opened again. It needs no lock and does not block.
@@ -114,7 +114,7 @@ func (m *Manager) resumeTopic(t *Topic) (resumed, waiting bool) {
 		l.follow = false
 		next := m.newPartition(t, p.Index, &l)
 		if m.openEach([]*Partition{next}); next.Err != nil {
-			if waiting = true; syserr.Passes(next.Err) {
+			if waiting = true; osfile.Transient(next.Err) {
 				break // the others would fail too
 			}
 			continue
@@ -144,7 +144,7 @@ func (m *Manager) mayResume(p *Partition) bool {
 
 // DeleteLater schedules another attempt to delete logs if DeleteLogs failed with a temporary error, such as ENOSPC.
 func (m *Manager) DeleteLater(logs []logdir.TopicPartition, err error) {
-	if !syserr.Passes(err) {
+	if !osfile.Transient(err) {
 		return
 	}
 	for _, tp := range logs {
@@ -163,7 +163,7 @@ func (m *Manager) repeatDeletions() (deleted bool, failure error) {
 		t := m.catalog.ByName(tp.Topic)
 		assignedAgain := t != nil && t.Partition(tp.Partition) != nil && t.Partition(tp.Partition).IsLocal()
 		if dir, ok := m.dirs.Get(tp); ok && dir.TopicID() == topicID && !assignedAgain {
-			if err := m.DeleteLogs([]logdir.TopicPartition{tp}); syserr.Passes(err) {
+			if err := m.DeleteLogs([]logdir.TopicPartition{tp}); osfile.Transient(err) {
 				failure = err
 				return false
 			}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/openfile"
+	"gregor/internal/files/osfile"
 	"gregor/log/logdir"
 )
 
@@ -68,7 +68,7 @@ func (m *Manager) checkStop(p *Partition, epoch int32) error {
 		return nil // there is no replica
 	case p.Err != nil && !full:
 		return p.StorageError()
-	case p.Log != nil && p.Log.Err() != nil && !full && !openfile.Vanished(p.Log.Err()):
+	case p.Log != nil && p.Log.Err() != nil && !full && !osfile.Vanished(p.Log.Err()):
 		return p.Log.Err()
 	case epoch != NoEpoch && epoch != EpochDeleting && epoch < applied:
 		return fmt.Errorf("partition %s: leader epoch %d is older than %d: %w",

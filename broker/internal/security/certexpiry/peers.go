@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 // maxPeers bounds the memory. One peer is enough to get its authority reported.
@@ -33,8 +33,8 @@ func (p *Peers) Observe(c *tls.Config) {
 			return err
 		}
 		chains := conn.VerifiedChains
-		if chains == nil && c.InsecureSkipVerify { // tlsverify has checked the chain, and kept the result to itself
-			chains, _ = tlsverify.Chain(conn.PeerCertificates, c.RootCAs, x509.ExtKeyUsageServerAuth)
+		if chains == nil && c.InsecureSkipVerify { // tlssettings has checked the chain, and kept the result to itself
+			chains, _ = tlssettings.VerifyChain(conn.PeerCertificates, c.RootCAs, x509.ExtKeyUsageServerAuth)
 		}
 		p.note(chains)
 		return nil

@@ -10,7 +10,6 @@ import (
 	"gregor/internal/login/tlssettings"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/certtest"
-	"gregor/internal/tlsverify"
 )
 
 const day = 24 * time.Hour
@@ -77,7 +76,7 @@ func TestAnAuthorityCountsWhileAPeerReliesOnIt(t *testing.T) {
 		s := WatchClient(client, "it", "", "")
 		connect := func(peer *certtest.Identity) {
 			conn := tls.ConnectionState{Version: tls.VersionTLS13, PeerCertificates: list(peer)}
-			if err := tlsverify.ForHost(client.Config, "localhost").VerifyConnection(conn); err != nil {
+			if err := tlssettings.ForHost(client.Config, "localhost").VerifyConnection(conn); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"crypto/x509"
 	"net"
 
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 // Revocable wraps a new connection to another broker, so that it is closed as soon as that broker's certificate is
@@ -29,9 +29,9 @@ type revocableConn struct {
 
 // HandshakeEnded is called by package peers.
 func (c *revocableConn) HandshakeEnded(conn tls.ConnectionState) (err error) {
-	// crypto/tls has no chains, because tlsverify has replaced its verification.
+	// crypto/tls has no chains, because tlssettings has replaced its verification.
 	roots := c.listener.current.Load().client.RootCAs
-	conn.VerifiedChains, err = tlsverify.Chain(conn.PeerCertificates, roots, x509.ExtKeyUsageServerAuth)
+	conn.VerifiedChains, err = tlssettings.VerifyChain(conn.PeerCertificates, roots, x509.ExtKeyUsageServerAuth)
 	if err != nil {
 		return err
 	}

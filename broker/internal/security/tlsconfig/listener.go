@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/filewatch"
-	"gregor/broker/internal/security/tlsconfig/certname"
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 // anonymous is the name of a client without a certificate.
@@ -56,7 +55,7 @@ func (l *Listener) ClientConfig(host string) *tls.Config {
 	if !st.checkHost {
 		host = ""
 	}
-	tlsverify.Server(c, host)
+	tlssettings.VerifyServer(c, host)
 	return c
 }
 
@@ -73,7 +72,7 @@ func (l *Listener) Principal(conn tls.ConnectionState) (name string, err error) 
 // NameOf returns the name that the owner of a certificate would have, and the rule that gives it. It does not verify
 // the certificate.
 func (l *Listener) NameOf(certificate *x509.Certificate) (name, rule string, err error) {
-	subject, err := certname.Subject(certificate)
+	subject, err := subjectName(certificate)
 	if err != nil {
 		return "", "", err
 	}

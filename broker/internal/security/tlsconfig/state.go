@@ -11,10 +11,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
-	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/login/keystore"
 	"gregor/internal/login/tlssettings"
-	"gregor/internal/tlsverify"
 )
 
 const (
@@ -32,7 +30,7 @@ type state struct {
 	server    *tls.Config
 	client    *tls.Config // without ServerName and verification
 	checkHost bool
-	rules     certname.Rules
+	rules     principalRules
 	warnings  []string
 	wrongHost string // the warning that the certificate lacks the advertised host, if it does
 
@@ -49,7 +47,7 @@ func load(s settings, peers *certexpiry.Peers) (*state, error) {
 		return nil, err
 	}
 	var err error
-	if st.rules, err = certname.ParseRules(s.get(rulesKey).Value); err != nil {
+	if st.rules, err = parsePrincipalRules(s.get(rulesKey).Value); err != nil {
 		return nil, s.get(rulesKey).Errorf("%v", err)
 	}
 	get := tlssettings.Lookup(s.get)
@@ -183,7 +181,7 @@ func (st *state) checkAdvertised() {
 	case st.host == "" && len(st.chain[0].IPAddresses) == 0:
 		st.warn("clients may be told an IP address, but the certificate is for %q; set advertised.listeners",
 			hostNames(st.chain[0]))
-	case st.host != "" && tlsverify.Host(st.chain, st.host) != nil:
+	case st.host != "" && tlssettings.VerifyHost(st.chain, st.host) != nil:
 		st.warn("clients are told to connect to %q, but the certificate is for %q, so they will refuse it; "+
 			"correct advertised.listeners or add the name to the certificate", st.host, hostNames(st.chain[0]))
 		st.wrongHost = st.warnings[len(st.warnings)-1]
@@ -199,9 +197,9 @@ func (st *state) checkAsPeer() {
 }
 
 func (st *state) verifyAsPeer() error {
-	_, err := tlsverify.Chain(st.chain, st.client.RootCAs, x509.ExtKeyUsageServerAuth)
+	_, err := tlssettings.VerifyChain(st.chain, st.client.RootCAs, x509.ExtKeyUsageServerAuth)
 	if err == nil && st.server.ClientAuth != tls.NoClientCert {
-		_, err = tlsverify.Chain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
+		_, err = tlssettings.VerifyChain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
 	}
 	return err
 }

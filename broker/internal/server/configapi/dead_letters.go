@@ -7,7 +7,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 )
 
 // alterGroup changes the keys of a group. Brokers write dead letters in their own name, so whoever sends them somewhere
@@ -19,8 +19,8 @@ func (h *Handlers) alterGroup(ctx context.Context, req api.Request, group string
 	server := h.Settings.Current()
 	edit := validated(change, server.ValidateGroup)
 	return h.Groups.Alter(ctx, group, validateOnly, func(stored configsync.Keys) (configsync.Keys, error) {
-		before, copier := server.ShareGroup(stored), stored[groupnode.CopierKey]
-		delete(stored, groupnode.CopierKey) // to the client's change, it is an unknown key
+		before, copier := server.ShareGroup(stored), stored[metanode.CopierKey]
+		delete(stored, metanode.CopierKey) // to the client's change, it is an unknown key
 		keys, err := edit(stored)
 		if err != nil {
 			return nil, err
@@ -36,11 +36,11 @@ func (h *Handlers) alterGroup(ctx context.Context, req api.Request, group string
 			if err := h.checkDeadLetterTopic(req, &next); err != nil {
 				return nil, err
 			}
-			copier = groupnode.Copier{Type: req.Principal.Type, Name: req.Principal.Name, Host: req.Host()}.String()
+			copier = metanode.Copier{Type: req.Principal.Type, Name: req.Principal.Name, Host: req.Host()}.String()
 		}
 		if next.CopyDeadLetters && copier != "" {
 			keys = maps.Clone(keys) // the original goes to the log
-			keys[groupnode.CopierKey] = copier
+			keys[metanode.CopierKey] = copier
 		}
 		return keys, nil
 	})

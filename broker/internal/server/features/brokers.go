@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -57,10 +57,10 @@ func NewBrokers(control *controller.Controller, tree meta.Tree, catalog *replica
 }
 
 // Refresh reads the registrations and records them at CapablePath. It is called after each change of either or of
-// knownbrokers.Path, from one goroutine at a time. Every broker does so, because the controller may be an Apache Kafka.
+// metanode.KnownBrokersPath, from one goroutine at a time. Every broker does so, because the controller may be an Apache Kafka.
 func (b *Brokers) Refresh(ctx context.Context) error {
 	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, store controller.StoreConfig) error {
-		known, err := knownbrokers.Read(ctx, b.tree)
+		known, err := metanode.KnownBrokers(ctx, b.tree)
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (b *Brokers) Refresh(ctx context.Context) error {
 		}
 		capable := maps.Clone(stored)
 		for id, node := range live {
-			known[id] = knownbrokers.Registration{Capabilities: node.Capabilities}
+			known[id] = metanode.Registration{Capabilities: node.Capabilities}
 			if slices.Contains(node.Capabilities, GroupProtocols) {
 				capable[strconv.Itoa(int(id))] = "true"
 			} else {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
@@ -122,7 +122,7 @@ func TestControllerAvoidsAnotherBrokerThatIsCordoned(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return create(manual) == 0 })
 
 	cluster.Brokers[1].Stop()
-	brokertest.Must(t, knownbrokers.SetCordoned(t.Context(), b.Tree(), 1, true))
+	brokertest.Must(t, metanode.SetCordoned(t.Context(), b.Tree(), 1, true))
 	b.Change(brokertest.UnreachableBroker(1))
 	if code := create(manual); code != 0 {
 		t.Errorf("after a rollback to a broker that cannot lift its cordon: error %d", code)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -250,7 +250,7 @@ func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
 
 	b.Change(meta.CreateOp(meta.BrokerPath(2), older, meta.Ephemeral))
 	kafkatest.WaitFor(t, func() bool {
-		known, _ := knownbrokers.Read(t.Context(), b.Tree())
+		known, _ := metanode.KnownBrokers(t.Context(), b.Tree())
 		return slices.Contains(known[2].Capabilities, "other") && !isOn(c)
 	})
 	wantFeatures(c, 4, "elr:1-1 group:0-1 share:0-2 streams:0-1 transaction:1-2 elr=1 group=1 share=2 transaction=1 epoch 0")

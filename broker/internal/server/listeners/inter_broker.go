@@ -16,10 +16,10 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/limits/backoff"
 )
 
 // The keys that choose the listeners on which a broker reaches the others.
@@ -52,7 +52,7 @@ func (s *Set) CheckPeers(ctx context.Context) error {
 	deadline := time.Now().Add(staleRegistrationWait)
 	for {
 		err := s.checkRegistered(ctx)
-		if err == nil || !s.initial.InQuorum() || time.Now().After(deadline) || ctxtime.Sleep(ctx, redialInterval) != nil {
+		if err == nil || !s.initial.InQuorum() || time.Now().After(deadline) || backoff.Sleep(ctx, redialInterval) != nil {
 			return err
 		}
 	}
@@ -171,7 +171,7 @@ func (s *Set) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.
 		if err == nil || errors.Is(err, peers.ErrAuthentication) {
 			return conn, err
 		}
-		if ctxtime.Sleep(ctx, redialInterval) != nil {
+		if backoff.Sleep(ctx, redialInterval) != nil {
 			return nil, err
 		}
 	}

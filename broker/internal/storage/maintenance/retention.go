@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/files/osfile"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
-	"gregor/internal/syserr"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -87,7 +86,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 			nextSweep = earlier(nextSweep, m.retainAltered(ctx))
 			swept = nextSweep.IsZero() || m.now().Before(nextSweep.Add(sweepRest))
 		case <-m.retentionDue:
-			if ctxtime.Sleep(ctx, time.Until(rested)) != nil {
+			if backoff.Sleep(ctx, time.Until(rested)) != nil {
 				return
 			}
 			check = time.Now()
@@ -212,7 +211,7 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 		ids[i] = e.partition.ID()
 	}
 	if err := m.dirs.CheckpointStartsOf(ids...); err != nil {
-		if !syserr.NoSpace(err) {
+		if !osfile.NoSpace(err) {
 			for _, e := range due {
 				failures[e.partition] = fmt.Errorf("the log start offsets cannot be written: %w", err)
 			}
@@ -311,7 +310,7 @@ func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 
 // pause waits after work that took d. It reports false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
-	return ctxtime.Sleep(ctx, min(max(pauseFactor*d, minPause), maxPause)) == nil
+	return backoff.Sleep(ctx, min(max(pauseFactor*d, minPause), maxPause)) == nil
 }
 
 // retentionFailed ends a step on a partition, and adds err, which may be nil, to the failures of a check.

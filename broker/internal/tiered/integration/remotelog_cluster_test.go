@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
@@ -65,7 +65,7 @@ func TestTopicIsDeletedWhileItsOnlyReplicaIsDown(t *testing.T) {
 	controller.DeleteTopic(topic)
 	awaitObjects(t, store)
 	kafkatest.WaitFor(t, func() bool {
-		left, err := tombstone.List(t.Context(), controller.Tree(), tombstone.TieredStorage)
+		left, err := metanode.Tombstones(t.Context(), controller.Tree(), metanode.TieredStorage)
 		return err == nil && len(left) == 0
 	})
 }

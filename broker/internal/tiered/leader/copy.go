@@ -9,10 +9,10 @@ import (
 	"io"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/logapi/tierlog"
 )
 
@@ -193,7 +193,7 @@ func (a *attempt) finish() error {
 		if err == nil || errors.Is(err, ErrEnded) || time.Since(began) > a.shared.Settle/4 {
 			return err
 		}
-		if err := cmp.Or(a.log.Err(), ctxtime.Sleep(a.ctx, finishRetry)); err != nil {
+		if err := cmp.Or(a.log.Err(), backoff.Sleep(a.ctx, finishRetry)); err != nil {
 			return err
 		}
 	}

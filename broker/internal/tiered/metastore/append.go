@@ -7,9 +7,9 @@ import (
 
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/tiered/segments"
 )
 
@@ -98,7 +98,7 @@ func (s *Store) checkLeader(ctx context.Context, p segments.Partition, req appen
 	if err := metatree.Sync(ctx, s.config.Metadata); err != nil {
 		return err
 	}
-	inUse, err := tombstone.Tombstone{Topic: p.Topic, ID: p.TopicID}.Revoked(ctx, s.config.Metadata)
+	inUse, err := metanode.Tombstone{Topic: p.Topic, ID: p.TopicID}.Revoked(ctx, s.config.Metadata)
 	if err == nil && !inUse {
 		return kafkaerr.UnknownTopic()
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/broker/meta"
 )
@@ -41,14 +41,14 @@ func (s *Store) AnnounceDeletions(ctx context.Context) error {
 		err = cmp.Or(err, unavailable(failure))
 	}
 	for i := 0; i < len(deleted) && err == nil; i++ {
-		err = deleted[i].Remove(ctx, s.config.Metadata, tombstone.TieredStorage)
+		err = deleted[i].Remove(ctx, s.config.Metadata, metanode.TieredStorage)
 	}
 	return err
 }
 
 // deletedTopics returns the tombstones whose topics have left the metadata. Until then a deletion can be revoked.
-func (s *Store) deletedTopics(ctx context.Context) (deleted []tombstone.Tombstone, err error) {
-	all, err := tombstone.List(ctx, s.config.Metadata, tombstone.TieredStorage)
+func (s *Store) deletedTopics(ctx context.Context) (deleted []metanode.Tombstone, err error) {
+	all, err := metanode.Tombstones(ctx, s.config.Metadata, metanode.TieredStorage)
 	for _, t := range all {
 		data, _, err := s.config.Metadata.Get(ctx, meta.TopicPath(t.Topic))
 		if err != nil && !errors.Is(err, meta.ErrNoNode) {
@@ -81,11 +81,11 @@ func (s *Store) serveDelete(ctx context.Context, index int32) (none struct{}, er
 	return none, shard.await(ctx, end)
 }
 
-func (p *shard) markDeleted(topics []tombstone.Tombstone) (end int64, err error) {
+func (p *shard) markDeleted(topics []metanode.Tombstone) (end int64, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for key, e := range p.entries {
-		if e.latest.Deleted || !slices.Contains(topics, tombstone.Tombstone{Topic: key.Topic, ID: key.TopicID}) {
+		if e.latest.Deleted || !slices.Contains(topics, metanode.Tombstone{Topic: key.Topic, ID: key.TopicID}) {
 			continue
 		}
 		marked := p.store.stamp(key.Deleting(segments.DeletionMarked), p.Partition.Leadership().Leader)

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/internal/limits/backoff"
 )
 
@@ -50,7 +49,7 @@ func (r *retrying) do(ctx context.Context, key string, call func() error) error 
 		if ctx.Err() == nil {
 			r.notify(err)
 		}
-		if ended := ctxtime.Sleep(ctx, delay.Next(firstRetryDelay, maxRetryDelay)); ended != nil {
+		if ended := backoff.Sleep(ctx, delay.Next(firstRetryDelay, maxRetryDelay)); ended != nil {
 			return fmt.Errorf("%w while waiting for the store: %w", ended, err)
 		}
 	}

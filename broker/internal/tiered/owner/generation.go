@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/limits/backoff"
 )
 
 // A copy of a data directory has the cluster's token too. The generation tells that it is out of date. It is raised
@@ -47,7 +47,7 @@ func (g *Guard) awaitObjection(ctx context.Context) error {
 	if g.c.InitialDelay < defaultInitialDelay {
 		wait = g.c.InitialDelay
 	}
-	return ctxtime.Sleep(ctx, wait-time.Since(*g.claimedAt.Load()))
+	return backoff.Sleep(ctx, wait-time.Since(*g.claimedAt.Load()))
 }
 
 func (r *record) generationKey() string { return r.Marker + ".generation" }

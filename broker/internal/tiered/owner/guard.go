@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -79,7 +78,7 @@ func Start(ctx context.Context, c Config) (*Guard, error) {
 	var delay backoff.Backoff
 	for err != nil && !g.isMistake(err) && c.Empty && !c.ReadOnly && !g.hasStore.Load() {
 		c.Waiting(err)
-		if err := ctxtime.Sleep(ctx, delay.Next(tick/50, tick)); err != nil {
+		if err := backoff.Sleep(ctx, delay.Next(tick/50, tick)); err != nil {
 			return nil, err
 		}
 		err = g.verify(ctx)
@@ -109,7 +108,7 @@ func (g *Guard) Run(ctx context.Context) {
 		if g.outage.Load() != nil {
 			wait = outageTick
 		}
-		if ctxtime.Sleep(ctx, wait) != nil {
+		if backoff.Sleep(ctx, wait) != nil {
 			return
 		}
 		maxAge := g.schedule.idleAge

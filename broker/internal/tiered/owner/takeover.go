@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/limits/backoff"
 )
 
 // Ownership is who owned a store when Inspect read it.
@@ -62,5 +62,5 @@ func (o Ownership) TakeOver(ctx context.Context, store objectstore.Store, cluste
 	if err != nil {
 		return err
 	}
-	return ctxtime.Sleep(ctx, o.schedule.strictAge)
+	return backoff.Sleep(ctx, o.schedule.strictAge)
 }

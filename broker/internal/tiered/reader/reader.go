@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/filelimit"
+	"gregor/internal/files/osfile"
 	"gregor/internal/limits/lru"
 	"gregor/log"
 	"gregor/log/vfs"
@@ -99,7 +99,7 @@ func New(c Config) *Reader {
 		searches: make(chan struct{}, maxSearches),
 		busy:     make(log.Signal, 1),
 		cache: cache{
-			chunks: map[key]*chunk{}, finished: lru.New[key, int64](maxFiles), maxFiles: min(maxFiles, filelimit.Current()/8),
+			chunks: map[key]*chunk{}, finished: lru.New[key, int64](maxFiles), maxFiles: min(maxFiles, osfile.Limit()/8),
 		},
 		loads: loads{all: map[key]*load{}},
 	}

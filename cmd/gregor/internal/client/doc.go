@@ -2,16 +2,14 @@
 //
 // Every command starts with these:
 //
-//	connect               the connection flags, and the reason why a connection failed
+//	connect               the connection flags and profiles, and the reason why a connection failed
 //	connect/clientconfig  the client.properties of Kafka's Java tools
-//	connect/profiles      such files under a name
-//	admin                 timeouts, --dry-run and confirmation
+//	admin                 timeouts, --dry-run, confirmation, and the flag for positions such as 10m
 //
 // These read from the cluster:
 //
 //	fetch      reads records without a consumer
 //	inventory  lists topics
-//	position   the flag for positions such as 10m
 //	question   the private request for what only gregor can answer
 //	registry   the connection to a schema registry
 //	rejection  the reasons for which brokers reject records

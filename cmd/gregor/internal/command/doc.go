@@ -21,7 +21,7 @@
 //	archives  reads archived segments, and fills the topic of gregor backup restore --topic
 //	backup    shows and verifies the backup in the bucket
 //	restore   fills a data directory from the bucket of tiered storage
-//	security  sets up a secured broker; security/pki is its certificate authority
+//	security  sets up a secured broker
 //
 // Package configcheck is gregor config check, which reads the files of a broker and needs no cluster.
 //

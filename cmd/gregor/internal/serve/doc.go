@@ -1,9 +1,10 @@
-// Package serve is what gregor serve needs around the broker. Its packages are independent of each other:
+// Package serve is what gregor serve needs around the broker. These parts concern the whole process, so package broker
+// leaves them to its caller:
 //
-//	durability    recognizes file systems that can lose synced data
-//	gcpace        makes garbage collections rarer while a small heap is busy
-//	kafkaenv      the defaults that Kafka's container images derive from their environment
-//	logwriter     keeps an output that hangs from stopping the broker
-//	reloadsocket  carries gregor config reload to the running broker
-//	sysmon        saves the CPU that the monitor of Go's runtime takes under a light load
+//   - [DurabilityRisk] recognizes file systems on which a power cut can lose synced data.
+//   - [LogWriter] keeps an output that hangs from stopping the broker.
+//   - [ListenForReloads] and [RequestReload] carry gregor config reload to the running broker.
+//   - [PaceGC] and [CalmSysmon] save CPU that Go's runtime would take.
+//
+// Package kafkaenv has the defaults that Kafka's container images derive from their environment.
 package serve

@@ -2,11 +2,7 @@
 //
 // Read it in this order:
 //
-//	terminal   tables, JSON, and text that is safe to print
+//	terminal   tables, JSON, text that is safe to print, progress bars, passwords and Ctrl-C
 //	usage      errors in the command line
 //	recordio   records as lines of text or JSON
-//	progress   progress bars
-//	password   reads a password without showing it
-//	privatefile  writes a file with a password
-//	interrupt  Ctrl-C
 package term

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 
-	"gregor/internal/javaopts"
+	"gregor/internal/login/jaas"
 	"gregor/internal/login/kerberos"
 )
 
@@ -34,7 +34,7 @@ type Config struct {
 // /etc/krb5.conf, as far as they exist.
 func Load(path string, getenv func(string) string) (*Config, error) {
 	property := func(name string) string {
-		value, _ := javaopts.Property(getenv("KAFKA_OPTS"), "java.security.krb5."+name)
+		value, _ := jaas.SystemProperty(getenv("KAFKA_OPTS"), "java.security.krb5."+name)
 		return value
 	}
 	paths := []string{cmp.Or(path, property("conf"))}

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/setting"
 )
 
@@ -68,11 +68,11 @@ func (s *Source) HasOffsetReset(groupID string) bool {
 // Streams is like Consumer for a streams group.
 func (s *Source) Streams(groupID string) *setting.StreamsGroup { return &s.find(groupID).streams }
 
-// ShareAndCopier is Share with the value of groupnode.CopierKey, which may be empty. It reads both at once, so that one
+// ShareAndCopier is Share with the value of metanode.CopierKey, which may be empty. It reads both at once, so that one
 // user's topic is never paired with another's rights.
 func (s *Source) ShareAndCopier(groupID string) (*config.ShareGroup, string) {
 	g := s.find(groupID)
-	return &g.share, g.own[groupnode.CopierKey]
+	return &g.share, g.own[metanode.CopierKey]
 }
 
 // WithDeadLetters returns the groups that name a dead-letter topic.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
 
@@ -39,7 +39,7 @@ func (c Config) profile(ctx context.Context, r protocol.ProfileRequest) ([]byte,
 			return nil, kafkaerr.New(kerr.ThrottlingQuotaExceeded,
 				"this process is already taking a CPU profile; try again when that has ended")
 		}
-		err := ctxtime.Sleep(ctx, duration)
+		err := backoff.Sleep(ctx, duration)
 		pprof.StopCPUProfile()
 		return out.Bytes(), err
 	case "mutex":
@@ -47,7 +47,7 @@ func (c Config) profile(ctx context.Context, r protocol.ProfileRequest) ([]byte,
 			runtime.SetMutexProfileFraction(mutexFraction)
 			defer runtime.SetMutexProfileFraction(0)
 		}
-		if err := ctxtime.Sleep(ctx, duration); err != nil {
+		if err := backoff.Sleep(ctx, duration); err != nil {
 			return nil, err
 		}
 	case "heap", "allocs":

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
 
@@ -90,7 +90,7 @@ func (t *Tail) Next(ctx context.Context) (TailStep, error) {
 }
 
 func (t *Tail) pause(ctx context.Context) error {
-	if err := ctxtime.Sleep(ctx, max(time.Until(t.due), t.caller.Throttled())); err != nil {
+	if err := backoff.Sleep(ctx, max(time.Until(t.due), t.caller.Throttled())); err != nil {
 		return err
 	}
 	// Other brokers are polled, because a waiting question would occupy a connection that all users share.

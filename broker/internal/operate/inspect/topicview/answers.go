@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/protocol"
 )
 
@@ -28,7 +28,7 @@ type Config struct {
 	Settings    func() *config.Server
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
-	Tiered      *status.Reporter
+	Tiered      *remotelog.Reporter
 	Delivery    *delivery.Engine
 	Groups      maintenance.Groups
 	History     *history.Recorder

@@ -7,14 +7,14 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/protocol"
 )
 
 // smallSegment is the size below which the requests to a store start to cost more than the bytes.
 const smallSegment = 64 << 20
 
-func describeRemote(u status.Usage) string {
+func describeRemote(u remotelog.Usage) string {
 	if u.Failing > 0 && u.Segments == 0 && u.PendingBytes == 0 { // as without a store, or without its metadata
 		return "What the remote store holds is unknown."
 	}

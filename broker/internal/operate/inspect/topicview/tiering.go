@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/tiered/status"
+	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 )
@@ -17,7 +17,7 @@ const tieringQuestion = relay.Question[protocol.Subject, *Tiering](protocol.Desc
 
 // Remote is the part of a tiered partition that is in the remote store.
 type Remote struct {
-	status.Usage
+	remotelog.Usage
 	// LocalStart is the first offset on the leader's disk.
 	LocalStart int64 `json:"local_start_offset,string"`
 }
@@ -29,7 +29,7 @@ func (l *local) remote(p *replica.Partition) (*Remote, error) {
 
 // Tiering sums up the partitions of a tiered topic.
 type Tiering struct {
-	status.Usage
+	remotelog.Usage
 	// Unknown counts the partitions that are left out, because no leader has answered.
 	Unknown int    `json:"unknown_partitions"`
 	Text    string `json:"text"`

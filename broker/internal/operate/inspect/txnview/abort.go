@@ -14,7 +14,7 @@ import (
 	"gregor/broker/txn"
 	"gregor/internal/admin"
 	"gregor/internal/admin/placement"
-	"gregor/internal/txnabort"
+	"gregor/internal/protocol"
 )
 
 // Abort is a transaction that can be aborted.
@@ -113,7 +113,7 @@ func (a Abort) Apply(ctx context.Context, c relay.Caller) error {
 		return admin.HangingTransaction{
 			ID: placement.ID{Topic: at.Topic, Partition: at.Partition}, Leader: at.Leader,
 			ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: a.hanging.CoordinatorEpoch,
-			Hanging: txnabort.Hanging{StartOffset: a.hanging.CurrentTxnStartOffset, LastSequence: a.hanging.LastSequence},
+			HangingAbort: protocol.HangingAbort{StartOffset: a.hanging.CurrentTxnStartOffset, LastSequence: a.hanging.LastSequence},
 		}.Abort(ctx, adminrelay.Cluster(c))
 	}
 	if _, err := abortable(t).Abort(ctx, adminrelay.Cluster(c), relay.GatherTimeout); err != nil {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/metanode"
 )
 
 // whyNotCopy returns why the records of a topic must not be copied for a stored copier, or "" if they may be. A group
@@ -14,7 +14,7 @@ func (w *Writer) whyNotCopy(stored, topic string) string {
 		return ""
 	}
 	const again = "turn errors.deadletterqueue.copy.record.enable off and on again as a user who may read the topic"
-	copier, err := groupnode.ParseCopier(stored)
+	copier, err := metanode.ParseCopier(stored)
 	user := w.config.As(api.Principal{Type: copier.Type, Name: copier.Name}, copier.Host)
 	switch {
 	case user.Unrestricted():

@@ -5,7 +5,7 @@
 // partition number modulo the number of partitions, on this broker or another.
 //
 // The broker writes in its own name. The right to write is checked when a group is configured. The right to read is
-// checked here, for each batch of copies, and is that of the group's groupnode.Copier.
+// checked here, for each batch of copies, and is that of the group's metanode.Copier.
 //
 // # Guarantees
 //

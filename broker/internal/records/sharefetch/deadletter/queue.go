@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
@@ -112,7 +111,7 @@ func (q *Queue) run(ctx context.Context, c *counters) {
 			continue
 		}
 		c.failures.Add(1)
-		_ = ctxtime.Sleep(ctx, retry.Next(minBackoff, maxBackoff))
+		_ = backoff.Sleep(ctx, retry.Next(minBackoff, maxBackoff))
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem/advice"
 )
@@ -69,7 +68,7 @@ func (s *Session) RenewTimeout(ctx context.Context) (context.Context, context.Ca
 
 // UntilInterrupted returns a context for work that may take hours. It has no deadline, and ends at Ctrl-C.
 func (s *Session) UntilInterrupted() (context.Context, context.CancelFunc) {
-	return interrupt.Context(s.command)
+	return terminal.OnInterrupt(s.command)
 }
 
 // Within makes a request that is part of such work, and limits it to --timeout.

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-
-	"gregor/cmd/gregor/internal/client/connect/profiles"
 )
 
 // The variables that stand for the connection flags.
@@ -53,8 +51,8 @@ func (o *Options) Getenv(name string) string {
 }
 
 // Profiles returns the directory of the user's profiles.
-func (o *Options) Profiles() (profiles.Dir, error) {
-	return profiles.Locate(o.Getenv("XDG_CONFIG_HOME"), cmp.Or(o.Getenv("HOME"), o.Getenv("USERPROFILE")))
+func (o *Options) Profiles() (ProfileDir, error) {
+	return locateProfiles(o.Getenv("XDG_CONFIG_HOME"), cmp.Or(o.Getenv("HOME"), o.Getenv("USERPROFILE")))
 }
 
 // CompleteProfiles is a cobra.CompletionFunc for the names of profiles.

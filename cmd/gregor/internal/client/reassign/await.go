@@ -11,7 +11,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
@@ -44,7 +43,7 @@ type watcher struct {
 	*admin.Session
 	moves map[placement.ID]bool
 
-	bar     *progress.Bar
+	bar     *terminal.ProgressBar
 	bytes   int64  // what there was to copy at first; if it is 0, the bar counts partitions
 	warning string // the latest, which is not repeated
 }
@@ -105,11 +104,11 @@ func obstacle(c *topology.Cluster, running []placement.Move) string {
 
 func (w *watcher) draw(running int, remaining, total int64) {
 	if w.bar == nil {
-		unit := progress.Bytes
+		unit := terminal.Bytes
 		if w.bytes = total; total == 0 {
-			unit = progress.Partitions
+			unit = terminal.Partitions
 		}
-		w.bar = progress.New(w.Streams, "moving", unit)
+		w.bar = terminal.NewProgressBar(w.Streams, "moving", unit)
 	}
 	if w.bytes == 0 {
 		w.bar.Set(int64(len(w.moves)-running), int64(len(w.moves)))

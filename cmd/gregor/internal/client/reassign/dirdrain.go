@@ -9,7 +9,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
@@ -67,7 +66,7 @@ func (d DirDrain) move(ctx context.Context, plan *DirPlan) error {
 	if !d.ErrIsTerminal && len(plan.Moves) > 0 {
 		fmt.Fprintf(d.Err, "waiting for %s\n", terminal.Count(len(plan.Moves), "move"))
 	}
-	bar := progress.New(d.Streams, "moving", progress.Bytes)
+	bar := terminal.NewProgressBar(d.Streams, "moving", terminal.Bytes)
 	defer bar.Close()
 	var total int64
 	attempts := map[placement.ID]int{}

@@ -8,7 +8,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
 )
 
@@ -25,7 +25,7 @@ type Task struct {
 // Run shows the progress, and passes each result to take until the task is done or take fails.
 func (t Task) Run(ctx context.Context, take func(*protocol.BackupResult) error) error {
 	t.ID = rand.Text()
-	bar := progress.New(t.Session.Streams, t.Label, progress.Share)
+	bar := terminal.NewProgressBar(t.Session.Streams, t.Label, terminal.Share)
 	defer bar.Close()
 	for {
 		p, err := t.ask(ctx)

@@ -15,10 +15,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/client/registry"
-	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -78,7 +77,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 				return err
 			}
 			o.selection.ConsumerProtocol = o.protocol == "consumer"
-			ctx, stop := interrupt.Context(c.Context())
+			ctx, stop := terminal.OnInterrupt(c.Context())
 			defer stop()
 			return o.run(ctx, s)
 		},
@@ -86,9 +85,9 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	o.cluster.AddFlags(c)
 	o.format.AddFlag(c)
 	o.decoding.AddFlags(c)
-	position.AddFlag(c, &o.selection.From, "from", "o", "where to begin (default start)")
-	position.AddFlag(c, &o.selection.From, "since", "", "the same as --from")
-	position.AddFlag(c, &o.selection.To, "to", "", "stop before this position, at the latest at the present end")
+	admin.AddPositionFlag(c, &o.selection.From, "from", "o", "where to begin (default start)")
+	admin.AddPositionFlag(c, &o.selection.From, "since", "", "the same as --from")
+	admin.AddPositionFlag(c, &o.selection.To, "to", "", "stop before this position, at the latest at the present end")
 	f := c.Flags()
 	f.StringVarP(&o.selection.Group, "group", "g", "", "join this consumer group and commit what was printed")
 	f.StringVar(&o.protocol, "group-protocol", "classic", "the `PROTOCOL` of --group: classic or consumer")
@@ -198,7 +197,7 @@ func (o *options) run(ctx context.Context, s terminal.Streams) error {
 
 // print reports whether it has printed the whole selection.
 func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool, err error) {
-	ctx, stop := interrupt.OnClosedPipe(ctx, s.Out)
+	ctx, stop := terminal.OnClosedPipe(ctx, s.Out)
 	defer stop()
 	writer := recordio.NewWriter(s, o.format, o.separator)
 	writer.SetTemplate(o.template)

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/cmd/gregor/internal/term/privatefile"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // bundle is the content of an archive. Only add may be called concurrently.
@@ -86,7 +86,7 @@ func (b *bundle) write(path string) error {
 	if err := archive.Close(); err != nil {
 		return err
 	}
-	draft, err := privatefile.Prepare(path, out.Bytes(), false)
+	draft, err := terminal.PreparePrivateFile(path, out.Bytes(), false)
 	if err != nil {
 		return err
 	}

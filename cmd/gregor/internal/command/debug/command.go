@@ -12,7 +12,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/term/privatefile"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/protocol"
@@ -67,7 +66,7 @@ writes the rest.`,
 
 // checkWritable fails before the collection, which may be the only chance to see a fault.
 func checkWritable(path string) error {
-	draft, err := privatefile.Prepare(path, nil, false)
+	draft, err := terminal.PreparePrivateFile(path, nil, false)
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return fmt.Errorf("%s exists; remove it, or name another file", path)

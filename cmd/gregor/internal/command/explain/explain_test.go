@@ -88,7 +88,7 @@ type handler func(context.Context, *wire.Request) wire.Reply
 func (h handler) Handle(ctx context.Context, req *wire.Request) wire.Reply { return h(ctx, req) }
 
 // serve returns the command, directed at a server with the given handler.
-func serve(t *testing.T, h handler) clitest.Command {
+func runServe(t *testing.T, h handler) clitest.Command {
 	s, err := wire.New(wire.Config{
 		Handler: h, NewBody: peers.NewBody, Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
 	})
@@ -117,13 +117,13 @@ func TestApacheKafka(t *testing.T) {
 			return b.Handle(ctx, req)
 		}
 	}
-	serve(t, kafka(false)).Fails("runs Apache Kafka or an older gregor", "txn")
-	serve(t, kafka(true)).Prints("No transaction", "txn")
+	runServe(t, kafka(false)).Fails("runs Apache Kafka or an older gregor", "txn")
+	runServe(t, kafka(true)).Prints("No transaction", "txn")
 }
 
 func TestSilentBrokersAreNamed(t *testing.T) {
 	b := clitest.StartBroker(t)
-	explain := serve(t, func(ctx context.Context, req *wire.Request) wire.Reply {
+	explain := runServe(t, func(ctx context.Context, req *wire.Request) wire.Reply {
 		if req.Key != peers.QuestionKey {
 			return b.Handle(ctx, req)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
 )
@@ -37,7 +36,7 @@ type search struct {
 	out     *printer
 	count   int64 // 0 for all
 
-	bar     *progress.Bar
+	bar     *terminal.ProgressBar
 	held    int64 // offsets behind open transactions, at most, in any step
 	notJSON bool  // some values could not be searched for fields
 }
@@ -183,7 +182,7 @@ func (s *search) incomplete(f protocol.Found, busy error) error {
 // show draws the progress in thousandths, since the total changes as records come and go.
 func (s *search) show(f protocol.Found) {
 	if s.bar == nil {
-		s.bar = progress.New(s.session.Streams, "searching", progress.Share)
+		s.bar = terminal.NewProgressBar(s.session.Streams, "searching", terminal.Share)
 	}
 	s.bar.Set(min(999, int64(1000*float64(f.Total-f.Remaining)/float64(max(f.Total, 1)))), 1000)
 }

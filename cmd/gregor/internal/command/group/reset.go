@@ -11,7 +11,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
@@ -51,7 +50,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
 		RunE:              s.Run(o.run),
 	}
-	position.AddFlag(c, &o.To, "to", "", "the next record to read")
+	admin.AddPositionFlag(c, &o.To, "to", "", "the next record to read")
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")
 	c.Flags().StringArrayVarP(&o.Topics, "topic", "t", nil,
 		"`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")

@@ -7,7 +7,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/log"
@@ -48,7 +47,7 @@ reported with its position, and makes the exit code 1.`,
 			if warnOfCommitLogs(s, segments) {
 				advice = "replay the commit log first, which repairs what a power cut has torn, and verify again"
 			}
-			r := verify(segments, progress.New(s, "Verifying", progress.Bytes))
+			r := verify(segments, terminal.NewProgressBar(s, "Verifying", terminal.Bytes))
 			if err := format.Print(s.Out, r, r.print); err != nil || len(r.Problems) == 0 {
 				return err
 			}
@@ -59,7 +58,7 @@ reported with its position, and makes the exit code 1.`,
 	return c
 }
 
-func verify(segments []segment, bar *progress.Bar) *report {
+func verify(segments []segment, bar *terminal.ProgressBar) *report {
 	defer bar.Close()
 	r := &report{Segments: len(segments), Problems: []problem{}}
 	for _, seg := range segments {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/command/mirror/records"
-	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/protocol/mirrorapi"
 )
@@ -87,7 +87,7 @@ func runAll[J job](
 ) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	bar := progress.New(s.Streams, label, progress.Records)
+	bar := terminal.NewProgressBar(s.Streams, label, terminal.Records)
 	defer bar.Close()
 	queue := make(chan J, len(jobs))
 	var done, total int64

@@ -11,7 +11,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
@@ -71,7 +70,7 @@ func firstFailure(links ...mirrorapi.Link) error {
 func (s *session) awaitCopy(limit time.Duration) error {
 	ctx, stop := s.UntilInterrupted()
 	defer stop()
-	bar := progress.New(s.Streams, "Copying", progress.Share)
+	bar := terminal.NewProgressBar(s.Streams, "Copying", terminal.Share)
 	defer bar.Close()
 	goals := map[string]int64{}
 	request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: true}

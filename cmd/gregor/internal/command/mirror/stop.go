@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/inventory"
@@ -173,7 +172,7 @@ func (o *stopping) begin(ctx context.Context) ([]string, error) {
 }
 
 func (o *stopping) awaitPromoted(ctx context.Context, topics []string) error {
-	bar := progress.New(o.Streams, "Stopping", progress.Share)
+	bar := terminal.NewProgressBar(o.Streams, "Stopping", terminal.Share)
 	defer bar.Close()
 	return await(ctx, max(o.wait, minStopWait), func(ctx context.Context) (obstacle string, err error) {
 		o.link, err = o.selectedLink(ctx, true)

@@ -8,11 +8,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/command/consume"
-	"gregor/cmd/gregor/internal/term/interrupt"
-	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 )
@@ -32,12 +31,12 @@ func consumeCommand(o *options) *cobra.Command {
 				return fmt.Errorf("--count %d must be 1 or more", selection.Count)
 			}
 			selection.Topics = args
-			ctx, stop := interrupt.Context(c.Context())
+			ctx, stop := terminal.OnInterrupt(c.Context())
 			defer stop()
 			return o.measureReading(ctx, selection)
 		},
 	}
-	position.AddFlag(c, &selection.From, "from", "o", "where to begin, as for consume (default start)")
+	admin.AddPositionFlag(c, &selection.From, "from", "o", "where to begin, as for consume (default start)")
 	c.Flags().Int64VarP(&selection.Count, "count", "c", 0, "stop after this many records")
 	return c
 }
@@ -47,7 +46,7 @@ func (o *options) measureReading(ctx context.Context, selection consume.Selectio
 	if err != nil {
 		return err
 	}
-	bar := progress.New(o.streams, "Consuming", progress.Records)
+	bar := terminal.NewProgressBar(o.streams, "Consuming", terminal.Records)
 	var count, bytes int64
 	var elapsed time.Duration
 	began, expected := time.Now(), reader.Expected()

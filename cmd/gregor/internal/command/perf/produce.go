@@ -12,8 +12,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/produce"
-	"gregor/cmd/gregor/internal/term/interrupt"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -62,7 +60,7 @@ Ctrl-C ends the run and prints the result.`,
 				return fmt.Errorf("--linger %v must be between 0 and %v", l.settings.Linger, maxLinger)
 			}
 			l.settings.Topic = args[0]
-			ctx, stop := interrupt.Context(c.Context())
+			ctx, stop := terminal.OnInterrupt(c.Context())
 			defer stop()
 			return l.run(ctx, o)
 		},
@@ -84,7 +82,7 @@ func (l *load) run(ctx context.Context, o *options) error {
 	for i := range l.payload {
 		l.payload[i] = 'A' + rand.N[byte](26)
 	}
-	bar := progress.New(o.streams, "Producing", progress.Records)
+	bar := terminal.NewProgressBar(o.streams, "Producing", terminal.Records)
 	l.began = time.Now()
 	err = l.send(ctx, sender, bar)
 	err = cmp.Or(sender.Close(), err)
@@ -98,7 +96,7 @@ func (l *load) run(ctx context.Context, o *options) error {
 	return o.format.Print(o.streams.Out, r, r.print)
 }
 
-func (l *load) send(ctx context.Context, sender *produce.Sender, bar *progress.Bar) error {
+func (l *load) send(ctx context.Context, sender *produce.Sender, bar *terminal.ProgressBar) error {
 	sampleEvery := (l.records-1)/maxSamples + 1
 	for i := range l.records {
 		due := l.awaitTurn(ctx, i)

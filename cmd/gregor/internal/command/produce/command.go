@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -67,7 +66,7 @@ With --schema each value is JSON, and is encoded with a registered schema.`,
 			if err := cmp.Or(o.readFlags(c), checkFiles(args[1:]), o.checkSplitting(c, args[1:])); err != nil {
 				return err
 			}
-			ctx, stop := interrupt.Context(c.Context())
+			ctx, stop := terminal.OnInterrupt(c.Context())
 			defer stop()
 			return o.run(ctx, s, args[1:])
 		},

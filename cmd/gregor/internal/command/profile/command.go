@@ -13,7 +13,6 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
-	"gregor/cmd/gregor/internal/term/privatefile"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -95,7 +94,7 @@ func save(s *admin.Session, name string, content []byte, replace bool) (path str
 	if err := os.MkdirAll(string(dir), 0o700); err != nil {
 		return "", err
 	}
-	draft, err := privatefile.Prepare(path, content, replace)
+	draft, err := terminal.PreparePrivateFile(path, content, replace)
 	if errors.Is(err, fs.ErrExist) {
 		return "", fmt.Errorf("the profile %s exists; to replace it, add --replace", name)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -43,7 +42,7 @@ to run again, also after it was interrupted.`,
 		RunE:              question.Run(s, r.run),
 	}
 	r.addFlags(c, "the only one")
-	position.AddFlag(c, &r.from, "from", "", "pass over the dead letters before this position for good")
+	admin.AddPositionFlag(c, &r.from, "from", "", "pass over the dead letters before this position for good")
 	f := c.Flags()
 	f.BoolVar(&r.dryRun, "dry-run", false, "count the dead letters, and change nothing")
 	f.BoolVar(&r.skipMissing, "skip-missing", false, "pass over dead letters that are no copies, and whose job is gone")

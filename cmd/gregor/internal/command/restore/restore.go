@@ -12,7 +12,6 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/command/backup"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -74,7 +73,7 @@ type stepProgress struct {
 	streams terminal.Streams
 
 	mu      sync.Mutex
-	bar     *progress.Bar
+	bar     *terminal.ProgressBar
 	printed time.Time
 }
 
@@ -82,7 +81,7 @@ func (p *stepProgress) set(step string, done, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bar == nil {
-		p.bar = progress.New(p.streams, step, progress.Partitions)
+		p.bar = terminal.NewProgressBar(p.streams, step, terminal.Partitions)
 	}
 	p.bar.Set(int64(done), int64(total))
 	if !p.streams.ErrIsTerminal && time.Since(p.printed) > 5*time.Second {

@@ -16,7 +16,6 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/protocol"
@@ -89,7 +88,7 @@ func (o *scrubbing) run(ctx context.Context, _ []string) error {
 	ctx, cancel := o.UntilInterrupted()
 	defer cancel()
 	r := &report{Brokers: make([]brokerResult, len(brokers))}
-	bar := progress.New(o.Streams, "Checking", progress.Bytes)
+	bar := terminal.NewProgressBar(o.Streams, "Checking", terminal.Bytes)
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	for i, id := range slices.Sorted(maps.Keys(brokers)) {

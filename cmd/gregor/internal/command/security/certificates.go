@@ -9,23 +9,22 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/cmd/gregor/internal/command/security/pki"
 )
 
 // readIdentity reads a key store with the broker's code, so that both take the same files.
-func readIdentity(path string) (pki.Identity, error) {
+func readIdentity(path string) (Identity, error) {
 	if _, err := os.Stat(path); err != nil {
-		return pki.Identity{}, err
+		return Identity{}, err
 	}
 	c, err := broker.ClientTLS(map[string]string{"ssl.keystore.location": path})
 	if err != nil {
-		return pki.Identity{}, fmt.Errorf("%s does not hold a key with its certificate (%w); restore it, or use another directory", path, err)
+		return Identity{}, fmt.Errorf("%s does not hold a key with its certificate (%w); restore it, or use another directory", path, err)
 	}
-	return pki.FromPair(c.Certificates[0]), nil
+	return IdentityOf(c.Certificates[0]), nil
 }
 
 // readIssued reads a broker's key store, which must come from the authority.
-func readIssued(path string, authority pki.Identity) (pki.Identity, error) {
+func readIssued(path string, authority Identity) (Identity, error) {
 	id, err := readIdentity(path)
 	if err == nil && id.Certificate.CheckSignatureFrom(authority.Certificate) != nil {
 		err = fmt.Errorf("%s was not issued by the authority in %s; move it away and run gregor security init", path, authorityKeyFile)
@@ -34,7 +33,7 @@ func readIssued(path string, authority pki.Identity) (pki.Identity, error) {
 }
 
 // createIdentity writes the result of issue to path, unless that exists.
-func createIdentity(path string, issue func() (pki.Identity, error)) (created bool, err error) {
+func createIdentity(path string, issue func() (Identity, error)) (created bool, err error) {
 	if exists(path) {
 		return false, nil
 	}
@@ -49,14 +48,14 @@ func createIdentity(path string, issue func() (pki.Identity, error)) (created bo
 	return create(path, text, secretMode)
 }
 
-func (s *setup) authority() (pki.Identity, error) {
+func (s *setup) authority() (Identity, error) {
 	keyPath, path := s.path(authorityKeyFile), s.path(authorityFile)
 	if exists(path) && !exists(keyPath) {
-		return pki.Identity{}, fmt.Errorf("%s exists without its key; put %s back, or use another directory", path, keyPath)
+		return Identity{}, fmt.Errorf("%s exists without its key; put %s back, or use another directory", path, keyPath)
 	}
-	created, err := createIdentity(keyPath, func() (pki.Identity, error) { return pki.NewAuthority(time.Now()) })
+	created, err := createIdentity(keyPath, func() (Identity, error) { return newAuthority(time.Now()) })
 	if err != nil {
-		return pki.Identity{}, err
+		return Identity{}, err
 	}
 	s.note(created, keyPath, "the authority's key; only init and renew need it")
 	authority, err := readIdentity(keyPath)
@@ -67,7 +66,7 @@ func (s *setup) authority() (pki.Identity, error) {
 }
 
 // trust writes the authority's certificate. A file that exists must have it, and may have others too.
-func (s *setup) trust(path string, authority pki.Identity) error {
+func (s *setup) trust(path string, authority Identity) error {
 	created, err := create(path, authority.CertificatePEM(), publicMode)
 	if err != nil {
 		return err
@@ -85,7 +84,7 @@ func (s *setup) trust(path string, authority pki.Identity) error {
 }
 
 // certify gives a broker its directory with a key store and the authority's certificate.
-func (s *setup) certify(n node, authority pki.Identity) error {
+func (s *setup) certify(n node, authority Identity) error {
 	name, path := "broker", filepath.Join(n.dir, keyStoreFile)
 	if n.id >= 0 {
 		name = filepath.Base(n.dir)
@@ -96,7 +95,7 @@ func (s *setup) certify(n node, authority pki.Identity) error {
 			return err
 		}
 	}
-	created, err := createIdentity(path, func() (pki.Identity, error) { return authority.Issue(name, n.certifiedHosts(), time.Now()) })
+	created, err := createIdentity(path, func() (Identity, error) { return authority.Issue(name, n.certifiedHosts(), time.Now()) })
 	if err != nil {
 		return err
 	}
@@ -113,6 +112,6 @@ func (s *setup) certify(n node, authority pki.Identity) error {
 	return nil
 }
 
-func describe(id pki.Identity) string {
+func describe(id Identity) string {
 	return fmt.Sprintf("for %s until %s", strings.Join(id.Hosts(), ", "), id.Certificate.NotAfter.Format(time.DateOnly))
 }

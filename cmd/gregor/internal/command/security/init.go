@@ -17,7 +17,6 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/term/password"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/problem/advice"
@@ -132,7 +131,7 @@ func (s *setup) prepare() (chosen string, err error) {
 			"without one", s.workingDir)
 	}
 	if s.passwordFile != "" {
-		if chosen, err = password.Read(s.passwordFile, s.streams); err != nil {
+		if chosen, err = terminal.ReadPassword(s.passwordFile, s.streams); err != nil {
 			return "", err
 		}
 		if strings.TrimSpace(chosen) != chosen {
@@ -188,14 +187,14 @@ func (s *setup) choosePassword(user, chosen string) (l login, err error) {
 		path = pending
 		text := chosen
 		if text == "" {
-			text = password.Generate()
+			text = terminal.GeneratePassword()
 		}
 		if _, err := create(path, []byte(text+"\n"), secretMode); err != nil {
 			return l, err
 		}
 	}
 	l.user = user
-	if l.password, err = password.ReadFile(path); err == nil && chosen != "" && chosen != l.password {
+	if l.password, err = terminal.ReadPasswordFile(path); err == nil && chosen != "" && chosen != l.password {
 		err = fmt.Errorf("%s has another password; leave out --password-file, and change the password afterwards "+
 			"with gregor security user create --replace", path)
 	}

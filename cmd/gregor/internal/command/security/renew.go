@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/cmd/gregor/internal/command/security/pki"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -109,7 +108,7 @@ func (r *renewal) finish(path, purpose string) error {
 	return os.Remove(path + nextSuffix)
 }
 
-func (r *renewal) readAuthority() (pki.Identity, error) {
+func (r *renewal) readAuthority() (Identity, error) {
 	authority, err := readIdentity(r.path(authorityKeyFile))
 	if err != nil {
 		return authority, fmt.Errorf("cannot read the authority of gregor security init: %w; name the directory "+
@@ -142,12 +141,12 @@ func (r *renewal) certificates() error {
 	return nil
 }
 
-func isIssued(path string, authority pki.Identity) bool {
+func isIssued(path string, authority Identity) bool {
 	_, err := readIssued(path, authority)
 	return err == nil
 }
 
-func (r *renewal) reissue(path string, oldIssuer, issuer pki.Identity) error {
+func (r *renewal) reissue(path string, oldIssuer, issuer Identity) error {
 	old, err := readIssued(path, oldIssuer)
 	if err != nil {
 		return err

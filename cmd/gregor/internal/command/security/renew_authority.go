@@ -3,8 +3,6 @@ package security
 import (
 	"strings"
 	"time"
-
-	"gregor/cmd/gregor/internal/command/security/pki"
 )
 
 // authority makes the first step that still changes a file. After each, everybody trusts every certificate in use.
@@ -14,14 +12,14 @@ func (r *renewal) authority() error {
 		return err
 	}
 	path := r.path(authorityKeyFile + nextSuffix)
-	if _, err := createIdentity(path, func() (pki.Identity, error) { return pki.NewAuthority(time.Now()) }); err != nil {
+	if _, err := createIdentity(path, func() (Identity, error) { return newAuthority(time.Now()) }); err != nil {
 		return err
 	}
 	next, err := readIdentity(path)
 	if err != nil {
 		return err
 	}
-	for _, step := range []func(old, next pki.Identity) error{r.trustBoth, r.changeIssuer, r.retireAuthority} {
+	for _, step := range []func(old, next Identity) error{r.trustBoth, r.changeIssuer, r.retireAuthority} {
 		if err := step(old, next); err != nil || len(r.changed) > 0 {
 			return err
 		}
@@ -29,7 +27,7 @@ func (r *renewal) authority() error {
 	return nil
 }
 
-func (r *renewal) trustBoth(_, next pki.Identity) error {
+func (r *renewal) trustBoth(_, next Identity) error {
 	r.advice = "Step 1 of 3 is done. Give ca.pem to every client and broker, " + copyAndRepeat
 	certificate := string(next.CertificatePEM())
 	return r.edit(r.copies(authorityFile), "with the old and the new authority", func(text string) string {
@@ -40,7 +38,7 @@ func (r *renewal) trustBoth(_, next pki.Identity) error {
 	})
 }
 
-func (r *renewal) changeIssuer(old, next pki.Identity) error {
+func (r *renewal) changeIssuer(old, next Identity) error {
 	r.advice = "Step 2 of 3 is done. Copy each broker.pem to its machine, " + copyAndRepeat
 	for _, path := range r.copies(keyStoreFile) {
 		if isIssued(path, next) {
@@ -53,7 +51,7 @@ func (r *renewal) changeIssuer(old, next pki.Identity) error {
 	return nil
 }
 
-func (r *renewal) retireAuthority(old, next pki.Identity) error {
+func (r *renewal) retireAuthority(old, next Identity) error {
 	r.advice = "Step 3 of 3 is done. Give ca.pem to every client and broker."
 	if !old.Certificate.Equal(next.Certificate) { // they are equal if finish was interrupted
 		remove := strings.NewReplacer(string(old.CertificatePEM()), "").Replace

@@ -13,7 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
-	"gregor/cmd/gregor/internal/term/password"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 const requestTimeout = 30 * time.Second
@@ -76,13 +76,13 @@ func (r *renewal) passwords(ctx context.Context) error {
 func (r *renewal) beginChange(user string, files ...string) (c passwordChange, err error) {
 	c.user = user
 	path := r.path(user + ".password")
-	if c.old, err = password.ReadFile(path); err != nil {
+	if c.old, err = terminal.ReadPasswordFile(path); err != nil {
 		return c, err
 	}
-	if _, err := create(path+nextSuffix, []byte(password.Generate()+"\n"), secretMode); err != nil {
+	if _, err := create(path+nextSuffix, []byte(terminal.GeneratePassword()+"\n"), secretMode); err != nil {
 		return c, err
 	}
-	if c.next, err = password.ReadFile(path + nextSuffix); err != nil {
+	if c.next, err = terminal.ReadPasswordFile(path + nextSuffix); err != nil {
 		return c, err
 	}
 	for _, file := range files {

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
@@ -44,7 +43,7 @@ func trimCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: completeOneTopic(s),
 		RunE:              s.Run(o.run),
 	}
-	position.AddFlag(c, &o.before, "before", "", "the first record to keep (required)")
+	admin.AddPositionFlag(c, &o.before, "before", "", "the first record to keep (required)")
 	c.Flags().StringArrayVarP(&o.partitions, "partitions", "p", nil, "only these `PARTITIONS`, such as 0-3,7")
 	return s.Destructive(c)
 }

@@ -14,7 +14,6 @@ import (
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
-	"gregor/internal/txnabort"
 )
 
 // location identifies a transaction within a partition.
@@ -152,7 +151,7 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 			return changes.HangingTransaction{
 				ID: t.name().ID, Leader: t.described.Leader,
 				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: t.described.CoordinatorEpoch,
-				Hanging: txnabort.Hanging{StartOffset: at.StartOffset, LastSequence: shown.described.LastSequence},
+				HangingAbort: protocol.HangingAbort{StartOffset: at.StartOffset, LastSequence: shown.described.LastSequence},
 			}.Abort(ctx, s.Transport())
 		},
 		Done: "Aborted the hanging transaction.",

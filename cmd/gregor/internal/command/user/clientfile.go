@@ -12,7 +12,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
-	"gregor/cmd/gregor/internal/term/privatefile"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // clientFile is the flags that ask for the new user's client.properties.
@@ -37,7 +37,7 @@ func (c *clientFile) check(command *cobra.Command) error {
 }
 
 // prepare writes the file under a temporary name. own is the command's connection, which is empty without a broker.
-func (c *clientFile) prepare(own connect.Target, a account, secret string) (_ privatefile.Draft, warning string, _ error) {
+func (c *clientFile) prepare(own connect.Target, a account, secret string) (_ terminal.PrivateFile, warning string, _ error) {
 	login := clientconfig.Login{
 		Servers: own.Servers, Protocol: own.Config.Protocol(), User: a.Name, Password: secret,
 		Mechanism: a.Mechanisms[len(a.Mechanisms)-1], // they are sorted, so this is the strongest
@@ -54,10 +54,10 @@ func (c *clientFile) prepare(own connect.Target, a account, secret string) (_ pr
 			"name one with --client-server SASL_SSL://HOST:PORT")
 	}
 	if err != nil {
-		return privatefile.Draft{}, "", err
+		return terminal.PrivateFile{}, "", err
 	}
 	content, warning := own.Config.ForUser(login)
-	draft, err := privatefile.Prepare(c.path, content, c.overwrite)
+	draft, err := terminal.PreparePrivateFile(c.path, content, c.overwrite)
 	if errors.Is(err, fs.ErrExist) {
 		err = fmt.Errorf("%s exists; name another file, or add --overwrite", c.path)
 	}

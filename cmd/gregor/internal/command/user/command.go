@@ -15,7 +15,6 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
-	"gregor/cmd/gregor/internal/term/password"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
@@ -95,7 +94,7 @@ standard input. If the broker has an authorizer, grant access with gregor securi
 		Args: usage.Args,
 	}
 	f := c.Flags()
-	file := f.String("password-file", password.Stdin, "`FILE` with the password, or - for standard input")
+	file := f.String("password-file", terminal.Stdin, "`FILE` with the password, or - for standard input")
 	generate := f.Bool("generate", false, "make a random password, and print it unless there is a --client-file")
 	replace := f.Bool("replace", false, "if the user exists, replace its password")
 	wanted := f.StringSlice("mechanism", slices.Sorted(maps.Keys(mechanisms())), "the mechanisms that the password is for")
@@ -115,9 +114,9 @@ standard input. If the broker has an authorizer, grant access with gregor securi
 			s.Warnf("%v", err)
 		}
 		if *generate {
-			secret = password.Generate()
+			secret = terminal.GeneratePassword()
 			a.Password = secret
-		} else if secret, err = password.Read(*file, s.Streams); err != nil {
+		} else if secret, err = terminal.ReadPassword(*file, s.Streams); err != nil {
 			return fmt.Errorf("%w, or use --generate", err)
 		}
 		return nil

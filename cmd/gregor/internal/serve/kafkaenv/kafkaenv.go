@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/internal/javaopts"
+	"gregor/internal/login/jaas"
 )
 
 // dataDirVariable names the data directory to use when no setting does. The image's entry point sets it.
@@ -36,7 +36,7 @@ func settingsBelow(root string, environ []string, logger *slog.Logger) (config.L
 		return layer, err
 	}
 	i.createTopics()
-	if options := lookup(environ, "KAFKA_OPTS"); javaopts.JAASFile(options) != "" ||
+	if options := lookup(environ, "KAFKA_OPTS"); jaas.ConfigFile(options) != "" ||
 		strings.Contains(options, "-Djavax.net.ssl.trustStore=") {
 		i.take("KAFKA_OPTS")
 	}

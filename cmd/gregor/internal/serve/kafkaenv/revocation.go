@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/javaopts"
+	"gregor/internal/login/jaas"
 )
 
 // CheckRevocation returns an error if KAFKA_OPTS tells Java to refuse revoked client certificates, and the settings
 // would let them in.
 func CheckRevocation(environ []string, settings map[string]string) error {
 	const property, lists, clientAuth = "com.sun.net.ssl.checkRevocation", "gregor.ssl.crl.location", "ssl.client.auth"
-	if value, _ := javaopts.Property(lookup(environ, "KAFKA_OPTS"), property); !strings.EqualFold(value, "true") {
+	if value, _ := jaas.SystemProperty(lookup(environ, "KAFKA_OPTS"), property); !strings.EqualFold(value, "true") {
 		return nil
 	}
 	for key, mode := range settings {

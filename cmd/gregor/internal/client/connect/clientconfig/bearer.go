@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/oauthclient"
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 const (
@@ -150,5 +150,5 @@ func (f file) providerTLS(m loginModule, address string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tlsverify.ForHost(c, u.Hostname()), nil
+	return tlssettings.ForHost(c, u.Hostname()), nil
 }

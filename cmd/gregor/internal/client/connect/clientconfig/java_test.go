@@ -14,7 +14,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/tlsverify"
+	"gregor/internal/login/tlssettings"
 )
 
 // firstMessage returns what a client with this file sends to log in, or the error.
@@ -112,7 +112,7 @@ func TestHostInCommonName(t *testing.T) {
 		{"broker", issue(ca, "other"), "not broker"},
 		{"broker", issue(stranger), "unknown authority"},
 	} {
-		if got := handshake(t, tlsverify.ForHost(c.TLS, tc.host), tc.broker); !strings.Contains(got, tc.want) {
+		if got := handshake(t, tlssettings.ForHost(c.TLS, tc.host), tc.broker); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q", tc.host, got, tc.want)
 		}
 	}

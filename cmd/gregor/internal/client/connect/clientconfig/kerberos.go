@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/internal/javaopts"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/jaas"
 	"gregor/internal/login/kerberos"
@@ -80,7 +79,7 @@ func (f file) kerberosLogin() (login kerberos.Login, err error) {
 		err = f.errorf(handlerKey, "not supported with GSSAPI; remove it, or set another sasl.mechanism")
 	case hasLine && f.get(keytabKey) != "":
 		err = f.errorf(keytabKey, "cannot be combined with %s; remove one", jaasKey)
-	case hasLine, javaopts.JAASFile(f.javaOptions) != "" && f.get(keytabKey)+f.get(principalKey) == "":
+	case hasLine, jaas.ConfigFile(f.javaOptions) != "" && f.get(keytabKey)+f.get(principalKey) == "":
 		login, err = f.javaKerberosLogin()
 	case f.get("sasl.mechanism")+f.get(serviceNameKey)+f.get(keytabKey)+f.get(principalKey) == "":
 		err = f.errorf("sasl.mechanism", "is not set; choose %s", clientauth.Mechanisms)

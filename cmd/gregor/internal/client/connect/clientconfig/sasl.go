@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"gregor/internal/files/textfile"
-	"gregor/internal/javaopts"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/jaas"
 )
@@ -43,7 +42,7 @@ func (f file) loginModule(mechanism string) (m loginModule, err error) {
 		}
 		return m, nil
 	}
-	path := javaopts.JAASFile(f.javaOptions)
+	path := jaas.ConfigFile(f.javaOptions)
 	if path == "" {
 		return m, fmt.Errorf("%s asks for SASL but has no login; set %s, or name a JAAS file with a section KafkaClient "+
 			"in KAFKA_OPTS=-Djava.security.auth.login.config=FILE", f.path, jaasKey)

@@ -11,9 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/internal/javaopts"
+	"gregor/internal/login/jaas"
 	"gregor/internal/login/tlssettings"
-	"gregor/internal/tlsverify"
 )
 
 const (
@@ -28,12 +27,12 @@ const (
 func (f file) withJavaTrust(settings map[string]string) (all map[string]string, added bool) {
 	all = map[string]string{}
 	maps.Copy(all, settings)
-	path, _ := javaopts.Property(f.javaOptions, "javax.net.ssl.trustStore")
+	path, _ := jaas.SystemProperty(f.javaOptions, "javax.net.ssl.trustStore")
 	if path == "" || strings.TrimSpace(all[trustStoreKey]+all[inlineTrustKey]+all[trustPasswordKey]) != "" {
 		return all, false
 	}
 	all[trustStoreKey] = path
-	all[trustPasswordKey], _ = javaopts.Property(f.javaOptions, "javax.net.ssl.trustStorePassword")
+	all[trustPasswordKey], _ = jaas.SystemProperty(f.javaOptions, "javax.net.ssl.trustStorePassword")
 	return all, true
 }
 
@@ -62,7 +61,7 @@ func (c Config) DialTLS(timeout time.Duration) func(ctx context.Context, network
 		if host == "" {
 			return nil, fmt.Errorf("%q has no host to find in the broker's certificate; give HOST:PORT", address)
 		}
-		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: tlsverify.ForHost(c.TLS, host)}
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: tlssettings.ForHost(c.TLS, host)}
 		return dialer.DialContext(ctx, network, address)
 	}
 }

@@ -1,3 +1,0 @@
-// Package status sums up tiered storage on one broker, for health checks, metrics and explanations. It never waits
-// for the store.
-package status

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package serve
+
+// CalmSysmon does nothing on this system.
+func CalmSysmon() (stop func()) { return func() {} }

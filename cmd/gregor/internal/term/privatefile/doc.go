@@ -1,2 +1,0 @@
-// Package privatefile writes a file that only its owner can read. The file appears whole or not at all.
-package privatefile

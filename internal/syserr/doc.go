@@ -1,2 +1,0 @@
-// Package syserr classifies the errors of the operating system, so that all packages agree on which of them pass.
-package syserr
