@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"math"
 	"time"
-
-	"gregor/internal/logapi/deferred"
 )
 
 const (
@@ -182,7 +180,7 @@ func (c *conn) giveUp(s *slot) (bool, *ending) {
 // renewContext ends the context of the requests so far. Requests that are still to be handled get another.
 func (c *conn) renewContext() {
 	c.cancel()
-	c.ctx, c.cancel = context.WithCancel(deferred.WithSlot(c.base, &c.deferral.slot))
+	c.ctx, c.cancel = context.WithCancel(c.base)
 }
 
 // complete encodes the reply of the oldest slot and takes it out of the queue.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/logapi/deferred"
 )
 
 // Handler answers requests.
@@ -37,6 +39,9 @@ type Request struct {
 	Wake func()
 	// Prechecked is the result of Config.Precheck if that has run to its end, and otherwise nil.
 	Prechecked Precheck
+	// Deferred takes the logs whose sync the handler leaves to the connection. It may be used until Handle returns, on
+	// the goroutine that has called it. It is for the broker only, and is nil unless a Server has made the request.
+	Deferred *deferred.Slot
 }
 
 // ConnInfo is what a handler may know of a connection.

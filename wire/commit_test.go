@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/internal/logapi/deferred"
 )
 
 // fakeDisk handles Produce requests as the broker does: it defers their commit, and they are ready after it.
@@ -34,7 +32,7 @@ func (d *fakeDisk) Handle(ctx context.Context, req *Request) Reply {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.waiting = append(d.waiting, p)
-	deferred.SlotOf(ctx).Offer("data", d)
+	req.Deferred.Offer("data", d)
 	return Reply{Pending: p, Pipeline: true}
 }
 

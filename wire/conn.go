@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"gregor/internal/limits/budget"
-	"gregor/internal/logapi/deferred"
 )
 
 // conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.
@@ -104,7 +103,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	c.setBuffers()
 	c.wakeFn = c.wake
 	c.frame.waiter.Wake = c.wakeFn
-	c.ctx, c.cancel = context.WithCancel(deferred.WithSlot(s.base, &c.deferral.slot))
+	c.ctx, c.cancel = context.WithCancel(s.base)
 	if !c.attach(nc) {
 		c.wakeups = make(chan struct{}, 1)
 	}

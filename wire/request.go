@@ -132,6 +132,7 @@ func (c *conn) parse(s *slot, frame []byte) error {
 	}
 	body.SetVersion(h.version)
 	s.req = Request{Key: h.key, Version: h.version, Body: body, Size: len(frame), Conn: &c.info, Wake: c.wakeFn}
+	s.req.Deferred = &c.deferral.slot
 	s.flexible = body.IsFlexible()
 	h, rest, err := parseHeader(frame, s.flexible)
 	if err != nil {

@@ -1,7 +1,5 @@
 package deferred
 
-import "context"
-
 // Log is a log with deferred appends. Implementations are comparable.
 type Log interface {
 	// Commit sees to it that the deferred appends are synced. With here, it may do so on the caller's goroutine.
@@ -28,20 +26,6 @@ func (l Logs) Commit(here bool) {
 type Slot struct {
 	dir  string
 	logs Logs
-}
-
-type contextKey struct{}
-
-// WithSlot returns a context that carries s. The caller promises to commit every log that is put there, and to poll
-// its oldest pending response afterwards.
-func WithSlot(ctx context.Context, s *Slot) context.Context {
-	return context.WithValue(ctx, contextKey{}, s)
-}
-
-// SlotOf returns the slot of a request's context, or nil. It may be used until the handler returns.
-func SlotOf(ctx context.Context) *Slot {
-	s, _ := ctx.Value(contextKey{}).(*Slot)
-	return s
 }
 
 // Offer reports whether the connection will commit l, which is in the directory dir. A slot takes the logs of one

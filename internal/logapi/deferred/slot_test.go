@@ -10,7 +10,7 @@ type fakeLog struct{ commits []bool }
 func (l *fakeLog) Commit(here bool) { l.commits = append(l.commits, here) }
 
 func TestSlotCommitsEveryLogThatItTook(t *testing.T) {
-	s := SlotOf(WithSlot(t.Context(), new(Slot)))
+	s := new(Slot)
 	var first, second, elsewhere fakeLog
 	if !s.Offer("a", &first) || !s.Offer("a", &second) || !s.Offer("a", &first) {
 		t.Fatal("a log of the same directory was refused")
@@ -28,7 +28,7 @@ func TestSlotCommitsEveryLogThatItTook(t *testing.T) {
 }
 
 func TestNothingIsDeferredWithoutASlot(t *testing.T) {
-	if s := SlotOf(t.Context()); s.Offer("a", new(fakeLog)) || s.Filled() {
-		t.Error("a context without a slot took a log")
+	if s := (*Slot)(nil); s.Offer("a", new(fakeLog)) || s.Filled() {
+		t.Error("a nil slot took a log")
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/peers"
-	"gregor/internal/logapi/deferred"
 	"gregor/wire"
 )
 
@@ -36,8 +35,7 @@ func (r *Registry) handle(ctx context.Context, req api.Request) wire.Reply {
 	if err != nil {
 		return wire.Reply{Body: wire.Message(response(nil, err))}
 	}
-	// The slot belongs to the goroutine of the connection, which would not commit a forwarded Produce.
-	ctx, cancel := context.WithCancel(deferred.WithSlot(ctx, nil))
+	ctx, cancel := context.WithCancel(ctx)
 	p, wake := &pendingAnswer{cancel: cancel, done: make(chan struct{})}, req.Wake
 	go func() {
 		defer wake()

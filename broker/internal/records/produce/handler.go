@@ -98,7 +98,7 @@ func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
 		return h.produceWhenPrepared(req)
 	}
-	req.slot = deferred.SlotOf(ctx)
+	req.slot = in.Deferred
 	return h.produce(&req)
 }
 
