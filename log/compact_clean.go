@@ -101,7 +101,7 @@ func (l *Log) firstDirty(list segments) int64 {
 // cleanEnd is the number of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
 	// Merged segments would leave no place for a lost one.
-	if l.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil {
+	if l.damage.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil {
 		return 0, nil
 	}
 	end := max(min(list.find(l.LastStable()), len(list)-1), 0)
@@ -267,7 +267,7 @@ func (c *clean) run() error {
 func (c *clean) advance(first int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
-	if c.truncated() || c.rebuild.Load() != nil {
+	if c.truncated() || c.damage.rebuild.Load() != nil {
 		return
 	}
 	if list := *c.Log.list.Load(); c.firstDirty(list) == first && c.done.Next <= min(list.active().base, c.synced.Load()) {
@@ -408,7 +408,7 @@ func (c *clean) entries(s *segment, from int64, visit func(b []byte) (bool, erro
 	defer c.handles.release(&s.data)
 	scan := scanner{file: file, end: s.size.Load(), buf: c.buf, verify: true}
 	if from > s.base {
-		at, err := s.seek(file, from, scan.end)
+		at, err := s.searchForOffset(file, from, scan.end)
 		if err == io.EOF {
 			return nil
 		}

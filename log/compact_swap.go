@@ -42,7 +42,7 @@ func (c *clean) swap(out *output, old segments) error {
 		return err
 	}
 	snapshots := c.exchange(fresh, old)
-	c.changing.Store(nil) // discard records the size of fresh before the first original goes; see swapHasBegun
+	c.damage.changing.Store(nil) // discard records the size of fresh before the first original goes; see swapHasBegun
 	err = c.replace(fresh, old)
 	for _, f := range []*sharedFile{&fresh.data, &fresh.offsets.file, &fresh.times.file, &fresh.aborted.file} {
 		if f.file != nil {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"gregor/internal/logapi/tierlog"
 )
 
 // contents is what the files of a log must hold. It names only what is durable, so no crash makes it untrue.
@@ -38,7 +36,7 @@ func allSegments() baseRange { return baseRange{0, math.MaxInt64} }
 // truncated or replaced, and while its start is unproven. It does not wait for I/O.
 func (l *Log) Contents() string {
 	var changing baseRange
-	if r := l.changing.Load(); r != nil {
+	if r := l.damage.changing.Load(); r != nil {
 		changing = *r
 	}
 	if changing == allSegments() || l.doubtedStart() != nil {
@@ -51,11 +49,11 @@ func (l *Log) Contents() string {
 	c.epochs = epochs.checksum()
 	first := max(list.find(c.start), 0)
 	if last := list.find(c.end); last-first >= minEncodedSpans && changing == (baseRange{}) {
-		spans := l.spans.Load().update(list[first : last+1])
-		l.spans.Store(spans)
+		spans := l.damage.spans.Load().update(list[first : last+1])
+		l.damage.spans.Store(spans)
 		c.encoded, first = spans.text, last
 	} else {
-		l.spans.Store(nil)
+		l.damage.spans.Store(nil)
 	}
 	c.segments = make([]segmentSpan, 0, len(list)-first)
 	for i := first; i < len(list) && (i == 0 || list[i].base < c.end); i++ {
@@ -72,7 +70,7 @@ func (l *Log) Contents() string {
 	}
 	if m := l.tierMark.Load(); m != nil {
 		c.tier = &tierMark{c.start, epochs, m.open}
-	} else if tierlog.Enabled(&l.cfg.Load().tierSetting) {
+	} else if l.cfg.Load().Tiered {
 		c.tier = &tierMark{start: c.start, epochs: epochs}
 	}
 	return c.encode()
@@ -109,10 +107,10 @@ func (l *Log) recordContents(durably bool) error {
 
 // withdraw takes segments out of the stored Contents, so that they can be replaced. Log.files is held until reinstate.
 func (l *Log) withdraw(r baseRange) error {
-	l.changing.Store(&r)
+	l.damage.changing.Store(&r)
 	err := l.recordContents(true)
 	if err != nil {
-		l.changing.Store(nil)
+		l.damage.changing.Store(nil)
 	}
 	return err
 }
@@ -120,7 +118,7 @@ func (l *Log) withdraw(r baseRange) error {
 // reinstate ends withdraw once the new files are durable. Those of a log that went offline stay in doubt.
 func (l *Log) reinstate() {
 	if l.Err() == nil {
-		l.changing.Store(nil)
+		l.damage.changing.Store(nil)
 		_ = l.recordContents(false) // the next checkpoint tries again
 	}
 }

@@ -57,7 +57,7 @@ func TestContentsOfALongLogFollowItsChanges(t *testing.T) {
 		for i := list.find(l.StartOffset()); i < len(list) && list[i].base < l.EndOffset(); i++ {
 			want = append(want, segmentSpan{segmentFile{list[i].base, list[i].size.Load()}, min(list.limit(i), l.EndOffset())})
 		}
-		if l.spans.Load() == nil || !slices.Equal(got.segments, want) {
+		if l.damage.spans.Load() == nil || !slices.Equal(got.segments, want) {
 			t.Fatalf("step %d: got %v, want %v", step, got.segments, want)
 		}
 	}

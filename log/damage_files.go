@@ -33,8 +33,8 @@ func (l *Log) CheckFiles() {
 	if l.writable() != nil || list.active().checkFile() != nil || len(list) == 1 {
 		return
 	}
-	l.fileChecks.nextSealed = (l.fileChecks.nextSealed + 1) % (len(list) - 1)
-	sealed := list[l.fileChecks.nextSealed]
+	l.damage.fileChecks.nextSealed = (l.damage.fileChecks.nextSealed + 1) % (len(list) - 1)
+	sealed := list[l.damage.fileChecks.nextSealed]
 	if err := osfile.CheckInPlace(l.fs.Stat, sealed.path(logExt), nil); err != nil {
 		_ = sealed.corrupt(0, err) // Scrub tells whether retention or compaction did that
 	}
@@ -43,7 +43,7 @@ func (l *Log) CheckFiles() {
 // checkFileIfDue is checkFile for appends, which cannot afford a system call each.
 func (s *segment) checkFileIfDue() error {
 	l := s.log
-	if time.Since(l.opened)-l.fileChecks.last < fileCheckInterval {
+	if time.Since(l.opened)-l.damage.fileChecks.last < fileCheckInterval {
 		return nil
 	}
 	if filepath.Base(l.Dir()) == rebuildDir { // it is not told when the log that it is to replace is moved or deleted
@@ -58,7 +58,7 @@ func (s *segment) checkFile() error {
 	l := s.log
 	var open fs.FileInfo
 	if s.writer.pinned {
-		l.fileChecks.last = time.Since(l.opened)
+		l.damage.fileChecks.last = time.Since(l.opened)
 		open = osfile.Describe(s.data.file)
 	}
 	if open != nil && open.Size() < s.size.Load() {
@@ -73,7 +73,7 @@ func (s *segment) checkFile() error {
 // noteWrite precedes a write at the end of s, the active segment. If there is no earlier write to read back, it checks
 // the size instead, while that still shows a truncation.
 func (s *segment) noteWrite() error {
-	c := &s.log.fileChecks
+	c := &s.log.damage.fileChecks
 	c.latest = s.size.Load()
 	if c.written == s && c.probe < c.latest {
 		return nil
@@ -87,7 +87,7 @@ func (s *segment) noteWrite() error {
 
 // checkWritten takes the log offline if a batch that it wrote to s, the active segment, has turned into zeros.
 func (s *segment) checkWritten() error {
-	c := &s.log.fileChecks
+	c := &s.log.damage.fileChecks
 	if c.written != s || !s.writer.pinned || c.probe >= s.size.Load() {
 		return nil
 	}

@@ -72,7 +72,7 @@ func (m Loss) contains(other Loss) bool {
 // Losses returns what the log is known to lack, by ascending offset. The caller must not change the slice. A loss
 // lasts until AcceptLosses, until Open finds its records again, or until the segments around it are deleted.
 func (l *Log) Losses() []Loss {
-	if losses := l.losses.Load(); losses != nil {
+	if losses := l.damage.losses.Load(); losses != nil {
 		return *losses
 	}
 	return nil
@@ -165,9 +165,9 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 	if err != nil {
 		return fmt.Errorf("recording the missing offsets of %s: %w", l.Dir(), err)
 	}
-	l.losses.Store(&all)
+	l.damage.losses.Store(&all)
 	if !slices.ContainsFunc(all, func(m Loss) bool { return m.Undecided }) {
-		l.undecided.Store(math.MaxInt64)
+		l.damage.undecided.Store(math.MaxInt64)
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (l *Log) readLosses() error {
 		return err
 	}
 	all := decodeLosses(string(b))
-	l.losses.Store(&all)
+	l.damage.losses.Store(&all)
 	return nil
 }
 

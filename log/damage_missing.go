@@ -280,14 +280,14 @@ func (r *recovery) holdUndecided() error {
 			return err
 		}
 		losses[i].Undecided = open
-		if open && !r.replicated && first < r.undecided.Load() {
+		if open && !r.replicated && first < r.damage.undecided.Load() {
 			note := fmt.Sprintf("; a transaction may have ended there, so read_committed consumers do not get offsets "+
 				"from %d on", first)
 			losses[i].Reason = strings.TrimSuffix(m.Reason, note) + note
-			r.undecided.Store(first)
+			r.damage.undecided.Store(first)
 		}
 	}
-	r.losses.Store(&losses)
+	r.damage.losses.Store(&losses)
 	return nil
 }
 

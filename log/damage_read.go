@@ -188,11 +188,11 @@ func (s *segment) checkOffsets(from, to int64, limit mark) error {
 	}
 	defer handles.release(&s.data)
 	from = max(from, s.log.StartOffset())
-	first, err := s.seekOrEnd(file, from, limit.pos)
+	first, err := s.searchForOffsetOrEnd(file, from, limit.pos)
 	if err != nil || from >= to {
 		return err
 	}
-	last, err := s.seekOrEnd(file, to, limit.pos) // passes the batches whose offsets are too low
+	last, err := s.searchForOffsetOrEnd(file, to, limit.pos) // passes the batches whose offsets are too low
 	if err != nil {
 		return err
 	}

@@ -333,7 +333,7 @@ func (c *segmentCheck) publishSeekPoints() {
 		return slices.ContainsFunc(c.found, func(d Damage) bool { return d.Pos <= p.pos && p.pos < d.End })
 	})
 	c.segment.seekPoints.Store(&points)
-	c.segment.lastSeek.set(0, place{})
+	c.segment.lastSearch.set(0, place{})
 }
 
 // markBadHeaders sets Damage.BadHeader.

@@ -1,10 +1,6 @@
 package log
 
-import (
-	"fmt"
-
-	"gregor/internal/logapi/tierlog"
-)
+import "fmt"
 
 // unprovenStart is a replica's log start for which there is only a number without a checksum, or only the absence of
 // older segments.
@@ -17,7 +13,7 @@ type unprovenStart struct {
 }
 
 func (r *recovery) isTiered() bool {
-	return r.tierMark.Load() != nil || tierlog.Enabled(&r.cfg.Load().tierSetting)
+	return r.tierMark.Load() != nil || r.cfg.Load().Tiered
 }
 
 // doubtsStart reports whether Options.LogStart needs a second source. A log with a tier mark has one.
@@ -54,12 +50,12 @@ func (r *recovery) judgeStart(checkpointed int64) {
 		}
 		lowest = max(lowest, r.stored[0].Start)
 	}
-	r.unproven.Store(&unprovenStart{offset: start, lowest: lowest})
+	r.damage.unproven.Store(&unprovenStart{offset: start, lowest: lowest})
 }
 
 // keepBelowStart accepts the unproven start of a log that has no replica to ask, but renames the segments below it.
 func (r *recovery) keepBelowStart() error {
-	if r.replicated || r.unproven.Swap(nil) == nil {
+	if r.replicated || r.damage.unproven.Swap(nil) == nil {
 		return nil
 	}
 	if r.StartOffset() == r.list[0].base {
@@ -90,7 +86,7 @@ func (r *recovery) keepBelowStart() error {
 
 // doubtedStart returns nil if the start is proven, or has been moved since.
 func (l *Log) doubtedStart() *unprovenStart {
-	if u := l.unproven.Load(); u != nil && u.offset == l.StartOffset() {
+	if u := l.damage.unproven.Load(); u != nil && u.offset == l.StartOffset() {
 		return u
 	}
 	return nil
@@ -136,10 +132,10 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 	default:
 		disputed := *u
 		disputed.lacking = fmt.Errorf("log %s starts at offset %d, but another replica at %d", l.Dir(), u.offset, start)
-		l.unproven.Store(&disputed)
+		l.damage.unproven.Store(&disputed)
 		return false
 	}
-	l.unproven.Store(nil)
+	l.damage.unproven.Store(nil)
 	return true
 }
 
@@ -158,5 +154,5 @@ func (l *Log) SettleStart() {
 	l.logger.Warn("no other replica has records to confirm the log start; if it is wrong, see "+
 		"docs/reference/damage.md#what-a-start-cannot-notice",
 		"dir", l.Dir(), "checkpoint", u.offset, "start", l.StartOffset())
-	l.unproven.Store(nil)
+	l.damage.unproven.Store(nil)
 }

@@ -9,6 +9,25 @@ import (
 	"gregor/log/batch"
 )
 
+// damageState is what a log knows about its missing or damaged records. The locks are those of Log.
+type damageState struct {
+	// rebuild is the copy that is to replace the log, or nil. Stored under files.
+	rebuild      atomic.Pointer[Rebuild]
+	needsRebuild atomic.Bool
+	// losses is the content of LossFile. Stored under files.
+	losses atomic.Pointer[[]Loss]
+	// undecided is the first offset of a transaction whose marker may be lost, math.MaxInt64 if none.
+	undecided atomic.Int64
+	// changing are the segments that Contents leaves out, or nil. Stored under files.
+	changing atomic.Pointer[baseRange]
+	// spans is what Contents has last encoded of a long log, or nil.
+	spans atomic.Pointer[encodedSpans]
+	// unproven is read through doubtedStart. Stored under mu.
+	unproven   atomic.Pointer[unprovenStart]
+	suspicion  suspicion
+	fileChecks fileChecks // guarded by mu
+}
+
 // suspicion is damage that a reader has met. Readers take no lock, so they may only have crossed a truncation.
 type suspicion struct {
 	segment atomic.Pointer[segment]
@@ -18,16 +37,16 @@ type suspicion struct {
 // OnDamage sets the function that is called whenever a read, Verify or compaction meets what looks like damage. It may
 // be called with locks held, so it must neither wait nor use the log. CheckDamage tells whether the damage is real.
 func (l *Log) OnDamage(report func()) {
-	l.suspicion.report.Store(&report)
-	if l.suspicion.segment.Load() != nil {
+	l.damage.suspicion.report.Store(&report)
+	if l.damage.suspicion.segment.Load() != nil {
 		report()
 	}
 }
 
 // corrupt reports damage at pos to OnDamage's function and returns it as an error.
 func (s *segment) corrupt(pos int64, err error) error {
-	s.log.suspicion.segment.Store(s)
-	if report := s.log.suspicion.report.Load(); report != nil {
+	s.log.damage.suspicion.segment.Store(s)
+	if report := s.log.damage.suspicion.report.Load(); report != nil {
 		(*report)()
 	}
 	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err}
@@ -61,7 +80,7 @@ func (l *Log) Verify(offset int64, maxBytes int) error {
 
 // Suspect returns the segment in which a reader has last met what looks like damage, if it is still part of the log.
 func (l *Log) Suspect() (SegmentID, bool) {
-	s := l.suspicion.segment.Load()
+	s := l.damage.suspicion.segment.Load()
 	return SegmentID{s}, s != nil && slices.Contains(*l.list.Load(), s)
 }
 
@@ -74,7 +93,7 @@ func (l *Log) CheckDamage() *CorruptError {
 	}
 	found, _ := l.Scrub(id, ScrubOptions{Cached: true}) // a failure proves nothing
 	if len(found.Damage) == 0 {
-		l.suspicion.segment.CompareAndSwap(id.segment, nil)
+		l.damage.suspicion.segment.CompareAndSwap(id.segment, nil)
 		return nil
 	}
 	return &found.Damage[0].CorruptError

@@ -1,16 +1,12 @@
 package log
 
-import (
-	"testing"
-
-	"gregor/internal/logapi/tierlog"
-)
+import "testing"
 
 func TestTieringWaitsForMissingOffsets(t *testing.T) {
 	p := newTieredLog(t)
 	must(t, p.ReportLoss(Loss{From: 2, To: UnknownEnd}, Loss{From: 4, To: 6}))
 	for offset := int64(2); offset < 7; offset++ {
-		x, err := tierlog.Of(p.Log).Export(offset)
+		x, err := p.Log.Tier().Export(offset)
 		if missing := offset == 4 || offset == 5; missing != (err != nil) {
 			t.Fatalf("exporting offset %d: %v", offset, err)
 		}

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/producer"
@@ -17,8 +15,6 @@ import (
 
 // Log is the log of one partition. All methods may be called concurrently.
 type Log struct {
-	mirrorSlot
-	tierSlot
 	fs        vfs.FS
 	handles   *HandleCache
 	logger    *slog.Logger
@@ -45,8 +41,6 @@ type Log struct {
 	end   markBox // log end offset; stored under mu
 	high  markBox // high watermark; stored under flush.Mutex
 	start atomic.Int64
-	// unproven is read through doubtedStart. Stored under mu.
-	unproven atomic.Pointer[unprovenStart]
 	// tierMark is set while start may lie below the first segment. Stored under files.
 	tierMark atomic.Pointer[tierMark]
 	// durableEnd and limited publish flush.durable and whether flush.limit is set.
@@ -58,17 +52,6 @@ type Log struct {
 	synced atomic.Int64
 	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
 	cleanBelow atomic.Int64
-	// rebuild is the copy that is to replace the log, or nil. Stored under files.
-	rebuild      atomic.Pointer[Rebuild]
-	needsRebuild atomic.Bool
-	// losses is the content of LossFile. Stored under files.
-	losses atomic.Pointer[[]Loss]
-	// undecided is the first offset of a transaction whose marker may be lost, math.MaxInt64 if none.
-	undecided atomic.Int64
-	// changing are the segments that Contents leaves out, or nil. Stored under files.
-	changing atomic.Pointer[baseRange]
-	// spans is what Contents has last encoded of a long log, or nil.
-	spans atomic.Pointer[encodedSpans]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 	// producerCount and expiredBelow are those of producers. Stored under mu.
@@ -94,14 +77,13 @@ type Log struct {
 	epochsAhead bool
 	role        role
 	firstTerm   term
-	fileChecks  fileChecks
 
 	// txnIndexCheckMu is held while a transaction index is compared with the log.
 	txnIndexCheckMu sync.Mutex
 
 	flush     flushState
 	waiters   waiters
-	suspicion suspicion
+	damage    damageState
 	purges    purges
 	otherExts []string // see FoundAtOpen; written only by Open
 }
@@ -115,8 +97,6 @@ func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
 	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline, role: newRole()}
-	l.mirrorSlot = mirrorlog.NewSlot(mirrorRole{l})
-	l.tierSlot = tierlog.NewSlot(tier{l})
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)
@@ -135,7 +115,7 @@ func newLog(o Options) *Log {
 	l.dir.Store(&o.Dir)
 	l.epochsNow.Store(&epochList{})
 	l.firstOpen.Store(math.MaxInt64)
-	l.undecided.Store(math.MaxInt64)
+	l.damage.undecided.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
 	l.flush.limit = NoLimit
@@ -162,7 +142,7 @@ func (l *Log) HighWatermark() int64 { return l.high.offset.Load() }
 func (l *Log) LastStable() int64 { return min(l.HighWatermark(), l.firstUnstable()) }
 
 func (l *Log) firstUnstable() int64 {
-	return max(min(l.firstOpen.Load(), l.undecided.Load()), l.StartOffset())
+	return max(min(l.firstOpen.Load(), l.damage.undecided.Load()), l.StartOffset())
 }
 
 // RecoveryPoint is the offset below which the log's own files are durable, indexes of sealed segments too. Records

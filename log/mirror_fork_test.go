@@ -13,8 +13,8 @@ import (
 
 // leadPromoted does what a broker does with a log whose mirror has ended under leader epoch 1.
 func leadPromoted(t *testing.T, l *Log, fork int64) *Log {
-	mirrorlog.RoleOf(l).SetFork(mirrorlog.Fork{Offset: fork, LeaderEpoch: 1})
-	mirrorlog.RoleOf(l).Set(false)
+	l.Mirror().SetFork(mirrorlog.Fork{Offset: fork, LeaderEpoch: 1})
+	l.Mirror().Set(false)
 	must(t, l.Lead(50, NoLimit))
 	return l
 }

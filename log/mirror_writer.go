@@ -7,9 +7,11 @@ import (
 	"gregor/log/batch"
 )
 
-// mirrorSlot has an unexported name, so that embedding it exports nothing.
-type mirrorSlot = mirrorlog.Slot
+// Mirror returns the operations of a leader that copies its records from another cluster. Their types are internal, so
+// they are for the broker only.
+func (l *Log) Mirror() mirrorlog.Role { return mirrorRole{l} }
 
+// mirrorRole implements mirrorlog.Role.
 type mirrorRole struct{ log *Log }
 
 func (r mirrorRole) Set(mirror bool) {

@@ -23,9 +23,9 @@ const sourceEpoch = 99
 
 func leadMirror(t *testing.T, l *Log, epoch int32) mirrorlog.Writer {
 	t.Helper()
-	mirrorlog.RoleOf(l).Set(true)
+	l.Mirror().Set(true)
 	must(t, l.Lead(epoch, NoLimit))
-	w, err := mirrorlog.RoleOf(l).Open(epoch)
+	w, err := l.Mirror().Open(epoch)
 	must(t, err)
 	return w
 }
@@ -79,7 +79,7 @@ func TestMirrorHasOneWriter(t *testing.T) {
 		"open":      func(l *Log, _ mirrorlog.Writer) { leadMirror(t, l, 1) },
 		"epoch":     func(l *Log, _ mirrorlog.Writer) { must(t, l.Lead(2, NoLimit)) },
 		"follow":    func(l *Log, _ mirrorlog.Writer) { l.Follow(1); must(t, l.Lead(1, NoLimit)) },
-		"promotion": func(l *Log, _ mirrorlog.Writer) { mirrorlog.RoleOf(l).Set(false); mirrorlog.RoleOf(l).Set(true) },
+		"promotion": func(l *Log, _ mirrorlog.Writer) { l.Mirror().Set(false); l.Mirror().Set(true) },
 	} {
 		l := mustOpen(t, options(newFS(t)))
 		w := leadMirror(t, l, 1)
@@ -126,7 +126,7 @@ func wantStopped(t *testing.T, got mirrorlog.Stopped) {
 // collide writes as local producers that have the ids of sourceProducers.
 func collide(t *testing.T, l *Log) {
 	t.Helper()
-	mirrorlog.RoleOf(l).Set(false)
+	l.Mirror().Set(false)
 	must(t, errors.Join(l.Lead(50, NoLimit), l.Flush()))
 	if known := l.Producers(); len(known) > 0 || l.LastStable() != l.EndOffset() {
 		t.Fatalf("the log knows %+v, and is stable up to %d of %d", known, l.LastStable(), l.EndOffset())
@@ -169,7 +169,7 @@ func TestResetMarkerPreventsCollisions(t *testing.T) {
 			w := leadMirror(t, l, 1)
 			mustMirror(t, w, sourceProducers()...)
 			wantStopped(t, mustStop(t, w, 1))
-			mirrorlog.RoleOf(l).Set(false)
+			l.Mirror().Set(false)
 			for range 4 {
 				mustAppend(t, l, atSource(100, nil, false))
 			}
@@ -209,7 +209,7 @@ func TestSearchForRetriesEndsAtTheResetMarker(t *testing.T) {
 	w := leadMirror(t, l, 1)
 	mustMirror(t, w, sourceProducers()...)
 	mustStop(t, w, 1)
-	mirrorlog.RoleOf(l).Set(false)
+	l.Mirror().Set(false)
 	mustAppend(t, l, atSource(0, &batch.Producer{ID: 1, Sequence: 1}, false))
 	l = reopenWithout(t, o, l, batchesExt)
 	if a, err := appendTo(l, atSource(0, &batch.Producer{ID: 1}, false), 1); !errors.Is(err, producer.ErrOutOfOrder) {

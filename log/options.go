@@ -28,8 +28,9 @@ type Config struct {
 	// FileDeleteDelayMs (file.delete.delay.ms) is how long the files of a deleted segment stay on the disk, as .deleted; 0: not at all.
 	FileDeleteDelayMs int64
 	ProducerExpiryMs  int64 // producer.id.expiration.ms; default 1 day
-
-	tierSetting
+	// Tiered (remote.storage.enable) says that the log may start below its first segment. Only Open reads it, for a log
+	// that has no tier mark, such as one that Apache Kafka has written.
+	Tiered bool
 }
 
 // Defaults of Config, as in Kafka but for FlushMessages.

@@ -177,7 +177,7 @@ func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 	case bound.segment != s.base:
 		return end, nil
 	case bound.pos == unknownPos:
-		at, err := s.seek(file, bound.offset, end)
+		at, err := s.searchForOffset(file, bound.offset, end)
 		if err == io.EOF {
 			return end, nil
 		}
@@ -208,7 +208,7 @@ func (s *segment) locate(file vfs.File, check readCheck, bound mark) (first plac
 	if end, err = s.endBelow(bound, file); err != nil {
 		return place{}, 0, err
 	}
-	if first, err = s.seekOrEnd(file, check.offset, end); err != nil {
+	if first, err = s.searchForOffsetOrEnd(file, check.offset, end); err != nil {
 		return place{}, 0, err
 	}
 	intact, err := check.run(file, first)

@@ -49,7 +49,7 @@ func (f *Follower) Rebuild(start int64) (*Rebuild, error) {
 	}
 	r := &Rebuild{Log: staged, Follower: staged.Follow(f.epoch), owner: f}
 	l.flush.Lock()
-	l.rebuild.Store(r)
+	l.damage.rebuild.Store(r)
 	l.cleanBelow.Store(0)
 	l.flush.Unlock()
 	return r, nil
@@ -61,7 +61,7 @@ func (r *Rebuild) Discard() {
 	l := r.owner.log
 	l.files.Lock()
 	defer l.files.Unlock()
-	if l.rebuild.Load() != r { // its directory may belong to another log or copy by now
+	if l.damage.rebuild.Load() != r { // its directory may belong to another log or copy by now
 		return
 	}
 	if err := l.discardRebuild(); err != nil {
@@ -72,7 +72,7 @@ func (r *Rebuild) Discard() {
 // stopRebuild closes an incomplete copy before the log gives up its directory. The copy would otherwise create that
 // path again, or write to the next log that has it. Log.files must be held.
 func (l *Log) stopRebuild() {
-	if r := l.rebuild.Swap(nil); r != nil {
+	if r := l.damage.rebuild.Swap(nil); r != nil {
 		r.Log.Abandon()
 	}
 }
@@ -93,7 +93,7 @@ func (r *Rebuild) Install() error {
 	}
 	return l.change(r.owner.check, func() error {
 		switch {
-		case l.rebuild.Load() != r:
+		case l.damage.rebuild.Load() != r:
 			return fmt.Errorf("the log was moved to %s while it was rebuilt in %s", l.Dir(), r.Log.Dir())
 		case r.Log.EndOffset() < l.EndOffset():
 			return fmt.Errorf("%w: the copy ends at %d, the log at %d", ErrOffsetOutOfRange, r.Log.EndOffset(), l.EndOffset())
@@ -107,7 +107,7 @@ func (r *Rebuild) Install() error {
 		if err := l.fs.Rename(r.Log.Dir(), filepath.Join(l.Dir(), rebuiltDir)); err != nil {
 			return err
 		}
-		defer l.rebuild.Store(nil)
+		defer l.damage.rebuild.Store(nil)
 		return l.offlineIf(l.adopt(r.Log))
 	})
 }
@@ -138,7 +138,7 @@ func (l *Log) adopt(from *Log) error {
 	l.firstOpen.Store(min(l.firstOpen.Load(), from.firstOpen.Load())) // before the high watermark passes it
 	l.flush.Lock()
 	l.start.Store(from.StartOffset())
-	l.unproven.Store(nil)
+	l.damage.unproven.Store(nil)
 	l.tierMark.Store(from.tierMark.Load())
 	l.flush.limit = high
 	l.high.store(list.unplaced(high))
@@ -164,7 +164,7 @@ func (l *Log) endRebuild(entries []fs.DirEntry) (changed bool, err error) {
 	for _, e := range entries {
 		switch e.Name() {
 		case rebuildMark:
-			l.needsRebuild.Store(true)
+			l.damage.needsRebuild.Store(true)
 		case rebuildDir:
 			err = l.fs.RemoveAll(filepath.Join(l.Dir(), rebuildDir))
 		case rebuiltDir, installedDir:
@@ -240,7 +240,7 @@ func (l *Log) removeLogFiles() error {
 const rebuildMark = "rebuild-needed"
 
 // NeedsRebuild reports what SetNeedsRebuild or Rebuild.Install has stored last.
-func (l *Log) NeedsRebuild() bool { return l.needsRebuild.Load() }
+func (l *Log) NeedsRebuild() bool { return l.damage.needsRebuild.Load() }
 
 // SetNeedsRebuild durably notes whether the log may lack records that its leader has, below its end. That is so after a
 // truncation of records in whose favour compaction or a coordinator has removed older ones.
@@ -272,7 +272,7 @@ func (l *Log) setNeedsRebuild(needed bool) (err error) {
 		err = l.fs.SyncDir(l.Dir())
 	}
 	if err == nil {
-		l.needsRebuild.Store(needed)
+		l.damage.needsRebuild.Store(needed)
 	}
 	return err
 }

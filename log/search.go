@@ -16,14 +16,14 @@ type place struct {
 	offset int64 // base offset
 }
 
-// seek finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
-func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
+// searchForOffset finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
+func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, error) {
 	if s.seekPoints.Load() == nil {
 		if err := s.ensure(); err != nil {
 			return place{}, err
 		}
 	}
-	if at, ok := s.lastSeek.get(offset, end); ok {
+	if at, ok := s.lastSearch.get(offset, end); ok {
 		return at, nil
 	}
 	blocks := &s.log.handles.blocks
@@ -38,13 +38,13 @@ func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
 		return place{}, s.damaged(&scan, err)
 	}
 	at := place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
-	s.lastSeek.set(offset, at)
+	s.lastSearch.set(offset, at)
 	return at, nil
 }
 
-// seekOrEnd is seek, but returns an empty place at end instead of io.EOF.
-func (s *segment) seekOrEnd(file vfs.File, offset, end int64) (place, error) {
-	at, err := s.seek(file, offset, end)
+// searchForOffsetOrEnd is searchForOffset, but returns an empty place at end instead of io.EOF.
+func (s *segment) searchForOffsetOrEnd(file vfs.File, offset, end int64) (place, error) {
+	at, err := s.searchForOffset(file, offset, end)
 	if err == io.EOF {
 		return place{pos: end}, nil
 	}
@@ -92,23 +92,23 @@ func (s *segment) lookupInIndex(offset, end int64) (int64, error) {
 	return pos, nil
 }
 
-// lastSeek remembers where the latest read of a segment began. Consumers at the end of a partition all ask for the same
+// lastSearch remembers where the latest read of a segment began. Consumers at the end of a partition all ask for the same
 // offset, and only the first of them has to look into the file for it. An entry never moves: truncation and compaction
 // make new segments.
-type lastSeek struct {
+type lastSearch struct {
 	mu     sync.Mutex
 	offset int64
 	found  place // its size is 0 before the first read
 }
 
 // get returns the place of offset, if that is the one remembered and its entry lies below position end.
-func (c *lastSeek) get(offset, end int64) (place, bool) {
+func (c *lastSearch) get(offset, end int64) (place, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.found, c.offset == offset && c.found.size > 0 && c.found.pos+int64(c.found.size) <= end
 }
 
-func (c *lastSeek) set(offset int64, found place) {
+func (c *lastSearch) set(offset int64, found place) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.offset, c.found = offset, found

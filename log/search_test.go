@@ -42,7 +42,7 @@ func TestSharedLookupHeedsTheLimit(t *testing.T) {
 	slice, err := l.Read(offset, 1, ToLogEnd, true)
 	must(t, err)
 	defer slice.Release()
-	if at, err := slice.seg.seek(slice.File, offset, end); err != io.EOF {
+	if at, err := slice.seg.searchForOffset(slice.File, offset, end); err != io.EOF {
 		t.Errorf("found %+v below position %d: %v", at, end, err)
 	}
 }

@@ -74,8 +74,8 @@ type segment struct {
 	writebackSeen, writebackTo atomic.Int64
 	writebackPhase             int64
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
-	recovered int64
-	lastSeek  lastSeek
+	recovered  int64
+	lastSearch lastSearch
 	// inherited is the position below which this process has neither written nor scanned the batches. See readCheck.
 	inherited int64
 	checked   checkedRange

@@ -20,13 +20,13 @@ func closedSegment(t *testing.T, sizes ...int) (*Log, *segment) {
 		must(t, err)
 	}
 	must(t, l.Flush())
-	_, err := tierlog.Of(l).Expired(t.Context(), -1, 0, true)
+	_, err := l.Tier().Expired(t.Context(), -1, 0, true)
 	must(t, errors.Join(err, l.Flush()))
 	return l, (*l.list.Load())[0]
 }
 
 func exportAll(l *Log, from int64) (data []byte, e tierlog.Exported, err error) {
-	x, err := tierlog.Of(l).Export(from)
+	x, err := l.Tier().Export(from)
 	if err != nil {
 		return nil, e, err
 	}
@@ -47,7 +47,7 @@ func TestExportEqualsTheFiles(t *testing.T) {
 			t.Errorf("%s has %d bytes that differ from the file's %d: %v", ext, len(got), len(want), err)
 		}
 	}
-	if crc, err := tierlog.Of(l).BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
+	if crc, err := l.Tier().BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
 		t.Errorf("the last batch has checksum %x, exported was %x: %v", crc, e.LastBatchCRC, err)
 	}
 
@@ -82,7 +82,7 @@ func TestExportRefusesEveryDamagedByte(t *testing.T) {
 
 func TestExportNoticesATruncation(t *testing.T) {
 	l, _ := closedSegment(t, 5, 5)
-	x, err := tierlog.Of(l).Export(0)
+	x, err := l.Tier().Export(0)
 	must(t, err)
 	defer x.Close()
 	_, err = io.ReadAll(x)

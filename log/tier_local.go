@@ -9,11 +9,8 @@ import (
 	"gregor/internal/logapi/tierlog"
 )
 
-// These have unexported names, so that embedding them exports nothing.
-type (
-	tierSlot    = tierlog.Slot
-	tierSetting = tierlog.Setting
-)
+// Tier returns the operations that tiered storage needs. Their types are internal, so they are for the broker only.
+func (l *Log) Tier() tierlog.Tier { return tier{l} }
 
 // tier implements tierlog.Tier.
 type tier struct{ log *Log }

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
@@ -48,7 +47,7 @@ func newTieredLog(t *testing.T) *testLog {
 
 func (p *testLog) offload(below int64) *testLog {
 	p.t.Helper()
-	_, _, err := tierlog.Of(p.Log).DeleteCopied(func() int64 { return below })
+	_, _, err := p.Log.Tier().DeleteCopied(func() int64 { return below })
 	must(p.t, err)
 	return p
 }
@@ -132,13 +131,13 @@ func TestRemoteHistorySurvivesDamagedFiles(t *testing.T) {
 
 func TestRemoteRecordsStayAbortedWithoutAnyHint(t *testing.T) {
 	leader := newTieredLog(t).offload(4).offload(tieredLocal)
-	seed, err := tierlog.Of(leader.Log).LocalSeed()
+	seed, err := leader.Log.Tier().LocalSeed()
 	must(t, err)
 	follower := newTestLog(t, func(o *Options) { o.Replicated = true })
-	must(t, tierlog.Of(follower.Log).Seed(seed))
+	must(t, follower.Log.Tier().Seed(seed))
 	wantSeeded(t, follower.Log, leader)
 	for _, p := range []*testLog{leader, follower} {
-		must(t, tierlog.Of(p.Log).Mark())
+		must(t, p.Log.Tier().Mark())
 		disk := p.mem.CrashClone(rng(1), crashfs.KeepAll())
 		entries, err := disk.List(testDir)
 		must(t, err)
@@ -175,7 +174,7 @@ func TestATieredLogOfKafkaKeepsItsStart(t *testing.T) {
 	disk := p.mem.CrashClone(rng(1), crashfs.KeepAll())
 	p.o.LogStart = tieredStart
 	for _, known := range []bool{true, false} {
-		tierlog.Enable(&p.o.Config, known)
+		p.o.Config.Tiered = known
 		wantRemoteHistory(t, p.openCut(disk))
 		disk = disk.CrashClone(rng(1), crashfs.LoseAll())
 	}
@@ -197,26 +196,26 @@ func wantSeeded(t *testing.T, l *Log, leader *testLog) {
 
 func TestACrashDuringASeedLeavesTheLogEmptyOrSeeded(t *testing.T) {
 	leader := newTieredLog(t).offload(tieredLocal)
-	seed, err := tierlog.Of(leader.Log).LocalSeed()
+	seed, err := leader.Log.Tier().LocalSeed()
 	must(t, err)
 	p := newTestLog(t, func(o *Options) { o.Replicated = true })
-	cuts := p.cutsDuring(func() { must(t, tierlog.Of(p.Log).Seed(seed)) })
+	cuts := p.cutsDuring(func() { must(t, p.Log.Tier().Seed(seed)) })
 	for i, cut := range cuts {
 		l := p.openCut(cut)
 		if l.EndOffset() == 0 && len(l.epochs()) == 0 && len(l.Producers()) == 0 && i < len(cuts)-1 {
-			must(t, tierlog.Of(l).Seed(seed))
+			must(t, l.Tier().Seed(seed))
 		}
 		wantSeeded(t, l, leader)
 	}
 	wantSeeded(t, p.Log, leader)
-	if err := tierlog.Of(p.Log).Seed(seed); !errors.Is(err, ErrOffsetOutOfRange) {
+	if err := p.Log.Tier().Seed(seed); !errors.Is(err, ErrOffsetOutOfRange) {
 		t.Errorf("seeding a log that has records: %v", err)
 	}
 }
 
 func TestACrashDuringASeededRebuildLeavesOneWholeLog(t *testing.T) {
 	leader := newTieredLog(t).offload(tieredLocal)
-	seed, err := tierlog.Of(leader.Log).LocalSeed()
+	seed, err := leader.Log.Tier().LocalSeed()
 	must(t, err)
 	p := newTieredLog(t).offload(3)
 	f := p.Follow(3)
@@ -224,7 +223,7 @@ func TestACrashDuringASeededRebuildLeavesOneWholeLog(t *testing.T) {
 	cuts := p.cutsDuring(func() {
 		r, err := f.Rebuild(seed.Start)
 		must(t, err)
-		must(t, errors.Join(tierlog.Of(r.Log).Seed(seed), r.Install()))
+		must(t, errors.Join(r.Log.Tier().Seed(seed), r.Install()))
 		r.Discard()
 	})
 	p.o.Replicated, p.o.RecoveryPoint, p.o.HighWatermark = true, 5, 5
@@ -266,7 +265,7 @@ func TestAMoveKeepsTheRemoteHistory(t *testing.T) {
 
 func TestCopiedSegmentsLeaveAFullDisk(t *testing.T) {
 	p := newTieredLog(t)
-	tier, full := tierlog.Of(p.Log), faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC}
+	tier, full := p.Log.Tier(), faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC}
 	free := p.faults.Add(full)
 	if n, _, err := tier.DeleteCopied(func() int64 { return tieredLocal }); n > 0 || !errors.Is(err, ErrNoSpace) {
 		t.Fatalf("%d segments went without a mark: %v", n, err)
@@ -291,7 +290,7 @@ func TestRetentionAndUnmarkWaitForTheRemoteRecords(t *testing.T) {
 	for _, c := range []struct{ expired, start int64 }{{4, 4}, {tieredLocal, tieredEnd}} {
 		must(t, p.AdvanceStart(c.expired))
 		_, err := p.Retain(t.Context(), Retention{Ms: 0, Bytes: 0})
-		must(t, errors.Join(err, tierlog.Of(p.Log).Unmark()))
+		must(t, errors.Join(err, p.Log.Tier().Unmark()))
 		if _, err := p.mem.Stat(filepath.Join(testDir, tierDir)); p.StartOffset() != c.start || (err == nil) != p.hasRemoteOnly() {
 			t.Errorf("expired below %d: the log starts at %d; its mark: %v", c.expired, p.StartOffset(), err)
 		}
@@ -307,7 +306,7 @@ func TestLocalRetentionRollsAnIdleSegment(t *testing.T) {
 		roll  bool
 		below int64
 	}{{61_000, true, 0}, {59_000, false, 0}, {59_000, true, 2}, {0, true, 2}} {
-		below, err := tierlog.Of(p.Log).Expired(t.Context(), c.ms, -1, c.roll)
+		below, err := p.Log.Tier().Expired(t.Context(), c.ms, -1, c.roll)
 		if p.offload(math.MaxInt64); err != nil || below != c.below || p.localStart() != c.below || p.StartOffset() != 0 {
 			t.Errorf("%+v: expired below %d, local start %d: %v", c, below, p.localStart(), err)
 		}
@@ -319,7 +318,7 @@ func TestAQuietTieredLogRollsAfterSegmentMs(t *testing.T) {
 	p.run(1, 10, 0)
 	for second, want := range []int{1, 2, 2, 2} {
 		p.clock.advance(time.Second)
-		below, err := tierlog.Of(p.Log).Expired(t.Context(), -1, -1, true)
+		below, err := p.Log.Tier().Expired(t.Context(), -1, -1, true)
 		if got := len(p.SegmentIDs()); got != want || below != 0 || err != nil {
 			t.Errorf("after %d s: %d segments, expired below %d: %v", second+1, got, below, err)
 		}
@@ -331,7 +330,7 @@ func TestOldTimestampsDoNotRollATieredLogAtEveryCheck(t *testing.T) {
 	for range 8 {
 		mustAppend(t, p.Log, batchOf(t, 1, 20, 1000, batch.Options{}))
 		p.clock.advance(time.Minute)
-		_, err := tierlog.Of(p.Log).Expired(t.Context(), time.Hour.Milliseconds(), -1, true)
+		_, err := p.Log.Tier().Expired(t.Context(), time.Hour.Milliseconds(), -1, true)
 		must(t, err)
 	}
 	if got := len(p.SegmentIDs()); got != 2 {

@@ -155,7 +155,7 @@ func (l *Log) removeTierMark() error {
 // markKafkasTier marks a log of which Apache Kafka has deleted copied segments. Kafka goes by the topic's setting, and
 // keeps the leader epochs of the remote records.
 func (r *recovery) markKafkasTier(logStart int64) error {
-	if r.tierMark.Load() != nil || !tierlog.Enabled(&r.cfg.Load().tierSetting) || len(r.stored) == 0 {
+	if r.tierMark.Load() != nil || !r.cfg.Load().Tiered || len(r.stored) == 0 {
 		return nil
 	}
 	start, base := max(logStart, r.stored[0].Start), r.list[0].base

@@ -25,7 +25,9 @@ type Rules struct {
 // Checker checks batches. It holds decompressors and scratch that it reuses, so that a check allocates nothing in the steady state. It is
 // for one goroutine at a time; the zero value is ready. Its memory does not grow with what a batch inflates to.
 type Checker struct {
-	hook
+	// Inspector, if set, sees the start of each key and value, and can reject the record. It is for the broker only.
+	Inspector *recordhook.Inspector
+
 	inflater inflater
 	window   window
 	pass     pass
@@ -45,7 +47,7 @@ func (c *Checker) Check(b []byte, r Rules) (Header, error) {
 	if err := checkHeader(&h, &r); err != nil {
 		return h, err
 	}
-	c.pass = pass{rules: r, base: h.BaseTimestamp, maxTimestamp: -1, inspector: recordhook.Get(&c.hook)}
+	c.pass = pass{rules: r, base: h.BaseTimestamp, maxTimestamp: -1, inspector: c.Inspector}
 	c.pass.claimed = h.Attributes&AttrLogAppendTime != 0 && (r.LogAppendTime || h.MaxTimestamp == -1)
 	err = c.records(b[HeaderSize:], &h, &r)
 	maxTimestamp := c.pass.maxTimestamp

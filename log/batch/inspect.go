@@ -2,9 +2,6 @@ package batch
 
 import "gregor/internal/logapi/recordhook"
 
-// hook has an unexported name, so that embedding it exports nothing.
-type hook = recordhook.Slot
-
 // findHeaders gives the inspector the headers that it wants. b begins with their count, and has been checked.
 func (p *pass) findHeaders(b []byte) {
 	n, i := varint(b, 0)

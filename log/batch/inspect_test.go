@@ -34,7 +34,7 @@ func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {
 				return nil
 			}
 			var c Checker
-			recordhook.Set(&c, in)
+			c.Inspector = in
 			_, err := c.Check(b, Rules{AfterMax: math.MaxInt64})
 			bad, ok := errors.AsType[*RecordError](err)
 			if !ok || fmt.Sprint(bad.Records) != "[{1 null} {2 null}]" || seen != " kk/vvhh /ww ll/ /xx" {

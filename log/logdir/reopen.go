@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 
@@ -142,7 +141,7 @@ func (d *Dir) reopen(old *Partition) bool {
 			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
 				p.dir, retry.keep-l.EndOffset())
 		} else if retry.cut {
-			p.err = l.TruncateTo(max(retry.keep, tierlog.Of(l).LocalStart()))
+			p.err = l.TruncateTo(max(retry.keep, l.Tier().LocalStart()))
 		}
 		if p.err != nil {
 			l.Abandon()
@@ -173,6 +172,6 @@ func (d *Dir) closeOffline(p *Partition) *reopening {
 	keep := max(l.DurableEnd(), l.RecoveryPoint())
 	return &reopening{
 		options: o, keep: keep, cut: l.EndOffset() > keep,
-		rewrite: keep > max(l.RecoveryPoint(), tierlog.Of(l).LocalStart()),
+		rewrite: keep > max(l.RecoveryPoint(), l.Tier().LocalStart()),
 	}
 }

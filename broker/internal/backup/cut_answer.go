@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 
@@ -159,7 +158,7 @@ func (t *participant) read(id Partition, p *replica.Partition, epoch int32) posi
 	at.RetentionMs, at.RetentionBytes = retentionOf(conf)
 
 	// Files that have vanished move the start, and must not take their backup along.
-	tier, lost := tierlog.Of(l), l.FirstMissing(0)
+	tier, lost := l.Tier(), l.FirstMissing(0)
 	at.From = min(tier.LocalStart(), lost)
 	at.Start = min(l.StartOffset(), lost)
 	at.From = max(at.From, at.Start)

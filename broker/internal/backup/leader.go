@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -55,7 +54,7 @@ func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, e
 		one.RetentionMs, one.RetentionBytes = retentionOf(c)
 		for _, p := range t.Partitions() {
 			if p.Log != nil && p.CheckLeader() == nil {
-				one.Index, one.LocalStart, one.LogStart = p.Index, tierlog.Of(p.Log).LocalStart(), p.Log.StartOffset()
+				one.Index, one.LocalStart, one.LogStart = p.Index, p.Log.Tier().LocalStart(), p.Log.StartOffset()
 				led = append(led, one)
 			}
 		}

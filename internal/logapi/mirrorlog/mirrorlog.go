@@ -12,17 +12,6 @@ type Role interface {
 	Open(epoch int32) (Writer, error)
 }
 
-// Slot is embedded in a log.Log.
-type Slot struct{ held Role }
-
-// NewSlot returns a Slot for which RoleOf gives r.
-func NewSlot(r Role) Slot { return Slot{r} }
-
-func (s *Slot) mirrorRole() Role { return s.held }
-
-// RoleOf returns the Role of a *log.Log.
-func RoleOf(log interface{ mirrorRole() Role }) Role { return log.mirrorRole() }
-
 // Writer changes the log of a mirror. It becomes void with Close, the next Open, another leader epoch or the end of the
 // mirror, and then fails with log.ErrNotLeader. Only Err and Close may be called concurrently with other methods.
 type Writer interface {

@@ -1,5 +1,5 @@
 // Package recordhook lets the broker look at the start of each key and value while a batch.Checker walks the records,
-// so that a compressed batch is inflated only once. It keeps this out of the public API of package batch.
+// so that a compressed batch is inflated only once.
 package recordhook
 
 // HeadSize is how many bytes of a field an [Inspector] is sure to get, if the field has as many.
@@ -23,14 +23,3 @@ type Header struct {
 	Value   []byte // nil if there is no such header
 	Scratch [HeadSize]byte
 }
-
-// Slot is embedded in a batch.Checker.
-type Slot struct{ inspector *Inspector }
-
-func (s *Slot) slot() *Slot { return s }
-
-// Set gives a checker an inspector, or takes it away if that is nil.
-func Set(checker interface{ slot() *Slot }, i *Inspector) { checker.slot().inspector = i }
-
-// Get returns what was set, or nil.
-func Get(s *Slot) *Inspector { return s.inspector }

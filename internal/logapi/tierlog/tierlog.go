@@ -55,26 +55,3 @@ type Seed struct {
 	// Epochs is a leader-epoch-checkpoint that covers the offsets from Start to Next.
 	Epochs []byte
 }
-
-// Slot is embedded in a log.Log.
-type Slot struct{ heldTier Tier }
-
-// NewSlot returns a Slot for which Of gives t.
-func NewSlot(t Tier) Slot { return Slot{t} }
-
-func (s *Slot) tier() Tier { return s.heldTier }
-
-// Of returns the Tier of a *log.Log.
-func Of(log interface{ tier() Tier }) Tier { return log.tier() }
-
-// Setting is embedded in a log.Config, and is the topic's remote.storage.enable. Only a log that Apache Kafka has
-// written depends on it, when it is first opened.
-type Setting struct{ tiered bool }
-
-func (s *Setting) setting() *Setting { return s }
-
-// Enable sets the Setting of a *log.Config.
-func Enable(config interface{ setting() *Setting }, tiered bool) { config.setting().tiered = tiered }
-
-// Enabled returns the Setting of a *log.Config.
-func Enabled(config interface{ setting() *Setting }) bool { return config.setting().tiered }

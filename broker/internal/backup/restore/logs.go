@@ -126,7 +126,7 @@ func (part *partition) forgetProducers(l *log.Log) error {
 	if len(l.Producers()) == 0 {
 		return nil
 	}
-	role := mirrorlog.RoleOf(l)
+	role := l.Mirror()
 	role.Set(true)
 	w, err := role.Open(part.epoch)
 	if err != nil {

@@ -22,7 +22,7 @@ type Writer struct {
 // Begin takes a new log. Pass Target to extents.Download, and then call Finish.
 func (p *Plan) Begin(l *log.Log) (*Writer, error) {
 	if p.Segments != nil {
-		err := tierlog.Of(l).Seed(tierlog.Seed{
+		err := l.Tier().Seed(tierlog.Seed{
 			Start: p.Start, Next: p.LocalStart(), Snapshot: p.snapshot, Epochs: encodeEpochs(epochsOf(p.Segments)),
 		})
 		if err != nil {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -257,7 +256,7 @@ func (s *Scrubber) retry(ctx context.Context, id log.SegmentID, d *damagedSegmen
 		})
 		if err == nil && (intact || p.Log.SegmentAt(first) != id) {
 			s.forget(id, intact)
-			if intact && d.rebuild && tierlog.Of(p.Log).LocalStart() < next {
+			if intact && d.rebuild && p.Log.Tier().LocalStart() < next {
 				s.noteRepair(p, d.damage[0], p.Leadership().Leader)
 			}
 			if intact {

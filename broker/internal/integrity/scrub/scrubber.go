@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -139,7 +138,7 @@ func (s *Scrubber) find(topic string, index int32) *replica.Partition {
 func (s *Scrubber) checkRange(
 	ctx context.Context, p *replica.Partition, first, next int64, pace func(int) error, done func(outcome, int64),
 ) error {
-	for first = max(first, tierlog.Of(p.Log).LocalStart()); first < next; {
+	for first = max(first, p.Log.Tier().LocalStart()); first < next; {
 		id := p.Log.SegmentAt(first)
 		result, err := s.check(ctx, p, id, log.ScrubOptions{Pace: pace})
 		switch {

@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"gregor/internal/files/atomicfile"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -66,7 +65,7 @@ func CopyUnconfirmed(fsys vfs.FS, l *log.Log, from int64) (path string, err erro
 }
 
 func eachSegment(l *log.Log, from, to int64, do func(base int64, batches *io.SectionReader) error) error {
-	for from = max(from, tierlog.Of(l).LocalStart()); from < min(to, l.EndOffset()); {
+	for from = max(from, l.Tier().LocalStart()); from < min(to, l.EndOffset()); {
 		slice, err := l.Read(from, math.MaxInt, log.ToLogEnd, true)
 		if err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -55,7 +54,7 @@ func (f *fetcher) endRange(c *cursor) error {
 	if !c.comparison.matched && c.truncation != nil {
 		return c.truncation
 	}
-	start, end := max(tierlog.Of(c.Log).LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
+	start, end := max(c.Log.Tier().LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
 		f.compareRange(c, max(start, from-(end-from)), from)
 	} else if c.rejoin != nil {

@@ -56,7 +56,7 @@ func failf(format string, args ...any) error { return failure{fmt.Errorf(format,
 // openPartition returns nil if the leadership or the state has changed again, of which the manager will be told.
 func openPartition(local *replica.Partition, state link.Topic, previous *partition) *partition {
 	epoch := local.LeaderEpoch()
-	writer, err := mirrorlog.RoleOf(local.Log).Open(epoch)
+	writer, err := local.Log.Mirror().Open(epoch)
 	if err != nil {
 		return nil
 	}

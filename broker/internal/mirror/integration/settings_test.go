@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -98,7 +97,7 @@ func withStore(t *testing.T) []string {
 
 func (s *side) awaitLocalStart(offset int64) {
 	s.T.Helper()
-	kafkatest.WaitFor(s.T, func() bool { return tierlog.Of(s.broker.Topic("t").Partition(0).Log).LocalStart() == offset })
+	kafkatest.WaitFor(s.T, func() bool { return s.broker.Topic("t").Partition(0).Log.Tier().LocalStart() == offset })
 }
 
 func TestAMirrorIsTiered(t *testing.T) {

@@ -20,9 +20,9 @@ func TestSearchIgnoresWhatAMirrorHasCopied(t *testing.T) {
 	l, err := log.Open(log.Options{FS: crashfs.New(), Dir: "/t-0", LogStart: -1})
 	must(err)
 	defer l.Abandon()
-	mirrorlog.RoleOf(l).Set(true)
+	l.Mirror().Set(true)
 	must(l.Lead(0, log.NoLimit))
-	mirror, err := mirrorlog.RoleOf(l).Open(0)
+	mirror, err := l.Mirror().Open(0)
 	must(err)
 	for _, promoted := range []bool{false, true} {
 		var b batch.Builder

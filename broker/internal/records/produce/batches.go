@@ -72,9 +72,9 @@ func (h *Handler) check(
 		checkers = &h.largeCheckers
 	}
 	checker := checkers.Get().(*batch.Checker)
-	recordhook.Set(checker, inspector)
+	checker.Inspector = inspector
 	header, err := checker.Check(records, rules)
-	recordhook.Set(checker, nil)
+	checker.Inspector = nil
 	checkers.Put(checker)
 	if err == nil {
 		err = h.checkDeliverable(conf, records, rules.Now)

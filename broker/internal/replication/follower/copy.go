@@ -313,7 +313,7 @@ func (c *copier) open(start int64) (err error) {
 		c.rebuild, err = c.p.follower.Rebuild(start)
 	default:
 		if c.rebuild, err = c.p.follower.Rebuild(c.seed.Start); err == nil {
-			err = tierlog.Of(c.rebuild.Log).Seed(*c.seed)
+			err = c.rebuild.Log.Tier().Seed(*c.seed)
 		}
 	}
 	return err

@@ -8,7 +8,6 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 )
 
 var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an Apache Kafka or an older gregor that " +
@@ -19,7 +18,7 @@ var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an 
 // but errLeaderCannotTier is a connectionError.
 func (f *fetcher) checkLeaderStart(ctx context.Context, p *partition, start int64) error {
 	own := p.Log.StartOffset()
-	if start <= own || !setting.RemoteStorageEnable.Of(p.Topic.Config()) && tierlog.Of(p.Log).LocalStart() == own {
+	if start <= own || !setting.RemoteStorageEnable.Of(p.Topic.Config()) && p.Log.Tier().LocalStart() == own {
 		return nil
 	}
 	if f.leaderTiers == nil {

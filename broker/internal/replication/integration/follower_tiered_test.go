@@ -48,7 +48,7 @@ func (c *tieredCluster) write(prefix string, n int) {
 
 func (c *tieredCluster) log(id int32) *log.Log { return c.Brokers[id].Partition(topic, 0).Log }
 
-func (c *tieredCluster) localStart(id int32) int64 { return tierlog.Of(c.log(id)).LocalStart() }
+func (c *tieredCluster) localStart(id int32) int64 { return c.log(id).Tier().LocalStart() }
 
 // awaitOffloaded waits until local retention has nothing left to delete.
 func (c *tieredCluster) awaitOffloaded(ids ...int32) {

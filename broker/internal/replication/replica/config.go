@@ -8,7 +8,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 
@@ -104,7 +103,7 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 			forks = mirrorlog.ParseForks(setting.MirrorForks.Of(conf))
 		}
 		p.Log.SetConfig(LogConfig(*conf, m.producerExpiryMs()))
-		role := mirrorlog.RoleOf(p.Log)
+		role := p.Log.Mirror()
 		role.SetFork(forks.Of(p.Index)) // before clients can append
 		role.Set(conf.Mirror != "")
 	}
@@ -172,7 +171,7 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		// A segment that is not full must not keep its records from compaction for longer.
 		t.SegmentMs = min(t.SegmentMs, t.MaxCompactionLagMs)
 	}
-	c := log.Config{
+	return log.Config{
 		SegmentBytes:       int64(t.SegmentBytes),
 		SegmentMs:          t.SegmentMs,
 		SegmentJitterMs:    t.SegmentJitterMs,
@@ -184,7 +183,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		ProducerExpiryMs:   producerExpiryMs,
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
+		Tiered:             setting.RemoteStorageEnable.Of(&t),
 	}
-	tierlog.Enable(&c, setting.RemoteStorageEnable.Of(&t))
-	return c
 }

@@ -35,7 +35,7 @@ func (p *Partition) ServeSeed(follower, epoch int32, request, response *kmsg.Tag
 	if _, asked := findSeedTag(request); !asked || !slices.Contains(p.Leadership().Replicas, follower) {
 		return nil
 	}
-	seed, err := tierlog.Of(p.Log).LocalSeed()
+	seed, err := p.Log.Tier().LocalSeed()
 	if errors.Is(err, log.ErrOffsetOutOfRange) {
 		return nil
 	}

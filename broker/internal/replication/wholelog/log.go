@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 
@@ -30,7 +29,7 @@ func ForConsumer(p *replica.Partition) Log { return Log{Log: p.Log, partition: p
 func Waiting(ctx context.Context, p *replica.Partition) Log { return Log{p.Log, p, ctx} }
 
 // LocalStart returns the first offset that is read from the local log.
-func (l Log) LocalStart() int64 { return tierlog.Of(l.Log).LocalStart() }
+func (l Log) LocalStart() int64 { return l.Log.Tier().LocalStart() }
 
 // IsRemote reports whether an offset is only in tiered storage.
 func (l Log) IsRemote(offset int64) bool { return offset < l.LocalStart() && offset >= l.StartOffset() }

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/internal/logapi/tierlog"
 )
 
 const tieredKey = "remote.storage.enable"
@@ -23,7 +22,7 @@ func startTiered(t *testing.T, settings ...string) *fixture {
 }
 
 func (f *fixture) localStart(topic string) int64 {
-	return tierlog.Of(f.Partition(topic, 0).Log).LocalStart()
+	return f.Partition(topic, 0).Log.Tier().LocalStart()
 }
 
 func TestCopiedSegmentsGoBeforeAnyRecordIsDeleted(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
 
@@ -36,7 +35,7 @@ func (m *Manager) Confirming(p *replica.Partition) bool {
 func (m *Manager) CheckLocalRetention() { m.localDue.notify() }
 
 func hasRemoteOnly(p *replica.Partition) bool {
-	return tierlog.Of(p.Log).LocalStart() > p.Log.StartOffset()
+	return p.Log.Tier().LocalStart() > p.Log.StartOffset()
 }
 
 // offloads reports whether copied segments of a topic may leave the disk.
@@ -58,9 +57,9 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 		case hasRemoteOnly(p) && p.Leadership().IsLeader && !m.expiresRemote(conf):
 			m.retentionFailed(failures, p, fmt.Errorf("offsets %d to %d are only in a remote store and cannot expire; "+
 				"set gregor.remote.url and the topic's remote.storage.enable, or give them up with gregor topic trim",
-				p.Log.StartOffset(), tierlog.Of(p.Log).LocalStart()-1))
+				p.Log.StartOffset(), p.Log.Tier().LocalStart()-1))
 		case !setting.RemoteStorageEnable.Of(conf):
-			m.retentionFailed(failures, p, tierlog.Of(p.Log).Unmark())
+			m.retentionFailed(failures, p, p.Log.Tier().Unmark())
 		case m.offloads(conf):
 			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !setting.RemoteCopyDisable.Of(conf)))
 		}
@@ -68,7 +67,7 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 }
 
 func (m *Manager) expireLocal(ctx context.Context, p *replica.Partition, conf *config.Topic, roll bool) error {
-	began, tier := time.Now(), tierlog.Of(p.Log)
+	began, tier := time.Now(), p.Log.Tier()
 	markErr := tier.Mark()
 	below, expiryErr := tier.Expired(ctx, conf.LocalRetentionMs, conf.LocalRetentionBytes, roll)
 	deleted, err := m.deleteCopied(p, below, "local.retention")
@@ -79,7 +78,7 @@ func (m *Manager) expireLocal(ctx context.Context, p *replica.Partition, conf *c
 }
 
 func (m *Manager) deleteCopied(p *replica.Partition, below int64, reason string) (d Deletion, err error) {
-	tier := tierlog.Of(p.Log)
+	tier := p.Log.Tier()
 	if below <= tier.LocalStart() {
 		return d, nil
 	}
@@ -130,7 +129,7 @@ const minEarlyRoll = 256 << 10
 func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
 	conf := m.policies.of(p.Topic)
 	if m.offloads(conf) && !setting.RemoteCopyDisable.Of(conf) && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
-		_, err := tierlog.Of(p.Log).Expired(ctx, -1, 0, true)
+		_, err := p.Log.Tier().Expired(ctx, -1, 0, true)
 		m.reportFailure(p, err)
 	}
 }

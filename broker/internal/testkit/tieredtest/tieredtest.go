@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -74,7 +73,7 @@ func Roll(b *brokertest.Broker, topic string) {
 	b.T.Helper()
 	l := b.Partition(topic, 0).Log
 	kafkatest.WaitFor(b.T, func() bool {
-		_, err := tierlog.Of(l).Expired(b.T.Context(), -1, 0, true)
+		_, err := l.Tier().Expired(b.T.Context(), -1, 0, true)
 		return err == nil && l.SegmentAt(math.MaxInt64).Size() == 0
 	})
 }
@@ -99,6 +98,6 @@ func AwaitLocalStart(b *brokertest.Broker, topic string, offset int64) {
 	b.T.Helper()
 	kafkatest.WaitFor(b.T, func() bool {
 		brokertest.Part[remotelog.Config](b).Maintenance.CheckLocalRetention()
-		return tierlog.Of(b.Partition(topic, 0).Log).LocalStart() >= offset
+		return b.Partition(topic, 0).Log.Tier().LocalStart() >= offset
 	})
 }

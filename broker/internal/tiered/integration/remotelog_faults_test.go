@@ -19,7 +19,6 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/meta"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/batch"
@@ -87,8 +86,8 @@ func TestOutageCostsOnlyDiskSpace(t *testing.T) {
 		return s.Err != nil && s.PendingSegments == 3 && !s.PendingSince.IsZero() && p.Log.StartOffset() == 10 &&
 			tieredtest.Service(b).Totals().DeleteFailures > 10
 	})
-	if v, _ := tieredtest.Service(b).View(p); tierlog.Of(p.Log).LocalStart() > 40 || len(v.Unfinished) > 5 {
-		t.Errorf("the local log starts at %d, and %d segments are unfinished", tierlog.Of(p.Log).LocalStart(), len(v.Unfinished))
+	if v, _ := tieredtest.Service(b).View(p); p.Log.Tier().LocalStart() > 40 || len(v.Unfinished) > 5 {
+		t.Errorf("the local log starts at %d, and %d segments are unfinished", p.Log.Tier().LocalStart(), len(v.Unfinished))
 	}
 	store.SetFaults(nil)
 	kafkatest.WaitFor(t, func() bool { s := status(b); return s.Err == nil && s.PendingBytes == 0 && s.PendingSince.IsZero() })

@@ -102,12 +102,12 @@ func (s *Service) track() {
 }
 
 func hasRemoteOnly(r *replica.Partition) bool {
-	return tierlog.Of(r.Log).LocalStart() > r.Log.StartOffset()
+	return r.Log.Tier().LocalStart() > r.Log.StartOffset()
 }
 
 // newPartition keeps the journal of the replica's previous role, if any, so that reads go on through an election.
 func (s *Service) newPartition(r *replica.Partition, previous *partition) *partition {
-	p := &partition{Tier: tierlog.Of(r.Log), service: s, replica: r, role: roleOf(r), since: time.Now()}
+	p := &partition{Tier: r.Log.Tier(), service: s, replica: r, role: roleOf(r), since: time.Now()}
 	p.id = segments.Partition{Topic: r.Topic.Name, TopicID: r.Topic.ID, Index: r.Index}
 	if p.journal = s.metadata.Open(p.id); previous != nil {
 		p.journal, p.afterPurge = previous.journal, previous.role.purges || previous.afterPurge

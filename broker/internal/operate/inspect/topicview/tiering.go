@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 )
 
@@ -24,7 +23,7 @@ type Remote struct {
 
 func (l *local) remote(p *replica.Partition) (*Remote, error) {
 	usage, err := l.Tiered.Partition(p)
-	return &Remote{usage, tierlog.Of(p.Log).LocalStart()}, err
+	return &Remote{usage, p.Log.Tier().LocalStart()}, err
 }
 
 // Tiering sums up the partitions of a tiered topic.
