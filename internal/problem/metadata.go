@@ -57,7 +57,7 @@ var (
 	// Fix: follow the advice of that node.
 	MetadataDiverged = Kind{
 		Name: "metadata_diverged", Impact: ClientsFail, Strict: true,
-		Page: "reference/damage.md#when-the-leader-lacks-changes",
+		Page: "reference/replication.md#when-the-leader-lacks-changes",
 	}
 
 	// InternalTopicSettings means that an internal topic has a harmful setting.
