@@ -77,7 +77,7 @@ func (l *Log) cleanable(list segments, minLagMs int64, oldest bool) (Cleanable, 
 		return c, nil
 	}
 	for _, s := range list[from : len(list)-1] {
-		at, err := s.firstTime()
+		at, err := s.firstBatchTimestamp()
 		if err != nil {
 			return Cleanable{}, err
 		}
@@ -141,8 +141,8 @@ func (s *segment) modified() (int64, error) {
 	return info.ModTime().UnixMilli(), nil
 }
 
-// firstTime is the timestamp of a segment's first batch, noTime if there is none.
-func (s *segment) firstTime() (int64, error) {
+// firstBatchTimestamp is the timestamp of a segment's first batch, noTime if there is none.
+func (s *segment) firstBatchTimestamp() (int64, error) {
 	if s.size.Load() == 0 {
 		return noTime, nil
 	}
@@ -189,7 +189,7 @@ type Cleaned struct {
 // the clean can be done again. One clean of a log may run at a time. Errors: a *CorruptError names the damage; ErrCleanAgain; ErrNoSpace; ErrClosed;
 // ErrOffline; those of ctx and of Pace.
 func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
-	c := &clean{Log: l, ctx: ctx, options: o, buf: make([]byte, max(o.BufferBytes, chunkBytes))}
+	c := &cleaner{Log: l, ctx: ctx, options: o, buf: make([]byte, max(o.BufferBytes, chunkBytes))}
 	c.truncationsBefore = l.truncations.Load()
 	err := c.run()
 	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) || err != nil && c.truncated() {
@@ -204,28 +204,28 @@ func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 // errSegmentGone is a segment that went while it was cleaned.
 var errSegmentGone = errors.New("segment is not in the log any more")
 
-// clean is a Clean that runs.
-type clean struct {
+// cleaner is a Clean that runs.
+type cleaner struct {
 	*Log
-	ctx     context.Context
-	options CleanOptions
-	list    segments // those that may be cleaned
-	bound   int64    // base of the segment after them
-	index   *compact.Index
-	filter  *compact.Filter
-	legacy  int64 // modification time from which on segments keep their tombstones of magic 0 and 1
-	done    Cleaned
-	buf     []byte // for reading
-	big     []byte // for entries larger than buf
+	ctx           context.Context
+	options       CleanOptions
+	list          segments // those that may be cleaned
+	bound         int64    // base of the segment after them
+	index         *compact.Index
+	filter        *compact.Filter
+	legacyHorizon int64 // modification time from which on segments keep their tombstones of magic 0 and 1
+	done          Cleaned
+	buf           []byte // for reading
+	big           []byte // for entries larger than buf
 
 	truncationsBefore int64
 }
 
 // truncated reports whether the log was truncated during the clean. The index may then name records that are gone, and
 // older records with their keys must stay.
-func (c *clean) truncated() bool { return c.truncations.Load() != c.truncationsBefore }
+func (c *cleaner) truncated() bool { return c.truncations.Load() != c.truncationsBefore }
 
-func (c *clean) run() error {
+func (c *cleaner) run() error {
 	if err := c.writable(); err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (c *clean) run() error {
 	if first >= c.bound {
 		return nil
 	}
-	if err := c.makeIndex(first); err != nil {
+	if err := c.buildOffsetMap(first); err != nil {
 		return err
 	}
 	if c.index.End() <= first {
@@ -253,8 +253,8 @@ func (c *clean) run() error {
 		return err
 	}
 	last := c.list.find(c.index.End() - 1)
-	for _, group := range c.groups(c.list[:last+1]) {
-		if err := c.group(group); err != nil {
+	for _, group := range c.groupBySize(c.list[:last+1]) {
+		if err := c.cleanGroup(group); err != nil {
 			return err
 		}
 	}
@@ -264,7 +264,7 @@ func (c *clean) run() error {
 }
 
 // advance notes how far the log is clean now, unless it was truncated meanwhile.
-func (c *clean) advance(first int64) {
+func (c *cleaner) advance(first int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
 	if c.truncated() || c.damage.rebuild.Load() != nil {
@@ -275,8 +275,8 @@ func (c *clean) advance(first int64) {
 	}
 }
 
-// makeIndex reads the dirty segments.
-func (c *clean) makeIndex(first int64) error {
+// buildOffsetMap reads the dirty segments.
+func (c *cleaner) buildOffsetMap(first int64) error {
 	aborted, err := c.abortedFrom(first)
 	if err != nil {
 		return err
@@ -301,13 +301,13 @@ func (c *clean) makeIndex(first int64) error {
 			c.done.Full = true
 			return nil
 		}
-		c.index.Reached(c.after(from + i))
+		c.index.Reached(c.nextBase(from + i))
 	}
 	return nil
 }
 
-// after is the base of the segment after number i of those that may be cleaned.
-func (c *clean) after(i int) int64 {
+// nextBase is the base of the segment after number i of those that may be cleaned.
+func (c *cleaner) nextBase(i int) int64 {
 	if i+1 < len(c.list) {
 		return c.list[i+1].base
 	}
@@ -315,7 +315,7 @@ func (c *clean) after(i int) int64 {
 }
 
 // makeFilter prepares the second pass.
-func (c *clean) makeFilter(first int64) error {
+func (c *cleaner) makeFilter(first int64) error {
 	aborted, err := c.abortedFrom(c.list[0].base)
 	if err != nil {
 		return err
@@ -325,7 +325,7 @@ func (c *clean) makeFilter(first int64) error {
 	rules := compact.Rules{Now: now, UncertaintyMs: now - earliest, DeleteRetentionMs: c.options.DeleteRetentionMs,
 		RoundEnd: c.bound, Producers: c.lastBatches()}
 	c.filter = compact.NewFilter(c.index, rules, aborted)
-	c.legacy = math.MinInt64
+	c.legacyHorizon = math.MinInt64
 	if i := c.list.find(first - 1); i >= 0 {
 		written, err := c.list[i].modified()
 		if err != nil {
@@ -334,13 +334,13 @@ func (c *clean) makeFilter(first int64) error {
 		if c.earliest != nil { // in a cluster, the file may have been written under a clock that was ahead
 			written = min(written, earliest)
 		}
-		c.legacy = written - c.options.DeleteRetentionMs
+		c.legacyHorizon = written - c.options.DeleteRetentionMs
 	}
 	return nil
 }
 
 // abortedFrom are the aborted transactions that overlap what is cleaned, from an offset on, by their first offsets.
-func (c *clean) abortedFrom(offset int64) ([]compact.Aborted, error) {
+func (c *cleaner) abortedFrom(offset int64) ([]compact.Aborted, error) {
 	found, err := c.AbortedIn(offset, c.bound)
 	if err != nil {
 		return nil, err
@@ -371,8 +371,8 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	return last
 }
 
-// groups divides segments so that what is left of each group fits into one.
-func (c *clean) groups(list segments) []segments {
+// groupBySize divides segments so that what is left of each group fits into one.
+func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
 	var all []segments
 	for at := 0; at < len(list); {
@@ -385,7 +385,7 @@ func (c *clean) groups(list segments) []segments {
 			times += s.times.entries() * timeEntrySize
 			// Room for the last entry of the time index.
 			full := size > cfg.SegmentBytes || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
-			if full || !list[at].fits(c.after(at+n)-1) {
+			if full || !list[at].fits(c.nextBase(at+n)-1) {
 				break
 			}
 		}
@@ -397,7 +397,7 @@ func (c *clean) groups(list segments) []segments {
 
 // entries calls visit for every whole entry of s from the one that holds offset from on, until it wants no more. Checksums are checked: what is
 // damaged must be neither trusted nor removed. The bytes are valid during the call.
-func (c *clean) entries(s *segment, from int64, visit func(b []byte) (bool, error)) error {
+func (c *cleaner) entries(s *segment, from int64, visit func(b []byte) (bool, error)) error {
 	file, err := c.handles.acquire(&s.data, s, logExt)
 	if errors.Is(err, fs.ErrNotExist) {
 		return errSegmentGone
@@ -435,7 +435,7 @@ func (c *clean) entries(s *segment, from int64, visit func(b []byte) (bool, erro
 		}
 		more, err := c.visit(&scan, file, visit)
 		if err != nil {
-			return s.unread(&scan, err)
+			return s.decodeError(&scan, err)
 		}
 		if !more {
 			return nil
@@ -443,8 +443,8 @@ func (c *clean) entries(s *segment, from int64, visit func(b []byte) (bool, erro
 	}
 }
 
-// unread tells what cannot be decoded, which is damage as well, from what else ended a clean.
-func (s *segment) unread(scan *scanner, err error) error {
+// decodeError tells what cannot be decoded, which is damage as well, from what else ended a clean.
+func (s *segment) decodeError(scan *scanner, err error) error {
 	if !errors.Is(err, batch.ErrInvalid) && !errors.Is(err, batch.ErrCorrupt) && !errors.Is(err, batch.ErrTooLarge) && !errors.Is(err, batch.ErrCodec) {
 		return err
 	}
@@ -452,7 +452,7 @@ func (s *segment) unread(scan *scanner, err error) error {
 }
 
 // visit hands one entry on.
-func (c *clean) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (bool, error)) (bool, error) {
+func (c *cleaner) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (bool, error)) (bool, error) {
 	size := scan.entry.Size
 	b := c.big
 	if size <= len(scan.buf) {
@@ -478,7 +478,7 @@ func (c *clean) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (boo
 }
 
 // pace waits as long as it has to after some bytes, and looks whether the clean is to end.
-func (c *clean) pace(bytes int) error {
+func (c *cleaner) pace(bytes int) error {
 	if err := c.writable(); err != nil {
 		return err
 	}

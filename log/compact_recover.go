@@ -21,10 +21,10 @@ type leftovers struct {
 	cleaned int64              // the least base of a file with .cleaned, math.MaxInt64 if there is none
 }
 
-// endSwaps ends or takes back the compactions that an earlier process did not end. It does what Apache Kafka's start does with its own, so that the
+// recoverSwaps ends or takes back the compactions that an earlier process did not end. It does what Apache Kafka's start does with its own, so that the
 // directory may come from either. While a .cleaned file is there whose base is not above a swap's, not all files have got their .swap and nothing was
 // replaced: the swap is taken back. Else it is ended: the segments that it replaces go, and it gets their name. It reports whether files changed.
-func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
+func (l *Log) recoverSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 	left := leftovers{swaps: make(map[int64][]string), cleaned: math.MaxInt64}
 	for _, e := range entries {
 		name, swap := strings.CutSuffix(e.Name(), swapExt)
@@ -52,11 +52,11 @@ func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 		}
 		switch {
 		case !begun:
-			err = l.takeBackSwap(base, exts)
+			err = l.abortSwap(base, exts)
 		case !sized && slices.Contains(exts, logExt):
-			err = l.endUnsizedSwap(base, exts, entries)
+			err = l.recoverUnsizedSwap(base, exts, entries)
 		default:
-			err = l.endSwap(base, exts, entries)
+			err = l.completeSwap(base, exts, entries)
 		}
 		if err == nil {
 			entries, err = l.fs.List(l.Dir())
@@ -68,8 +68,8 @@ func (l *Log) endSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 	return true, nil
 }
 
-// takeBackSwap removes the files of a swap that did not begin. The .cleaned file that says so goes after it, when all of it is durably gone.
-func (l *Log) takeBackSwap(base int64, exts []string) error {
+// abortSwap removes the files of a swap that did not begin. The .cleaned file that says so goes after it, when all of it is durably gone.
+func (l *Log) abortSwap(base int64, exts []string) error {
 	l.logger.Info("removing the output of a compaction that did not end", "dir", l.Dir(), "segment", base)
 	all := segmentExts()
 	for _, ext := range slices.Backward(all[:]) { // indexes that outlast their .log would be swapped in
@@ -84,8 +84,8 @@ func (l *Log) takeBackSwap(base int64, exts []string) error {
 	return nil
 }
 
-// endSwap gives a compacted segment its name. If its .log has it already, the others follow.
-func (l *Log) endSwap(base int64, exts []string, entries []fs.DirEntry) error {
+// completeSwap gives a compacted segment its name. If its .log has it already, the others follow.
+func (l *Log) completeSwap(base int64, exts []string, entries []fs.DirEntry) error {
 	l.logger.Info("ending a compaction that was swapping its output in", "dir", l.Dir(), "segment", base)
 	if slices.Contains(exts, logExt) {
 		end, err := l.swapEnd(base, entries)

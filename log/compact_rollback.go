@@ -21,8 +21,8 @@ type unsizedSwap struct {
 	split     bool      // Kafka was dividing one segment among several swaps
 }
 
-// endUnsizedSwap rolls the swap back if it may have been cut. Without its originals, it reports the offsets in doubt.
-func (l *Log) endUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) error {
+// recoverUnsizedSwap rolls the swap back if it may have been cut. Without its originals, it reports the offsets in doubt.
+func (l *Log) recoverUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) error {
 	end, err := l.swapEnd(base, entries)
 	if err != nil {
 		return err
@@ -30,7 +30,7 @@ func (l *Log) endUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) e
 	s := unsizedSwap{Log: l, base: base, end: end, next: math.MaxInt64}
 	s.findOriginals(entries)
 	if s.next == end || s.next == math.MaxInt64 {
-		return l.endSwap(base, exts, entries)
+		return l.completeSwap(base, exts, entries)
 	}
 	originals, err := s.restorable()
 	if err != nil {
@@ -40,7 +40,7 @@ func (l *Log) endUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) e
 		if err := s.restore(originals); err != nil {
 			return err
 		}
-		return l.takeBackSwap(base, exts)
+		return l.abortSwap(base, exts)
 	}
 	if err := s.keepAndReport(); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (l *Log) endUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) e
 	if entries, err = l.fs.List(l.Dir()); err != nil {
 		return err
 	}
-	return l.endSwap(base, exts, entries)
+	return l.completeSwap(base, exts, entries)
 }
 
 func (s *unsizedSwap) path(base int64, ext string) string {

@@ -20,30 +20,30 @@ import (
 //
 // The old segments go one after the other, durably: those that are left after a cut are the newest, so that no record comes back without what
 // came after it.
-func (c *clean) swap(out *output, old segments) error {
+func (c *cleaner) swap(out *output, old segments) error {
 	c.files.Lock()
 	defer c.files.Unlock()
 	if err := cmp.Or(c.settle(), c.voidSealed()); err != nil {
-		return c.giveUp(out, err)
+		return c.discardOutput(out, err)
 	}
-	if c.truncated() || !c.holds(old) {
-		return c.giveUp(out, errSegmentGone)
+	if c.truncated() || !c.stillInLog(old) {
+		return c.discardOutput(out, errSegmentGone)
 	}
 	if err := c.withdraw(baseRange{old[0].base, old.active().base + 1}); err != nil {
-		return c.giveUp(out, c.cannotWrite(err))
+		return c.discardOutput(out, c.writeError(err))
 	}
 	defer c.reinstate()
-	fresh, err := out.publishable(old[0])
+	fresh, err := out.openSegment(old[0])
 	if err != nil {
-		return c.giveUp(out, c.cannotWrite(err))
+		return c.discardOutput(out, c.writeError(err))
 	}
-	if err := c.armSwap(out); err != nil {
+	if err := c.renameToSwap(out); err != nil {
 		closeFresh(fresh)
 		return err
 	}
-	snapshots := c.exchange(fresh, old)
+	snapshots := c.replaceInList(fresh, old)
 	c.damage.changing.Store(nil) // discard records the size of fresh before the first original goes; see swapHasBegun
-	err = c.replace(fresh, old)
+	err = c.replaceOnDisk(fresh, old)
 	for _, f := range []*sharedFile{&fresh.data, &fresh.offsets.file, &fresh.times.file, &fresh.aborted.file} {
 		if f.file != nil {
 			c.handles.release(f)
@@ -61,15 +61,15 @@ func (c *clean) swap(out *output, old segments) error {
 	return nil
 }
 
-// holds says that old are in the log yet, one after the other.
-func (c *clean) holds(old segments) bool {
+// stillInLog says that old are in the log yet, one after the other.
+func (c *cleaner) stillInLog(old segments) bool {
 	list := *c.Log.list.Load()
 	i := slices.Index(list, old[0])
 	return i >= 0 && i+len(old) < len(list) && slices.Equal(list[i:i+len(old)], old)
 }
 
-// publishable is the segment of out with open handles, under the names that its files will have.
-func (out *output) publishable(first *segment) (*segment, error) {
+// openSegment is the segment of out with open handles, under the names that its files will have.
+func (out *output) openSegment(first *segment) (*segment, error) {
 	s := newSegment(out.log, out.base)
 	s.data.adopt(out.file)
 	for _, x := range []struct{ to, from *sparse }{{&s.offsets, &out.offsets}, {&s.times, &out.times}, {&s.aborted, &out.segment.aborted}} {
@@ -103,9 +103,9 @@ func closeFresh(s *segment) {
 	}
 }
 
-// armSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails
+// renameToSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails
 // nothing of them may stay, since a later start would take it for a clean of what the log is then.
-func (c *clean) armSwap(out *output) error {
+func (c *cleaner) renameToSwap(out *output) error {
 	dir := c.Dir()
 	err := c.renameAll(out.base, cleanedExt, swapExt)
 	if err == nil {
@@ -125,7 +125,7 @@ func (c *clean) armSwap(out *output) error {
 	if undo != nil {
 		return c.setOffline(fmt.Errorf("taking back a swap of %s: %w", dir, errors.Join(undo, err)))
 	}
-	return c.cannotWrite(err)
+	return c.writeError(err)
 }
 
 // renameAll renames the files of a segment from one suffix to another. A transaction index may not be there, nor any index after an older failure.
@@ -140,14 +140,14 @@ func (l *Log) renameAll(base int64, from, to string) error {
 	return nil
 }
 
-// exchange publishes the log with fresh in the place of old, and returns the producer snapshots that go with old.
-func (c *clean) exchange(fresh *segment, old segments) (snapshots []int64) {
+// replaceInList publishes the log with fresh in the place of old, and returns the producer snapshots that go with old.
+func (c *cleaner) replaceInList(fresh *segment, old segments) (snapshots []int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := *c.Log.list.Load()
 	i := slices.Index(list, old[0]) // Log.files is held: it is there
 	next := list[i+len(old)]
-	c.liftHigh(old, next.base)
+	c.moveHighWatermark(old, next.base)
 	changed := slices.Concat(list[:i], segments{fresh}, list[i+len(old):])
 	c.purges.add(c.filter.TakePurged(), func() { c.Log.list.Store(&changed) })
 	newest, _ := c.snapshots.newest()
@@ -161,9 +161,9 @@ func (c *clean) exchange(fresh *segment, old segments) (snapshots []int64) {
 	return snapshots
 }
 
-// liftHigh moves the high watermark from the end of a segment that goes to the same offset at the start of the next. It is stored before the list, which
+// moveHighWatermark moves the high watermark from the end of a segment that goes to the same offset at the start of the next. It is stored before the list, which
 // readers load first.
-func (c *clean) liftHigh(old segments, next int64) {
+func (c *cleaner) moveHighWatermark(old segments, next int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
 	high := c.high.load()
@@ -172,8 +172,8 @@ func (c *clean) liftHigh(old segments, next int64) {
 	}
 }
 
-// replace takes the old files away and gives the new ones their names.
-func (c *clean) replace(fresh *segment, old segments) error {
+// replaceOnDisk takes the old files away and gives the new ones their names.
+func (c *cleaner) replaceOnDisk(fresh *segment, old segments) error {
 	if err := c.discard(old); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ type output struct {
 }
 
 // newOutput makes the file. One that is there is left from a clean that failed.
-func (c *clean) newOutput(base int64) (*output, error) {
+func (c *cleaner) newOutput(base int64) (*output, error) {
 	s := newSegment(c.Log, base)
 	s.suffix = cleanedExt
 	for _, ext := range segmentExts() {
@@ -47,27 +47,27 @@ func (c *clean) newOutput(base int64) (*output, error) {
 // segmentExts are the files of a segment; the .log is the segment and comes first.
 func segmentExts() [4]string { return [4]string{logExt, indexExt, timeExt, txnExt} }
 
-// group cleans segments into one and swaps it in.
-func (c *clean) group(old segments) error {
+// cleanGroup cleans segments into one and swaps it in.
+func (c *cleaner) cleanGroup(old segments) error {
 	out, err := c.newOutput(old[0].base)
 	if err != nil {
-		return c.cannotWrite(err)
+		return c.writeError(err)
 	}
 	before := c.filter.Stats()
-	err = c.fill(out, old)
+	err = c.cleanInto(out, old)
 	after := c.filter.Stats()
 	if err == nil && len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() && after.EntriesRebuilt == before.EntriesRebuilt {
 		// Nothing went.
 		c.done.Filter = after
 		c.done.SegmentsOld++
 		c.done.SegmentsNew++
-		return c.giveUp(out, nil)
+		return c.discardOutput(out, nil)
 	}
 	if err == nil {
 		err = out.finish(old)
 	}
 	if err != nil {
-		return c.giveUp(out, c.cannotWrite(err))
+		return c.discardOutput(out, c.writeError(err))
 	}
 	if err := c.swap(out, old); err != nil {
 		return err
@@ -78,16 +78,16 @@ func (c *clean) group(old segments) error {
 	return nil
 }
 
-// cannotWrite says where an error comes from; a full disk is told from others.
-func (c *clean) cannotWrite(err error) error {
+// writeError says where an error comes from; a full disk is told from others.
+func (c *cleaner) writeError(err error) error {
 	if osfile.NoSpace(err) {
 		return fmt.Errorf("%w: cleaning %s: %w", ErrNoSpace, c.Dir(), err)
 	}
 	return fmt.Errorf("cleaning %s: %w", c.Dir(), err)
 }
 
-// giveUp closes and removes what was written.
-func (c *clean) giveUp(out *output, cause error) error {
+// discardOutput closes and removes what was written.
+func (c *cleaner) discardOutput(out *output, cause error) error {
 	err := out.file.Close()
 	for _, ext := range segmentExts() {
 		if e := c.fs.Remove(out.path(ext)); e != nil && !errors.Is(e, fs.ErrNotExist) {
@@ -100,8 +100,8 @@ func (c *clean) giveUp(out *output, cause error) error {
 	return err
 }
 
-// fill passes the segments through the filter into out.
-func (c *clean) fill(out *output, old segments) error {
+// cleanInto passes the segments through the filter into out.
+func (c *cleaner) cleanInto(out *output, old segments) error {
 	for _, s := range old {
 		written, err := s.modified()
 		if errors.Is(err, fs.ErrNotExist) {
@@ -110,9 +110,9 @@ func (c *clean) fill(out *output, old segments) error {
 		if err != nil {
 			return err
 		}
-		c.filter.KeepLegacyDeletes = written > c.legacy
+		c.filter.KeepLegacyDeletes = written > c.legacyHorizon
 		c.filter.KeepDeletesFrom(c.purges.heldFrom())
-		if err := c.entries(s, s.base, func(b []byte) (bool, error) { return true, c.pass(out, b) }); err != nil {
+		if err := c.entries(s, s.base, func(b []byte) (bool, error) { return true, c.filterEntry(out, b) }); err != nil {
 			return err
 		}
 	}
@@ -123,8 +123,8 @@ func (c *clean) fill(out *output, old segments) error {
 	return out.write()
 }
 
-// pass adds what is left of one entry to out.
-func (c *clean) pass(out *output, b []byte) error {
+// filterEntry adds what is left of one entry to out.
+func (c *cleaner) filterEntry(out *output, b []byte) error {
 	from := len(out.buf)
 	var err error
 	if out.buf, err = c.filter.Entry(out.buf, b); err != nil || len(out.buf) == from {

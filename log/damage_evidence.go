@@ -22,7 +22,7 @@ func (r *recovery) checkContents(logStart int64) error {
 	if err != nil {
 		return err
 	}
-	r.point, r.visible = max(r.point, c.end), max(r.visible, c.end)
+	r.recoveryPoint, r.visible = max(r.recoveryPoint, c.end), max(r.visible, c.end)
 	if err := r.checkSegments(&c); err != nil {
 		return err
 	}
@@ -31,13 +31,13 @@ func (r *recovery) checkContents(logStart int64) error {
 			return err
 		}
 	}
-	if r.stored != nil && r.stored.between(c.start, c.end).checksum() != c.epochs {
+	if r.storedEpochs != nil && r.storedEpochs.between(c.start, c.end).checksum() != c.epochs {
 		r.logger.Warn("leader epoch checkpoint is not the one that was written, the batches are read instead",
 			"file", filepath.Join(r.Dir(), epochFile))
-		r.stored = nil
+		r.storedEpochs = nil
 	}
-	if r.stored == nil && c.start < c.end {
-		r.fast = false // a fast boot would go on without epochs
+	if r.storedEpochs == nil && c.start < c.end {
+		r.fastBoot = false // a fast boot would go on without epochs
 	}
 	return r.checkTierMark(c.tier)
 }
@@ -45,10 +45,10 @@ func (r *recovery) checkContents(logStart int64) error {
 // checkFirstSegment keeps a replica without Options.Contents from imposing a log start that nobody has decided. At a
 // clean stop, every gregor has checkpointed its log start, and Kafka has dropped the leader epochs below it.
 func (r *recovery) checkFirstSegment(logStart int64) error {
-	if !r.replicated || !r.clean || r.keepGaps || r.isTiered() || len(r.stored) == 0 || len(r.inv.bases) == 0 {
+	if !r.replicated || !r.cleanStop || r.keepGaps || r.isTiered() || len(r.storedEpochs) == 0 || len(r.inv.bases) == 0 {
 		return nil
 	}
-	if start := max(logStart, r.stored[0].Start); start < r.inv.bases[0] {
+	if start := max(logStart, r.storedEpochs[0].Start); start < r.inv.bases[0] {
 		return r.ReportLoss(Loss{From: start, To: r.inv.bases[0], Reason: "the oldest segments are gone"})
 	}
 	return nil
@@ -68,11 +68,11 @@ func (r *recovery) checkSegments(c *contents) error {
 		var found []Loss
 		switch last := i == len(c.segments)-1 && want.next >= c.end; {
 		case size < want.size:
-			found, err = r.missingOf(want, size, c.start, last)
+			found, err = r.lossesOfShortSegment(want, size, c.start, last)
 		case want.size == fillerSize && want.next == want.base+1: // a lost segment of one record is back
 			r.removeSnapshotsFrom(want.next)
 		case want.next < c.end || r.hasSegment(want.next):
-			found, err = r.replacedOf(want, size)
+			found, err = r.lossesOfLargerSegment(want, size)
 		}
 		if err != nil {
 			return err
@@ -93,9 +93,9 @@ func (r *recovery) checkSegments(c *contents) error {
 	return nil
 }
 
-// missingOf returns what is lost with a segment that is gone or too short. The last one may have grown since it was
+// lossesOfShortSegment returns what is lost with a segment that is gone or too short. The last one may have grown since it was
 // recorded.
-func (r *recovery) missingOf(want segmentSpan, size, start int64, last bool) ([]Loss, error) {
+func (r *recovery) lossesOfShortSegment(want segmentSpan, size, start int64, last bool) ([]Loss, error) {
 	name := fileName(want.base, logExt)
 	m := Loss{From: max(want.base, start), To: want.next, Reason: name + " is gone", file: want.segmentFile}
 	if size >= 0 {
@@ -110,9 +110,9 @@ func (r *recovery) missingOf(want segmentSpan, size, start int64, last bool) ([]
 	return r.uncovered(m)
 }
 
-// replacedOf judges a sealed segment that is larger than it was. In a compacted log that is a version from before a
+// lossesOfLargerSegment judges a sealed segment that is larger than it was. In a compacted log that is a version from before a
 // compaction, which lacks the segments that were merged into it, and may have records whose tombstones are gone.
-func (r *recovery) replacedOf(want segmentSpan, size int64) ([]Loss, error) {
+func (r *recovery) lossesOfLargerSegment(want segmentSpan, size int64) ([]Loss, error) {
 	m := Loss{From: want.base, To: want.next, file: want.segmentFile,
 		Reason: fmt.Sprintf("%s has %d bytes instead of %d", fileName(want.base, logExt), size, want.size)}
 	parts, err := r.uncovered(m)
@@ -179,7 +179,7 @@ func (r *recovery) checkTierMark(want *tierMark) error {
 // compaction. It reads the end of each, which only the first start after an upgrade pays for.
 func (r *recovery) checkHoles() error {
 	compacted := r.cfg.Load().Compacted || r.cleanBelow.Load() > 0 || r.NeedsRebuild()
-	if r.contents != "" || !r.replicated || r.fast || r.keepGaps || compacted {
+	if r.contents != "" || !r.replicated || r.fastBoot || r.keepGaps || compacted {
 		return nil
 	}
 	var holes []Loss

@@ -30,7 +30,7 @@ type headerCheck struct {
 func (c *headerCheck) next() error {
 	pos := c.scan.pos
 	err := c.scan.next()
-	if e := &c.scan.entry; err == nil && c.clean && !c.fast && e.Magic < 2 {
+	if e := &c.scan.entry; err == nil && c.cleanStop && !c.fastBoot && e.Magic < 2 {
 		// No checksum has been verified, and one wrong bit makes a batch look like a message of magic 0.
 		c.scan.pos, c.scan.verify = pos, true
 		err = c.scan.next()
@@ -55,7 +55,7 @@ func (c *headerCheck) next() error {
 }
 
 func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
-	epoch, known := c.stored.at(e.BaseOffset)
+	epoch, known := c.storedEpochs.at(e.BaseOffset)
 	contradicted := c.isSyncPoint(c.segment, c.scan.pos) && e.LastOffset+1 != c.syncPoint.Offset
 	return e.BaseOffset != c.end || contradicted || known && e.Magic >= 2 && e.LeaderEpoch != epoch
 }
@@ -65,7 +65,7 @@ func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
 // of a log offline.
 func (c *headerCheck) leaveToScrub(pos int64, damage error) bool {
 	e, ok := c.peek(pos, nil)
-	if !ok || c.replicated || e.BaseOffset != c.end || e.LastOffset >= min(c.point, c.provenEnd) {
+	if !ok || c.replicated || e.BaseOffset != c.end || e.LastOffset >= min(c.recoveryPoint, c.provenEnd) {
 		return false
 	}
 	end := pos + int64(e.Size)
@@ -194,15 +194,15 @@ func (c *headerCheck) fromNeighbours(pos int64, p prefix) prefix {
 // rightEpoch returns the checkpoint's leader epoch for e, and whether that overrules the one in e. The checkpoint may
 // be wrong itself, so it needs a witness: leader epochs never fall.
 func (c *headerCheck) rightEpoch(e *batch.Entry, after boundary) (epoch int32, wrong bool) {
-	epoch, known := c.stored.at(e.BaseOffset)
+	epoch, known := c.storedEpochs.at(e.BaseOffset)
 	if !known || e.Magic < 2 {
 		return 0, false
 	}
 	if after.isSyncPoint {
 		return epoch, after.leaderEpoch == epoch && e.LeaderEpoch != -1
 	}
-	previous, _ := c.stored.at(max(e.BaseOffset-1, c.stored[0].Start))
-	next, _ := c.stored.at(after.offset)
+	previous, _ := c.storedEpochs.at(max(e.BaseOffset-1, c.storedEpochs[0].Start))
+	next, _ := c.storedEpochs.at(after.offset)
 	oneBit := bits.OnesCount32(uint32(e.LeaderEpoch^epoch)) == 1
 	falls := e.LeaderEpoch > next || e.LeaderEpoch < previous && c.lastEpoch == previous || e.LeaderEpoch < -1
 	return epoch, oneBit && after.leaderEpoch == next && falls
@@ -257,7 +257,7 @@ func (c *headerCheck) claimAt(pos int64) (b boundary, next batch.Entry, ok bool)
 	if i := slices.Index(c.list, c.segment); i >= 0 && i < len(c.list)-1 {
 		return boundary{offset: c.list[i+1].base, leaderEpoch: -1, confirmed: true}, next, true
 	}
-	return boundary{offset: c.point, leaderEpoch: -1}, next, c.clean
+	return boundary{offset: c.recoveryPoint, leaderEpoch: -1}, next, c.cleanStop
 }
 
 // peek reads the header at pos as if it began with start, without moving the scanner.

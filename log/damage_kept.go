@@ -25,8 +25,8 @@ func (l *Log) saveCommitted(cut mark) {
 		return
 	}
 	logger := l.logger.With("dir", l.Dir(), "offset", cut.offset, "high_watermark", high, "end", l.EndOffset())
-	path := filepath.Join(l.Dir(), l.savedName(cut.offset, savedExt))
-	l.pruneSaved(savedExt)
+	path := filepath.Join(l.Dir(), l.keptName(cut.offset, savedExt))
+	l.pruneKept(savedExt)
 	saved, whole, err := l.copyFrom(cut, path)
 	if err != nil {
 		_ = l.fs.Remove(path) // it may not exist
@@ -37,8 +37,8 @@ func (l *Log) saveCommitted(cut mark) {
 		"gregor repair prints or deletes their copy", "copy", path, "bytes", saved, "complete", whole)
 }
 
-// savedName returns a name for a copy of the records from offset on.
-func (l *Log) savedName(offset int64, ext string) string {
+// keptName returns a name for a copy of the records from offset on.
+func (l *Log) keptName(offset int64, ext string) string {
 	return fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(offset, ext))
 }
 
@@ -74,8 +74,8 @@ func (s *segment) copyTo(w io.Writer, pos, size int64) (int64, error) {
 	return io.Copy(w, io.NewSectionReader(file, pos, size))
 }
 
-// pruneSaved makes room for one more copy by removing the oldest.
-func (l *Log) pruneSaved(ext string) {
+// pruneKept makes room for one more copy by removing the oldest.
+func (l *Log) pruneKept(ext string) {
 	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
 	var names []string
 	for _, e := range entries {

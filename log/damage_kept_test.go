@@ -11,11 +11,11 @@ func TestCopiesOfOrdinaryCrashesExpireWithTheLog(t *testing.T) {
 	o := rolledOptions(faultfs.New(newFS(t)))
 	l, _ := rolled(t, o, 5)
 	stays := map[string]bool{
-		l.savedName(6, tornExt):          false,
-		l.savedName(7, tornExt):          true,
+		l.keptName(6, tornExt):           false,
+		l.keptName(7, tornExt):           true,
 		fileName(6, "-1"+UnconfirmedExt): false,
 		fileName(7, "-1"+UnconfirmedExt): true,
-		l.savedName(6, savedExt):         true,
+		l.keptName(6, savedExt):          true,
 	}
 	for name := range stays {
 		must(t, writeFile(o.FS, filepath.Join(o.Dir, name), []byte("records")))

@@ -76,7 +76,7 @@ func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
 		if base >= m.To || m.From >= m.To {
 			break
 		}
-		end, err := r.reach(base)
+		end, err := r.cachedFileEnd(base)
 		if err != nil {
 			return nil, err
 		}
@@ -96,12 +96,12 @@ func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
 	return parts, nil
 }
 
-// reach is fileEnd, but remembers the last result: a run of missing segments asks for the same file each time.
-func (r *recovery) reach(base int64) (_ mark, err error) {
-	if r.reached.segment != base || r.reached.pos == 0 {
-		r.reached, err = r.fileEnd(base)
+// cachedFileEnd is fileEnd, but remembers the last result: a run of missing segments asks for the same file each time.
+func (r *recovery) cachedFileEnd(base int64) (_ mark, err error) {
+	if r.lastFileEnd.segment != base || r.lastFileEnd.pos == 0 {
+		r.lastFileEnd, err = r.fileEnd(base)
 	}
-	return r.reached, err
+	return r.lastFileEnd, err
 }
 
 // knownLosses adds to Losses what an outdated or damaged LossFile lacks. A removed one has accepted them all.
@@ -133,7 +133,7 @@ func (r *recovery) reviewLosses() error {
 		}
 		if !slices.Equal(parts, []Loss{m}) {
 			r.logger.Info("missing records are back", "dir", r.Dir(), "from", m.From)
-			r.stored = nil // the leader epochs of these records may have been dropped
+			r.storedEpochs = nil // the leader epochs of these records may have been dropped
 		}
 		left = append(left, parts...)
 	}
@@ -157,11 +157,11 @@ func (r *recovery) stillMissing(m Loss) ([]Loss, error) {
 
 // allowForLostEnd lowers the recovery point of a log that is known to have lost the records before it.
 func (r *recovery) allowForLostEnd() error {
-	if len(r.inv.bases) == 0 || !r.lostUpTo(r.point) {
+	if len(r.inv.bases) == 0 || !r.lostUpTo(r.recoveryPoint) {
 		return nil
 	}
 	end, err := r.fileEnd(slices.Max(r.inv.bases))
-	r.point = min(r.point, end.offset)
+	r.recoveryPoint = min(r.recoveryPoint, end.offset)
 	return err
 }
 

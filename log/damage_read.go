@@ -81,7 +81,7 @@ func (c readCheck) scan(file vfs.File, first place, to, size int64) (end int64, 
 // walk returns the first damage that affects the positions [from, to). It begins before them, because the search passes
 // a batch whose offset is too low. It ends after them, because an offset that is too high shows only in the next batch.
 func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error) {
-	var last checked // zero at the start, and after damage
+	var last verifiedBatch // zero at the start, and after damage
 	var intactFrom int64
 	for {
 		at, floor := scan.pos, c.segment.base
@@ -96,7 +96,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 		}
 		switch {
 		case at < from && (err != nil || scan.pos > from): // the index has led the search around this
-			scan.pos, last = from, checked{}
+			scan.pos, last = from, verifiedBatch{}
 			continue
 		case err == io.EOF:
 		case err != nil:
@@ -106,7 +106,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			if last.followsGap() && e.BaseOffset < floor && e.BaseOffset > last.floor {
 				pos = last.pos // either batch may be the damaged one
 			}
-			last = checked{}
+			last = verifiedBatch{}
 		default:
 			if last.Size == 0 && at > 0 {
 				intactFrom = scan.pos
@@ -114,7 +114,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			if e.BaseOffset <= c.offset {
 				damage = nil // it has only taken earlier offsets
 			}
-			last = checked{*e, at, floor}
+			last = verifiedBatch{*e, at, floor}
 		}
 		if damage != nil && at >= from {
 			return pos, damage

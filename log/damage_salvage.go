@@ -156,12 +156,12 @@ func SurveyLosses(o Options) ([]Loss, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &lossSurvey{Options: &o, losses: decodeLosses(string(list)), open: map[int64]bool{}}
+	s := &undecidedScan{Options: &o, losses: decodeLosses(string(list)), open: map[int64]bool{}}
 	if err := s.readTierMark(bases); err != nil {
 		return nil, err
 	}
 	for _, base := range bases {
-		if s.reach(base) {
+		if s.markUpTo(base) {
 			break
 		}
 		if err := s.readSegment(fileName(base, logExt)); err != nil {
@@ -169,13 +169,13 @@ func SurveyLosses(o Options) ([]Loss, error) {
 		}
 	}
 	for s.next < len(s.losses) {
-		s.reach(s.losses[s.next].From)
+		s.markUpTo(s.losses[s.next].From)
 	}
 	return s.losses, nil
 }
 
-// lossSurvey follows the transactions of a log to set Loss.Undecided, which LossFile does not store.
-type lossSurvey struct {
+// undecidedScan follows the transactions of a log to set Loss.Undecided, which LossFile does not store.
+type undecidedScan struct {
 	*Options
 	losses []Loss
 	next   int            // the first loss that is not yet reached
@@ -183,7 +183,7 @@ type lossSurvey struct {
 	unsure bool           // some earlier batches cannot be read
 }
 
-func (s *lossSurvey) readTierMark(bases []int64) error {
+func (s *undecidedScan) readTierMark(bases []int64) error {
 	b, err := vfs.ReadFile(s.FS, filepath.Join(s.Dir, tierDir, tierMarkFile), maxEpochFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -201,8 +201,8 @@ func (s *lossSurvey) readTierMark(bases []int64) error {
 	return nil
 }
 
-// reach judges the losses that begin at or below offset, and reports whether none is left.
-func (s *lossSurvey) reach(offset int64) (done bool) {
+// markUpTo judges the losses that begin at or below offset, and reports whether none is left.
+func (s *undecidedScan) markUpTo(offset int64) (done bool) {
 	for ; s.next < len(s.losses) && s.losses[s.next].From <= offset; s.next++ {
 		m := &s.losses[s.next]
 		m.Undecided = m.To != UnknownEnd && m.From > s.LogStart && (s.unsure || len(s.open) > 0)
@@ -210,7 +210,7 @@ func (s *lossSurvey) reach(offset int64) (done bool) {
 	return s.next == len(s.losses)
 }
 
-func (s *lossSurvey) readSegment(name string) error {
+func (s *undecidedScan) readSegment(name string) error {
 	file, err := s.FS.OpenRead(filepath.Join(s.Dir, name))
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func (s *lossSurvey) readSegment(name string) error {
 	}
 	header := make([]byte, batch.HeaderSize)
 	_, err = SurveySegment(file, name, 0, size, false, func(pos int64, e batch.Entry) error {
-		if s.reach(e.BaseOffset) {
+		if s.markUpTo(e.BaseOffset) {
 			return ErrStop
 		}
 		if e.Magic < 2 {

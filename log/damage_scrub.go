@@ -109,17 +109,17 @@ type segmentCheck struct {
 	found  []Damage
 	points seekPoints
 	// The two batches before the current one. A size of 0 means that there is none, or that it was damaged.
-	last, beforeLast checked
+	last, beforeLast verifiedBatch
 }
 
-// checked is a batch with a valid checksum.
-type checked struct {
+// verifiedBatch is a batch with a valid checksum.
+type verifiedBatch struct {
 	batch.Entry
 	pos   int64
 	floor int64 // the lowest offset that it could have had
 }
 
-func (b *checked) followsGap() bool { return b.Size > 0 && b.BaseOffset > b.floor }
+func (b *verifiedBatch) followsGap() bool { return b.Size > 0 && b.BaseOffset > b.floor }
 
 // open opens handles of its own. Under Log.files, the names are those of the segments in the list.
 func (c *segmentCheck) open(o ScrubOptions) error {
@@ -142,7 +142,7 @@ func (c *segmentCheck) open(o ScrubOptions) error {
 		c.limit = list[i+1].base
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		c.note(errFileMissing, 0, c.scan.end, s.base, c.limit)
+		c.addDamage(errFileMissing, 0, c.scan.end, s.base, c.limit)
 		c.scan.pos = c.scan.end
 		return nil
 	} else if err != nil {
@@ -171,7 +171,7 @@ func (c *segmentCheck) run() error {
 		from, first, search := c.scan.pos, c.next, c.scan.pos+1
 		switch err := c.scan.next(); {
 		case err == io.EOF:
-			c.checkEpoch(&checked{})
+			c.checkEpoch(&verifiedBatch{})
 			c.indexes.end()
 			return nil
 		case isDamage(err) || isUnreadable(err) || errors.Is(err, io.ErrUnexpectedEOF):
@@ -179,7 +179,7 @@ func (c *segmentCheck) run() error {
 		case err != nil:
 			return err
 		case c.scan.entry.BaseOffset >= c.next && c.scan.entry.LastOffset < c.limit:
-			c.accept(checked{c.scan.entry, from, first})
+			c.accept(verifiedBatch{c.scan.entry, from, first})
 			continue
 		default:
 			e := &c.scan.entry
@@ -200,11 +200,11 @@ func (c *segmentCheck) run() error {
 			return err
 		}
 		places := len(c.found)
-		c.note(damage, from, c.scan.pos, first, c.next)
+		c.addDamage(damage, from, c.scan.pos, first, c.next)
 		if len(c.found) > places {
 			c.found[places].Salvageable = salvageable
 		}
-		c.last, c.beforeLast = checked{}, checked{}
+		c.last, c.beforeLast = verifiedBatch{}, verifiedBatch{}
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func isUnreadable(err error) bool {
 }
 
 // accept compares a batch that fits between its neighbours with the leader epochs and the indexes.
-func (c *segmentCheck) accept(b checked) {
+func (c *segmentCheck) accept(b verifiedBatch) {
 	c.checkEpoch(&b)
 	c.checkIndexes(&b)
 	c.addSeekPoint(&b)
@@ -224,14 +224,14 @@ func (c *segmentCheck) accept(b checked) {
 
 // checkEpoch reports the last batch if it alone contradicts the leader epochs of the log. Those are only a hint, so
 // they count for nothing where a neighbour contradicts them too.
-func (c *segmentCheck) checkEpoch(following *checked) {
+func (c *segmentCheck) checkEpoch(following *verifiedBatch) {
 	b := &c.last
 	want, known := c.epochs.at(b.BaseOffset)
 	if b.Size == 0 || b.Magic < 2 || !known || b.LeaderEpoch == want || c.segment.vouchedFor(b.pos) {
 		return
 	}
 	witnesses := 0
-	for _, neighbour := range []*checked{&c.beforeLast, following} {
+	for _, neighbour := range []*verifiedBatch{&c.beforeLast, following} {
 		if epoch, known := c.epochs.at(neighbour.BaseOffset); neighbour.Size > 0 && known {
 			if neighbour.LeaderEpoch != epoch {
 				return
@@ -240,7 +240,7 @@ func (c *segmentCheck) checkEpoch(following *checked) {
 		}
 	}
 	if witnesses > 0 {
-		c.note(fmt.Errorf("%w: leader epoch %d where %d is due", batch.ErrCorrupt, b.LeaderEpoch, want),
+		c.addDamage(fmt.Errorf("%w: leader epoch %d where %d is due", batch.ErrCorrupt, b.LeaderEpoch, want),
 			b.pos, b.pos+int64(b.Size), b.floor, b.LastOffset+1)
 	}
 }
@@ -253,8 +253,8 @@ func (list epochList) at(offset int64) (epoch int32, known bool) {
 	return list[list.first(offset)].Epoch, true
 }
 
-// note adds damage, and joins it with earlier damage that it touches.
-func (c *segmentCheck) note(err error, pos, end, first, next int64) {
+// addDamage adds damage, and joins it with earlier damage that it touches.
+func (c *segmentCheck) addDamage(err error, pos, end, first, next int64) {
 	if n := len(c.found); n > 0 && (c.found[n-1].End >= pos || n == maxDamages) {
 		c.found[n-1].End, c.found[n-1].Next = end, next
 		c.found[n-1].Salvageable = false
@@ -317,7 +317,7 @@ func (p *seekPoints) floor(offset int64) place {
 	return (*p)[above-1]
 }
 
-func (c *segmentCheck) addSeekPoint(b *checked) {
+func (c *segmentCheck) addSeekPoint(b *verifiedBatch) {
 	if c.last.Size == 0 || b.pos-c.points[len(c.points)-1].pos >= seekPointInterval {
 		c.points = append(c.points, place{pos: b.pos, size: b.Size, offset: b.BaseOffset})
 	}

@@ -73,7 +73,7 @@ func (x *indexCheck) end() {
 }
 
 // checkIndexes takes the entries that belong to b.
-func (c *segmentCheck) checkIndexes(b *checked) {
+func (c *segmentCheck) checkIndexes(b *verifiedBatch) {
 	x, base := &c.indexes, c.segment.base
 	if b.pos == 0 {
 		x.advance(&x.offsets)
@@ -106,7 +106,7 @@ func (c *segmentCheck) checkIndexes(b *checked) {
 	case offset == b.LastOffset || offset == b.BaseOffset || b.Magic < 2 && offset >= b.floor && offset < c.limit:
 	case offset > b.LastOffset && c.isLastOffsetAhead(offset):
 	case c.couldEndAt(b, offset) && !c.segment.vouchedFor(b.pos):
-		c.note(fmt.Errorf("%w: the batch ends at offset %d, but the index says %d", batch.ErrCorrupt, b.LastOffset, offset),
+		c.addDamage(fmt.Errorf("%w: the batch ends at offset %d, but the index says %d", batch.ErrCorrupt, b.LastOffset, offset),
 			b.pos, b.pos+int64(b.Size), b.floor, c.offsetAfter())
 	default:
 		x.fail("offset %d is not at byte %d", offset, pos)
@@ -137,7 +137,7 @@ func (c *segmentCheck) isLastOffsetAhead(offset int64) bool {
 }
 
 // couldEndAt reports whether the gaps around b leave room for it to end at offset. The index is then the only witness.
-func (c *segmentCheck) couldEndAt(b *checked, offset int64) bool {
+func (c *segmentCheck) couldEndAt(b *verifiedBatch, offset int64) bool {
 	return b.Magic == 2 && offset-(b.LastOffset-b.BaseOffset) >= b.floor && offset < c.offsetAfter()
 }
 

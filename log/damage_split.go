@@ -59,7 +59,7 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 	if damage != nil {
 		reason = fmt.Sprintf("%s was damaged at byte %d: %v", s.name(logExt), t.start, damage)
 	}
-	if damage != nil && r.end < r.point && r.salvagesCheckpointed() {
+	if damage != nil && r.end < r.recoveryPoint && r.salvagesCheckpointed() {
 		err = r.ReportLoss(Loss{From: r.end, To: next.offset, Reason: reason})
 	} else {
 		err = r.reportUpTo(next.offset, reason)
@@ -72,7 +72,7 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 
 // explainsGap reports whether a segment above the recovery point may end below the next one, which begins at base.
 func (r *recovery) explainsGap(base int64) bool {
-	return base != math.MaxInt64 && (base-r.end >= wideGap || r.end < max(r.point, r.cleanBelow.Load()) || r.NeedsRebuild())
+	return base != math.MaxInt64 && (base-r.end >= wideGap || r.end < max(r.recoveryPoint, r.cleanBelow.Load()) || r.NeedsRebuild())
 }
 
 // reportUpTo reports the offsets between the end of the log so far and end as missing.
@@ -102,7 +102,7 @@ func (r *recovery) split(i int, t *segmentTail, next place) error {
 }
 
 func (r *recovery) keepDamaged(content io.Reader) error {
-	name := r.savedName(r.end, damagedExt)
+	name := r.keptName(r.end, damagedExt)
 	if err := r.copyAside(name, content); err != nil {
 		return err
 	}

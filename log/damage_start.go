@@ -34,21 +34,21 @@ func (r *recovery) confirmedTieredStart(checkpointed int64) int64 {
 	}
 	r.logger.Warn("the checkpointed log start is above that of the tier mark, and is lowered; repeat a trim that "+
 		"came just before the stop", "dir", r.Dir(), "from", checkpointed, "to", m.start)
-	r.visible = max(r.point, m.start)
+	r.visible = max(r.recoveryPoint, m.start)
 	return m.start
 }
 
-// judgeStart notes a log start on which no two of the checkpoint, the first segment and the leader epochs agree.
-func (r *recovery) judgeStart(checkpointed int64) {
+// noteUnprovenStart notes a log start on which no two of the checkpoint, the first segment and the leader epochs agree.
+func (r *recovery) noteUnprovenStart(checkpointed int64) {
 	start, lowest := r.StartOffset(), r.list[0].base
 	if !r.doubtsStart() || checkpointed == lowest || checkpointed < lowest && r.lostUpTo(start) {
 		return
 	}
-	if len(r.stored) > 0 {
-		if r.stored[0].Start >= start {
+	if len(r.storedEpochs) > 0 {
+		if r.storedEpochs[0].Start >= start {
 			return
 		}
-		lowest = max(lowest, r.stored[0].Start)
+		lowest = max(lowest, r.storedEpochs[0].Start)
 	}
 	r.damage.unproven.Store(&unprovenStart{offset: start, lowest: lowest})
 }

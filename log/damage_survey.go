@@ -14,8 +14,8 @@ import (
 
 // How much of a segment is read at once, in bytes: all of it, or headers alone.
 const (
-	surveyChunk  = 1 << 20
-	surveyGlance = 16 << 10
+	surveyChunk       = 1 << 20
+	surveyHeaderChunk = 16 << 10
 )
 
 // ErrStop ends a SurveySegment early, without an error.
@@ -25,7 +25,7 @@ var ErrStop = errors.New("enough was seen")
 // and returns the position after the last whole entry. An error that is not visit's says what is wrong with the entry there: a *CorruptError
 // for damage or an entry that is cut off, another for a failure of the disk.
 func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, visit func(pos int64, e batch.Entry) error) (int64, error) {
-	chunk := int64(surveyGlance)
+	chunk := int64(surveyHeaderChunk)
 	if verify {
 		chunk = surveyChunk
 	}

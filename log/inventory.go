@@ -38,7 +38,7 @@ func (l *Log) takeInventory(contents string) (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	endSwaps := func(entries []fs.DirEntry) (bool, error) { return l.endSwaps(entries, contents) }
+	endSwaps := func(entries []fs.DirEntry) (bool, error) { return l.recoverSwaps(entries, contents) }
 	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, endSwaps} {
 		changed, err := finish(entries)
 		if err == nil && changed {

@@ -23,13 +23,13 @@ var errIndex = errors.New("index does not match the log")
 // say nothing useful it is the start.
 func (r *recovery) resume(s *segment, size int64) (place, error) {
 	below := int64(math.MaxInt64) // relative offsets that count
-	if !r.trust {
-		below = r.point - s.base
+	if !r.headersOnly {
+		below = r.recoveryPoint - s.base
 	}
 	if size <= smallSegment || below <= 0 {
 		return place{}, nil
 	}
-	at, err := s.resumeAt(size, below, r.trust)
+	at, err := s.resumeAt(size, below, r.headersOnly)
 	if errors.Is(err, errIndex) {
 		r.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
 		s.offsets.reset(0)

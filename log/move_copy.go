@@ -26,7 +26,7 @@ type Move struct {
 	offset atomic.Int64
 	bytes  atomic.Int64
 	// lost is a failed sync or writeback of a copy. It is final, since a later sync would succeed without those bytes.
-	lost error
+	syncErr error
 
 	rate  func() int64 // see SetRate
 	pacer pacing.Pacer
@@ -40,8 +40,8 @@ type segmentCopy struct {
 }
 
 const (
-	// nearBytes is what Copy leaves for Finish at most, if it can keep up.
-	nearBytes = 1 << 20
+	// maxFinishBytes is what Copy leaves for Finish at most, if it can keep up.
+	maxFinishBytes = 1 << 20
 	// movePasses bounds the tries to keep up.
 	movePasses = 20
 )
@@ -66,10 +66,10 @@ func (m *Move) Copy(ctx context.Context) error {
 		}
 		list := m.log.list.Load()
 		did, err := m.pass(ctx, *list)
-		if err != nil && (ctx.Err() != nil || m.lost != nil || !m.log.changedSince(list)) {
+		if err != nil && (ctx.Err() != nil || m.syncErr != nil || !m.log.changedSince(list)) {
 			return fmt.Errorf("copying log %s to %s: %w", m.log.Dir(), m.dir, err)
 		}
-		if err == nil && did <= nearBytes {
+		if err == nil && did <= maxFinishBytes {
 			break
 		}
 	}
@@ -78,10 +78,10 @@ func (m *Move) Copy(ctx context.Context) error {
 
 // pass copies what there is now.
 func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
-	if m.lost != nil {
-		return 0, m.lost
+	if m.syncErr != nil {
+		return 0, m.syncErr
 	}
-	if err := m.forget(list); err != nil {
+	if err := m.removeStale(list); err != nil {
 		return 0, err
 	}
 	for i, s := range list {
@@ -97,9 +97,9 @@ func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
 	return did, nil
 }
 
-// forget removes copies of segments that were patched, or are not in list any more. The log may have been truncated, so
+// removeStale removes copies of segments that were patched, or are not in list any more. The log may have been truncated, so
 // that no snapshot is kept either.
-func (m *Move) forget(list segments) error {
+func (m *Move) removeStale(list segments) error {
 	dropped := false
 	for s, c := range m.copies {
 		if slices.Contains(list, s) && s.patches.Load() == c.patches {
@@ -187,7 +187,7 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 	buf := m.log.handles.chunks.get()
 	defer m.log.handles.chunks.put(buf)
 	behind := trickle{awaited: c.bytes, started: c.bytes}
-	for err == nil && m.lost == nil && c.bytes < size {
+	for err == nil && m.syncErr == nil && c.bytes < size {
 		b := buf.b[:min(int64(len(buf.b)), size-c.bytes)]
 		if err = m.pace(ctx, len(b)); err != nil {
 			break
@@ -199,13 +199,13 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 		if _, err = to.WriteAt(b, c.bytes); err == nil {
 			c.bytes += int64(len(b))
 			m.bytes.Add(int64(len(b)))
-			m.lost = behind.wrote(to, c.bytes)
+			m.syncErr = behind.wrote(to, c.bytes)
 		}
 	}
-	if err == nil && m.lost == nil {
-		m.lost = to.Sync()
+	if err == nil && m.syncErr == nil {
+		m.syncErr = to.Sync()
 	}
-	return errors.Join(err, m.lost, to.Close())
+	return errors.Join(err, m.syncErr, to.Close())
 }
 
 // open opens a file of the new directory for writing, making it if it is not there.
@@ -291,7 +291,7 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 		list.active().retire()
 		return fmt.Errorf("moving log %s: %w", l.Dir(), err)
 	}
-	m.settle(dir, list, committer)
+	m.switchOver(dir, list, committer)
 	return nil
 }
 
@@ -369,8 +369,8 @@ func (m *Move) segments(old segments, base int64, active vfs.File) segments {
 	return list
 }
 
-// settle makes the copy the log. Everything in it is durable. Log.mu must be held, alone.
-func (m *Move) settle(dir string, list segments, committer interface{ Dirty(commit.Source) }) {
+// switchOver makes the copy the log. Everything in it is durable. Log.mu must be held, alone.
+func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(commit.Source) }) {
 	l := m.log
 	old := *l.list.Load()
 	for _, s := range old {

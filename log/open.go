@@ -15,8 +15,8 @@ import (
 func Open(o Options) (*Log, error) {
 	l := newLog(o)
 	l.fs = l.handles.Reclaiming(l.fs)
-	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
-		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
+	r := &recovery{Log: l, recoveryPoint: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), cleanStop: o.Clean,
+		headersOnly: o.Clean || o.FastBoot, fastBoot: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
 		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents, checkStart: o.CheckStart}
 	shared := commitLogOf(o.Committer)
 	err := r.readCommitLog(shared)
@@ -32,7 +32,7 @@ func Open(o Options) (*Log, error) {
 	}
 	l.snapshots.offsets = r.inv.snapshots
 	l.purges.add(l.EndOffset(), nil)
-	l.changed = l.changed || !r.clean
+	l.changed = l.changed || !r.cleanStop
 	if err = r.proveUnsynced(); err == nil {
 		err = r.holdUndecided()
 	}
@@ -51,7 +51,7 @@ func Open(o Options) (*Log, error) {
 	l.flush.Unlock()
 	r.joinCommitLog(shared)
 	unsynced := l.unsynced()
-	if !r.clean {
+	if !r.cleanStop {
 		l.needDirSync() // a killed process may have left new entries that a power cut can still take back
 	}
 	if unsynced {
@@ -65,12 +65,12 @@ func Open(o Options) (*Log, error) {
 // recovery is the state of an Open.
 type recovery struct {
 	*Log
-	inv     *inventory
-	point   int64 // recovery point
-	visible int64 // what consumers may have seen for sure: a log start that was moved is below the high watermark
-	clean   bool  // everything is durable
-	trust   bool  // look at headers only
-	fast    bool  // and do not even compare with what should be there
+	inv           *inventory
+	recoveryPoint int64 // recovery point
+	visible       int64 // what consumers may have seen for sure: a log start that was moved is below the high watermark
+	cleanStop     bool  // everything is durable
+	headersOnly   bool  // look at headers only
+	fastBoot      bool  // and do not even compare with what should be there
 
 	keepGaps bool               // Options.KeepGaps
 	link     func(string) error // Options.Link
@@ -79,16 +79,16 @@ type recovery struct {
 	committed  int64 // Options.HighWatermark
 	checkStart bool  // Options.CheckStart
 
-	list   segments
-	end    int64     // log end offset so far
-	high   mark      // the first point between batches at visible or above, or the end if there is none
-	cut    bool      // something was cut off or removed
-	stored epochList // the checkpoint; nil: none
-	epoch  epochList // with the epochs of the batches that were read
+	list         segments
+	end          int64     // log end offset so far
+	high         mark      // the first point between batches at visible or above, or the end if there is none
+	cut          bool      // something was cut off or removed
+	storedEpochs epochList // the checkpoint; nil: none
+	foundEpochs  epochList // with the epochs of the batches that were read
 
-	contents string          // Options.Contents
-	sizes    map[int64]int64 // see fileSize
-	reached  mark            // see reach
+	contents    string          // Options.Contents
+	sizes       map[int64]int64 // see fileSize
+	lastFileEnd mark            // see reach
 
 	replayed []*segment // whose transaction index comes from the replay
 
@@ -105,7 +105,7 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.inv.visitLinks(r.link); err != nil {
 		return err
 	}
-	if r.stored, err = r.readEpochs(r.inv); err != nil {
+	if r.storedEpochs, err = r.readEpochs(r.inv); err != nil {
 		return err
 	}
 	if err := r.reviewLosses(); err != nil {
@@ -117,7 +117,7 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.allowForLostEnd(); err != nil {
 		return err
 	}
-	r.epoch = r.stored
+	r.foundEpochs = r.storedEpochs
 	if err := r.recreateSegments(); err != nil {
 		return err
 	}
@@ -128,9 +128,9 @@ func (r *recovery) run(logStart int64) error {
 	if err := r.checkEnd(); err != nil {
 		return err
 	}
-	if r.end < r.point && !r.fast {
+	if r.end < r.recoveryPoint && !r.fastBoot {
 		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(),
-			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.point, missingAdvice)}
+			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.recoveryPoint, missingAdvice)}
 	}
 	if err := r.markKafkasTier(logStart); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (r *recovery) run(logStart int64) error {
 		logStart = 0 // the other replicas would delete everything for it
 	}
 	r.publish(max(logStart, r.lowestStart()))
-	r.judgeStart(logStart)
+	r.noteUnprovenStart(logStart)
 	if err := r.checkHoles(); err != nil {
 		return err
 	}
@@ -160,27 +160,27 @@ func (r *recovery) loadAll(logStart int64) error {
 	if len(r.inv.bases) == 0 {
 		return r.startEmpty(logStart)
 	}
-	if r.fast && !r.clean && r.endsInPadding() {
+	if r.fastBoot && !r.cleanStop && r.endsInPadding() {
 		// A write that was torn within padding has left its header and the file's size intact, so checksums must be
 		// verified. A wrong one below the recovery point is then damage, and no reason to cut the log.
-		r.trust, r.fast = false, false
+		r.headersOnly, r.fastBoot = false, false
 	}
-	err := r.loadSegments()
+	err := r.readSegments()
 	if errors.Is(err, errNotClean) {
 		r.logger.Warn("log is not as a clean stop leaves it, checking it as after a crash", "dir", r.Dir(), "reason", err)
 		for _, s := range r.list {
 			s.retire()
 		}
-		r.list, r.high, r.clean, r.trust, r.epoch = nil, mark{}, false, false, r.stored
-		err = r.loadSegments()
+		r.list, r.high, r.cleanStop, r.headersOnly, r.foundEpochs = nil, mark{}, false, false, r.storedEpochs
+		err = r.readSegments()
 	}
-	if r.lostUpTo(r.point) && r.salvagesCheckpointed() {
-		r.point = min(r.point, r.end)
+	if r.lostUpTo(r.recoveryPoint) && r.salvagesCheckpointed() {
+		r.recoveryPoint = min(r.recoveryPoint, r.end)
 	}
-	// A power cut during an earlier startOver may have left any of the segments.
-	complete := r.end >= r.point || logStart >= r.point && r.contents != ""
+	// A power cut during an earlier restartAtLogStart may have left any of the segments.
+	complete := r.end >= r.recoveryPoint || logStart >= r.recoveryPoint && r.contents != ""
 	if err == nil && r.end < logStart && complete && !(r.replicated && r.doubtsStart()) {
-		err = r.startOver(logStart)
+		err = r.restartAtLogStart(logStart)
 	}
 	return err
 }
@@ -191,30 +191,30 @@ const missingAdvice = "restore the missing data, or accept the loss with gregor 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")
 
-// loadSegments fills list: segments below the recovery point as they are, the others read.
-func (r *recovery) loadSegments() error {
+// readSegments fills list: segments below the recovery point as they are, the others read.
+func (r *recovery) readSegments() error {
 	for _, base := range r.inv.bases {
 		r.list = append(r.list, newSegment(r.Log, base))
 	}
 	first := len(r.list) - 1
-	if !r.trust {
+	if !r.headersOnly {
 		// Of the segment that begins at the recovery point nothing was durable, but all of the one before was.
-		first = max(r.list.find(r.point), 0)
+		first = max(r.list.find(r.recoveryPoint), 0)
 	}
 	for i, s := range r.list[:first] {
 		if err := r.loadSealed(s); err != nil {
 			return err
 		}
-		if !r.clean && r.list[i+1].base > r.point {
+		if !r.cleanStop && r.list[i+1].base > r.recoveryPoint {
 			r.needSync(&fileSync{r.Log, s.name(logExt)})
 		}
 	}
 	for i := first; i < len(r.list); i++ {
-		damage, err := r.loadNewest(i)
+		damage, err := r.recoverSegment(i)
 		if err != nil {
 			return err
 		}
-		if ok, err := r.joins(i, damage); !ok || err != nil {
+		if ok, err := r.checkSegmentEnd(i, damage); !ok || err != nil {
 			return err
 		}
 	}
@@ -230,7 +230,7 @@ func (r *recovery) loadSealed(s *segment) error {
 	}
 	s.size.Store(size)
 	s.inherited = size
-	if r.trust && (r.fast || r.inv.hasIndexes(s.base)) {
+	if r.headersOnly && (r.fastBoot || r.inv.hasIndexes(s.base)) {
 		return nil
 	}
 	err = s.ensure()
@@ -247,9 +247,9 @@ func (r *recovery) loadSealed(s *segment) error {
 
 // startEmpty makes the first segment of a new log.
 func (r *recovery) startEmpty(base int64) error {
-	if base < r.point && !r.fast {
+	if base < r.recoveryPoint && !r.fastBoot {
 		return &CorruptError{File: r.Dir(),
-			Err: fmt.Errorf("there is no segment, but everything up to offset %d was durable; %s", r.point, missingAdvice)}
+			Err: fmt.Errorf("there is no segment, but everything up to offset %d was durable; %s", r.recoveryPoint, missingAdvice)}
 	}
 	if err := r.removeTierMark(); err != nil {
 		return err
@@ -263,12 +263,12 @@ func (r *recovery) startEmpty(base int64) error {
 	return nil
 }
 
-// startOver goes on at the log start when all segments lie below it: nothing in them may be read.
-func (r *recovery) startOver(logStart int64) error {
+// restartAtLogStart goes on at the log start when all segments lie below it: nothing in them may be read.
+func (r *recovery) restartAtLogStart(logStart int64) error {
 	r.logger.Warn("all segments lie below the log start offset and are removed", "dir", r.Dir(), "end", r.end, "start", logStart)
 	if r.contents == "" { // no checksum covers the log start, so the records are kept
 		for _, s := range r.list {
-			if err := r.setAside(s); err != nil {
+			if err := r.keepSegment(s); err != nil {
 				return err
 			}
 		}
@@ -276,12 +276,12 @@ func (r *recovery) startOver(logStart int64) error {
 	if err := r.removeSynced(r.list); err != nil {
 		return err
 	}
-	r.epoch, r.flush.pending = nil, nil // the sync of a removed segment would fail
+	r.foundEpochs, r.flush.pending = nil, nil // the sync of a removed segment would fail
 	return r.startEmpty(logStart)
 }
 
-// note remembers the end of s so far, until that is past what consumers may have seen.
-func (r *recovery) note(s *segment) {
+// noteHighWatermark remembers the end of s so far, until that is past what consumers may have seen.
+func (r *recovery) noteHighWatermark(s *segment) {
 	if r.high.offset < r.visible || r.high == (mark{}) {
 		r.high = mark{offset: r.end, segment: s.base, pos: s.size.Load()}
 	}
@@ -296,10 +296,10 @@ func (r *recovery) publish(start int64) {
 	r.Log.end.store(end)
 	r.start.Store(start)
 	r.flush.syncedAt = end
-	if r.clean {
+	if r.cleanStop {
 		r.synced.Store(r.end)
 	} else {
-		r.synced.Store(min(r.point, r.end))
+		r.synced.Store(min(r.recoveryPoint, r.end))
 	}
 	r.publishWatermarks(end)
 }
@@ -308,9 +308,9 @@ func (r *recovery) publish(start int64) {
 func (r *recovery) publishWatermarks(end mark) {
 	durable, start := r.high, r.localStart()
 	switch {
-	case r.clean || r.cfg.Load().FlushMessages > 1:
+	case r.cleanStop || r.cfg.Load().FlushMessages > 1:
 		durable = end
-	case r.replicated && r.fast:
+	case r.replicated && r.fastBoot:
 		durable = r.list.unplaced(max(r.synced.Load(), start)) // a fast boot has not read the batches there
 	}
 	high := durable

@@ -11,8 +11,8 @@ import (
 	"gregor/log/batch"
 )
 
-// loadNewest reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
-func (r *recovery) loadNewest(i int) (damage, err error) {
+// recoverSegment reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
+func (r *recovery) recoverSegment(i int) (damage, err error) {
 	s := r.list[i]
 	if i > 0 && r.list[i-1].writer.pinned {
 		if err := r.sealRecovered(r.list[i-1]); err != nil {
@@ -24,7 +24,7 @@ func (r *recovery) loadNewest(i int) (damage, err error) {
 		return nil, err
 	}
 	s.pin(f)
-	if !r.clean {
+	if !r.cleanStop {
 		s.recovered = r.now().UnixMilli()
 	}
 	if damage, err = r.load(s); err == nil && len(r.redo.Entries) > 0 {
@@ -33,25 +33,25 @@ func (r *recovery) loadNewest(i int) (damage, err error) {
 			damage, err = r.loadFrom(s, place{pos: s.size.Load(), offset: r.end})
 		}
 	}
-	if err == nil && r.trust && !r.fast {
+	if err == nil && r.headersOnly && !r.fastBoot {
 		switch {
 		case damage != nil:
 			err = fmt.Errorf("%w: %s at byte %d: %w", errNotClean, s.path(logExt), s.size.Load(), damage)
-		case r.point > 0 && r.end != r.point:
-			err = fmt.Errorf("%w: it is offset %d, the recovery point is %d", errNotClean, r.end, r.point)
+		case r.recoveryPoint > 0 && r.end != r.recoveryPoint:
+			err = fmt.Errorf("%w: it is offset %d, the recovery point is %d", errNotClean, r.end, r.recoveryPoint)
 		}
 	}
 	return damage, err
 }
 
-// joins looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
-func (r *recovery) joins(i int, damage error) (bool, error) {
+// checkSegmentEnd looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
+func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
 	s := r.list[i]
-	if damage != nil && r.end < r.point && !r.fast {
+	if damage != nil && r.end < r.recoveryPoint && !r.fastBoot {
 		if !r.salvagesCheckpointed() {
 			return false, r.unreadable(s, damage)
 		}
-		r.provenEnd = max(r.provenEnd, r.point)
+		r.provenEnd = max(r.provenEnd, r.recoveryPoint)
 	}
 	if salvaged, err := r.salvage(i, damage); err != nil {
 		return false, err
@@ -70,7 +70,7 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 			return true, nil
 		}
 		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
-		if err := r.removeAbove(i); err != nil {
+		if err := r.removeSegmentsAfter(i); err != nil {
 			return false, err
 		}
 	}
@@ -82,13 +82,15 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 
 // salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
 // a recovery point with a checksum. A replica is copied from the others instead.
-func (r *recovery) salvagesCheckpointed() bool { return r.contents != "" && !r.replicated && !r.fast }
+func (r *recovery) salvagesCheckpointed() bool {
+	return r.contents != "" && !r.replicated && !r.fastBoot
+}
 
 // unreadable is the error for damage that ends s below the recovery point.
 func (r *recovery) unreadable(s *segment, damage error) error {
 	return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: fmt.Errorf(
 		"offsets %d to %d were durable and cannot be read: %w; unless another replica has them, %s",
-		r.end, r.point-1, damage, missingAdvice)}
+		r.end, r.recoveryPoint-1, damage, missingAdvice)}
 }
 
 // acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
@@ -124,26 +126,26 @@ func (r *recovery) sealRecovered(s *segment) error {
 	return nil
 }
 
-// removeAbove removes the segments after i.
-func (r *recovery) removeAbove(i int) error {
+// removeSegmentsAfter removes the segments after i.
+func (r *recovery) removeSegmentsAfter(i int) error {
 	gone := slices.Clone(r.list[i+1:])
-	if gone[0].base < r.point && !r.fast {
+	if gone[0].base < r.recoveryPoint && !r.fastBoot {
 		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
-			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.point)}
+			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.recoveryPoint)}
 	}
 	r.list = r.list[:i+1]
 	r.cut = true
 	for _, s := range slices.Backward(gone) {
-		if err := r.setAside(s); err != nil {
+		if err := r.keepSegment(s); err != nil {
 			return err
 		}
 	}
 	return removeAll(gone)
 }
 
-// setAside keeps the records of a segment after the cut under another name. After a power cut they were never synced,
+// keepSegment keeps the records of a segment after the cut under another name. After a power cut they were never synced,
 // but a segment that was deleted or truncated by hand leaves the same gap.
-func (r *recovery) setAside(s *segment) error {
+func (r *recovery) keepSegment(s *segment) error {
 	info, err := r.fs.Stat(s.path(logExt))
 	if err != nil || info.Size() == 0 {
 		return err
@@ -178,16 +180,16 @@ func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
 	chunks := &r.handles.chunks
 	buf := chunks.get()
 	defer chunks.put(buf)
-	scan := scanner{file: s.data.file, pos: from.pos, end: size, buf: buf.b, verify: !r.trust}
+	scan := scanner{file: s.data.file, pos: from.pos, end: size, buf: buf.b, verify: !r.headersOnly}
 	s.size.Store(from.pos)
 	r.end = max(from.offset, s.base)
 	check := headerCheck{recovery: r, segment: s, scan: &scan}
 	for err = check.next(); err == nil; err = check.next() {
-		if damage := r.take(s, &scan); damage != nil {
+		if damage := r.addBatch(s, &scan); damage != nil {
 			return damage, nil
 		}
 	}
-	r.note(s)
+	r.noteHighWatermark(s)
 	switch {
 	case err == io.EOF:
 		return nil, nil
@@ -197,28 +199,28 @@ func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
 	return nil, fmt.Errorf("reading %s: %w", s.path(logExt), err)
 }
 
-// take adds the scanner's entry to s, or says why it cannot be there.
-func (r *recovery) take(s *segment, scan *scanner) error {
+// addBatch adds the scanner's entry to s, or says why it cannot be there.
+func (r *recovery) addBatch(s *segment, scan *scanner) error {
 	e := &scan.entry
 	follows := e.LastOffset >= r.end && (e.Magic < 2 || e.BaseOffset >= r.end) && s.fits(e.LastOffset)
 	// Offsets are outside the checksum. A batch began at the recovery point: one that comes after a gap around it has a wrong one.
-	if e.BaseOffset > r.point && r.end < r.point && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
+	if e.BaseOffset > r.recoveryPoint && r.end < r.recoveryPoint && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
 		follows = false
 	}
 	if !follows {
 		return fmt.Errorf("offsets %d to %d do not follow %d", e.BaseOffset, e.LastOffset, r.end)
 	}
-	r.note(s)
+	r.noteHighWatermark(s)
 	s.account(scan.at, e)
 	s.size.Store(scan.pos)
 	r.end, r.lastEpoch = e.LastOffset+1, e.LeaderEpoch
-	if e.LastOffset >= r.point && r.epoch.contradicts(e) {
-		r.epoch = r.epoch.truncateEnd(e.BaseOffset) // no checksum covers this part of the checkpoint
+	if e.LastOffset >= r.recoveryPoint && r.foundEpochs.contradicts(e) {
+		r.foundEpochs = r.foundEpochs.truncateEnd(e.BaseOffset) // no checksum covers this part of the checkpoint
 	}
-	if r.replicated && e.LastOffset >= r.point {
-		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
+	if r.replicated && e.LastOffset >= r.recoveryPoint {
+		r.foundEpochs = r.foundEpochs.follow(e) // the checkpoint may be from before a truncation
 	} else {
-		r.epoch, _ = r.epoch.assign(e.LeaderEpoch, e.BaseOffset)
+		r.foundEpochs, _ = r.foundEpochs.assign(e.LeaderEpoch, e.BaseOffset)
 	}
 	return nil
 }
@@ -235,7 +237,7 @@ func (r *recovery) cutTail(s *segment, damage error) error {
 		return err
 	}
 	if !isPadding(s.data.file, t.start, t.scan.end) {
-		name, err := t.keep()
+		name, err := t.keepTorn()
 		if err != nil {
 			return err
 		}
@@ -246,8 +248,8 @@ func (r *recovery) cutTail(s *segment, damage error) error {
 	return r.cutSegment(s)
 }
 
-// keep copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
-func (t *segmentTail) keep() (name string, err error) {
+// keepTorn copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
+func (t *segmentTail) keepTorn() (name string, err error) {
 	_, hasBatches := t.nextIntact(math.MaxInt64)
 	if _, ok := t.batchAt(t.start, true); ok {
 		hasBatches = true
@@ -255,8 +257,8 @@ func (t *segmentTail) keep() (name string, err error) {
 	if !hasBatches && t.isBlank() || t.err != nil {
 		return "", t.err
 	}
-	t.pruneSaved(tornExt)
-	name = t.savedName(t.end, tornExt)
+	t.pruneKept(tornExt)
+	name = t.keptName(t.end, tornExt)
 	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
 		return "", nil
 	}

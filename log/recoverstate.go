@@ -16,9 +16,9 @@ import (
 
 // loadEpochs publishes the epochs, reading them from all batches when the checkpoint was lost.
 func (r *recovery) loadEpochs() error {
-	list := r.epoch
+	list := r.foundEpochs
 	empty := r.list[0].base == r.end
-	if !r.fast && !empty && (r.stored == nil || r.lacksFirstEpoch()) {
+	if !r.fastBoot && !empty && (r.storedEpochs == nil || r.lacksFirstEpoch()) {
 		list = nil
 		err := r.entries(r.list[0].base, func(scan *scanner, _ vfs.File) (bool, error) {
 			if r.replicated {
@@ -34,11 +34,11 @@ func (r *recovery) loadEpochs() error {
 	}
 	list = r.withRemoteEpochs(list).truncateEnd(r.end).truncateStart(r.epochsStart())
 	r.epochsNow.Store(&list)
-	if slices.Equal(r.stored, list) && (r.stored != nil || empty) {
+	if slices.Equal(r.storedEpochs, list) && (r.storedEpochs != nil || empty) {
 		return nil
 	}
 	err := r.writeEpochs(list)
-	if osfile.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.epochsStart()), list) {
+	if osfile.NoSpace(err) && slices.Equal(r.storedEpochs.truncateEnd(r.end).truncateStart(r.epochsStart()), list) {
 		r.setEpochsInMemory(list) // the next Open gets the same list from the old checkpoint
 		return nil
 	}
@@ -49,8 +49,8 @@ func (r *recovery) loadEpochs() error {
 // dropped, and a crash during a truncation can lower the start again.
 func (r *recovery) lacksFirstEpoch() (lacks bool) {
 	start, known := r.localStart(), int64(math.MaxInt64)
-	if len(r.epoch) > 0 {
-		known = r.epoch[0].Start
+	if len(r.foundEpochs) > 0 {
+		known = r.foundEpochs[0].Start
 	}
 	if !r.replicated || known <= start {
 		return false
@@ -95,7 +95,7 @@ func (r *recovery) loadProducers() error {
 			r.inv.snapshots = slices.Delete(r.inv.snapshots, 0, i+1)
 			break
 		}
-		ok, err := r.restore(offset, now)
+		ok, err := r.restoreSnapshot(offset, now)
 		if err != nil {
 			return err
 		}
@@ -141,8 +141,8 @@ func (r *recovery) loadProducers() error {
 	return r.endAborted()
 }
 
-// restore loads the snapshot at offset. False: it is not usable and was removed.
-func (r *recovery) restore(offset, now int64) (bool, error) {
+// restoreSnapshot loads the snapshot at offset. False: it is not usable and was removed.
+func (r *recovery) restoreSnapshot(offset, now int64) (bool, error) {
 	if offset > r.end {
 		r.removeSnapshot(offset, nil)
 		r.needDirSync() // should it come back when the log has grown past it, it would tell of batches that are not there

@@ -80,12 +80,12 @@ type tailEvidence struct {
 func (r *recovery) findProvenEnd() {
 	point := r.shared.SyncPoint()
 	// Compaction may have moved the batches below the recovery point.
-	if point.Offset < r.point || r.keepGaps {
+	if point.Offset < r.recoveryPoint || r.keepGaps {
 		point = syncpoint.Point{}
 	}
 	r.syncPoint, r.provenEnd = point, point.Offset
 	for _, e := range r.redo.Entries {
-		if r.redo.Loss != nil || point.Offset > 0 && e.Segment == point.Segment && e.Position == point.Position {
+		if r.redo.Missing != nil || point.Offset > 0 && e.Segment == point.Segment && e.Position == point.Position {
 			point.Position += int64(e.Size)
 			r.provenEnd = max(r.provenEnd, e.End)
 		}
@@ -104,7 +104,7 @@ func (r *recovery) checkEnd() error {
 		return err
 	}
 	usesCommitLog := r.cfg.Load().FlushMessages == 1 || len(r.redo.Entries) > 0
-	if lost := r.redo.Loss; lost != nil && usesCommitLog && lost.HidesEnd(r.redo.Entries) {
+	if lost := r.redo.Missing; lost != nil && usesCommitLog && lost.HidesEnd(r.redo.Entries) {
 		if err := r.ReportLoss(Loss{From: r.formerEnd(r.end), To: UnknownEnd, Reason: lost.Reason()}); err != nil {
 			return err
 		}

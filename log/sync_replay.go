@@ -29,10 +29,10 @@ func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 		return err
 	}
 	r.redo, r.shared = redo, p
-	redo.Entries = slices.DeleteFunc(redo.Entries, func(e commitlog.Entry) bool { return e.End <= r.point })
+	redo.Entries = slices.DeleteFunc(redo.Entries, func(e commitlog.Entry) bool { return e.End <= r.recoveryPoint })
 	r.findProvenEnd()
-	if len(redo.Entries) > 0 || redo.Loss != nil {
-		r.clean, r.trust, r.fast = false, false, false
+	if len(redo.Entries) > 0 || redo.Missing != nil {
+		r.cleanStop, r.headersOnly, r.fastBoot = false, false, false
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (r *recovery) keepUnreplayed() error {
 	if batches.Len() == 0 {
 		return nil
 	}
-	name := r.savedName(r.end, unreplayedExt)
+	name := r.keptName(r.end, unreplayedExt)
 	if err := r.copyAside(name, &batches); err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (r *recovery) joinCommitLog(p *commitlog.Partition) {
 		return
 	}
 	r.attach(p)
-	if end := r.Log.end.load(); end.offset == r.point && r.syncPoint.Offset == 0 {
+	if end := r.Log.end.load(); end.offset == r.recoveryPoint && r.syncPoint.Offset == 0 {
 		r.advanceSyncPoint(end) // an idle log would never get one
 	}
 	if r.redo.Incomplete || r.redone < len(r.redo.Entries) || r.end < r.redo.End {

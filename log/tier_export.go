@@ -120,14 +120,14 @@ func (x *export) nextBatch() error {
 	} else if err != nil {
 		return x.segment.damaged(&x.scan, err)
 	}
-	b := checked{x.scan.entry, x.scan.at, x.next}
+	b := verifiedBatch{x.scan.entry, x.scan.at, x.next}
 	if b.BaseOffset < max(x.next, x.segment.base) || b.LastOffset >= x.limit {
 		return x.segment.corrupt(b.pos, fmt.Errorf("%w: offset %d cannot be here", batch.ErrCorrupt, b.BaseOffset))
 	}
 	x.checkEpoch(&b)
 	x.beforeLast, x.last, x.next = x.last, b, b.LastOffset+1
 	if x.scan.pos == x.scan.end {
-		x.checkEpoch(&checked{})
+		x.checkEpoch(&verifiedBatch{})
 	}
 	if len(x.found) > 0 {
 		return x.segment.corrupt(x.found[0].Pos, x.found[0].Err)

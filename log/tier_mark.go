@@ -155,14 +155,14 @@ func (l *Log) removeTierMark() error {
 // markKafkasTier marks a log of which Apache Kafka has deleted copied segments. Kafka goes by the topic's setting, and
 // keeps the leader epochs of the remote records.
 func (r *recovery) markKafkasTier(logStart int64) error {
-	if r.tierMark.Load() != nil || !r.cfg.Load().Tiered || len(r.stored) == 0 {
+	if r.tierMark.Load() != nil || !r.cfg.Load().Tiered || len(r.storedEpochs) == 0 {
 		return nil
 	}
-	start, base := max(logStart, r.stored[0].Start), r.list[0].base
+	start, base := max(logStart, r.storedEpochs[0].Start), r.list[0].base
 	if start >= base {
 		return nil
 	}
-	m := &tierMark{start: start, epochs: r.stored.between(start, base)}
+	m := &tierMark{start: start, epochs: r.storedEpochs.between(start, base)}
 	r.tierMark.Store(m)
 	return m.write(r.fs, r.Dir())
 }

@@ -37,7 +37,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	return l.change(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
 }
 
-// startOver does it with Log.mu held, alone.
+// restartAtLogStart does it with Log.mu held, alone.
 func (l *Log) startOver(offset int64) (err error) {
 	defer func() {
 		if err != nil {
@@ -288,7 +288,7 @@ func (l *Log) reopenCut(s *segment, pos int64) error {
 	if err := errors.Join(f.Truncate(pos), f.Sync()); err != nil {
 		return err
 	}
-	r := &recovery{Log: l, trust: true}
+	r := &recovery{Log: l, headersOnly: true}
 	damage, err := r.load(s)
 	if damage != nil {
 		return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: damage}

@@ -327,11 +327,11 @@ func (r *recovery) proveUnsynced() error {
 		}
 		return nil
 	}
-	if r.clean || r.fast {
+	if r.cleanStop || r.fastBoot {
 		return nil
 	}
 	for i := len(r.list) - 1; i >= 0; i-- {
-		if i < len(r.list)-1 && r.list[i+1].base <= r.point {
+		if i < len(r.list)-1 && r.list[i+1].base <= r.recoveryPoint {
 			break
 		}
 		if err := r.prove(r.list[:i+1], r.list[i].base); err != nil {
@@ -378,7 +378,7 @@ func (r *recovery) endAborted() error {
 			s.writeAborted()
 			r.changed = true
 		}
-		if !r.clean && s.aborted.entries() > 0 {
+		if !r.cleanStop && s.aborted.entries() > 0 {
 			r.needSync(&fileSync{r.Log, s.name(txnExt)})
 		}
 	}

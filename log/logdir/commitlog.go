@@ -30,7 +30,7 @@ func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 	}
 	found, err := commitlog.Recover(fsys, dir, recorded)
 	if err == nil && found.NeedsStart() {
-		return nil, found.Loss
+		return nil, found.Missing
 	}
 	if err != nil || len(found.Entries) == 0 {
 		return nil, err

@@ -110,7 +110,7 @@ func (d *Dir) replayAll(h homes) error {
 		return err
 	}
 	if found.NeedsStart() {
-		return found.Loss // the directory may go to Kafka next, which reads no report
+		return found.Missing // the directory may go to Kafka next, which reads no report
 	}
 	r := d.newReplayer(found)
 	defer r.release()
@@ -126,7 +126,7 @@ func (d *Dir) replayAll(h homes) error {
 		}
 	}
 	for tp, dirs := range h {
-		if found.Loss != nil && slices.Contains(dirs, d) && len(found.Entries[tp.String()]) == 0 {
+		if found.Missing != nil && slices.Contains(dirs, d) && len(found.Entries[tp.String()]) == 0 {
 			r.add(tp, d) // all its entries may be lost, which its log has to report
 		}
 	}

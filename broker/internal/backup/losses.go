@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// lossesNode has a child for each Loss, so that the report outlasts its controller.
+	// lossesNode has a child for each LossReport, so that it outlasts its controller.
 	lossesNode     = NumberNode + "/losses"
 	lossReportTime = 24 * time.Hour
 )
 
-// Loss says that a partition has gone on without records that it had committed. It is no log.Loss, which would have a
+// LossReport says that a partition has gone on without records that it had committed. It is no log.Loss, which would have a
 // replica repaired from the others.
-type Loss struct {
+type LossReport struct {
 	Partition
 	LeaderEpoch int32     `json:"leader_epoch"`
 	Time        time.Time `json:"time"`
@@ -36,7 +36,7 @@ type Loss struct {
 }
 
 // Record has the controller report the loss. Only the first of each kind in a leader epoch counts.
-func (l Loss) Record(ctx context.Context, tree meta.Tree) error {
+func (l LossReport) Record(ctx context.Context, tree meta.Tree) error {
 	data, err := json.Marshal(l)
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (r *recorder) recordLoss(ctx context.Context, c *cut, at position) error {
 	if _, original := c.originals[at.Topic]; !original || r.last.Delta == nil {
 		return nil
 	}
-	return Loss{at.Partition, at.LeaderEpoch, c.began, r.logs[at.Partition].To, r.last.Delta.Taken}.Record(ctx, r.config.Tree)
+	return LossReport{at.Partition, at.LeaderEpoch, c.began, r.logs[at.Partition].To, r.last.Delta.Taken}.Record(ctx, r.config.Tree)
 }
 
 // Problems returns the losses of the last day, if this broker is the controller.
@@ -65,14 +65,14 @@ func (s *Service) reviewLosses(ctx context.Context) error {
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return err
 	}
-	byTopic := map[string][]Loss{}
+	byTopic := map[string][]LossReport{}
 	for _, name := range names {
 		node := lossesNode + "/" + name
 		data, version, err := s.config.Tree.Get(ctx, node)
 		if err != nil {
 			return err
 		}
-		var l Loss
+		var l LossReport
 		if json.Unmarshal(data, &l) != nil || s.config.Now().Sub(l.Time).Abs() > lossReportTime {
 			if err := s.config.Tree.Multi(ctx, meta.DeleteOp(node, version)); err != nil {
 				return err
@@ -90,8 +90,8 @@ func (s *Service) reviewLosses(ctx context.Context) error {
 }
 
 // describeLosses names the newest loss of a topic.
-func describeLosses(all []Loss) problem.Problem {
-	l := slices.MaxFunc(all, func(a, b Loss) int { return a.Time.Compare(b.Time) })
+func describeLosses(all []LossReport) problem.Problem {
+	l := slices.MaxFunc(all, func(a, b LossReport) int { return a.Time.Compare(b.Time) })
 	p := problem.Problem{Kind: problem.RecordsLost, Subject: problem.Topic(l.Topic)}
 	if l.Moment.IsZero() {
 		p.Cause = fmt.Sprintf("partition %s may have lost records from offset %d on in an unclean election at %s",

@@ -61,7 +61,7 @@ type Log struct {
 	changed sync.Cond // a segment was synced, a log has gone, or a frame that somebody waits for is reported
 	closed  bool
 	stats   Stats
-	loss    *Loss // what Open has found
+	missing *MissingFrames // what Open has found
 
 	partitions map[string]*Partition
 	// present are the partitions that may have entries which a replay would find, now or after the next write.

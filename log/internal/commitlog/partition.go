@@ -55,7 +55,7 @@ type Partition struct {
 	receipt int
 	// inherited are the entries that Open found, until a log is attached.
 	inherited []Entry
-	loss      *Loss // see Suspect; it lasts as long
+	missing   *MissingFrames // see Suspect; it lasts as long
 	// stale says that some of them were not replayed.
 	stale bool
 	// forgotten says that nobody has asked for the name since Forget, so that it can go with its last entry.
@@ -83,7 +83,7 @@ func (p *Partition) inFile() bool { return p.frame != nil || p.newest >= p.log.t
 func (p *Partition) InFile() bool {
 	p.log.mu.Lock()
 	defer p.log.mu.Unlock()
-	return p.inFile() || p.loss != nil
+	return p.inFile() || p.missing != nil
 }
 
 // SetTopicID sets the id that new entries have, and that those of a replay must have. Zeros match any id.
@@ -100,7 +100,7 @@ func (p *Partition) Replay() (*Replay, error) {
 	entries, unsynced, path, id := p.inherited, p.unsynced(), l.path, p.topicID
 	r := &Replay{Incomplete: p.inFile()} // an earlier attempt may have left stale entries
 	if unsynced {
-		r.End, r.Loss = p.end, p.loss
+		r.End, r.Missing = p.end, p.missing
 	}
 	l.mu.Unlock()
 	if !unsynced {
@@ -128,7 +128,7 @@ func (p *Partition) Attach(owner Owner, end int64) {
 	l := p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.owner, p.inherited, p.loss, p.end = owner, nil, nil, min(p.end, end)
+	p.owner, p.inherited, p.missing, p.end = owner, nil, nil, min(p.end, end)
 	p.forgotten, p.deleting, l.partitions[p.name] = false, false, p
 	l.unstick()
 }
@@ -294,7 +294,7 @@ func (p *Partition) Forget() {
 	if p.owner != nil { // the name has a new log already
 		return
 	}
-	p.first, p.inherited, p.loss, p.deleting = 0, nil, nil, false
+	p.first, p.inherited, p.missing, p.deleting = 0, nil, nil, false
 	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
 		delete(l.partitions, p.name)
 	}

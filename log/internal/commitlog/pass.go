@@ -208,7 +208,7 @@ func (l *Log) retire() error {
 		return err
 	}
 	l.path, l.retiring, l.littered, l.newest, l.free = "", false, false, nil, nil
-	l.damaged, l.loss = false, nil
+	l.damaged, l.missing = false, nil
 	l.tail, l.retryAt = l.next, time.Now().Add(retryDelay)
 	l.prune()
 	return nil

@@ -60,8 +60,8 @@ type Contents struct {
 	Path string
 	// Entries are those that are not void, by partition and oldest first.
 	Entries map[string][]Entry
-	// Loss is set by Recover if frames are missing.
-	Loss *Loss
+	// Missing is set by Recover if frames are missing.
+	Missing *MissingFrames
 
 	damaged bool // the file must take no more frames
 	header
@@ -72,13 +72,13 @@ type Contents struct {
 }
 
 // NeedsStart reports whether frames are missing, and no operator has allowed a replay without them.
-func (c *Contents) NeedsStart() bool { return c.Loss != nil && filepath.Base(c.Path) != DamagedName }
+func (c *Contents) NeedsStart() bool { return c.Missing != nil && filepath.Base(c.Path) != DamagedName }
 
 // Read examines the commit log of dir, and changes nothing. It ends at the first torn or missing frame in flight.
 func Read(fsys vfs.FS, dir string) (*Contents, error) {
 	c, err := read(fsys, dir, readOptions{})
 	if err == nil && c.NeedsStart() {
-		return nil, c.Loss
+		return nil, c.Missing
 	}
 	return c, err
 }
@@ -143,12 +143,12 @@ func readFile(fsys vfs.FS, path string, o readOptions) (*Contents, error) {
 		file:     file, readOptions: o,
 		broken: map[uint64]brokenFrame{}, names: map[string]string{},
 	}
-	if err := r.read(); err != nil && !errors.As(err, &r.Loss) {
+	if err := r.read(); err != nil && !errors.As(err, &r.Missing) {
 		return nil, err
 	}
 	if filepath.Base(path) == DamagedName {
 		r.damaged = true
-	} else if r.Loss != nil && r.failure != nil {
+	} else if r.Missing != nil && r.failure != nil {
 		return nil, fmt.Errorf("%w: %s: %w; check the disk. Restore the directory, or on a node of a cluster empty it so "+
 			"that it is copied from the others. To accept the loss of the last acknowledged records, run gregor repair "+
 			"with the broker's --data-dir or --config", ErrDamaged, path, r.failure)
@@ -342,15 +342,15 @@ func (r *reader) apply() (missing, before uint64, suspects []string) {
 }
 
 // lost describes missing frames. Without suspects, any partition may be affected.
-func (r *reader) lost(cause error, before uint64, suspects []string) *Loss {
+func (r *reader) lost(cause error, before uint64, suspects []string) *MissingFrames {
 	r.damaged = true
-	loss := &Loss{path: r.Path, cause: cause, before: before}
+	missing := &MissingFrames{path: r.Path, cause: cause, before: before}
 	if len(suspects) > 0 {
-		loss.suspects = listNames(suspects)
+		missing.suspects = listNames(suspects)
 	} else if len(r.Entries) > 0 {
-		loss.suspects = listNames(slices.Collect(maps.Keys(r.Entries))) + ", or of other partitions,"
+		missing.suspects = listNames(slices.Collect(maps.Keys(r.Entries))) + ", or of other partitions,"
 	}
-	return loss
+	return missing
 }
 
 func listNames(names []string) string {

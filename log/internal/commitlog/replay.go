@@ -14,8 +14,8 @@ type Replay struct {
 	End int64
 	// Incomplete says that the file has other entries too, such as those of an earlier topic with the same name.
 	Incomplete bool
-	// Loss is set if frames are missing that may have had entries of the partition.
-	Loss *Loss
+	// Missing is set if frames are missing that may have had entries of the partition.
+	Missing *MissingFrames
 
 	file vfs.File
 	buf  []byte

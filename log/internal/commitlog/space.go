@@ -74,15 +74,15 @@ func (l *Log) resume(found *Contents) {
 			l.free = append(l.free, chunk)
 		}
 	}
-	l.damaged, l.loss = found.damaged, found.Loss
+	l.damaged, l.missing = found.damaged, found.Missing
 	switch {
-	case l.loss == nil && filepath.Base(l.path) == DamagedName:
+	case l.missing == nil && filepath.Base(l.path) == DamagedName:
 		l.opts.Logger.Warn("the loss in a damaged commit log is accepted; what can be read is replayed, and the file is "+
 			"then renamed; gregor repair deletes it", "file", l.path, "readable partitions", len(found.Entries),
 			"renamed", StaleName)
-	case l.loss != nil:
+	case l.missing != nil:
 		l.opts.Logger.Error("the commit log has lost writes; what is left of it is replayed and renamed, and each partition "+
-			"reports the offsets that it may lack", "file", l.path, "reason", l.loss.cause, "renamed", StaleName)
+			"reports the offsets that it may lack", "file", l.path, "reason", l.missing.cause, "renamed", StaleName)
 	case l.damaged:
 		l.opts.Logger.Warn("the commit log is damaged, but the segments have those records; check the disk, and delete "+
 			"the renamed file", "file", l.path, "renamed", StaleName)

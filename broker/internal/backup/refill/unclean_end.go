@@ -33,7 +33,7 @@ func (r *Refiller) passLostEnd(ctx context.Context, s source, t target, e electe
 		return nil
 	}
 	end := t.log.EndOffset()
-	loss := backup.Loss{Partition: partitionOf(t.Spec), LeaderEpoch: state.UncleanEpoch, Time: r.Now(), Offset: end}
+	loss := backup.LossReport{Partition: partitionOf(t.Spec), LeaderEpoch: state.UncleanEpoch, Time: r.Now(), Offset: end}
 	if err := loss.Record(ctx, r.Tree); err != nil || e.partition.Topic.Internal {
 		return err
 	}

@@ -61,7 +61,7 @@ func (r *Repairer) accept(ctx context.Context, id logdir.TopicPartition, shown [
 		if err := r.config.Tree.Sync(ctx); err != nil {
 			return err
 		}
-		if err := r.handOver(ctx, map[logdir.TopicPartition]*loss{id: l}); err != nil {
+		if err := r.handOver(ctx, map[logdir.TopicPartition]*faultyReplica{id: l}); err != nil {
 			return fmt.Errorf("cannot tell whether another replica has the records: %w", err)
 		}
 		state, err := r.readState(ctx, id)
@@ -79,7 +79,7 @@ func (r *Repairer) accept(ctx context.Context, id logdir.TopicPartition, shown [
 	})
 }
 
-func (r *Repairer) acceptSuspended(l *loss, shown []log.Loss) error {
+func (r *Repairer) acceptSuspended(l *faultyReplica, shown []log.Loss) error {
 	defer r.config.Replicas.Locks().Lock(l.id.Topic)()
 	dir, found := r.config.Dirs.Get(l.id)
 	if !found || dir.Log() == nil {
@@ -116,7 +116,7 @@ func (r *Repairer) GiveWay(ctx context.Context, p *replica.Partition, leaderEpoc
 			return err
 		}
 		// As for any suspended replica, tryResume waits until the stored state no longer counts on this one.
-		r.suspend(&loss{id: p.ID(), topicID: p.Topic.ID, kind: replaced, cause: errOtherHistory})
+		r.suspend(&faultyReplica{id: p.ID(), topicID: p.Topic.ID, kind: replaced, cause: errOtherHistory})
 		r.config.NotifyController()
 		return nil
 	})

@@ -16,7 +16,7 @@ import (
 // it still knows where its log ended, and so can tell that another replica has everything.
 
 // formerEnd returns where the log of a replica ended before its loss, if that is known.
-func (r *Repairer) formerEnd(l *loss) (end election.LogEnd, known bool) {
+func (r *Repairer) formerEnd(l *faultyReplica) (end election.LogEnd, known bool) {
 	end.Epoch = election.UnknownEpoch
 	dir, found := r.config.Dirs.Get(l.id)
 	switch {
@@ -40,7 +40,7 @@ func reaches(other, end election.LogEnd) bool {
 }
 
 // handOver finds complete replicas for the partitions that wait for a suspended one, with one request to each broker.
-func (r *Repairer) handOver(ctx context.Context, suspended map[logdir.TopicPartition]*loss) error {
+func (r *Repairer) handOver(ctx context.Context, suspended map[logdir.TopicPartition]*faultyReplica) error {
 	ask, live := map[int32][]logdir.TopicPartition{}, r.config.Cluster.Snapshot()
 	for id, l := range suspended {
 		p := r.find(id.Topic, id.Partition)

@@ -18,8 +18,8 @@ import (
 
 const putBack = "lose nothing: stop the broker, put the files back from a backup or another replica, and start it"
 
-// Losses offers the choices for logs that lack records, in a cluster or not.
-type Losses struct {
+// DamagedLogs offers the choices for logs that lack records, in a cluster or not.
+type DamagedLogs struct {
 	Settings *config.Server
 	Replicas *replica.Manager
 	Dirs     *logdir.Set
@@ -29,7 +29,7 @@ type Losses struct {
 }
 
 // Items is a decision.Source.
-func (l *Losses) Items(context.Context) (items []decision.Item, _ error) {
+func (l *DamagedLogs) Items(context.Context) (items []decision.Item, _ error) {
 	for _, dir := range l.Dirs.Partitions() {
 		t := l.Replicas.Catalog().ByName(dir.ID().Topic)
 		if t == nil || t.Partition(dir.ID().Partition) == nil || !replica.SameID(dir.TopicID(), t.ID) {
@@ -52,13 +52,13 @@ func (l *Losses) Items(context.Context) (items []decision.Item, _ error) {
 }
 
 // state changes when another replica returns, since that may have the records.
-func (l *Losses) state(p *replica.Partition) string {
+func (l *DamagedLogs) state(p *replica.Partition) string {
 	live := l.Cluster.Snapshot()
 	running := slices.DeleteFunc(slices.Clone(p.Leadership().Replicas), func(id int32) bool { return !live.IsLive(id) })
 	return fmt.Sprint(p.Topic.ID, running)
 }
 
-func (l *Losses) stake(p *replica.Partition, losses []log.Loss) string {
+func (l *DamagedLogs) stake(p *replica.Partition, losses []log.Loss) string {
 	text := log.DescribeLosses(losses)
 	if t := systemtopic.Protected(l.Settings, p.Topic.Name); t != nil {
 		text += fmt.Sprintf("; the topic holds %s, so whatever needs this partition waits", t.Holds)
@@ -66,7 +66,7 @@ func (l *Losses) stake(p *replica.Partition, losses []log.Loss) string {
 	return text
 }
 
-func (l *Losses) choices(p *replica.Partition, stored *log.Log, losses []log.Loss) []decision.Choice {
+func (l *DamagedLogs) choices(p *replica.Partition, stored *log.Log, losses []log.Loss) []decision.Choice {
 	choices := []decision.Choice{decision.Advice(putBack)}
 	live := l.Cluster.Snapshot()
 	known := p.Leadership()
@@ -109,7 +109,7 @@ func decidedFrom(losses []log.Loss) (offset int64) {
 	return offset
 }
 
-func (l *Losses) acceptInService(p *replica.Partition, shown []log.Loss) error {
+func (l *DamagedLogs) acceptInService(p *replica.Partition, shown []log.Loss) error {
 	if err := acceptShown(p.Log, shown); err != nil {
 		return err
 	}

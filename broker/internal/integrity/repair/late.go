@@ -54,7 +54,7 @@ func (r *Repairer) admitLate(ctx context.Context) error {
 	r.reportOutdated(replicas)
 	r.watchStarts(replicas)
 	for _, one := range replicas {
-		if one.loss == nil || r.settle(one) {
+		if one.faulty == nil || r.settle(one) {
 			r.resume(one.id)
 		}
 	}
@@ -70,7 +70,7 @@ func (r *Repairer) arrived() map[logdir.TopicPartition]bool {
 		}
 		if p := r.find(id.Topic, id.Partition); p == nil || !replica.SameID(p.Topic.ID, l.topicID) {
 			r.resume(id)
-		} else if now := r.findLoss(id, l.topicID); now == nil || now.kind != unavailable {
+		} else if now := r.findFaulty(id, l.topicID); now == nil || now.kind != unavailable {
 			arrived[id] = true
 			if dir, found := r.config.Dirs.Get(id); found {
 				r.runs.examineOpened(dir)

@@ -54,7 +54,7 @@ type Repairer struct {
 	awaited  map[logdir.TopicPartition]bool // see isAwaited
 
 	// These belong to the goroutine, and to Prepare while that does not run.
-	suspended   map[logdir.TopicPartition]*loss
+	suspended   map[logdir.TopicPartition]*faultyReplica
 	unproven    []logdir.TopicPartition // see checkStarts
 	noSuccessor loglimit.Limiter
 }
@@ -64,7 +64,7 @@ func New(c Config) *Repairer {
 	r := &Repairer{
 		config: c, nodeID: c.Replicas.NodeID(), catalog: c.Replicas.Catalog(), logger: c.Logger, stop: func() {},
 		wake: make(chan struct{}, 1), reported: map[*replica.Partition]error{},
-		suspended: map[logdir.TopicPartition]*loss{}, awaited: map[logdir.TopicPartition]bool{},
+		suspended: map[logdir.TopicPartition]*faultyReplica{}, awaited: map[logdir.TopicPartition]bool{},
 		calls: make(chan func(context.Context)),
 	}
 	r.runs = newRuns(&r.config, r.nodeID)
@@ -103,8 +103,8 @@ func (r *Repairer) Rebuild(p *replica.Partition, damage error) {
 	}
 }
 
-// loss is a replica that lacks committed records, or cannot read them.
-type loss struct {
+// faultyReplica is a replica that lacks committed records, or cannot read them.
+type faultyReplica struct {
 	id      logdir.TopicPartition
 	topicID [16]byte
 	kind    kind
@@ -129,7 +129,7 @@ const (
 
 // release destroys the evidence of a loss, so that the replica can follow its leader. This broker must not be electable
 // by the stored state, and the caller holds the topic's lock.
-func (r *Repairer) release(l *loss) error {
+func (r *Repairer) release(l *faultyReplica) error {
 	dir, found := r.config.Dirs.Get(l.id)
 	switch {
 	case !found:
@@ -150,7 +150,7 @@ func (r *Repairer) release(l *loss) error {
 	return nil
 }
 
-func (r *Repairer) setAside(dir *logdir.Partition, l *loss) error {
+func (r *Repairer) setAside(dir *logdir.Partition, l *faultyReplica) error {
 	if l.kind == foreign {
 		if forgotten, err := r.config.Ledger.SetAsideIfForgotten(dir); forgotten {
 			return err

@@ -27,7 +27,7 @@ var errMissing = errors.New("its log is in none of log.dirs")
 // local is a replica on this broker of a partition that has others.
 type local struct {
 	id       logdir.TopicPartition
-	loss     *loss // nil if it has lost nothing
+	faulty   *faultyReplica // nil if it has lost nothing
 	evidence election.Evidence
 	logEpoch int32 // the newest leader epoch in its log
 	state    controller.Partition
@@ -68,10 +68,10 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	}
 	r.reportOutdated(replicas)
 	r.watchStarts(replicas)
-	var rebuilt []*loss
+	var rebuilt []*faultyReplica
 	for _, one := range replicas {
-		if one.loss != nil && r.settle(one) {
-			rebuilt = append(rebuilt, one.loss)
+		if one.faulty != nil && r.settle(one) {
+			rebuilt = append(rebuilt, one.faulty)
 		}
 	}
 	if len(rebuilt) > 0 {
@@ -99,33 +99,33 @@ func (r *Repairer) reportOutdated(replicas []local) {
 func (r *Repairer) settle(one local) bool {
 	defer r.config.Replicas.Locks().Lock(one.id.Topic)()
 	r.setAwaited(one.id, election.Electable(one.state, r.nodeID))
-	if one.loss.kind == unavailable {
-		r.suspend(one.loss)
+	if one.faulty.kind == unavailable {
+		r.suspend(one.faulty)
 		return false
 	}
 	if election.Electable(one.state, r.nodeID) {
-		if end, known := r.formerEnd(one.loss); known && !slices.Contains(one.state.Unverified, r.nodeID) {
-			one.loss.end = &end
+		if end, known := r.formerEnd(one.faulty); known && !slices.Contains(one.state.Unverified, r.nodeID) {
+			one.faulty.end = &end
 		}
-		r.suspend(one.loss)
-		r.reserveLostEnd(one.loss)
+		r.suspend(one.faulty)
+		r.reserveLostEnd(one.faulty)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"unless another replica turns out to have them all, restore its directory and restart, keep what it has, "+
-			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
+			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.faulty.cause,
 			"command", advice.Command("repair", "--topic="+one.id.Topic))
 		return false
 	}
-	if one.loss.kind == incomplete { // see awaitsLeader
-		r.suspend(one.loss)
+	if one.faulty.kind == incomplete { // see awaitsLeader
+		r.suspend(one.faulty)
 		return false
 	}
-	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed
-		r.config.Replicas.Suspend(one.id, one.loss.cause)
+	if one.faulty.kind == replaced { // the catalog has its log, which is about to be closed
+		r.config.Replicas.Suspend(one.id, one.faulty.cause)
 	}
-	err := r.release(one.loss)
+	err := r.release(one.faulty)
 	if err != nil { // no reason to keep the other replicas from starting
 		r.logger.Error("damaged replica cannot be replaced yet and stays offline", "partition", one.id.String(), "error", err)
-		r.suspend(one.loss)
+		r.suspend(one.faulty)
 		return false
 	}
 	r.config.Replicas.Resume(one.id)
@@ -134,7 +134,7 @@ func (r *Repairer) settle(one local) bool {
 
 // reserveLostEnd continues the log of the last in-sync replica above the offsets that it has lost. Once the operator
 // has accepted the loss, nothing else shows that they were used.
-func (r *Repairer) reserveLostEnd(l *loss) {
+func (r *Repairer) reserveLostEnd(l *faultyReplica) {
 	dir, found := r.config.Dirs.Get(l.id)
 	if !found || l.kind != short && l.kind != incomplete || dir.MissingRecords() == 0 {
 		return
@@ -191,8 +191,8 @@ func (r *Repairer) isOneOfSeveral(replicas []int32) bool {
 // are left alone: it would be elected and push the others out of the ISR before the controller learns that it cannot
 // lead.
 func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state controller.Partition) local {
-	one := local{id: id, loss: r.findLoss(id, topicID), evidence: r.runs.of(id), state: state}
-	if dir, found := r.config.Dirs.Get(id); one.loss != nil || !found || dir.Err() != nil {
+	one := local{id: id, faulty: r.findFaulty(id, topicID), evidence: r.runs.of(id), state: state}
+	if dir, found := r.config.Dirs.Get(id); one.faulty != nil || !found || dir.Err() != nil {
 		one.evidence = election.Lost
 	} else {
 		one.logEpoch, _ = dir.Log().LatestEpoch()
@@ -200,10 +200,10 @@ func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state con
 	return one
 }
 
-// findLoss examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
+// findFaulty examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
 // or wrong permissions, has lost nothing yet and is only unavailable.
-func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
-	l := &loss{id: id, topicID: topicID}
+func (r *Repairer) findFaulty(id logdir.TopicPartition, topicID [16]byte) *faultyReplica {
+	l := &faultyReplica{id: id, topicID: topicID}
 	switch dir, found := r.config.Dirs.Get(id); {
 	case !found && r.config.Dirs.Offline() != nil:
 		l.kind, l.cause = unavailable, r.config.Dirs.Offline()

@@ -85,12 +85,12 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 	}
 	r.logger.Error("replica is damaged and leaves the ISR; it will be copied from another replica",
 		"partition", p.ID().String(), "error", damage)
-	r.suspend(&loss{id: p.ID(), topicID: p.Topic.ID, kind: damagedInUse, cause: damage})
+	r.suspend(&faultyReplica{id: p.ID(), topicID: p.Topic.ID, kind: damagedInUse, cause: damage})
 	return true
 }
 
 // suspend takes a replica out of service. The caller holds the topic's lock.
-func (r *Repairer) suspend(l *loss) {
+func (r *Repairer) suspend(l *faultyReplica) {
 	r.suspended[l.id] = l
 	r.config.Replicas.Suspend(l.id, l.cause)
 }
@@ -119,7 +119,7 @@ func (r *Repairer) checkSuspended(ctx context.Context) error {
 }
 
 // mayHaveChanged spares ZooKeeper the reads for replicas that wait for an operator, of which there can be thousands.
-func (r *Repairer) mayHaveChanged(l *loss) bool {
+func (r *Repairer) mayHaveChanged(l *faultyReplica) bool {
 	p := r.find(l.id.Topic, l.id.Partition)
 	if p == nil || l.kind == damagedInUse {
 		return true
@@ -131,12 +131,12 @@ func (r *Repairer) mayHaveChanged(l *loss) bool {
 
 // awaitsLeader reports whether a log that has lost segments stays in place because nobody can replace it yet. The other
 // replicas may lack other segments, and an empty log could win an unclean election.
-func (r *Repairer) awaitsLeader(l *loss, leader int32) bool {
+func (r *Repairer) awaitsLeader(l *faultyReplica, leader int32) bool {
 	return l.kind == incomplete && !r.config.Cluster.Snapshot().IsLive(leader)
 }
 
 // tryResume decides by the stored state, because what the controller has sent may be out of date.
-func (r *Repairer) tryResume(ctx context.Context, l *loss) error {
+func (r *Repairer) tryResume(ctx context.Context, l *faultyReplica) error {
 	if err := r.config.Tree.Sync(ctx); err != nil {
 		return err
 	}

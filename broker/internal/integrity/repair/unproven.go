@@ -11,7 +11,7 @@ import (
 // keepIfNeeded leaves a replica in service whose gaps may be those of compaction, unless enough other members of the
 // ISR are running. Health names the gaps meanwhile.
 func (r *Repairer) keepIfNeeded(one *local, registered []int32) {
-	if one.loss == nil || !one.loss.suspected {
+	if one.faulty == nil || !one.faulty.suspected {
 		return
 	}
 	dir, found := r.config.Dirs.Get(one.id)
@@ -23,7 +23,7 @@ func (r *Repairer) keepIfNeeded(one *local, registered []int32) {
 		return id == r.nodeID || !slices.Contains(registered, id)
 	})
 	if len(others) < p.MinISR() {
-		one.loss, one.evidence = nil, r.runs.of(one.id)
+		one.faulty, one.evidence = nil, r.runs.of(one.id)
 		one.logEpoch, _ = dir.Log().LatestEpoch()
 	}
 }

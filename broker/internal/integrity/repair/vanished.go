@@ -12,6 +12,6 @@ func (r *Repairer) suspendVanished(p *replica.Partition) bool {
 	if !found || dir.Log() == nil || !osfile.Vanished(dir.Log().Err()) || r.suspended[p.ID()] != nil {
 		return false
 	}
-	r.suspend(&loss{id: p.ID(), topicID: p.Topic.ID, kind: unreadable, cause: dir.Log().Err()})
+	r.suspend(&faultyReplica{id: p.ID(), topicID: p.Topic.ID, kind: unreadable, cause: dir.Log().Err()})
 	return true
 }

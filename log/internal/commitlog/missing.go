@@ -14,23 +14,23 @@ import (
 var errMissing = errors.New("the file is missing")
 
 // Recover is Read for a start. It compares the file with its recorded state, and returns what is left of one that is
-// damaged, outdated or missing, with Contents.Loss set. A failure to read proves nothing, and stays an error.
+// damaged, outdated or missing, with Contents.Missing set. A failure to read proves nothing, and stays an error.
 func Recover(fsys vfs.FS, dir string, recorded syncpoint.CommitLog) (*Contents, error) {
 	c, err := read(fsys, dir, readOptions{recorded: recorded})
 	switch {
 	case err != nil:
 		return nil, err
-	case c.Loss != nil:
+	case c.Missing != nil:
 		return read(fsys, dir, readOptions{recorded: recorded, segments: fsys})
 	case c.Path == "" && recorded.InUse:
 		c.Path, c.damaged = filepath.Join(dir, FileName), true
-		c.Loss = &Loss{path: c.Path, cause: errMissing}
+		c.Missing = &MissingFrames{path: c.Path, cause: errMissing}
 	}
 	return c, nil
 }
 
-// Loss says that a commit log lacks frames that were durable.
-type Loss struct {
+// MissingFrames says that a commit log lacks frames that were durable.
+type MissingFrames struct {
 	path  string
 	cause error
 	// before is a sequence number from which on no frame is missing, or 0 if there is none.
@@ -40,7 +40,7 @@ type Loss struct {
 }
 
 // Error is for a caller that cannot go on without the frames.
-func (e *Loss) Error() string {
+func (e *MissingFrames) Error() string {
 	suspects := cmp.Or(e.suspects, "any partition in that directory")
 	return fmt.Sprintf("%v: %s: %v; the last acknowledged records of %s may be missing. Start the broker, which copies "+
 		"them from other replicas or reports the offsets. To go on without a start, run gregor repair with its "+
@@ -48,13 +48,13 @@ func (e *Loss) Error() string {
 }
 
 // Unwrap returns ErrDamaged.
-func (e *Loss) Unwrap() error { return ErrDamaged }
+func (e *MissingFrames) Unwrap() error { return ErrDamaged }
 
 // Reason says what is wrong, without advice.
-func (e *Loss) Reason() string { return fmt.Sprintf("%s: %v", FileName, e.cause) }
+func (e *MissingFrames) Reason() string { return fmt.Sprintf("%s: %v", FileName, e.cause) }
 
 // HidesEnd reports whether a partition may have had appends after the given entries.
-func (e *Loss) HidesEnd(entries []Entry) bool {
+func (e *MissingFrames) HidesEnd(entries []Entry) bool {
 	return e.before == 0 || len(entries) == 0 || entries[len(entries)-1].sequence < e.before
 }
 
@@ -64,7 +64,7 @@ func (p *Partition) Suspect() {
 	l := p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p.loss = l.loss; p.loss != nil && !p.unsynced() {
+	if p.missing = l.missing; p.missing != nil && !p.unsynced() {
 		p.first, p.inherited = l.tail, []Entry{}
 		l.present[p] = struct{}{}
 	}
