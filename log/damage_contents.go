@@ -21,6 +21,9 @@ type contents struct {
 	losses     []Loss    // repeats LossFile, whose older copy would hide the later ones
 }
 
+// segmentFile identifies one version of a segment's file.
+type segmentFile struct{ base, size int64 }
+
 // segmentSpan says that a file has the records from its base up to next, in its first size bytes.
 type segmentSpan struct {
 	segmentFile

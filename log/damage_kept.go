@@ -1,12 +1,19 @@
 package log
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/osfile"
+	"gregor/log/vfs"
 )
 
 // A truncation below the high watermark removes records that consumers may have read, which happens after an unclean
@@ -74,6 +81,108 @@ func (s *segment) copyTo(w io.Writer, pos, size int64) (int64, error) {
 	return io.Copy(w, io.NewSectionReader(file, pos, size))
 }
 
+// keepSegment keeps the records of a segment after the cut under another name. After a power cut they were never synced,
+// but a segment that was deleted or truncated by hand leaves the same gap.
+func (r *recovery) keepSegment(s *segment) error {
+	info, err := r.fs.Stat(s.path(logExt))
+	if err != nil || info.Size() == 0 {
+		return err
+	}
+	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
+	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
+		"a segment was deleted or truncated; gregor repair prints or deletes the renamed file",
+		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
+	return r.fs.Rename(s.path(logExt), kept)
+}
+
+// belowStartSuffix ends the name of a segment that was set aside below an unproven log start. It has the base offset of
+// the next segment, and tells the file from other *.cut files, whose offsets may have been used again.
+func belowStartSuffix(next int64) string { return fmt.Sprintf(".before-%d.cut", next) }
+
+// tornExt names the copy of a tail that looks like a torn write. A power cut can take the sync point that would have
+// shown it to be damage.
+const tornExt = ".torn"
+
+// keepTorn copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
+func (t *segmentTail) keepTorn() (name string, err error) {
+	_, hasBatches := t.nextIntact(math.MaxInt64)
+	if _, ok := t.batchAt(t.start, true); ok {
+		hasBatches = true
+	}
+	if !hasBatches && t.isBlank() || t.err != nil {
+		return "", t.err
+	}
+	t.pruneKept(tornExt)
+	name = t.keptName(t.end, tornExt)
+	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
+		return "", nil
+	}
+	return name, err
+}
+
+func (t *segmentTail) isBlank() bool {
+	step := int64(len(t.scan.buf))
+	for pos := t.start; pos < t.scan.end; pos += step {
+		if !isZeros(t.bytes(pos, step)) {
+			return false
+		}
+	}
+	return true
+}
+
+// damagedExt names the copy of bytes that recovery has removed although they were durable. Only an operator deletes it.
+const damagedExt = ".damaged"
+
+func (r *recovery) keepDamaged(content io.Reader) error {
+	name := r.keptName(r.end, damagedExt)
+	if err := r.copyAside(name, content); err != nil {
+		return err
+	}
+	r.logger.Warn("what is left of the missing records is kept in a file; gregor repair prints or deletes it",
+		"file", filepath.Join(r.Dir(), name))
+	return nil
+}
+
+// unreplayedExt names the copy of entries that do not continue the log.
+const unreplayedExt = ".unreplayed"
+
+// keepUnreplayed saves the appends for which the log has no place.
+func (r *recovery) keepUnreplayed() error {
+	var batches bytes.Buffer
+	for i, e := range r.redo.Entries {
+		if e.End <= r.end {
+			continue
+		}
+		b, err := r.redo.Bytes(&r.redo.Entries[i])
+		if err != nil {
+			return err
+		}
+		batches.Write(b)
+	}
+	if batches.Len() == 0 {
+		return nil
+	}
+	name := r.keptName(r.end, unreplayedExt)
+	if err := r.copyAside(name, &batches); err != nil {
+		return err
+	}
+	r.logger.Warn("the last records in the commit log do not continue the log and are saved in a file; they were not "+
+		"acknowledged, unless a file was damaged, deleted or replaced", "file", filepath.Join(r.Dir(), name), "end", r.end)
+	return nil
+}
+
+// copyAside durably creates a file in the log's directory.
+func (r *recovery) copyAside(name string, content io.Reader) error {
+	err := atomicfile.ReplaceWith(r.fs, filepath.Join(r.Dir(), name), func(out vfs.File) error {
+		_, err := io.Copy(io.NewOffsetWriter(out, 0), content)
+		return errors.Join(err, out.Sync())
+	})
+	if err != nil {
+		return fmt.Errorf("saving the bytes after offset %d before the segment is cut: %w", r.end, err)
+	}
+	return r.fs.SyncDir(r.Dir())
+}
+
 // pruneKept makes room for one more copy by removing the oldest.
 func (l *Log) pruneKept(ext string) {
 	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
@@ -108,4 +217,25 @@ func (l *Log) expireCopies(start int64) {
 			}
 		}
 	}
+}
+
+// copySetAside copies the files that a recovery has left to the operator. They may have the only copy of some records.
+func (m *Move) copySetAside(ctx context.Context) error {
+	entries, err := m.log.fs.List(m.log.Dir())
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !slices.Contains([]string{damagedExt, unreplayedExt, ".cut"}, filepath.Ext(e.Name())) {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := m.copyFile(e.Name()); err != nil {
+			return fmt.Errorf("copying %s to %s: %w; if you do not need the file, delete it with gregor repair",
+				filepath.Join(m.log.Dir(), e.Name()), m.dir, err)
+		}
+	}
+	return nil
 }

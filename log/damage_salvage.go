@@ -56,17 +56,6 @@ func (c *contents) lowerEnd(end int64, epochs epochList) {
 	}
 }
 
-// surveyBases returns the base offsets of the segments in dir, in ascending order.
-func surveyBases(fsys vfs.FS, dir string) (bases []int64, err error) {
-	entries, err := fsys.List(dir)
-	for _, e := range entries {
-		if base, ext, ok := parseFileName(e.Name()); ok && ext == logExt {
-			bases = append(bases, base)
-		}
-	}
-	return bases, err
-}
-
 func (p *SalvagePlan) findDamage(o *Options) error {
 	bases, err := surveyBases(o.FS, o.Dir)
 	if err != nil {
@@ -247,10 +236,6 @@ func (s *undecidedScan) readSegment(name string) error {
 	}
 	return err
 }
-
-// belowStartSuffix ends the name of a segment that was set aside below an unproven log start. It has the base offset of
-// the next segment, and tells the file from other *.cut files, whose offsets may have been used again.
-func belowStartSuffix(next int64) string { return fmt.Sprintf(".before-%d.cut", next) }
 
 // PlanLowerStart returns an error unless a closed log can start at offset instead of o.LogStart. It also uses FS and
 // Dir of o. putBack restores the segments that Open has set aside, as far as they are needed. The lower start must be

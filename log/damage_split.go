@@ -3,23 +3,33 @@ package log
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"math"
-	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
 
-// damagedExt names the copy of bytes that recovery has removed although they were durable. Only an operator deletes it.
-const damagedExt = ".damaged"
-
 // sectorSize is the least that a disk writes as a whole.
 const sectorSize = 512
+
+const missingAdvice = "restore the missing data, or accept the loss with gregor repair or, " +
+	"on a stopped broker, gregor data log salvage"
+
+// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
+// a recovery point with a checksum. A replica is copied from the others instead.
+func (r *recovery) salvagesCheckpointed() bool {
+	return r.contents != "" && !r.replicated && !r.fastBoot
+}
+
+// unreadable is the error for damage that ends s below the recovery point.
+func (r *recovery) unreadable(s *segment, damage error) error {
+	return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: fmt.Errorf(
+		"offsets %d to %d were durable and cannot be read: %w; unless another replica has them, %s",
+		r.end, r.recoveryPoint-1, damage, missingAdvice)}
+}
 
 // salvage handles a segment whose valid batches end early, if a power cut cannot explain that. It reports the offsets
 // that are missing, sets the damaged bytes aside, and gives the intact batches behind them a segment of their own.
@@ -99,28 +109,6 @@ func (r *recovery) split(i int, t *segmentTail, next place) error {
 		}
 	}
 	return r.cutSegment(s)
-}
-
-func (r *recovery) keepDamaged(content io.Reader) error {
-	name := r.keptName(r.end, damagedExt)
-	if err := r.copyAside(name, content); err != nil {
-		return err
-	}
-	r.logger.Warn("what is left of the missing records is kept in a file; gregor repair prints or deletes it",
-		"file", filepath.Join(r.Dir(), name))
-	return nil
-}
-
-// copyAside durably creates a file in the log's directory.
-func (r *recovery) copyAside(name string, content io.Reader) error {
-	err := atomicfile.ReplaceWith(r.fs, filepath.Join(r.Dir(), name), func(out vfs.File) error {
-		_, err := io.Copy(io.NewOffsetWriter(out, 0), content)
-		return errors.Join(err, out.Sync())
-	})
-	if err != nil {
-		return fmt.Errorf("saving the bytes after offset %d before the segment is cut: %w", r.end, err)
-	}
-	return r.fs.SyncDir(r.Dir())
 }
 
 // segmentTail is the bytes of a segment after its last valid batch.

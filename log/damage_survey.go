@@ -50,6 +50,38 @@ func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, 
 	}
 }
 
+// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
+// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
+// find.
+func SurveySize(file io.ReaderAt, size int64) int64 {
+	if !isPadding(file, size-1, size) {
+		return size
+	}
+	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that
+	// point.
+	for from := int64(0); ; {
+		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
+		switch {
+		case isPadding(file, end, size):
+			return end
+		case end == from:
+			return size
+		}
+		from = end
+	}
+}
+
+// surveyBases returns the base offsets of the segments in dir, in ascending order.
+func surveyBases(fsys vfs.FS, dir string) (bases []int64, err error) {
+	entries, err := fsys.List(dir)
+	for _, e := range entries {
+		if base, ext, ok := parseFileName(e.Name()); ok && ext == logExt {
+			bases = append(bases, base)
+		}
+	}
+	return bases, err
+}
+
 // SurveyEpochs reads the leader-epoch-checkpoint in a log's directory, nil when there is none.
 func SurveyEpochs(fsys vfs.FS, dir string) ([]EpochStart, error) {
 	b, err := vfs.ReadFile(fsys, filepath.Join(dir, epochFile), maxEpochFile)

@@ -2,6 +2,7 @@ package log
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -170,4 +171,54 @@ func (inv *inventory) hasIndexes(base int64) bool {
 	_, index := inv.files[fileKey{base, indexExt}]
 	_, times := inv.files[fileKey{base, timeExt}]
 	return index && times
+}
+
+func (r *recovery) hasSegment(base int64) bool {
+	_, found := slices.BinarySearch(r.inv.bases, base)
+	return found
+}
+
+// fileSize returns the size that the segment at base had when it was first asked for, or -1 if there is none.
+func (r *recovery) fileSize(base int64) (int64, error) {
+	if !r.hasSegment(base) {
+		return -1, nil
+	}
+	if size, ok := r.sizes[base]; ok {
+		return size, nil
+	}
+	info, err := r.fs.Stat(filepath.Join(r.Dir(), fileName(base, logExt)))
+	if err != nil {
+		return 0, err
+	}
+	if r.sizes == nil && len(r.inv.bases) > 1 {
+		r.sizes = make(map[int64]int64, len(r.inv.bases))
+	}
+	if r.sizes != nil {
+		r.sizes[base] = info.Size()
+	}
+	return info.Size(), nil
+}
+
+// fileEnd reads the headers of the segment at base, and returns the end of its last whole batch.
+func (r *recovery) fileEnd(base int64) (mark, error) {
+	end := mark{offset: base, segment: base}
+	file, err := r.openRead(fileName(base, logExt))
+	if err != nil {
+		return end, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return end, err
+	}
+	buf := r.handles.blocks.get()
+	defer r.handles.blocks.put(buf)
+	scan := scanner{file: file, end: size, buf: buf.b}
+	for err = scan.next(); err == nil; err = scan.next() {
+		end.offset, end.pos = scan.entry.LastOffset+1, scan.pos
+	}
+	if err == io.EOF || isDamage(err) {
+		return end, nil
+	}
+	return end, err
 }

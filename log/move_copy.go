@@ -54,6 +54,20 @@ func (l *Log) NewMove(dir string) *Move {
 // Progress is the number of bytes that were copied, and the offset up to which whole segments were.
 func (m *Move) Progress() (bytes, offset int64) { return m.bytes.Load(), m.offset.Load() }
 
+// SetRate limits Copy to the bytes per second that rate returns. A nil function or math.MaxInt64 is no limit. Finish
+// is never limited, because appends wait for it.
+func (m *Move) SetRate(rate func() int64) { m.rate = rate }
+
+func (m *Move) limited() bool { return m.rate != nil && m.rate() != math.MaxInt64 }
+
+// pace waits until n more bytes may be copied.
+func (m *Move) pace(ctx context.Context, n int) error {
+	if m.rate == nil {
+		return ctx.Err()
+	}
+	return m.pacer.Wait(ctx, n, func() int64 { return max(m.rate(), 1) })
+}
+
 // Copy copies until little is left. The log is not held up.
 func (m *Move) Copy(ctx context.Context) error {
 	if err := m.copySetAside(ctx); err != nil {
@@ -397,39 +411,4 @@ func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(
 		_, ok := m.files[fileName(offset, snapshotExt)]
 		return !ok
 	})
-}
-
-// SetRate limits Copy to the bytes per second that rate returns. A nil function or math.MaxInt64 is no limit. Finish
-// is never limited, because appends wait for it.
-func (m *Move) SetRate(rate func() int64) { m.rate = rate }
-
-func (m *Move) limited() bool { return m.rate != nil && m.rate() != math.MaxInt64 }
-
-// pace waits until n more bytes may be copied.
-func (m *Move) pace(ctx context.Context, n int) error {
-	if m.rate == nil {
-		return ctx.Err()
-	}
-	return m.pacer.Wait(ctx, n, func() int64 { return max(m.rate(), 1) })
-}
-
-// copySetAside copies the files that a recovery has left to the operator. They may have the only copy of some records.
-func (m *Move) copySetAside(ctx context.Context) error {
-	entries, err := m.log.fs.List(m.log.Dir())
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if !slices.Contains([]string{damagedExt, unreplayedExt, ".cut"}, filepath.Ext(e.Name())) {
-			continue
-		}
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := m.copyFile(e.Name()); err != nil {
-			return fmt.Errorf("copying %s to %s: %w; if you do not need the file, delete it with gregor repair",
-				filepath.Join(m.log.Dir(), e.Name()), m.dir, err)
-		}
-	}
-	return nil
 }

@@ -2,14 +2,101 @@ package log
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 
 	"gregor/internal/files/osfile"
 	"gregor/log/batch"
 )
+
+// loadAll fills list and end.
+func (r *recovery) loadAll(logStart int64) error {
+	if len(r.inv.bases) == 0 {
+		return r.startEmpty(logStart)
+	}
+	if r.fastBoot && !r.cleanStop && r.endsInPadding() {
+		// A write that was torn within padding has left its header and the file's size intact, so checksums must be
+		// verified. A wrong one below the recovery point is then damage, and no reason to cut the log.
+		r.headersOnly, r.fastBoot = false, false
+	}
+	err := r.readSegments()
+	if errors.Is(err, errNotClean) {
+		r.logger.Warn("log is not as a clean stop leaves it, checking it as after a crash", "dir", r.Dir(), "reason", err)
+		for _, s := range r.list {
+			s.retire()
+		}
+		r.list, r.high, r.cleanStop, r.headersOnly, r.foundEpochs = nil, mark{}, false, false, r.storedEpochs
+		err = r.readSegments()
+	}
+	if r.lostUpTo(r.recoveryPoint) && r.salvagesCheckpointed() {
+		r.recoveryPoint = min(r.recoveryPoint, r.end)
+	}
+	// A power cut during an earlier restartAtLogStart may have left any of the segments.
+	complete := r.end >= r.recoveryPoint || logStart >= r.recoveryPoint && r.contents != ""
+	if err == nil && r.end < logStart && complete && !(r.replicated && r.doubtsStart()) {
+		err = r.restartAtLogStart(logStart)
+	}
+	return err
+}
+
+// errNotClean is damage after a stop that claims to have been clean.
+var errNotClean = errors.New("unexpected end of the log")
+
+// readSegments fills list: segments below the recovery point as they are, the others read.
+func (r *recovery) readSegments() error {
+	for _, base := range r.inv.bases {
+		r.list = append(r.list, newSegment(r.Log, base))
+	}
+	first := len(r.list) - 1
+	if !r.headersOnly {
+		// Of the segment that begins at the recovery point nothing was durable, but all of the one before was.
+		first = max(r.list.find(r.recoveryPoint), 0)
+	}
+	for i, s := range r.list[:first] {
+		if err := r.loadSealed(s); err != nil {
+			return err
+		}
+		if !r.cleanStop && r.list[i+1].base > r.recoveryPoint {
+			r.needSync(&fileSync{r.Log, s.name(logExt)})
+		}
+	}
+	for i := first; i < len(r.list); i++ {
+		damage, err := r.recoverSegment(i)
+		if err != nil {
+			return err
+		}
+		if ok, err := r.checkSegmentEnd(i, damage); !ok || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadSealed takes a segment below the recovery point as it is. Its indexes are looked at when they are needed, unless the last
+// stop was unclean.
+func (r *recovery) loadSealed(s *segment) error {
+	size, err := r.fileSize(s.base)
+	if err != nil {
+		return err
+	}
+	s.size.Store(size)
+	s.inherited = size
+	if r.headersOnly && (r.fastBoot || r.inv.hasIndexes(s.base)) {
+		return nil
+	}
+	err = s.ensure()
+	damage, damaged := errors.AsType[*CorruptError](err)
+	if !damaged {
+		return err
+	}
+	if !r.replicated {
+		return nil // no other replica can serve the rest of the log, and Scrub names the damage
+	}
+	return &CorruptError{File: damage.File, Pos: damage.Pos,
+		Err: fmt.Errorf("%w; unless another replica has the records, %s", damage.Err, missingAdvice)}
+}
 
 // recoverSegment reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
 func (r *recovery) recoverSegment(i int) (damage, err error) {
@@ -42,119 +129,6 @@ func (r *recovery) recoverSegment(i int) (damage, err error) {
 		}
 	}
 	return damage, err
-}
-
-// checkSegmentEnd looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
-func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
-	s := r.list[i]
-	if damage != nil && r.end < r.recoveryPoint && !r.fastBoot {
-		if !r.salvagesCheckpointed() {
-			return false, r.unreadable(s, damage)
-		}
-		r.provenEnd = max(r.provenEnd, r.recoveryPoint)
-	}
-	if salvaged, err := r.salvage(i, damage); err != nil {
-		return false, err
-	} else if salvaged {
-		damage = nil
-	}
-	if i < len(r.list)-1 {
-		next := r.list[i+1]
-		if r.end > next.base {
-			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
-		}
-		if damage != nil && r.end == next.base { // no offset is missing, so the later segments stay
-			return true, r.cutTail(s, damage)
-		}
-		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
-			return true, nil
-		}
-		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
-		if err := r.removeSegmentsAfter(i); err != nil {
-			return false, err
-		}
-	}
-	if damage != nil {
-		return false, r.cutTail(s, damage)
-	}
-	return false, nil
-}
-
-// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
-// a recovery point with a checksum. A replica is copied from the others instead.
-func (r *recovery) salvagesCheckpointed() bool {
-	return r.contents != "" && !r.replicated && !r.fastBoot
-}
-
-// unreadable is the error for damage that ends s below the recovery point.
-func (r *recovery) unreadable(s *segment, damage error) error {
-	return &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: fmt.Errorf(
-		"offsets %d to %d were durable and cannot be read: %w; unless another replica has them, %s",
-		r.end, r.recoveryPoint-1, damage, missingAdvice)}
-}
-
-// acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
-func (r *recovery) acceptsGap(base int64) bool {
-	if r.lostUpTo(base) || base <= r.provenEnd {
-		return true
-	}
-	compacted := r.cfg.Load().Compacted
-	if !r.replicated {
-		// gregor compacts only below the checkpointed recovery point. In its own log, the gap is thus from a power cut,
-		// and a producer's retry of the lost records would pass for a duplicate.
-		foreign := r.contents == "" && r.syncPoint.Offset == 0
-		return r.keepGaps || compacted && foreign || base-r.end >= wideGap
-	}
-	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
-	// have been durable cannot have such a gap.
-	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
-	return r.keepGaps || compacted && durable || base-r.end >= wideGap
-}
-
-// sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
-func (r *recovery) sealRecovered(s *segment) error {
-	if err := s.seal(); osfile.NoSpace(err) {
-		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
-	} else if err != nil {
-		return err
-	}
-	s.appendable.Store(false)
-	s.unpin()
-	for _, ext := range append(s.indexes(), logExt) {
-		r.needSync(&fileSync{r.Log, s.name(ext)})
-	}
-	return nil
-}
-
-// removeSegmentsAfter removes the segments after i.
-func (r *recovery) removeSegmentsAfter(i int) error {
-	gone := slices.Clone(r.list[i+1:])
-	if gone[0].base < r.recoveryPoint && !r.fastBoot {
-		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
-			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.recoveryPoint)}
-	}
-	r.list = r.list[:i+1]
-	r.cut = true
-	for _, s := range slices.Backward(gone) {
-		if err := r.keepSegment(s); err != nil {
-			return err
-		}
-	}
-	return removeAll(gone)
-}
-
-// keepSegment keeps the records of a segment after the cut under another name. After a power cut they were never synced,
-// but a segment that was deleted or truncated by hand leaves the same gap.
-func (r *recovery) keepSegment(s *segment) error {
-	info, err := r.fs.Stat(s.path(logExt))
-	if err != nil || info.Size() == 0 {
-		return err
-	}
-	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
-	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
-		"a segment was deleted or truncated; gregor repair prints or deletes the renamed file",
-		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
-	return r.fs.Rename(s.path(logExt), kept)
 }
 
 // load reads s from where its indexes are known to be good. damage is why it ended before the end of the file; err is a failure
@@ -225,9 +199,98 @@ func (r *recovery) addBatch(s *segment, scan *scanner) error {
 	return nil
 }
 
-// tornExt names the copy of a tail that looks like a torn write. A power cut can take the sync point that would have
-// shown it to be damage.
-const tornExt = ".torn"
+// noteHighWatermark remembers the end of s so far, until that is past what consumers may have seen.
+func (r *recovery) noteHighWatermark(s *segment) {
+	if r.high.offset < r.visible || r.high == (mark{}) {
+		r.high = mark{offset: r.end, segment: s.base, pos: s.size.Load()}
+	}
+}
+
+// checkSegmentEnd looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
+func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
+	s := r.list[i]
+	if damage != nil && r.end < r.recoveryPoint && !r.fastBoot {
+		if !r.salvagesCheckpointed() {
+			return false, r.unreadable(s, damage)
+		}
+		r.provenEnd = max(r.provenEnd, r.recoveryPoint)
+	}
+	if salvaged, err := r.salvage(i, damage); err != nil {
+		return false, err
+	} else if salvaged {
+		damage = nil
+	}
+	if i < len(r.list)-1 {
+		next := r.list[i+1]
+		if r.end > next.base {
+			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
+		}
+		if damage != nil && r.end == next.base { // no offset is missing, so the later segments stay
+			return true, r.cutTail(s, damage)
+		}
+		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
+			return true, nil
+		}
+		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
+		if err := r.removeSegmentsAfter(i); err != nil {
+			return false, err
+		}
+	}
+	if damage != nil {
+		return false, r.cutTail(s, damage)
+	}
+	return false, nil
+}
+
+// acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
+func (r *recovery) acceptsGap(base int64) bool {
+	if r.lostUpTo(base) || base <= r.provenEnd {
+		return true
+	}
+	compacted := r.cfg.Load().Compacted
+	if !r.replicated {
+		// gregor compacts only below the checkpointed recovery point. In its own log, the gap is thus from a power cut,
+		// and a producer's retry of the lost records would pass for a duplicate.
+		foreign := r.contents == "" && r.syncPoint.Offset == 0
+		return r.keepGaps || compacted && foreign || base-r.end >= wideGap
+	}
+	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
+	// have been durable cannot have such a gap.
+	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
+	return r.keepGaps || compacted && durable || base-r.end >= wideGap
+}
+
+// sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
+func (r *recovery) sealRecovered(s *segment) error {
+	if err := s.seal(); osfile.NoSpace(err) {
+		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
+	} else if err != nil {
+		return err
+	}
+	s.appendable.Store(false)
+	s.unpin()
+	for _, ext := range append(s.indexes(), logExt) {
+		r.needSync(&fileSync{r.Log, s.name(ext)})
+	}
+	return nil
+}
+
+// removeSegmentsAfter removes the segments after i.
+func (r *recovery) removeSegmentsAfter(i int) error {
+	gone := slices.Clone(r.list[i+1:])
+	if gone[0].base < r.recoveryPoint && !r.fastBoot {
+		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
+			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.recoveryPoint)}
+	}
+	r.list = r.list[:i+1]
+	r.cut = true
+	for _, s := range slices.Backward(gone) {
+		if err := r.keepSegment(s); err != nil {
+			return err
+		}
+	}
+	return removeAll(gone)
+}
 
 // cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may
 // be records beyond the first hole in it, which later appends must not link up with.
@@ -246,33 +309,6 @@ func (r *recovery) cutTail(s *segment, damage error) error {
 			"bytes", t.scan.end-t.start, "offset", r.end, "reason", damage, "copy", cmp.Or(name, "none"))
 	}
 	return r.cutSegment(s)
-}
-
-// keepTorn copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
-func (t *segmentTail) keepTorn() (name string, err error) {
-	_, hasBatches := t.nextIntact(math.MaxInt64)
-	if _, ok := t.batchAt(t.start, true); ok {
-		hasBatches = true
-	}
-	if !hasBatches && t.isBlank() || t.err != nil {
-		return "", t.err
-	}
-	t.pruneKept(tornExt)
-	name = t.keptName(t.end, tornExt)
-	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
-		return "", nil
-	}
-	return name, err
-}
-
-func (t *segmentTail) isBlank() bool {
-	step := int64(len(t.scan.buf))
-	for pos := t.start; pos < t.scan.end; pos += step {
-		if !isZeros(t.bytes(pos, step)) {
-			return false
-		}
-	}
-	return true
 }
 
 // cutSegment durably ends the file of s after its last valid batch.
@@ -301,6 +337,41 @@ func (r *recovery) cutIndexes(s *segment) error {
 	return nil
 }
 
+// startEmpty makes the first segment of a new log.
+func (r *recovery) startEmpty(base int64) error {
+	if base < r.recoveryPoint && !r.fastBoot {
+		return &CorruptError{File: r.Dir(),
+			Err: fmt.Errorf("there is no segment, but everything up to offset %d was durable; %s", r.recoveryPoint, missingAdvice)}
+	}
+	if err := r.removeTierMark(); err != nil {
+		return err
+	}
+	s, err := r.createSegment(base)
+	if err != nil {
+		return err
+	}
+	r.flush.parent = r.inv.made
+	r.list, r.end, r.high = segments{s}, base, mark{offset: base, segment: base}
+	return nil
+}
+
+// restartAtLogStart goes on at the log start when all segments lie below it: nothing in them may be read.
+func (r *recovery) restartAtLogStart(logStart int64) error {
+	r.logger.Warn("all segments lie below the log start offset and are removed", "dir", r.Dir(), "end", r.end, "start", logStart)
+	if r.contents == "" { // no checksum covers the log start, so the records are kept
+		for _, s := range r.list {
+			if err := r.keepSegment(s); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.removeSynced(r.list); err != nil {
+		return err
+	}
+	r.foundEpochs, r.flush.pending = nil, nil // the sync of a removed segment would fail
+	return r.startEmpty(logStart)
+}
+
 // maxPadding bounds the zeros that releases up to format 4 wrote ahead of the records of an active segment.
 const maxPadding = 288 << 10
 
@@ -323,25 +394,4 @@ func (r *recovery) endsInPadding() bool {
 	defer file.Close()
 	size, err := file.Size()
 	return err == nil && isPadding(file, size-batch.OverheadSize, size)
-}
-
-// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
-// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
-// find.
-func SurveySize(file io.ReaderAt, size int64) int64 {
-	if !isPadding(file, size-1, size) {
-		return size
-	}
-	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that
-	// point.
-	for from := int64(0); ; {
-		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
-		switch {
-		case isPadding(file, end, size):
-			return end
-		case end == from:
-			return size
-		}
-		from = end
-	}
 }

@@ -16,9 +16,6 @@ import (
 // The replay of the commit log only continues a segment where its valid batches end, and never changes one of those.
 // So it can be repeated, and does no harm if another broker has used the directory since the crash.
 
-// unreplayedExt names the copy of entries that do not continue the log.
-const unreplayedExt = ".unreplayed"
-
 // readCommitLog finds the appends that the segments may have lost. The caller closes r.redo.
 func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 	if r.redo = new(commitlog.Replay); p == nil {
@@ -113,31 +110,6 @@ func (t *segmentTail) replayBehindDamage() error {
 		t.provenEnd = max(t.provenEnd, e.End)
 		t.scan.end, t.scan.have = max(t.scan.end, e.Position+int64(e.Size)), 0
 	}
-	return nil
-}
-
-// keepUnreplayed saves the appends for which the log has no place.
-func (r *recovery) keepUnreplayed() error {
-	var batches bytes.Buffer
-	for i, e := range r.redo.Entries {
-		if e.End <= r.end {
-			continue
-		}
-		b, err := r.redo.Bytes(&r.redo.Entries[i])
-		if err != nil {
-			return err
-		}
-		batches.Write(b)
-	}
-	if batches.Len() == 0 {
-		return nil
-	}
-	name := r.keptName(r.end, unreplayedExt)
-	if err := r.copyAside(name, &batches); err != nil {
-		return err
-	}
-	r.logger.Warn("the last records in the commit log do not continue the log and are saved in a file; they were not "+
-		"acknowledged, unless a file was damaged, deleted or replaced", "file", filepath.Join(r.Dir(), name), "end", r.end)
 	return nil
 }
 
