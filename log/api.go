@@ -49,7 +49,7 @@ type Appended struct {
 	// Timestamp is the batch's max timestamp in milliseconds (of the first time, for a duplicate).
 	Timestamp int64
 
-	term *term // for Log.Committed
+	leadership *leadership // for Log.Committed
 }
 
 // ReadLimit says how far a read may go.

@@ -78,7 +78,7 @@ func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, erro
 		}
 		if dup != nil {
 			return Appended{BaseOffset: dup.FirstOffset, LastOffset: dup.LastOffset, Timestamp: dup.Timestamp,
-				Duplicate: true, term: l.role.term}, nil
+				Duplicate: true, leadership: l.role.leadership}, nil
 		}
 	}
 	return l.write(b, h, now, nil, mode.deferred)
@@ -97,23 +97,23 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 		return Appended{}, err
 	}
 	if err := l.assignEpoch(h.LeaderEpoch, h.BaseOffset); err != nil {
-		return Appended{}, l.takeBack(s, err)
+		return Appended{}, l.undoWrite(s, err)
 	}
 	entry := headerEntry(h)
-	s.account(pos, &entry)
+	s.addToIndexes(pos, &entry)
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	switch {
 	case marker != nil:
-		l.rememberMarker(s, *marker, h.BaseOffset, now)
+		l.trackMarker(s, *marker, h.BaseOffset, now)
 	case h.ProducerID >= 0:
-		l.remember(h, now)
+		l.trackProducer(h, now)
 	}
 	end := mark{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))}
 	l.noteBatchEnd(end)
 	l.publishEnd(s, end, b, deferred)
 	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp,
-		term: l.role.term}, nil
+		leadership: l.role.leadership}, nil
 }
 
 // appended tells whoever waits for new bytes. end is the log end offset that the append made.
@@ -148,11 +148,11 @@ func (l *Log) writeFailed(s *segment, err error) error {
 	if err == nil {
 		err = io.ErrShortWrite
 	}
-	return l.takeBack(s, l.storageFailed(fmt.Errorf("writing to %s: %w", s.path(logExt), err)))
+	return l.undoWrite(s, l.storageFailed(fmt.Errorf("writing to %s: %w", s.path(logExt), err)))
 }
 
-// takeBack cuts the file of the active segment at the end of the log, for an append that fails with err.
-func (l *Log) takeBack(s *segment, err error) error {
+// undoWrite cuts the file of the active segment at the end of the log, for an append that fails with err.
+func (l *Log) undoWrite(s *segment, err error) error {
 	if cutErr := s.data.file.Truncate(s.size.Load()); cutErr != nil {
 		return l.setOffline(fmt.Errorf("cutting a failed write off %s: %w", s.path(logExt), errors.Join(cutErr, err)))
 	}

@@ -48,18 +48,18 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 		return Appended{}, err
 	}
 	if err := l.assignEpoch(leaderEpoch, base); err != nil {
-		return Appended{}, l.takeBack(s, err)
+		return Appended{}, l.undoWrite(s, err)
 	}
 	end := pos
 	for i := range set.entries {
-		s.account(end, &set.entries[i])
+		s.addToIndexes(end, &set.entries[i])
 		end += int64(set.entries[i].Size)
 	}
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	l.noteBatchEnd(mark{offset: set.last + 1, segment: s.base, pos: end})
 	l.publishEnd(s, mark{offset: set.last + 1, segment: s.base, pos: end}, b, false)
-	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, term: l.role.term}, nil
+	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, leadership: l.role.leadership}, nil
 }
 
 // entrySet is a set of entries to append.

@@ -16,13 +16,13 @@ func (l *Log) Close() error {
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.stopRebuild()
-	l.exclude()
-	defer l.ready()
-	if !l.shut() {
+	l.pauseSyncs()
+	defer l.resumeSyncs()
+	if !l.markClosed() {
 		return nil
 	}
-	defer l.letGo()
-	if err := l.flushExcluded(); err != nil {
+	defer l.releaseFiles()
+	if err := l.flushPaused(); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -50,23 +50,23 @@ func (l *Log) Abandon() {
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.stopRebuild()
-	l.exclude()
-	defer l.ready()
-	if l.shut() {
-		l.letGo()
+	l.pauseSyncs()
+	defer l.resumeSyncs()
+	if l.markClosed() {
+		l.releaseFiles()
 	}
 }
 
-// shut ends appending; false says that it had ended before. An append that is under way is waited for, so that a sync after shut
+// markClosed ends appending; false says that it had ended before. An append that is under way is waited for, so that a sync after shut
 // covers all.
-func (l *Log) shut() bool {
+func (l *Log) markClosed() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.closed.Swap(true)
 }
 
-// letGo gives the files up and tells whoever waits.
-func (l *Log) letGo() {
+// releaseFiles gives the files up and tells whoever waits.
+func (l *Log) releaseFiles() {
 	l.mu.Lock()
 	for _, s := range *l.list.Load() {
 		s.retire()
@@ -90,8 +90,8 @@ func (l *Log) Rename(newDir string) error {
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.stopRebuild()
-	l.exclude()
-	defer l.ready()
+	l.pauseSyncs()
+	defer l.resumeSyncs()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, err := l.renameWith(func() (string, error) { return newDir, atomicfile.RenameDir(l.fs, l.Dir(), newDir) })

@@ -123,7 +123,7 @@ func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
 
 // lastTime is the largest timestamp of a segment, or when it was written if it has none.
 func (s *segment) lastTime() (int64, error) {
-	if err := s.ensure(); err != nil {
+	if err := s.loadIndexes(); err != nil {
 		return 0, err
 	}
 	if at := s.maxTime.Load(); at > noTime {

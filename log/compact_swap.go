@@ -23,7 +23,7 @@ import (
 func (c *cleaner) swap(out *output, old segments) error {
 	c.files.Lock()
 	defer c.files.Unlock()
-	if err := cmp.Or(c.settle(), c.voidSealed()); err != nil {
+	if err := cmp.Or(c.syncSealed(), c.voidSealed()); err != nil {
 		return c.discardOutput(out, err)
 	}
 	if c.truncated() || !c.stillInLog(old) {
@@ -72,7 +72,7 @@ func (c *cleaner) stillInLog(old segments) bool {
 func (out *output) openSegment(first *segment) (*segment, error) {
 	s := newSegment(out.log, out.base)
 	s.data.adopt(out.file)
-	for _, x := range []struct{ to, from *sparse }{{&s.offsets, &out.offsets}, {&s.times, &out.times}, {&s.aborted, &out.segment.aborted}} {
+	for _, x := range []struct{ to, from *segmentIndex }{{&s.offsets, &out.offsets}, {&s.times, &out.times}, {&s.aborted, &out.segment.aborted}} {
 		if x.from.ext == txnExt && x.from.entries() == 0 {
 			continue
 		}

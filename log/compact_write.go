@@ -138,7 +138,7 @@ func (c *cleaner) filterEntry(out *output, b []byte) error {
 	if out.end+int64(len(kept)) > math.MaxInt32 {
 		return fmt.Errorf("what is left of segment %s would not fit into one", out.name(logExt))
 	}
-	out.account(out.end, &e)
+	out.addToIndexes(out.end, &e)
 	out.end += int64(len(kept))
 	if len(out.buf) >= len(c.buf) {
 		if err := c.pace(len(out.buf)); err != nil {

@@ -28,7 +28,7 @@ type indexEntries struct {
 
 func (c *segmentCheck) openIndexes(o ScrubOptions) error {
 	s, x := c.segment, &c.indexes
-	for entries, index := range map[*indexEntries]*sparse{&x.offsets: &s.offsets, &x.times: &s.times} {
+	for entries, index := range map[*indexEntries]*segmentIndex{&x.offsets: &s.offsets, &x.times: &s.times} {
 		file, err := s.log.openRead(s.name(index.ext))
 		if errors.Is(err, fs.ErrNotExist) {
 			x.fail("%s is missing", s.name(index.ext))
@@ -146,7 +146,7 @@ func (c *segmentCheck) couldEndAt(b *verifiedBatch, offset int64) bool {
 func (l *Log) reindex(old *segment) error {
 	l.files.Lock()
 	defer l.files.Unlock()
-	if err := l.settle(); err != nil {
+	if err := l.syncSealed(); err != nil {
 		return err
 	}
 	if !slices.Contains(*l.list.Load(), old) {
@@ -171,5 +171,5 @@ func (l *Log) reindex(old *segment) error {
 	l.list.Store(&list)
 	old.retire()
 	l.mu.Unlock()
-	return errors.Join(err, fresh.ensure())
+	return errors.Join(err, fresh.loadIndexes())
 }

@@ -152,8 +152,8 @@ func (l *Log) sweepAt(now time.Time) (next time.Time) {
 	return next
 }
 
-// settle makes sure that no sync waits for a file of a sealed segment, which could then not be deleted. Log.files is held.
-func (l *Log) settle() error {
+// syncSealed makes sure that no sync waits for a file of a sealed segment, which could then not be deleted. Log.files is held.
+func (l *Log) syncSealed() error {
 	l.flush.Lock()
 	waiting := len(l.flush.pending) > 0
 	l.flush.Unlock()
@@ -208,13 +208,13 @@ func (l *Log) DeleteBelowStart() error {
 	if l.doubtedStart() != nil || len(l.discards.segments) == 0 && (*l.list.Load()).find(l.StartOffset()) <= 0 {
 		return l.writable()
 	}
-	if err := l.settle(); err != nil {
+	if err := l.syncSealed(); err != nil {
 		return err
 	}
 	start := l.StartOffset()
 	if l.tierMark.Load() != nil {
 		// The first segment will not show that these records are gone, should the checkpoint be lost.
-		if err := l.markBelow(start); err != nil {
+		if err := l.saveEpochsBelow(start); err != nil {
 			return err
 		}
 	}
@@ -252,9 +252,9 @@ func (l *Log) deleteBelow(offset int64) (segments, error) {
 	return gone, err
 }
 
-// awaited is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
+// firstPendingSync is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
 // what was sealed after settle. len(list) if there is none.
-func (l *Log) awaited(list segments) int {
+func (l *Log) firstPendingSync(list segments) int {
 	l.flush.Lock()
 	defer l.flush.Unlock()
 	for _, p := range l.flush.pending {
@@ -275,7 +275,7 @@ func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err erro
 		return nil, nil, err
 	}
 	list := *l.list.Load()
-	i := min(list.find(below), l.awaited(list))
+	i := min(list.find(below), l.firstPendingSync(list))
 	if i <= 0 {
 		return nil, nil, nil
 	}

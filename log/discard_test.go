@@ -202,7 +202,7 @@ func TestDiscardedIsNotRebuilt(t *testing.T) {
 	must(t, o.FS.Remove(filepath.Join(o.Dir, fileName(0, indexExt))))
 	first := (*l.list.Load())[0]
 	must(t, l.AdvanceStart(8))
-	if err := first.ensure(); !errors.Is(err, fs.ErrNotExist) {
+	if err := first.loadIndexes(); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("ensure: %v", err)
 	}
 	// One that was rebuilt before has a sync waiting.

@@ -49,7 +49,7 @@ func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
 			return Forecast{}, err
 		}
 		deleted := l.deletedSegments() // first, so that no segment is in both lists
-		q := l.retaining(r)
+		q := l.retentionPass(r)
 		segments, err := q.forecast(ctx)
 		if err == nil {
 			f := Forecast{Segments: segments, Deleted: deleted}
@@ -62,16 +62,16 @@ func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
 	}
 }
 
-func (q *retaining) forecast(ctx context.Context) ([]SegmentForecast, error) {
+func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error) {
 	all := make([]SegmentForecast, len(*q.list))
 	var longest *SegmentForecast // of the segments so far, the one that its age keeps the longest
 	for i, s := range *q.list {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		f, err := q.judge(i)
+		f, err := q.evaluate(i)
 		if err == nil && f.NewestMs == noTime && f.Bytes > 0 {
-			f.NewestMs, err = s.newestTime()
+			f.NewestMs, err = s.largestTimestamp()
 		}
 		if err != nil {
 			return nil, err

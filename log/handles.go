@@ -196,7 +196,7 @@ func (c *HandleCache) release(s *sharedFile) {
 	c.link(s)
 	var victims []vfs.File
 	if s.gone {
-		victims = append(victims, c.shut(s))
+		victims = append(victims, c.takeHandle(s))
 	}
 	victims = c.evict(victims)
 	c.mu.Unlock()
@@ -209,7 +209,7 @@ func (c *HandleCache) drop(s *sharedFile) {
 	s.gone = true
 	var victims []vfs.File
 	if s.next != nil {
-		victims = append(victims, c.shut(s))
+		victims = append(victims, c.takeHandle(s))
 	}
 	c.mu.Unlock()
 	closeAll(victims)
@@ -218,14 +218,14 @@ func (c *HandleCache) drop(s *sharedFile) {
 // evict shuts the longest unused files beyond the limits. c.mu must be held.
 func (c *HandleCache) evict(victims []vfs.File) []vfs.File {
 	for c.n > c.max || c.n > 0 && c.reading > c.maxReading {
-		victims = append(victims, c.shut(c.idle.prev))
+		victims = append(victims, c.takeHandle(c.idle.prev))
 	}
 	c.noteCrowding()
 	return victims
 }
 
-// shut takes an idle file out of the ring; the caller closes the handle. c.mu must be held.
-func (c *HandleCache) shut(s *sharedFile) vfs.File {
+// takeHandle takes an idle file out of the ring; the caller closes the handle. c.mu must be held.
+func (c *HandleCache) takeHandle(s *sharedFile) vfs.File {
 	c.unlink(s)
 	c.count(s, false)
 	file := s.file
@@ -290,7 +290,7 @@ func (c *HandleCache) closeIdle() {
 	var victims []vfs.File
 	c.mu.Lock()
 	for c.n > 0 {
-		victims = append(victims, c.shut(c.idle.prev))
+		victims = append(victims, c.takeHandle(c.idle.prev))
 	}
 	c.mu.Unlock()
 	closeAll(victims)

@@ -128,7 +128,7 @@ func (l *Log) durableRaised(high bool) {
 
 // highRaised moves the last stable offset and wakes the waiters. Log.mu and flush must not be held.
 func (l *Log) highRaised() {
-	l.closeTransactions()
+	l.advanceLastStable()
 	l.waiters.wake(atHigh, l.HighWatermark())
 	l.waiters.wake(atStable, l.LastStable())
 }

@@ -19,30 +19,30 @@ const (
 // default interval 2 MiB of log, so that the write costs nothing, and at most 10 KiB for both indexes of a log.
 const spillEntries = 512
 
-// sparse is an index of a segment: entries of fixed size, ascending by key. The first ones are in the file, the newest,
+// segmentIndex is an index of a segment: entries of fixed size, ascending by key. The first ones are in the file, the newest,
 // while the segment is active, in memory. One goroutine adds, under Log.mu; readers take no lock.
-type sparse struct {
+type segmentIndex struct {
 	seg   *segment
 	ext   string
 	width int // of an entry in bytes
 	file  sharedFile
-	tail  atomic.Pointer[tail]
+	tail  atomic.Pointer[indexTail]
 }
 
-// tail are the entries in memory. b never moves and an entry is written before n counts it, so readers need only n.
-type tail struct {
+// indexTail are the entries in memory. b never moves and an entry is written before n counts it, so readers need only n.
+type indexTail struct {
 	before int          // entries in the file, which come first
 	n      atomic.Int32 // entries in b
 	b      []byte
 }
 
-func (x *sparse) init(seg *segment, ext string, width int) {
+func (x *segmentIndex) init(seg *segment, ext string, width int) {
 	x.seg, x.ext, x.width = seg, ext, width
-	x.tail.Store(&tail{})
+	x.tail.Store(&indexTail{})
 }
 
 // key is what an entry is found by: the relative offset, the timestamp, or the offset of the marker.
-func (x *sparse) key(entry []byte) int64 {
+func (x *segmentIndex) key(entry []byte) int64 {
 	switch x.width {
 	case offsetEntrySize:
 		return int64(int32(binary.BigEndian.Uint32(entry)))
@@ -53,26 +53,26 @@ func (x *sparse) key(entry []byte) int64 {
 }
 
 // entries is the number of entries.
-func (x *sparse) entries() int {
+func (x *segmentIndex) entries() int {
 	t := x.tail.Load()
 	return t.before + int(t.n.Load())
 }
 
 // reset says that the first n entries of the file are good and that there are no others.
-func (x *sparse) reset(n int) { x.tail.Store(&tail{before: n}) }
+func (x *segmentIndex) reset(n int) { x.tail.Store(&indexTail{before: n}) }
 
 // add appends an entry. An index that cannot be written stays in memory: it is a hint, and sealing the segment tries again.
-func (x *sparse) add(entry []byte) {
+func (x *segmentIndex) add(entry []byte) {
 	t := x.tail.Load()
 	n := int(t.n.Load())
 	if n*x.width == len(t.b) {
 		if n >= spillEntries && x.write(t.before, t.b) == nil {
-			t = &tail{before: t.before + n, b: make([]byte, spillEntries*x.width)}
+			t = &indexTail{before: t.before + n, b: make([]byte, spillEntries*x.width)}
 			n = 0
 		} else {
 			grown := make([]byte, max(8*x.width, 4*len(t.b)))
 			copy(grown, t.b)
-			t = &tail{before: t.before, b: grown}
+			t = &indexTail{before: t.before, b: grown}
 			t.n.Store(int32(n))
 		}
 		x.tail.Store(t)
@@ -82,7 +82,7 @@ func (x *sparse) add(entry []byte) {
 }
 
 // write puts entries into the file, from entry number at on, and cuts off what comes after.
-func (x *sparse) write(at int, entries []byte) error {
+func (x *segmentIndex) write(at int, entries []byte) error {
 	fsys, name := x.seg.log.fs, x.seg.path(x.ext)
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +105,7 @@ func (x *sparse) write(at int, entries []byte) error {
 }
 
 // seal writes all entries to the file.
-func (x *sparse) seal() error {
+func (x *segmentIndex) seal() error {
 	t := x.tail.Load()
 	n := int(t.n.Load())
 	if err := x.write(t.before, t.b[:n*x.width]); err != nil {
@@ -116,7 +116,7 @@ func (x *sparse) seal() error {
 }
 
 // cut keeps the entries below number n, all of them in the file, and syncs it.
-func (x *sparse) cut(n int) error {
+func (x *segmentIndex) cut(n int) error {
 	err := x.seal()
 	if err == nil && n < x.entries() {
 		x.reset(n)
@@ -128,31 +128,31 @@ func (x *sparse) cut(n int) error {
 	return (&fileSync{x.seg.log, x.seg.name(x.ext)}).Sync()
 }
 
-// found is an entry and its number; number -1: none.
-type found struct {
+// indexEntry is an entry and its number; number -1: none.
+type indexEntry struct {
 	number int
 	entry  [txnEntrySize]byte // of the largest kind
 }
 
 // floor finds the last entry whose key is at most target.
-func (x *sparse) floor(target int64) (found, error) {
+func (x *segmentIndex) floor(target int64) (indexEntry, error) {
 	t := x.tail.Load()
 	if n := int(t.n.Load()); n > 0 && (t.before == 0 || x.key(t.b) <= target) {
 		return x.floorIn(t.b[:n*x.width], t.before, target), nil
 	}
 	if t.before == 0 {
-		return found{number: -1}, nil
+		return indexEntry{number: -1}, nil
 	}
 	f, err := x.seg.log.handles.acquire(&x.file, x.seg, x.ext)
 	if err != nil {
-		return found{number: -1}, err
+		return indexEntry{number: -1}, err
 	}
 	defer x.seg.log.handles.release(&x.file)
 	return x.floorFile(f, t.before, target)
 }
 
 // floorIn searches entries in memory; first is the number of the first of them.
-func (x *sparse) floorIn(b []byte, first int, target int64) found {
+func (x *segmentIndex) floorIn(b []byte, first int, target int64) indexEntry {
 	lo, hi := 0, len(b)/x.width // the answer is lo-1 once they meet
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
@@ -163,21 +163,21 @@ func (x *sparse) floorIn(b []byte, first int, target int64) found {
 		}
 	}
 	if lo == 0 {
-		return found{number: -1}
+		return indexEntry{number: -1}
 	}
-	out := found{number: first + lo - 1}
+	out := indexEntry{number: first + lo - 1}
 	copy(out.entry[:], b[(lo-1)*x.width:lo*x.width])
 	return out
 }
 
 // floorFile searches the n entries of the file, a block at a time. Keys grow about evenly, so that the block is guessed from
 // those at the ends of the range, and one or two reads are usual; every second step halves, which bounds the others.
-func (x *sparse) floorFile(f io.ReaderAt, n int, target int64) (found, error) {
+func (x *segmentIndex) floorFile(f io.ReaderAt, n int, target int64) (indexEntry, error) {
 	blocks := &x.seg.log.handles.blocks
 	buf := blocks.get()
 	defer blocks.put(buf)
 	per := len(buf.b) / x.width
-	best := found{number: -1}
+	best := indexEntry{number: -1}
 	lo, hi := 0, n                     // the answer is best, or in [lo,hi)
 	loKey, hiKey := int64(0), int64(0) // keys at the ends, while known hiKey > loKey
 	for step := 0; lo < hi; step++ {

@@ -77,8 +77,8 @@ func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
 	return place{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
 }
 
-// ensure looks at the indexes of a sealed segment when they are needed first, and rebuilds them if they are wrong.
-func (s *segment) ensure() error {
+// loadIndexes looks at the indexes of a sealed segment when they are needed first, and rebuilds them if they are wrong.
+func (s *segment) loadIndexes() error {
 	if s.loaded.Load() {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (s *segment) ensure() error {
 	err := s.checkSealed()
 	if errors.Is(err, errIndex) {
 		s.log.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
-		err = s.rebuild()
+		err = s.rebuildIndexes()
 	}
 	var corrupt *CorruptError
 	if errors.As(err, &corrupt) || errors.Is(err, fs.ErrPermission) {
@@ -167,8 +167,8 @@ func (s *segment) checkTail(file vfs.File, newest int64) error {
 	}
 }
 
-// rebuild makes the indexes of a sealed segment from its headers. If they cannot be written they stay in memory.
-func (s *segment) rebuild() error {
+// rebuildIndexes makes the indexes of a sealed segment from its headers. If they cannot be written they stay in memory.
+func (s *segment) rebuildIndexes() error {
 	s.offsets.reset(0)
 	s.times.reset(0)
 	s.maxTime.Store(noTime)
@@ -185,7 +185,7 @@ func (s *segment) rebuild() error {
 		if !s.fits(scan.entry.LastOffset) || scan.entry.LastOffset < s.base {
 			return s.damaged(&scan, fmt.Errorf("offset %d is not one of this segment", scan.entry.LastOffset))
 		}
-		s.account(scan.at, &scan.entry)
+		s.addToIndexes(scan.at, &scan.entry)
 	}
 	if err != io.EOF {
 		return s.damaged(&scan, err)
@@ -258,7 +258,7 @@ func (s *segment) readIndexes(size, below int64, cheap bool) error {
 
 // readFile counts the entries at the start of the index file that ascend, as next tells. cheap looks at the last ones first;
 // whole asks for an error when not all are good.
-func (x *sparse) readFile(cheap, whole bool, next func(b []byte, first bool) bool) error {
+func (x *segmentIndex) readFile(cheap, whole bool, next func(b []byte, first bool) bool) error {
 	x.reset(0)
 	f, err := x.seg.log.openRead(x.seg.name(x.ext))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -297,7 +297,7 @@ func (x *sparse) readFile(cheap, whole bool, next func(b []byte, first bool) boo
 }
 
 // count reads entries from number from to n until one is not good, and returns its number.
-func (x *sparse) count(f io.ReaderAt, from, n int, next func(b []byte, first bool) bool) (int, error) {
+func (x *segmentIndex) count(f io.ReaderAt, from, n int, next func(b []byte, first bool) bool) (int, error) {
 	blocks := &x.seg.log.handles.blocks
 	buf := blocks.get()
 	defer blocks.put(buf)

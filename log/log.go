@@ -74,9 +74,9 @@ type Log struct {
 	snapshots snapshotList
 	changed   bool // the indexes and the snapshot on disk are not those of the log's end
 	// epochsAhead says that the epochs differ from their checkpoint, which is written with the next append.
-	epochsAhead bool
-	role        role
-	firstTerm   term
+	epochsAhead     bool
+	role            role
+	firstLeadership leadership
 
 	// txnIndexCheckMu is held while a transaction index is compared with the log.
 	txnIndexCheckMu sync.Mutex

@@ -286,8 +286,8 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.stopRebuild()
-	l.exclude()
-	defer l.ready()
+	l.pauseSyncs()
+	defer l.resumeSyncs()
 	if err := l.writable(); err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func (r *recovery) loadSealed(s *segment) error {
 	if r.headersOnly && (r.fastBoot || r.inv.hasIndexes(s.base)) {
 		return nil
 	}
-	err = s.ensure()
+	err = s.loadIndexes()
 	damage, damaged := errors.AsType[*CorruptError](err)
 	if !damaged {
 		return err
@@ -185,7 +185,7 @@ func (r *recovery) addBatch(s *segment, scan *scanner) error {
 		return fmt.Errorf("offsets %d to %d do not follow %d", e.BaseOffset, e.LastOffset, r.end)
 	}
 	r.noteHighWatermark(s)
-	s.account(scan.at, e)
+	s.addToIndexes(scan.at, e)
 	s.size.Store(scan.pos)
 	r.end, r.lastEpoch = e.LastOffset+1, e.LeaderEpoch
 	if e.LastOffset >= r.recoveryPoint && r.foundEpochs.contradicts(e) {
@@ -326,7 +326,7 @@ func (r *recovery) cutSegment(s *segment) error {
 // cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of
 // segment.cutIndexes.
 func (r *recovery) cutIndexes(s *segment) error {
-	for _, x := range []*sparse{&s.offsets, &s.times} {
+	for _, x := range []*segmentIndex{&s.offsets, &s.times} {
 		if _, ok := r.inv.files[fileKey{s.base, x.ext}]; !ok {
 			continue
 		}

@@ -67,7 +67,7 @@ func (r *recovery) lacksFirstEpoch() (lacks bool) {
 func (r *recovery) entries(from int64, visit func(*scanner, vfs.File) (bool, error)) error {
 	bound := mark{offset: math.MaxInt64}
 	for _, s := range r.list[max(r.list.find(from), 0):] {
-		if err := s.ensure(); err != nil {
+		if err := s.loadIndexes(); err != nil {
 			return err
 		}
 		if err := s.scan(from, bound, visit); err != nil {

@@ -80,7 +80,7 @@ func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error
 	if done, err := f.truncateEpochs(offset); done {
 		return err
 	}
-	return l.change(f.check, func() error {
+	return l.changeFiles(f.check, func() error {
 		if offset < l.localStart() {
 			// The log start must not rise: should this replica lead, the remote records below it would be deleted.
 			return f.startOver(min(offset, l.StartOffset()), prepare)
@@ -119,7 +119,7 @@ func (f *Follower) StartOver(offset int64, prepare func(floor int64) error) erro
 	if offset < 0 {
 		return fmt.Errorf("%w: starting at %d", ErrOffsetOutOfRange, offset)
 	}
-	return f.log.change(f.check, func() error { return f.startOver(offset, prepare) })
+	return f.log.changeFiles(f.check, func() error { return f.startOver(offset, prepare) })
 }
 
 // restartAtLogStart runs inside Log.change.
@@ -245,7 +245,7 @@ func (f *Follower) appendRun(b []byte, deferred bool) (int, error) {
 		return 0, err
 	}
 	if err := l.setEpochs(epochs); err != nil {
-		return 0, l.takeBack(s, err)
+		return 0, l.undoWrite(s, err)
 	}
 	f.accountRun(s, b[:size], now, deferred)
 	return size, nil
@@ -283,11 +283,11 @@ func (f *Follower) accountRun(s *segment, b []byte, now int64, deferred bool) {
 	end := mark{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
-		s.account(end.pos, &e)
+		s.addToIndexes(end.pos, &e)
 		// Not beyond this batch: should the log lead before it has caught up, the later offsets get new records.
 		l.producers.ExpireBelow(min(expiredBelow, e.LastOffset+1))
 		if e.Magic == 2 {
-			l.rememberFollowed(s, b[at:at+e.Size], now)
+			l.trackReplicated(s, b[at:at+e.Size], now)
 		}
 		at += e.Size
 		end.offset, end.pos = e.LastOffset+1, end.pos+int64(e.Size)
@@ -299,16 +299,16 @@ func (f *Follower) accountRun(s *segment, b []byte, now int64, deferred bool) {
 	l.publishEnd(s, end, b, deferred)
 }
 
-// rememberFollowed updates the producer state and the transaction index with a batch. Log.mu must be held.
-func (l *Log) rememberFollowed(s *segment, b []byte, now int64) {
+// trackReplicated updates the producer state and the transaction index with a batch. Log.mu must be held.
+func (l *Log) trackReplicated(s *segment, b []byte, now int64) {
 	h, err := batch.ReadHeader(b)
 	switch {
 	case err != nil || h.ProducerID < 0:
 	case !h.Control():
-		l.remember(&h, now)
+		l.trackProducer(&h, now)
 	default:
 		if marker, ok := l.markerIn(b, &h); ok {
-			l.rememberMarker(s, marker, h.BaseOffset, now)
+			l.trackMarker(s, marker, h.BaseOffset, now)
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (r *Rebuild) Install() error {
 	if err := r.Log.Close(); err != nil {
 		return err
 	}
-	return l.change(r.owner.check, func() error {
+	return l.changeFiles(r.owner.check, func() error {
 		switch {
 		case l.damage.rebuild.Load() != r:
 			return fmt.Errorf("the log was moved to %s while it was rebuilt in %s", l.Dir(), r.Log.Dir())
@@ -143,7 +143,7 @@ func (l *Log) adopt(from *Log) error {
 	l.flush.limit = high
 	l.high.store(list.unplaced(high))
 	l.flush.Unlock()
-	l.install(list, mark{offset: from.EndOffset(), segment: active.base, pos: active.size.Load()})
+	l.publishSegments(list, mark{offset: from.EndOffset(), segment: active.base, pos: active.size.Load()})
 	l.purges.add(from.EndOffset(), nil)
 	l.setEpochsInMemory(from.epochs())
 	l.snapshots = snapshotList{offsets: from.snapshots.offsets}

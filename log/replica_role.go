@@ -10,27 +10,27 @@ import (
 // role says who may write to a log. Guarded by Log.mu.
 type role struct {
 	follower *Follower // not nil between Follow and Lead
-	// term is the current leadership, or the last one of a follower. It is nil for Log.firstTerm, so that the results
+	// term is the current leadership, or the last one of a follower. It is nil for Log.firstLeadership, so that the results
 	// of appends to a log that has never followed stay plain values.
-	term  *term
-	epoch int32 // the lowest leader epoch that appends are stamped with
+	leadership *leadership
+	epoch      int32 // the lowest leader epoch that appends are stamped with
 
 	mirror       bool      // clients cannot append
 	mirrorWriter *Follower // the one that a leading mirror appends with
 	fork         mirrorlog.Fork
 }
 
-// term is one uninterrupted leadership, which may span several leader epochs.
-type term struct {
+// leadership is one uninterrupted leadership, which may span several leader epochs.
+type leadership struct {
 	high  int64 // the high watermark when it ended; written before ended
 	ended atomic.Bool
 }
 
 func newRole() role { return role{epoch: math.MinInt32} }
 
-func (l *Log) termOrFirst(t *term) *term {
+func (l *Log) leadershipOrFirst(t *leadership) *leadership {
 	if t == nil {
-		return &l.firstTerm
+		return &l.firstLeadership
 	}
 	return t
 }
@@ -43,7 +43,7 @@ func (l *Log) termOrFirst(t *term) *term {
 func (l *Log) Lead(epoch int32, limit int64) error {
 	l.mu.Lock()
 	if l.role.follower != nil {
-		l.role.follower, l.role.term = nil, new(term)
+		l.role.follower, l.role.leadership = nil, new(leadership)
 	}
 	if l.role.epoch != epoch {
 		l.role.epoch, l.role.mirrorWriter = epoch, nil
@@ -71,7 +71,7 @@ func (l *Log) Follow(epoch int32) *Follower {
 	l.flush.leading = false
 	l.setLimit(l.HighWatermark())
 	if l.role.follower == nil {
-		t := l.termOrFirst(l.role.term)
+		t := l.leadershipOrFirst(l.role.leadership)
 		t.high = l.HighWatermark()
 		t.ended.Store(true)
 	}
@@ -90,7 +90,7 @@ func (l *Log) Follow(epoch int32) *Follower {
 func (l *Log) Committed(a Appended) (bool, error) {
 	err := l.writable()
 	high := l.HighWatermark() // read first: if the term has not ended afterwards, it is a leader's
-	if t := l.termOrFirst(a.term); t.ended.Load() {
+	if t := l.leadershipOrFirst(a.leadership); t.ended.Load() {
 		high, err = t.high, ErrNotLeader
 	}
 	if high > a.LastOffset {

@@ -54,7 +54,7 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	if err := l.writable(); err != nil {
 		return false, err
 	}
-	q := l.retaining(r)
+	q := l.retentionPass(r)
 	if l.startIn(*q.list) > l.StartOffset() {
 		return l.undeleted(), nil // the older records in the remote store have to expire first
 	}
@@ -84,23 +84,23 @@ func (l *Log) undeleted() bool {
 }
 
 // findGone counts the segments that go: the oldest ones, up to the first that is kept.
-func (q *retaining) findGone(ctx context.Context) error {
+func (q *retentionPass) findGone(ctx context.Context) error {
 	for q.gone = q.below; q.gone < len(*q.list); q.gone++ {
 		s := (*q.list)[q.gone]
-		f, err := q.judge(q.gone)
+		f, err := q.evaluate(q.gone)
 		if err == nil && q.limits.keeps(f) {
 			return nil
 		}
 		if err == nil && f.Verdict == DeleteExpired {
-			if err = s.proveNewest(ctx); err == nil {
-				f, err = q.judge(q.gone)
+			if err = s.verifyMaxTimestamp(ctx); err == nil {
+				f, err = q.evaluate(q.gone)
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) && q.log.changedSince(q.list) {
 			return nil // it was deleted meanwhile
 		}
 		if f.Verdict == KeepFuture {
-			q.log.tellFuture(s, f.NewestMs)
+			q.log.warnFutureTimestamp(s, f.NewestMs)
 		}
 		if err != nil || !f.Verdict.Deletes() {
 			return err
@@ -111,7 +111,7 @@ func (q *retaining) findGone(ctx context.Context) error {
 
 // start is the log start offset that leaves out the segments that go. If that is all of them, the active one is rolled: unless something was
 // appended since it was looked at, in which case it stays.
-func (q *retaining) start() (int64, error) {
+func (q *retentionPass) start() (int64, error) {
 	l := q.log
 	if q.gone < len(*q.list) {
 		return (*q.list)[q.gone].base, nil
@@ -133,9 +133,9 @@ func (q *retaining) start() (int64, error) {
 	return s.base, nil
 }
 
-// newestTime is the time from which the age of s is counted.
-func (s *segment) newestTime() (int64, error) {
-	if err := s.ensure(); err != nil {
+// largestTimestamp is the time from which the age of s is counted.
+func (s *segment) largestTimestamp() (int64, error) {
+	if err := s.loadIndexes(); err != nil {
 		return 0, err
 	}
 	if newest := s.maxTime.Load(); newest >= 0 {
@@ -154,9 +154,9 @@ func (s *segment) fileTime() (int64, error) {
 	return max(info.ModTime().UnixMilli(), s.recovered), nil
 }
 
-// proveNewest reads the batches that come after the one with the largest timestamp, as the time index has it. An index that was cut short by a
+// verifyMaxTimestamp reads the batches that come after the one with the largest timestamp, as the time index has it. An index that was cut short by a
 // crash ends with an entry that is right, and says nothing of newer batches.
-func (s *segment) proveNewest(ctx context.Context) error {
+func (s *segment) verifyMaxTimestamp(ctx context.Context) error {
 	from := s.base
 	newest, err := s.times.floor(math.MaxInt64)
 	if err != nil {
@@ -180,11 +180,11 @@ func (s *segment) proveNewest(ctx context.Context) error {
 		return fs.ErrNotExist
 	}
 	s.log.logger.Warn("time index lacks the newest batches, rebuilding the indexes of a segment", "file", s.path(timeExt))
-	return s.rebuild()
+	return s.rebuildIndexes()
 }
 
-// tellFuture says once that a log has a timestamp that time retention will wait for.
-func (l *Log) tellFuture(s *segment, newest int64) {
+// warnFutureTimestamp says once that a log has a timestamp that time retention will wait for.
+func (l *Log) warnFutureTimestamp(s *segment, newest int64) {
 	if l.warnedFutureTimestamp.CompareAndSwap(false, true) {
 		l.logger.Warn("segment has a timestamp in the future, and stays until retention.ms after it", "file", s.path(logExt), "timestamp", newest)
 	}
@@ -213,8 +213,8 @@ func (v Verdict) Deletes() bool {
 	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired
 }
 
-// retaining is one look at the segments of a log, for Retain or Forecast.
-type retaining struct {
+// retentionPass is one look at the segments of a log, for Retain or Forecast.
+type retentionPass struct {
 	log    *Log
 	limits Retention
 	now    int64
@@ -228,8 +228,8 @@ type retaining struct {
 	gone   int     // the number of segments that go; set by findGone
 }
 
-func (l *Log) retaining(r Retention) retaining {
-	q := retaining{log: l, limits: r, now: l.now().UnixMilli(), list: l.list.Load(), end: l.end.load()}
+func (l *Log) retentionPass(r Retention) retentionPass {
+	q := retentionPass{log: l, limits: r, now: l.now().UnixMilli(), list: l.list.Load(), end: l.end.load()}
 	q.least = l.earliestMs()
 	q.below, q.high = max(q.list.find(l.StartOffset()), 0), l.HighWatermark()
 	if list := *q.list; r.Bytes >= 0 {
@@ -241,9 +241,9 @@ func (l *Log) retaining(r Retention) retaining {
 	return q
 }
 
-// judge decides on segment i as if the older ones were gone. Every rule of retention is here, in judgeAge or in
+// evaluate decides on segment i as if the older ones were gone. Every rule of retention is here, in evaluateAge or in
 // Retention.keeps. It reads the segment's indexes only if the verdict depends on its age.
-func (q *retaining) judge(i int) (SegmentForecast, error) {
+func (q *retentionPass) evaluate(i int) (SegmentForecast, error) {
 	list := *q.list
 	f := SegmentForecast{
 		Base: list[i].base, Next: q.end.offset, Bytes: list[i].size.Load(), NewestMs: noTime, DueMs: math.MaxInt64,
@@ -265,7 +265,7 @@ func (q *retaining) judge(i int) (SegmentForecast, error) {
 	case q.limits.Bytes >= 0 && f.BytesToGo == 0:
 		f.Verdict = DeleteOverBytes
 	case q.limits.Ms >= 0:
-		return q.judgeAge(list[i], f)
+		return q.evaluateAge(list[i], f)
 	case q.limits.Bytes >= 0:
 		f.Verdict = KeepWithinBytes
 	default:
@@ -274,9 +274,9 @@ func (q *retaining) judge(i int) (SegmentForecast, error) {
 	return f, nil
 }
 
-// judgeAge completes f by the age of s.
-func (q *retaining) judgeAge(s *segment, f SegmentForecast) (_ SegmentForecast, err error) {
-	if f.NewestMs, err = s.newestTime(); err != nil {
+// evaluateAge completes f by the age of s.
+func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentForecast, err error) {
+	if f.NewestMs, err = s.largestTimestamp(); err != nil {
 		return f, err
 	}
 	if q.local && f.NewestMs > q.now {
@@ -312,7 +312,7 @@ func skipsOffsets(e *batch.Entry) bool {
 
 // spareSkipped returns how many segments go if the limits delete the first n. Those that only skip offsets stay, unless
 // a later one with records goes too.
-func (q *retaining) spareSkipped(n int) int {
+func (q *retentionPass) spareSkipped(n int) int {
 	list, gone := *q.list, q.below
 	for i := q.below; i < n; i++ {
 		s, next := list[i], q.end.offset
@@ -320,7 +320,7 @@ func (q *retaining) spareSkipped(n int) int {
 			next = list[i+1].base
 		}
 		// Compaction can leave as few bytes of records, but those have timestamps.
-		if !tierlog.OnlySkips(s.size.Load(), next-s.base, gone < i) || s.ensure() != nil || s.maxTime.Load() != noTime {
+		if !tierlog.OnlySkips(s.size.Load(), next-s.base, gone < i) || s.loadIndexes() != nil || s.maxTime.Load() != noTime {
 			gone = i + 1
 		}
 	}

@@ -19,7 +19,7 @@ type place struct {
 // searchForOffset finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
 func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, error) {
 	if s.seekPoints.Load() == nil {
-		if err := s.ensure(); err != nil {
+		if err := s.loadIndexes(); err != nil {
 			return place{}, err
 		}
 	}

@@ -59,9 +59,9 @@ type segment struct {
 	suffix string
 
 	data    sharedFile
-	offsets sparse
-	times   sparse
-	aborted sparse // transactions that a marker in this segment aborted
+	offsets segmentIndex
+	times   segmentIndex
+	aborted segmentIndex // transactions that a marker in this segment aborted
 	// proven: entries of aborted for markers from this offset on are what the log says; unproven: none are.
 	proven atomic.Int64
 	// firstOpen is what Log.firstOpen was when the segment began; unknownOpen: see openAtBase.
@@ -193,9 +193,9 @@ func (s *segment) remove() error {
 	return nil
 }
 
-// account takes note of an entry at pos: the indexes get one for it when enough bytes lie behind the last. Log.mu must be
+// addToIndexes takes note of an entry at pos: the indexes get one for it when enough bytes lie behind the last. Log.mu must be
 // held, or the segment not be shared yet.
-func (s *segment) account(pos int64, e *batch.Entry) {
+func (s *segment) addToIndexes(pos int64, e *batch.Entry) {
 	w := &s.writer
 	if pos == 0 {
 		w.firstTime = e.MaxTimestamp

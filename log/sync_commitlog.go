@@ -231,7 +231,7 @@ func (l *Log) leaveCommitLog() error {
 	l.flush.gaps.bypass = true
 	l.flush.gaps.discardReceipts()
 	l.flush.Unlock()
-	if err := l.flushExcluded(); err != nil {
+	if err := l.flushPaused(); err != nil {
 		return err
 	}
 	if c := l.commitLog.Load(); c != nil {
@@ -245,7 +245,7 @@ func (l *Log) voidSealed() error {
 	if c := l.commitLog.Load(); c == nil || !c.InFile() {
 		return nil
 	}
-	l.exclude()
-	defer l.ready()
+	l.pauseSyncs()
+	defer l.resumeSyncs()
 	return l.leaveCommitLog()
 }

@@ -167,14 +167,14 @@ func (l *Log) beginSync() (commit.Target, bool) {
 	if l.closed.Load() {
 		return commit.Target{}, false
 	}
-	t, ok := l.collect()
+	t, ok := l.syncTarget()
 	l.flush.busy = ok
 	return t, ok
 }
 
-// collect says what a sync that starts now covers. flush must be locked. A directory is not asked for twice: if its sync fails,
+// syncTarget says what a sync that starts now covers. flush must be locked. A directory is not asked for twice: if its sync fails,
 // the log is offline.
-func (l *Log) collect() (commit.Target, bool) {
+func (l *Log) syncTarget() (commit.Target, bool) {
 	f := &l.flush
 	end, synced := l.end.load(), l.synced.Load()
 	if l.Err() != nil {
@@ -214,7 +214,7 @@ func (s *segment) Sync() error { return s.data.file.Sync() }
 // EndSync implements commit.Source.
 func (l *Log) EndSync(t commit.Target, err error) {
 	l.durableRaised(l.endSync(t, err))
-	l.ready()
+	l.resumeSyncs()
 }
 
 // endSync records the result of a sync and reports whether the high watermark rose. The caller wakes the waiters.
@@ -264,8 +264,8 @@ func (l *Log) unsynced() bool {
 	return l.end.offset.Load() != l.synced.Load() || len(l.flush.pending) > 0 || l.flush.dir || l.flush.parent
 }
 
-// ready ends busy.
-func (l *Log) ready() {
+// resumeSyncs ends busy.
+func (l *Log) resumeSyncs() {
 	f := &l.flush
 	f.Lock()
 	clear(f.files)
@@ -282,8 +282,8 @@ func (l *Log) ready() {
 	}
 }
 
-// exclude waits until no sync runs and keeps others from starting, until ready. Log.mu must not be held.
-func (l *Log) exclude() {
+// pauseSyncs waits until no sync runs and keeps others from starting, until ready. Log.mu must not be held.
+func (l *Log) pauseSyncs() {
 	l.flush.Lock()
 	for l.flush.busy {
 		l.flush.idle.Wait()
@@ -297,23 +297,23 @@ func (l *Log) Flush() error {
 	if l.closed.Load() {
 		return ErrClosed
 	}
-	l.exclude()
-	defer l.ready()
-	return l.flushExcluded()
+	l.pauseSyncs()
+	defer l.resumeSyncs()
+	return l.flushPaused()
 }
 
-// flushExcluded syncs on the caller's goroutine, between exclude and ready.
-func (l *Log) flushExcluded() error {
-	raised, err := l.flushQuietly()
+// flushPaused syncs on the caller's goroutine, between exclude and ready.
+func (l *Log) flushPaused() error {
+	raised, err := l.flushWithoutWaking()
 	l.durableRaised(raised)
 	return err
 }
 
-// flushQuietly is flushExcluded without waking anyone, so Log.mu may be held. It reports whether the high watermark
+// flushWithoutWaking is flushPaused without waking anyone, so Log.mu may be held. It reports whether the high watermark
 // rose.
-func (l *Log) flushQuietly() (raised bool, err error) {
+func (l *Log) flushWithoutWaking() (raised bool, err error) {
 	l.flush.Lock()
-	t, ok := l.collect()
+	t, ok := l.syncTarget()
 	l.flush.Unlock()
 	if !ok {
 		return false, l.Err()

@@ -44,7 +44,7 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 	if err := l.writable(); err != nil {
 		return 0, err
 	}
-	q := l.retaining(Retention{Ms: ms, Bytes: bytes})
+	q := l.retentionPass(Retention{Ms: ms, Bytes: bytes})
 	q.local = true
 	if err := q.findGone(ctx); err != nil {
 		return 0, fmt.Errorf("local retention of %s: %w", l.Dir(), err)
@@ -89,7 +89,7 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 		return 0, 0, l.writable()
 	}
 	base := list[first].base
-	if err := l.settle(); err != nil {
+	if err := l.syncSealed(); err != nil {
 		return 0, 0, err
 	}
 	if err = l.keepHistory(list, base); errors.Is(err, ErrNoSpace) {
@@ -109,7 +109,7 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 
 // keepHistory makes the epochs and the producers below base durable, which no batch will show afterwards.
 func (l *Log) keepHistory(list segments, base int64) error {
-	if err := l.markBelow(base); err != nil {
+	if err := l.saveEpochsBelow(base); err != nil {
 		return err
 	}
 	if err := l.keepStateAt(list, base); err != nil {

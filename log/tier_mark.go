@@ -99,8 +99,8 @@ func (l *Log) setTierMark(m *tierMark) error {
 	return nil
 }
 
-// markBelow makes sure that a durable mark has the epochs below base. Log.files must be held.
-func (l *Log) markBelow(base int64) error {
+// saveEpochsBelow makes sure that a durable mark has the epochs below base. Log.files must be held.
+func (l *Log) saveEpochsBelow(base int64) error {
 	err := l.updateTierMark()
 	start, m := l.StartOffset(), l.tierMark.Load()
 	if osfile.NoSpace(err) && m != nil && slices.Equal(m.epochs.between(start, base), l.epochs().between(start, base)) {

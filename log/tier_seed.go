@@ -126,7 +126,7 @@ func (t tier) Seed(s tierlog.Seed) error {
 	if err := errors.Join(snapshotErr, epochsErr); err != nil {
 		return fmt.Errorf("continuing %s at offset %d: %w", l.Dir(), s.Next, err)
 	}
-	return l.change(l.writable, func() error {
+	return l.changeFiles(l.writable, func() error {
 		if l.Size() > 0 || s.Start < l.EndOffset() || s.Next < s.Start {
 			return fmt.Errorf("%w: %s has %d bytes and ends at %d, so the offsets %d to %d cannot be remote",
 				ErrOffsetOutOfRange, l.Dir(), l.Size(), l.EndOffset(), s.Start, s.Next-1)
@@ -139,7 +139,7 @@ func (t tier) Seed(s tierlog.Seed) error {
 // continueAt replaces the segment of an empty log. The new one comes last, because Open discards the other files of a
 // log that has no segment. It runs inside change.
 func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
-	l.lower(mark{})
+	l.lowerOffsets(mark{})
 	if err := l.removeSynced(*l.list.Load()); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
 	l.firstOpen.Store(m.start) // until the open transactions are loaded, none of the records count as stable
 	l.tierMark.Store(m)
 	l.start.Store(m.start)
-	l.install(segments{s}, mark{offset: next, segment: next})
+	l.publishSegments(segments{s}, mark{offset: next, segment: next})
 	l.snapshots = snapshotList{offsets: []int64{next}}
 	return l.reloadProducers()
 }

@@ -12,13 +12,13 @@ import (
 
 // SearchTimestamp finds the first record, in offset order from the log start and below limit, with a timestamp of ts or later.
 func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool, error) {
-	return retried(l, func(list segments) (TimestampOffset, bool, error) {
+	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
 		q := timeQuery{ts: ts, start: l.StartOffset(), bound: l.bound(limit)}
 		for _, s := range list[max(list.find(q.start), 0):] {
 			if s.base > q.bound.segment {
 				break
 			}
-			if at, ok, err := s.firstSince(&q); ok || err != nil {
+			if at, ok, err := s.searchForTimestamp(&q); ok || err != nil {
 				return at, ok, err
 			}
 		}
@@ -29,14 +29,14 @@ func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool,
 // MaxTimestamp finds the record with the largest timestamp from the log start and below limit, the first of several. False
 // means that there is no record with a timestamp.
 func (l *Log) MaxTimestamp(limit ReadLimit) (TimestampOffset, bool, error) {
-	return retried(l, func(list segments) (TimestampOffset, bool, error) {
+	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
 		q := timeQuery{ts: noTime, start: l.StartOffset(), bound: l.bound(limit)}
 		var in *segment
 		for _, s := range list[max(list.find(q.start), 0):] {
 			if s.base > q.bound.segment {
 				break
 			}
-			newest, err := s.newest(&q)
+			newest, err := s.maxTimestampIn(&q)
 			if err != nil {
 				return TimestampOffset{}, false, err
 			}
@@ -47,7 +47,7 @@ func (l *Log) MaxTimestamp(limit ReadLimit) (TimestampOffset, bool, error) {
 		if in == nil {
 			return TimestampOffset{}, false, nil
 		}
-		if at, ok, err := in.firstSince(&q); ok || err != nil {
+		if at, ok, err := in.searchForTimestamp(&q); ok || err != nil {
 			return at, ok, err
 		}
 		return newestRecord(list, &q)
@@ -66,7 +66,7 @@ func newestRecord(list segments, q *timeQuery) (newest TimestampOffset, ok bool,
 		}
 		err = s.scan(q.start, q.bound, func(scan *scanner, file vfs.File) (bool, error) {
 			for scan.entry.MaxTimestamp >= q.ts {
-				at, found, err := s.recordSince(q, scan, file)
+				at, found, err := s.searchBatch(q, scan, file)
 				if !found || err != nil {
 					return err == nil, err
 				}
@@ -81,8 +81,8 @@ func newestRecord(list segments, q *timeQuery) (newest TimestampOffset, ok bool,
 	return newest, ok, nil
 }
 
-// retried repeats a query that failed because segments went away under it.
-func retried(l *Log, query func(segments) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
+// retryQuery repeats a query that failed because segments went away under it.
+func retryQuery(l *Log, query func(segments) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
 	for {
 		if l.closed.Load() {
 			return TimestampOffset{}, false, ErrClosed
@@ -103,9 +103,9 @@ type timeQuery struct {
 	batch batch.Reader
 }
 
-// firstSince finds the first record of s that answers q.
-func (s *segment) firstSince(q *timeQuery) (found TimestampOffset, ok bool, err error) {
-	if err := s.ensure(); err != nil || s.maxTime.Load() < q.ts {
+// searchForTimestamp finds the first record of s that answers q.
+func (s *segment) searchForTimestamp(q *timeQuery) (found TimestampOffset, ok bool, err error) {
+	if err := s.loadIndexes(); err != nil || s.maxTime.Load() < q.ts {
 		return found, false, err
 	}
 	// Everything before the batch of the last smaller entry is no newer than that entry.
@@ -123,14 +123,14 @@ func (s *segment) firstSince(q *timeQuery) (found TimestampOffset, ok bool, err 
 		if e.MaxTimestamp < q.ts || e.LastOffset < q.start {
 			return true, nil
 		}
-		found, ok, err = s.recordSince(q, scan, file)
+		found, ok, err = s.searchBatch(q, scan, file)
 		return !ok, err
 	})
 	return found, ok, err
 }
 
-// recordSince looks into the current entry of scan.
-func (s *segment) recordSince(q *timeQuery, scan *scanner, file vfs.File) (TimestampOffset, bool, error) {
+// searchBatch looks into the current entry of scan.
+func (s *segment) searchBatch(q *timeQuery, scan *scanner, file vfs.File) (TimestampOffset, bool, error) {
 	// The size was checked against the file, so that this is no more than was once written.
 	b := make([]byte, scan.entry.Size)
 	if _, err := file.ReadAt(b, scan.at); err != nil {
@@ -146,9 +146,9 @@ func (s *segment) recordSince(q *timeQuery, scan *scanner, file vfs.File) (Times
 	return TimestampOffset{Timestamp: ts, Offset: offset, LeaderEpoch: scan.entry.LeaderEpoch}, true, nil
 }
 
-// newest is the largest timestamp of the batches of s that q's start and bound leave, noTime if there is none.
-func (s *segment) newest(q *timeQuery) (int64, error) {
-	if err := s.ensure(); err != nil {
+// maxTimestampIn is the largest timestamp of the batches of s that q's start and bound leave, noTime if there is none.
+func (s *segment) maxTimestampIn(q *timeQuery) (int64, error) {
+	if err := s.loadIndexes(); err != nil {
 		return noTime, err
 	}
 	whole := q.start <= s.base && q.bound.segment > s.base
@@ -174,7 +174,7 @@ func (s *segment) newest(q *timeQuery) (int64, error) {
 }
 
 // timeBefore is the last entry of the time index for an offset below end. Few entries are of offsets that are not.
-func (s *segment) timeBefore(end int64) (found, error) {
+func (s *segment) timeBefore(end int64) (indexEntry, error) {
 	at, err := s.times.floor(math.MaxInt64)
 	for err == nil && at.number >= 0 {
 		ts, relative := timeEntry(at.entry[:])

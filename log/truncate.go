@@ -13,7 +13,7 @@ import (
 // caller first checkpoints a recovery point that is no higher than the new end, because a crash would otherwise look
 // like a loss. A replica uses Follower.Truncate instead.
 func (l *Log) TruncateTo(offset int64) error {
-	return l.change(l.writable, func() error {
+	return l.changeFiles(l.writable, func() error {
 		if start := l.localStart(); offset < start {
 			return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, start)
 		}
@@ -34,19 +34,19 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: starting at %d", ErrOffsetOutOfRange, offset)
 	}
-	return l.change(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
+	return l.changeFiles(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
 }
 
 // restartAtLogStart does it with Log.mu held, alone.
 func (l *Log) startOver(offset int64) (err error) {
 	defer func() {
 		if err != nil {
-			l.lower(mark{}) // any segment may be gone, so the checkpoints must promise nothing
+			l.lowerOffsets(mark{}) // any segment may be gone, so the checkpoints must promise nothing
 		}
 	}()
 	old := *l.list.Load()
 	at := mark{offset: offset, segment: offset}
-	l.lower(at)
+	l.lowerOffsets(at)
 	if l.tierMark.Load() != nil {
 		// The first segment goes last. If a crash left only later ones, its records would be taken for remote.
 		if err := l.removeSynced(old[1:]); err != nil {
@@ -67,7 +67,7 @@ func (l *Log) startOver(offset int64) (err error) {
 		return err
 	}
 	l.start.Store(offset)
-	l.install(segments{s}, at)
+	l.publishSegments(segments{s}, at)
 	if err := l.setEpochs(epochList{}); err != nil {
 		return err
 	}
@@ -92,27 +92,27 @@ func (l *Log) removeSynced(list segments) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// change runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no
+// changeFiles runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no
 // sync or append runs beside it. allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log
 // offline.
-func (l *Log) change(allowed, f func() error) error {
+func (l *Log) changeFiles(allowed, f func() error) error {
 	defer l.keepFileLimit()
 	l.files.Lock()
 	defer l.files.Unlock()
-	l.exclude()
+	l.pauseSyncs()
 	defer l.waiters.wakeAll()
-	defer l.ready()
+	defer l.resumeSyncs()
 	if l.closed.Load() {
 		return ErrClosed
 	}
 	if err := l.leaveCommitLog(); err != nil {
 		return err
 	}
-	defer l.closeTransactions()
+	defer l.advanceLastStable()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// An append may have come between the sync and the lock.
-	if _, err := l.flushQuietly(); err != nil {
+	if _, err := l.flushWithoutWaking(); err != nil {
 		return err
 	}
 	if err := allowed(); err != nil {
@@ -146,7 +146,7 @@ func (l *Log) truncate(cut mark) error {
 	list := *l.list.Load()
 	i := list.find(cut.segment)
 	old := list[i]
-	l.lower(cut)
+	l.lowerOffsets(cut)
 	l.start.Store(min(l.start.Load(), cut.offset)) // the batch that goes may hold the log start
 	if err := l.removeSynced(list[i+1:]); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (l *Log) truncate(cut mark) error {
 		return err
 	}
 	s.writer.truncated = cut.pos > 0
-	l.install(append(slices.Clone(list[:i]), s), cut)
+	l.publishSegments(append(slices.Clone(list[:i]), s), cut)
 	old.retire()
 	epochs := l.epochs().truncateEnd(cut.offset)
 	if err := l.setEpochs(epochs); osfile.NoSpace(err) {
@@ -183,9 +183,9 @@ func (l *Log) truncate(cut mark) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// lower moves the recovery point, the durable end and the high watermark down to at before anything is cut, so that
+// lowerOffsets moves the recovery point, the durable end and the high watermark down to at before anything is cut, so that
 // nobody reads, reports or checkpoints what goes.
-func (l *Log) lower(at mark) {
+func (l *Log) lowerOffsets(at mark) {
 	f := &l.flush
 	f.Lock()
 	defer f.Unlock()
@@ -202,8 +202,8 @@ func (l *Log) lower(at mark) {
 	}
 }
 
-// install publishes a shorter log, which is synced up to its end.
-func (l *Log) install(list segments, end mark) {
+// publishSegments publishes a shorter log, which is synced up to its end.
+func (l *Log) publishSegments(list segments, end mark) {
 	l.list.Store(&list)
 	l.end.store(end)
 	f := &l.flush
@@ -240,7 +240,7 @@ func (l *Log) cutPoint(offset int64) (mark, error) {
 // cutPoint returns the end of the last batch of s that lies wholly below offset, or the start of s.
 func (s *segment) cutPoint(offset int64) (mark, error) {
 	l, cut := s.log, mark{offset: s.base, segment: s.base}
-	if err := s.ensure(); err != nil {
+	if err := s.loadIndexes(); err != nil {
 		return cut, err
 	}
 	file, err := l.handles.acquire(&s.data, s, logExt)

@@ -39,7 +39,7 @@ func (l *Log) abortedIn(list segments, from, to int64) (out []AbortedTxn, err er
 				return out, err
 			}
 		}
-		if err := l.prove(list[:i+1], from); err != nil {
+		if err := l.verifyTxnIndex(list[:i+1], from); err != nil {
 			return nil, err
 		}
 		done := false
@@ -69,7 +69,7 @@ func (l *Log) abortedFor(list segments, from int64, slice *Slice) ([]AbortedTxn,
 	if i < len(list)-1 {
 		end = list[i+1].base
 	}
-	if err := l.prove(list[:i+1], from); err != nil {
+	if err := l.verifyTxnIndex(list[:i+1], from); err != nil {
 		return nil, err
 	}
 	// Without entries the exact end matters little: there is nothing to leave out.
@@ -94,7 +94,7 @@ func (s *segment) offsetAfter(pos int64) (int64, error) {
 	}
 }
 
-func (s *segment) offsetAfterIn(t *tail, pos int64) (int64, error) {
+func (s *segment) offsetAfterIn(t *indexTail, pos int64) (int64, error) {
 	x, n := &s.offsets, int(t.n.Load())
 	lo, hi := 0, t.before+n
 	file, err := vfs.File(nil), error(nil)
@@ -165,8 +165,8 @@ func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
 	return entries, nil
 }
 
-// prove makes sure that the transaction index of the last segment of list is right for markers from offset from on.
-func (l *Log) prove(list segments, from int64) error {
+// verifyTxnIndex makes sure that the transaction index of the last segment of list is right for markers from offset from on.
+func (l *Log) verifyTxnIndex(list segments, from int64) error {
 	s := list.active()
 	if max(from, s.base) >= s.proven.Load() {
 		return nil
@@ -273,7 +273,7 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	s.log.logger.Warn("rebuilding the transaction index of a segment", "file", s.path(txnExt), "entries", len(want)/txnEntrySize, "found", len(have)/txnEntrySize)
 	all := append(want, rest...)
 	// Readers of the old entries notice the new tail before the file changes.
-	t := &tail{b: all}
+	t := &indexTail{b: all}
 	t.n.Store(int32(len(all) / txnEntrySize))
 	x.tail.Store(t)
 	s.writer.abortedInFile = 0
@@ -334,7 +334,7 @@ func (r *recovery) proveUnsynced() error {
 		if i < len(r.list)-1 && r.list[i+1].base <= r.recoveryPoint {
 			break
 		}
-		if err := r.prove(r.list[:i+1], r.list[i].base); err != nil {
+		if err := r.verifyTxnIndex(r.list[:i+1], r.list[i].base); err != nil {
 			return err
 		}
 	}

@@ -142,7 +142,7 @@ func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err e
 	for step := int64(firstSearchStep); len(found) == 0 && !reset && below > list[0].base; step = min(2*step, wideGap) {
 		s := list[list.find(below-1)]
 		from := max(s.base, below-step)
-		if err := s.ensure(); err != nil {
+		if err := s.loadIndexes(); err != nil {
 			return nil, err
 		}
 		if err := s.scan(from, mark{offset: below}, visit); err != nil {

@@ -120,7 +120,7 @@ func (s *segment) abortedBetween(from, to int64, out []AbortedTxn) (_ []AbortedT
 	}
 }
 
-func (x *sparse) between(t *tail, from, to int64, out []AbortedTxn) (_ []AbortedTxn, done bool, err error) {
+func (x *segmentIndex) between(t *indexTail, from, to int64, out []AbortedTxn) (_ []AbortedTxn, done bool, err error) {
 	if t.before == 0 && t.n.Load() == 0 {
 		return out, false, nil
 	}
@@ -144,7 +144,7 @@ func (x *sparse) between(t *tail, from, to int64, out []AbortedTxn) (_ []Aborted
 }
 
 // visit calls f for the entries of t from number from on, until it says false.
-func (x *sparse) visit(t *tail, from int, f func(entry []byte) bool) error {
+func (x *segmentIndex) visit(t *indexTail, from int, f func(entry []byte) bool) error {
 	n := int(t.n.Load())
 	if from < t.before {
 		file, err := x.seg.log.handles.acquire(&x.file, x.seg, x.ext)

@@ -56,8 +56,8 @@ func (l *Log) CoordinatorEpoch(producerID int64) int32 {
 	return l.localProducers().CoordinatorEpoch(producerID)
 }
 
-// rememberMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.
-func (l *Log) rememberMarker(s *segment, m producer.Marker, offset, now int64) {
+// trackMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.
+func (l *Log) trackMarker(s *segment, m producer.Marker, offset, now int64) {
 	done, ended := l.producers.AppendMarker(m, offset, l.producerTime(now))
 	l.publishProducers()
 	if !ended {

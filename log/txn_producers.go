@@ -108,8 +108,8 @@ func (l *Log) HasOpenTxn(id int64, epoch int16) bool {
 	return l.producers.HasOpenTxn(id, epoch)
 }
 
-// remember notes a batch of a producer that is in the log. Log.mu must be held.
-func (l *Log) remember(h *batch.Header, now int64) {
+// trackProducer notes a batch of a producer that is in the log. Log.mu must be held.
+func (l *Log) trackProducer(h *batch.Header, now int64) {
 	l.producers.Append(producerBatch(h), h.BaseOffset, l.producerTime(now))
 	l.publishProducers()
 	if h.Transactional() {
@@ -125,8 +125,8 @@ func (l *Log) publishFirstOpen() {
 	l.firstOpen.Store(first)
 }
 
-// closeTransactions lets go of transactions whose marker the high watermark passed.
-func (l *Log) closeTransactions() {
+// advanceLastStable lets go of transactions whose marker the high watermark passed.
+func (l *Log) advanceLastStable() {
 	if l.firstOpen.Load() == math.MaxInt64 {
 		return
 	}
