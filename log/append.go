@@ -33,6 +33,12 @@ func (l *Log) AppendOwn(b []byte, h batch.Header, leaderEpoch int32) (Appended, 
 	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckOwn})
 }
 
+// AppendDeferred is Append for a caller that has more to append, to any log, and then calls Commit of each. The batch
+// may not become durable before that.
+func (l *Log) AppendDeferred(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
+	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check, deferred: true})
+}
+
 type appendMode struct {
 	// check decides if a producer's batch may be appended; see producer.State.Check.
 	check    func(*producer.State, producer.Batch, int64) (*producer.Accepted, error)
@@ -173,4 +179,10 @@ func (l *Log) storageFailed(err error) error {
 func producerBatch(h *batch.Header) producer.Batch {
 	return producer.Batch{ProducerID: h.ProducerID, Epoch: h.ProducerEpoch, BaseSequence: h.BaseSequence,
 		LastDelta: h.LastDelta, Timestamp: h.MaxTimestamp, Transactional: h.Transactional()}
+}
+
+// headerEntry is what the segment needs of a client's batch.
+func headerEntry(h *batch.Header) batch.Entry {
+	return batch.Entry{Size: h.Size(), Magic: 2, BaseOffset: h.BaseOffset, LastOffset: h.LastOffset(),
+		MaxTimestamp: h.MaxTimestamp, LeaderEpoch: h.LeaderEpoch}
 }

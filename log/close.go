@@ -1,13 +1,7 @@
 package log
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
-
-	"gregor/internal/files/atomicfile"
-	"gregor/log/vfs"
 )
 
 // Close syncs, writes indexes and producer snapshot, and closes the files. Slices stay readable until they are released. The
@@ -83,63 +77,4 @@ func (l *Log) Delete() error {
 		return fmt.Errorf("deleting log %s: %w", l.Dir(), err)
 	}
 	return nil
-}
-
-// Rename moves the directory; the log stays open. The caller syncs the parent directories.
-func (l *Log) Rename(newDir string) error {
-	l.files.Lock()
-	defer l.files.Unlock()
-	l.stopRebuild()
-	l.pauseSyncs()
-	defer l.resumeSyncs()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, err := l.renameWith(func() (string, error) { return newDir, atomicfile.RenameDir(l.fs, l.Dir(), newDir) })
-	if err != nil {
-		return fmt.Errorf("renaming log %s: %w", l.Dir(), err)
-	}
-	l.dir.Store(&newDir)
-	return nil
-}
-
-// readAt reads n bytes at pos.
-func readAt(file vfs.File, pos int64, n int) ([]byte, error) {
-	b := make([]byte, n)
-	if _, err := file.ReadAt(b, pos); err != nil {
-		return nil, noEOF(err)
-	}
-	return b, nil
-}
-
-// rename is a change of the log's directory. While it lasts, a file may be in neither the old nor the new one.
-type rename struct {
-	done chan struct{}
-	dir  string // where the files are once done is closed
-}
-
-// renameWith runs change, which returns the new directory and must not open a file of the log. Log.files must be held.
-func (l *Log) renameWith(change func() (dir string, err error)) (string, error) {
-	r := &rename{done: make(chan struct{}), dir: l.Dir()}
-	l.lastRename.Store(r)
-	defer close(r.done)
-	dir, err := change()
-	if err == nil {
-		r.dir = dir
-	}
-	return dir, err
-}
-
-// openWith opens a file in the log's directory. It waits for a rename before it reports that the file is missing,
-// because that means damage for a segment, and no aborted transactions for a transaction index.
-func (l *Log) openWith(open func(path string) (vfs.File, error), name string) (vfs.File, error) {
-	var awaited *rename
-	for dir := l.Dir(); ; dir = awaited.dir {
-		f, err := open(filepath.Join(dir, name))
-		last := l.lastRename.Load()
-		if last == awaited || !errors.Is(err, fs.ErrNotExist) {
-			return f, err
-		}
-		<-last.done
-		awaited = last
-	}
 }

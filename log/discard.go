@@ -9,6 +9,146 @@ import (
 	"time"
 )
 
+// AdvanceStart moves the log start offset forward (MoveStart) and deletes the segments below it (DeleteBelowStart).
+func (l *Log) AdvanceStart(offset int64) error {
+	if err := l.MoveStart(offset); err != nil {
+		return err
+	}
+	return l.DeleteBelowStart()
+}
+
+// MoveStart moves the log start offset forward, at most to the high watermark: readers find nothing below it from now on. An offset below the
+// start changes nothing. The start is kept by the caller (log-start-offset-checkpoint), before he calls DeleteBelowStart if it is not to
+// fall back after a crash to the base of the segment that holds it. It writes nothing.
+func (l *Log) MoveStart(offset int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.writable(); err != nil {
+		return err
+	}
+	if high := l.HighWatermark(); offset > high {
+		return fmt.Errorf("%w: moving the log start to %d, the high watermark is %d", ErrOffsetOutOfRange, offset, high)
+	}
+	l.start.Store(max(l.start.Load(), offset))
+	return nil
+}
+
+// DeleteBelowStart deletes the segments that lie wholly below the log start offset. Appends and syncs go on meanwhile.
+func (l *Log) DeleteBelowStart() error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	if l.doubtedStart() != nil || len(l.discards.segments) == 0 && (*l.list.Load()).find(l.StartOffset()) <= 0 {
+		return l.writable()
+	}
+	if err := l.syncSealed(); err != nil {
+		return err
+	}
+	start := l.StartOffset()
+	if l.tierMark.Load() != nil {
+		// The first segment will not show that these records are gone, should the checkpoint be lost.
+		if err := l.saveEpochsBelow(start); err != nil {
+			return err
+		}
+	}
+	gone, err := l.deleteBelow(start)
+	if err != nil || len(gone) == 0 {
+		return err
+	}
+	if l.unlisted += len(gone); l.unlisted*segmentsPerListing >= len(*l.list.Load()) {
+		l.unlisted = 0
+		l.expireCopies(start)
+	}
+	return l.expireLosses(start)
+}
+
+// segmentsPerListing spaces out expireCopies, which lists the directory. A log with more segments than this runs it
+// only after it has deleted one in so many.
+const segmentsPerListing = 100
+
+// SizeBelow returns the number and total size of the sealed segments that lie wholly below offset.
+func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
+	list := *l.list.Load()
+	segments = max(list.find(offset), 0)
+	for _, s := range list[:segments] {
+		bytes += s.size.Load()
+	}
+	return segments, bytes
+}
+
+// deleteBelow deletes and returns the segments that lie wholly below offset. Log.files is held, and the log settled.
+func (l *Log) deleteBelow(offset int64) (segments, error) {
+	gone, snapshots, err := l.dropBelow(offset)
+	if err != nil {
+		return nil, err
+	}
+	// The epochs below stay until the next open: they are needed should the new start be forgotten.
+	err = l.discard(gone)
+	if l.hasRemoteOnly() {
+		// A segment that stays or comes back needs its snapshot, for the transactions that began in the remote store.
+		if err == nil {
+			err = l.offlineIf(l.fs.SyncDir(l.Dir()))
+		}
+		if err != nil {
+			return gone, err
+		}
+	}
+	for _, offset := range snapshots {
+		l.removeSnapshot(offset, nil)
+	}
+	return gone, err
+}
+
+// dropBelow publishes the log without the segments below an offset, and returns those and the snapshots that go with them.
+func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.writable(); err != nil {
+		return nil, nil, err
+	}
+	list := *l.list.Load()
+	i := min(list.find(below), l.firstPendingSync(list))
+	if i <= 0 {
+		return nil, nil, nil
+	}
+	kept := slices.Clone(list[i:])
+	l.list.Store(&kept)
+	newest, _ := l.snapshots.newest()
+	l.snapshots.offsets = slices.DeleteFunc(l.snapshots.offsets, func(offset int64) bool {
+		if offset >= kept[0].base || offset == newest {
+			return false
+		}
+		snapshots = append(snapshots, offset)
+		return true
+	})
+	return list[:i], snapshots, nil
+}
+
+// firstPendingSync is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
+// what was sealed after settle. len(list) if there is none.
+func (l *Log) firstPendingSync(list segments) int {
+	l.flush.Lock()
+	defer l.flush.Unlock()
+	for _, p := range l.flush.pending {
+		if sealed, ok := p.(*segmentSync); ok {
+			if i := slices.Index(list, sealed.seg); i >= 0 {
+				return i
+			}
+		}
+	}
+	return len(list)
+}
+
+// syncSealed makes sure that no sync waits for a file of a sealed segment, which could then not be deleted. Log.files is held.
+func (l *Log) syncSealed() error {
+	l.flush.Lock()
+	waiting := len(l.flush.pending) > 0
+	l.flush.Unlock()
+	if !waiting {
+		return l.writable()
+	}
+	return l.Flush()
+}
+
 // deletedExt goes after the name of a file that is to be removed, as in Kafka. Open removes what a stop left of them.
 const deletedExt = ".deleted"
 
@@ -98,12 +238,6 @@ func (l *Log) markDeleted(s *segment) error {
 	return nil
 }
 
-// milliseconds is a duration of ms, or the longest there is.
-func milliseconds(ms int64) time.Duration {
-	const most = int64(1<<63-1) / int64(time.Millisecond)
-	return time.Duration(min(ms, most)) * time.Millisecond
-}
-
 // Sweep removes the files of segments that were deleted file.delete.delay.ms ago. It returns when the next ones are due, zero if there
 // are none. Removing a large file may take long; nothing but truncation, compaction and Close waits for it.
 func (l *Log) Sweep() (next time.Time) {
@@ -150,144 +284,4 @@ func (l *Log) sweepAt(now time.Time) (next time.Time) {
 		return !d.due.After(now) && !d.read()
 	})
 	return next
-}
-
-// syncSealed makes sure that no sync waits for a file of a sealed segment, which could then not be deleted. Log.files is held.
-func (l *Log) syncSealed() error {
-	l.flush.Lock()
-	waiting := len(l.flush.pending) > 0
-	l.flush.Unlock()
-	if !waiting {
-		return l.writable()
-	}
-	return l.Flush()
-}
-
-// AdvanceStart moves the log start offset forward (MoveStart) and deletes the segments below it (DeleteBelowStart).
-func (l *Log) AdvanceStart(offset int64) error {
-	if err := l.MoveStart(offset); err != nil {
-		return err
-	}
-	return l.DeleteBelowStart()
-}
-
-// MoveStart moves the log start offset forward, at most to the high watermark: readers find nothing below it from now on. An offset below the
-// start changes nothing. The start is kept by the caller (log-start-offset-checkpoint), before he calls DeleteBelowStart if it is not to
-// fall back after a crash to the base of the segment that holds it. It writes nothing.
-func (l *Log) MoveStart(offset int64) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.writable(); err != nil {
-		return err
-	}
-	if high := l.HighWatermark(); offset > high {
-		return fmt.Errorf("%w: moving the log start to %d, the high watermark is %d", ErrOffsetOutOfRange, offset, high)
-	}
-	l.start.Store(max(l.start.Load(), offset))
-	return nil
-}
-
-// SizeBelow returns the number and total size of the sealed segments that lie wholly below offset.
-func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
-	list := *l.list.Load()
-	segments = max(list.find(offset), 0)
-	for _, s := range list[:segments] {
-		bytes += s.size.Load()
-	}
-	return segments, bytes
-}
-
-// segmentsPerListing spaces out expireCopies, which lists the directory. A log with more segments than this runs it
-// only after it has deleted one in so many.
-const segmentsPerListing = 100
-
-// DeleteBelowStart deletes the segments that lie wholly below the log start offset. Appends and syncs go on meanwhile.
-func (l *Log) DeleteBelowStart() error {
-	l.files.Lock()
-	defer l.files.Unlock()
-	if l.doubtedStart() != nil || len(l.discards.segments) == 0 && (*l.list.Load()).find(l.StartOffset()) <= 0 {
-		return l.writable()
-	}
-	if err := l.syncSealed(); err != nil {
-		return err
-	}
-	start := l.StartOffset()
-	if l.tierMark.Load() != nil {
-		// The first segment will not show that these records are gone, should the checkpoint be lost.
-		if err := l.saveEpochsBelow(start); err != nil {
-			return err
-		}
-	}
-	gone, err := l.deleteBelow(start)
-	if err != nil || len(gone) == 0 {
-		return err
-	}
-	if l.unlisted += len(gone); l.unlisted*segmentsPerListing >= len(*l.list.Load()) {
-		l.unlisted = 0
-		l.expireCopies(start)
-	}
-	return l.expireLosses(start)
-}
-
-// deleteBelow deletes and returns the segments that lie wholly below offset. Log.files is held, and the log settled.
-func (l *Log) deleteBelow(offset int64) (segments, error) {
-	gone, snapshots, err := l.dropBelow(offset)
-	if err != nil {
-		return nil, err
-	}
-	// The epochs below stay until the next open: they are needed should the new start be forgotten.
-	err = l.discard(gone)
-	if l.hasRemoteOnly() {
-		// A segment that stays or comes back needs its snapshot, for the transactions that began in the remote store.
-		if err == nil {
-			err = l.offlineIf(l.fs.SyncDir(l.Dir()))
-		}
-		if err != nil {
-			return gone, err
-		}
-	}
-	for _, offset := range snapshots {
-		l.removeSnapshot(offset, nil)
-	}
-	return gone, err
-}
-
-// firstPendingSync is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
-// what was sealed after settle. len(list) if there is none.
-func (l *Log) firstPendingSync(list segments) int {
-	l.flush.Lock()
-	defer l.flush.Unlock()
-	for _, p := range l.flush.pending {
-		if sealed, ok := p.(*segmentSync); ok {
-			if i := slices.Index(list, sealed.seg); i >= 0 {
-				return i
-			}
-		}
-	}
-	return len(list)
-}
-
-// dropBelow publishes the log without the segments below an offset, and returns those and the snapshots that go with them.
-func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.writable(); err != nil {
-		return nil, nil, err
-	}
-	list := *l.list.Load()
-	i := min(list.find(below), l.firstPendingSync(list))
-	if i <= 0 {
-		return nil, nil, nil
-	}
-	kept := slices.Clone(list[i:])
-	l.list.Store(&kept)
-	newest, _ := l.snapshots.newest()
-	l.snapshots.offsets = slices.DeleteFunc(l.snapshots.offsets, func(offset int64) bool {
-		if offset >= kept[0].base || offset == newest {
-			return false
-		}
-		snapshots = append(snapshots, offset)
-		return true
-	})
-	return list[:i], snapshots, nil
 }

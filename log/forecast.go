@@ -8,6 +8,28 @@ import (
 	"gregor/internal/logapi/tierlog"
 )
 
+// Forecast tells what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
+// ends of the indexes of every segment. Unlike Retain, it trusts a time index that passes this check, so after a crash
+// Retain may find newer records in a segment and keep it.
+func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
+	for {
+		if err := l.writable(); err != nil {
+			return Forecast{}, err
+		}
+		deleted := l.deletedSegments() // first, so that no segment is in both lists
+		q := l.retentionPass(r)
+		segments, err := q.forecast(ctx)
+		if err == nil {
+			f := Forecast{Segments: segments, Deleted: deleted}
+			f.RollBytes, f.RollAfterMs = l.rollLimits()
+			return f, nil
+		}
+		if ctx.Err() != nil || !l.changedSince(q.list) {
+			return Forecast{}, fmt.Errorf("retention of %s: %w", l.Dir(), err)
+		}
+	}
+}
+
 // Forecast is what retention would do to a log now, and what it will do later if nothing is appended. Times are in
 // milliseconds since the epoch, and math.MaxInt64 means never.
 type Forecast struct {
@@ -38,28 +60,6 @@ type DeletedSegment struct {
 	Base, Bytes int64
 	RemoveMs    int64 // when file.delete.delay.ms ends
 	Read        bool  // a reader has the file open, and keeps its space in use even after it is removed
-}
-
-// Forecast tells what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
-// ends of the indexes of every segment. Unlike Retain, it trusts a time index that passes this check, so after a crash
-// Retain may find newer records in a segment and keep it.
-func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
-	for {
-		if err := l.writable(); err != nil {
-			return Forecast{}, err
-		}
-		deleted := l.deletedSegments() // first, so that no segment is in both lists
-		q := l.retentionPass(r)
-		segments, err := q.forecast(ctx)
-		if err == nil {
-			f := Forecast{Segments: segments, Deleted: deleted}
-			f.RollBytes, f.RollAfterMs = l.rollLimits()
-			return f, nil
-		}
-		if ctx.Err() != nil || !l.changedSince(q.list) {
-			return Forecast{}, fmt.Errorf("retention of %s: %w", l.Dir(), err)
-		}
-	}
 }
 
 func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error) {

@@ -12,12 +12,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// Sizes of the pooled buffers in bytes.
-const (
-	blockBytes = 4 << 10
-	chunkBytes = 256 << 10
-)
-
 // HandleCache keeps the segments and indexes of many logs open, since opening costs more than a read. It bounds the
 // handles that nobody is using and, after SetLimits, those that are open for writing. One that is being read or has
 // unsynced writes is never closed. The logs share scan buffers through it, too.
@@ -41,6 +35,12 @@ type HandleCache struct {
 	reading    int        // open files that no writer holds, including those in the ring
 	maxReading int
 }
+
+// Sizes of the pooled buffers in bytes.
+const (
+	blockBytes = 4 << 10
+	chunkBytes = 256 << 10
+)
 
 // NewHandleCache returns a cache of at most max idle handles.
 func NewHandleCache(fsys vfs.FS, max int) *HandleCache {

@@ -9,16 +9,6 @@ import (
 	"sync/atomic"
 )
 
-// Layout of the index files, big-endian (Kafka's OffsetIndex and TimeIndex; the transaction index is in txnindex.go). Frozen: this is on disk.
-const (
-	offsetEntrySize = 8  // offset - base int32, position int32
-	timeEntrySize   = 12 // timestamp int64, offset - base int32
-)
-
-// spillEntries is how many entries of an active segment are held in memory before they are written to the file: with the
-// default interval 2 MiB of log, so that the write costs nothing, and at most 10 KiB for both indexes of a log.
-const spillEntries = 512
-
 // segmentIndex is an index of a segment: entries of fixed size, ascending by key. The first ones are in the file, the newest,
 // while the segment is active, in memory. One goroutine adds, under Log.mu; readers take no lock.
 type segmentIndex struct {
@@ -28,6 +18,12 @@ type segmentIndex struct {
 	file  sharedFile
 	tail  atomic.Pointer[indexTail]
 }
+
+// Layout of the index files, big-endian (Kafka's OffsetIndex and TimeIndex; the transaction index is in txnindex.go). Frozen: this is on disk.
+const (
+	offsetEntrySize = 8  // offset - base int32, position int32
+	timeEntrySize   = 12 // timestamp int64, offset - base int32
+)
 
 // indexTail are the entries in memory. b never moves and an entry is written before n counts it, so readers need only n.
 type indexTail struct {
@@ -52,6 +48,14 @@ func (x *segmentIndex) key(entry []byte) int64 {
 	return int64(binary.BigEndian.Uint64(entry))
 }
 
+func offsetEntry(b []byte) (relative, pos int64) {
+	return int64(int32(binary.BigEndian.Uint32(b))), int64(int32(binary.BigEndian.Uint32(b[4:])))
+}
+
+func timeEntry(b []byte) (timestamp, relative int64) {
+	return int64(binary.BigEndian.Uint64(b)), int64(int32(binary.BigEndian.Uint32(b[8:])))
+}
+
 // entries is the number of entries.
 func (x *segmentIndex) entries() int {
 	t := x.tail.Load()
@@ -60,6 +64,10 @@ func (x *segmentIndex) entries() int {
 
 // reset says that the first n entries of the file are good and that there are no others.
 func (x *segmentIndex) reset(n int) { x.tail.Store(&indexTail{before: n}) }
+
+// spillEntries is how many entries of an active segment are held in memory before they are written to the file: with the
+// default interval 2 MiB of log, so that the write costs nothing, and at most 10 KiB for both indexes of a log.
+const spillEntries = 512
 
 // add appends an entry. An index that cannot be written stays in memory: it is a hint, and sealing the segment tries again.
 func (x *segmentIndex) add(entry []byte) {
@@ -201,12 +209,4 @@ func (x *segmentIndex) floorFile(f io.ReaderAt, n int, target int64) (indexEntry
 		}
 	}
 	return best, nil
-}
-
-// noEOF turns the end of a file inside of what must be there into an error that says so.
-func noEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
 }

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/log/batch"
-	"gregor/log/commit"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -149,9 +147,6 @@ func (l *Log) firstUnstable() int64 {
 // between it and DurableEnd are in the commit log.
 func (l *Log) RecoveryPoint() int64 { return l.synced.Load() }
 
-// Dir is the directory of the log.
-func (l *Log) Dir() string { return *l.dir.Load() }
-
 // Size is the sum of the segments' sizes in bytes.
 func (l *Log) Size() int64 {
 	sum := int64(0)
@@ -211,14 +206,4 @@ func (l *Log) SetConfig(c Config) {
 	if l.EndOffset()-l.synced.Load() >= c.FlushMessages {
 		l.markDirty() // nobody may write again
 	}
-}
-
-func (l *Log) openRead(name string) (vfs.File, error) { return l.openWith(l.fs.OpenRead, name) }
-
-var _ commit.Source = (*Log)(nil)
-
-// headerEntry is what the segment needs of a client's batch.
-func headerEntry(h *batch.Header) batch.Entry {
-	return batch.Entry{Size: h.Size(), Magic: 2, BaseOffset: h.BaseOffset, LastOffset: h.LastOffset(),
-		MaxTimestamp: h.MaxTimestamp, LeaderEpoch: h.LeaderEpoch}
 }

@@ -4,15 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sort"
 	"strconv"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/internal/plaintext"
-	"gregor/log/vfs"
 )
 
 // maxEpochFile bounds the checkpoint in bytes: far more leader changes than any partition sees.
@@ -188,26 +185,6 @@ func (l *Log) writeEpochs(list epochList) error {
 	}
 	l.needSync(&fileSync{l, epochFile})
 	return nil
-}
-
-// replaceFile writes a small file beside and renames it into place.
-func (l *Log) replaceFile(name string, content []byte) error {
-	return atomicfile.ReplaceHint(l.fs, filepath.Join(l.Dir(), name), content)
-}
-
-// writeFile makes a file with content; one that is there is left from a crash and goes.
-func writeFile(fsys vfs.FS, path string, content []byte) error {
-	f, err := fsys.Create(path)
-	if err != nil {
-		if removeErr := fsys.Remove(path); removeErr != nil {
-			return err
-		}
-		if f, err = fsys.Create(path); err != nil {
-			return err
-		}
-	}
-	_, err = f.WriteAt(content, 0)
-	return errors.Join(err, f.Close())
 }
 
 func (l *Log) epochs() epochList { return *l.epochsNow.Load() }

@@ -7,39 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"time"
 
 	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
-
-// Retention is how much of a log is kept (cleanup.policy with delete). -1 is no limit.
-type Retention struct {
-	Ms    int64 // retention.ms: a segment goes when its newest record is older
-	Bytes int64 // retention.bytes: segments go, the oldest first, while the log without them has as many
-
-	keepFrom int64
-	keepFor  Verdict // empty unless Keeping was called
-}
-
-// Keeping returns r with one more limit, which overrides Ms and Bytes: a segment with an offset at or above from
-// stays, and Forecast reports reason as its verdict. Of several such limits the lowest counts, and of equal ones the
-// first. Segments below the log start offset are deleted all the same.
-func (r Retention) Keeping(from int64, reason Verdict) Retention {
-	if r.keepFor == "" || from < r.keepFrom {
-		r.keepFrom, r.keepFor = from, cmp.Or(reason, "kept")
-	}
-	return r
-}
-
-// keeps reports whether a limit set by Keeping saves a segment that would be deleted.
-func (r Retention) keeps(f SegmentForecast) bool {
-	return r.keepFor != "" && f.Next > r.keepFrom && f.Verdict.Deletes() && f.Verdict != DeleteBelowStart
-}
-
-// Forever keeps everything above the log start offset.
-func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
 
 // Retain moves the log start offset past the oldest segments that need not be kept, as Apache Kafka does: first by size, then by time, never above
 // the high watermark. If all are to go, a new segment is begun. due says that DeleteBelowStart has something to delete; the caller writes
@@ -75,6 +47,33 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	}
 	return err == nil, cmp.Or(err, failure)
 }
+
+// Retention is how much of a log is kept (cleanup.policy with delete). -1 is no limit.
+type Retention struct {
+	Ms    int64 // retention.ms: a segment goes when its newest record is older
+	Bytes int64 // retention.bytes: segments go, the oldest first, while the log without them has as many
+
+	keepFrom int64
+	keepFor  Verdict // empty unless Keeping was called
+}
+
+// Keeping returns r with one more limit, which overrides Ms and Bytes: a segment with an offset at or above from
+// stays, and Forecast reports reason as its verdict. Of several such limits the lowest counts, and of equal ones the
+// first. Segments below the log start offset are deleted all the same.
+func (r Retention) Keeping(from int64, reason Verdict) Retention {
+	if r.keepFor == "" || from < r.keepFrom {
+		r.keepFrom, r.keepFor = from, cmp.Or(reason, "kept")
+	}
+	return r
+}
+
+// keeps reports whether a limit set by Keeping saves a segment that would be deleted.
+func (r Retention) keeps(f SegmentForecast) bool {
+	return r.keepFor != "" && f.Next > r.keepFrom && f.Verdict.Deletes() && f.Verdict != DeleteBelowStart
+}
+
+// Forever keeps everything above the log start offset.
+func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
 
 // undeleted says that a deletion that failed is to be tried again.
 func (l *Log) undeleted() bool {
@@ -142,16 +141,6 @@ func (s *segment) largestTimestamp() (int64, error) {
 		return newest, nil
 	}
 	return s.writtenMs()
-}
-
-// fileTime is when s was written last: only for segments without timestamps. What was recovered after an unclean stop is not taken to be
-// older than that: its time may not have reached the disk.
-func (s *segment) fileTime() (int64, error) {
-	info, err := s.log.fs.Stat(s.path(logExt))
-	if err != nil {
-		return 0, err
-	}
-	return max(info.ModTime().UnixMilli(), s.recovered), nil
 }
 
 // verifyMaxTimestamp reads the batches that come after the one with the largest timestamp, as the time index has it. An index that was cut short by a
@@ -297,14 +286,6 @@ func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentFor
 	return f, nil
 }
 
-// later returns the time ms after at, or math.MaxInt64 if that is out of range.
-func later(at, ms int64) int64 {
-	if ms > 0 && at > math.MaxInt64-ms {
-		return math.MaxInt64
-	}
-	return at + ms
-}
-
 // skipsOffsets reports whether e begins a range of skipped offsets; see tierlog.OnlySkips.
 func skipsOffsets(e *batch.Entry) bool {
 	return e.Size == batch.HeaderSize && e.MaxTimestamp == noTime && e.LastOffset-e.BaseOffset+1 >= tierlog.MinSkipped
@@ -325,55 +306,4 @@ func (q *retentionPass) spareSkipped(n int) int {
 		}
 	}
 	return gone
-}
-
-// earliestMs returns how late it is at least, in Unix milliseconds. Whatever deletes by age must compare with this, and
-// whatever stamps must use now. It is 0 while the time is not known.
-func (l *Log) earliestMs() int64 {
-	if l.earliest == nil {
-		return l.now().UnixMilli()
-	}
-	return l.earliest().UnixMilli()
-}
-
-// producerTime returns the time by which producers are idle, given the wall clock. In a cluster it is the monotonic
-// clock, because a producer that a jump of the wall clock has expired would have its retries appended twice.
-func (l *Log) producerTime(now int64) int64 {
-	if l.earliest == nil {
-		return now
-	}
-	return time.Since(l.opened).Milliseconds()
-}
-
-// fileTimeSlack is how far the machine's clock may be behind before the times of its files are distrusted.
-const fileTimeSlack = time.Second
-
-// machineBehind reports whether the kernel stamps files with a time that the cluster has long passed.
-func (l *Log) machineBehind() bool {
-	return l.earliest != nil && time.Until(l.now()) > fileTimeSlack
-}
-
-// fileTimesStale reports whether a segment may have been written since the last Tick with a clock that is behind.
-func (l *Log) fileTimesStale() bool { return l.wasBehind.Load() || l.machineBehind() }
-
-// writtenMs returns the time from which the age of a segment without timestamps is counted.
-func (s *segment) writtenMs() (int64, error) {
-	if s.log.fileTimesStale() {
-		return s.log.now().UnixMilli(), nil
-	}
-	return s.fileTime()
-}
-
-// correctFileTime gives the active segment the cluster's time if it has no timestamps and the machine's clock is
-// behind. Otherwise it would look old as soon as that clock is set. Log.mu must be held.
-func (s *segment) correctFileTime() {
-	l := s.log
-	setter, ok := l.fs.(vfs.ModTimeSetter)
-	if !ok || s.maxTime.Load() > noTime || s.size.Load() == 0 || !l.fileTimesStale() {
-		return
-	}
-	if err := setter.SetModTime(s.path(logExt), l.now()); err != nil {
-		l.logger.Warn("time of a segment cannot be set, so retention may take it for older than it is",
-			"file", s.path(logExt), "error", err)
-	}
 }

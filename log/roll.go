@@ -3,7 +3,6 @@ package log
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"gregor/log/batch"
@@ -145,6 +144,3 @@ func (l *Log) preallocate(f vfs.File) error {
 	}
 	return nil
 }
-
-// parentDir is where the log's directory is an entry.
-func (l *Log) parentDir() string { return filepath.Dir(l.Dir()) }

@@ -8,10 +8,8 @@ import (
 	"io"
 
 	"gregor/log/batch"
+	"gregor/log/vfs"
 )
-
-// errCutOff is an entry that ends after its file.
-var errCutOff = errors.New("entry is cut off")
 
 // scanner walks over the entries of a file. It reads big chunks, and only headers of entries larger than those unless verify
 // asks for every byte.
@@ -29,6 +27,9 @@ type scanner struct {
 	entry batch.Entry
 	at    int64
 }
+
+// errCutOff is an entry that ends after its file.
+var errCutOff = errors.New("entry is cut off")
 
 // next goes to the next entry. io.EOF is a clean end; any other error is damage, or a read that failed (*readError), at pos.
 func (s *scanner) next() error {
@@ -59,6 +60,36 @@ func (s *scanner) next() error {
 
 // header is the head of the current entry, as long as ReadEntry needs it.
 func (s *scanner) header() ([]byte, error) { return s.bytes(s.at, min(s.entry.Size, batch.HeaderSize)) }
+
+// overhead reads size and magic of the entry at pos.
+func (s *scanner) overhead() (size int, magic int8, err error) {
+	head, err := s.bytes(s.pos, batch.MagicPos+1)
+	if err != nil {
+		return 0, 0, err
+	}
+	size, err = batch.EntrySize(head)
+	return size, int8(head[batch.MagicPos]), err
+}
+
+func (s *scanner) nextHeader() (EntryHeader, error) {
+	if err := s.next(); err != nil {
+		return EntryHeader{}, err
+	}
+	h := EntryHeader{Entry: s.entry, Pos: s.at, TransactionalProducer: -1}
+	if h.Magic < 2 {
+		return h, nil
+	}
+	head, err := s.header()
+	if err != nil {
+		return EntryHeader{}, err
+	}
+	header, err := batch.ReadHeader(head)
+	h.Control = header.Control()
+	if header.Transactional() {
+		h.TransactionalProducer = header.ProducerID
+	}
+	return h, err
+}
 
 // bytes returns n bytes at pos, n at most len(buf), valid until the next call.
 func (s *scanner) bytes(pos int64, n int) ([]byte, error) {
@@ -112,4 +143,65 @@ func (s *scanner) check(size int) error {
 		return fmt.Errorf("%w: crc is %08x, the bytes have %08x", batch.ErrCorrupt, stored, computed)
 	}
 	return nil
+}
+
+// scan calls visit for the entries from the one that holds offset from, below bound, until it has enough.
+func (s *segment) scan(from int64, bound mark, visit func(*scanner, vfs.File) (more bool, err error)) error {
+	handles := s.log.handles
+	file, err := handles.acquire(&s.data, s, logExt)
+	if err != nil {
+		return err
+	}
+	defer handles.release(&s.data)
+	buf := handles.blocks.get()
+	defer handles.blocks.put(buf)
+	scan := scanner{file: file, end: s.size.Load(), buf: buf.b}
+	for err = s.startScan(&scan, from); err == nil && scan.entry.BaseOffset < bound.offset; err = scan.next() {
+		if scan.entry.LastOffset < from {
+			continue
+		}
+		if more, err := visit(&scan, file); !more || err != nil {
+			return err
+		}
+	}
+	if err == nil || err == io.EOF {
+		return nil
+	}
+	return s.damaged(&scan, err)
+}
+
+// damaged makes an error of the scanner one of the log: io.EOF stays, a failed read is wrapped, anything else is corruption.
+func (s *segment) damaged(scan *scanner, err error) error {
+	switch {
+	case err == io.EOF:
+		return err
+	case isDamage(err):
+		return s.corrupt(scan.pos, err)
+	case errors.Is(err, io.ErrUnexpectedEOF) || isUnreadable(err):
+		_ = s.corrupt(scan.pos, err) // Scrub tells whether a truncation or a passing failure did that
+	}
+	return fmt.Errorf("reading %s: %w", s.path(logExt), err)
+}
+
+// isDamage tells what the scanner found to be no entry from the end and from reads that failed.
+func isDamage(err error) bool {
+	var failed *readError
+	return err != nil && err != io.EOF && !errors.As(err, &failed)
+}
+
+// readAt reads n bytes at pos.
+func readAt(file vfs.File, pos int64, n int) ([]byte, error) {
+	b := make([]byte, n)
+	if _, err := file.ReadAt(b, pos); err != nil {
+		return nil, noEOF(err)
+	}
+	return b, nil
+}
+
+// noEOF turns the end of a file inside of what must be there into an error that says so.
+func noEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
 }

@@ -9,13 +9,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// place is where an entry lies.
-type place struct {
-	pos    int64
-	size   int
-	offset int64 // base offset
-}
-
 // searchForOffset finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
 func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, error) {
 	if s.seekPoints.Load() == nil {

@@ -9,7 +9,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -20,36 +19,6 @@ import (
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
-
-// Suffixes of a partition's files, as Kafka has them.
-const (
-	logExt      = ".log"
-	indexExt    = ".index"
-	timeExt     = ".timeindex"
-	txnExt      = ".txnindex"
-	snapshotExt = ".snapshot"
-	epochFile   = "leader-epoch-checkpoint"
-)
-
-// noTime is the largest timestamp of a segment without any. Kafka keeps nothing below 0 in a time index either.
-const noTime = -1
-
-// fileName is Kafka's: the offset in 20 digits, so that names sort.
-func fileName(offset int64, ext string) string {
-	digits := strconv.FormatInt(offset, 10)
-	const zeros = "00000000000000000000"
-	return zeros[:len(zeros)-len(digits)] + digits + ext
-}
-
-// parseFileName takes a file name apart; ok is false if it is not fileName's.
-func parseFileName(name string) (offset int64, ext string, ok bool) {
-	digits, _, _ := strings.Cut(name, ".")
-	if len(digits) != 20 {
-		return 0, "", false
-	}
-	offset, err := strconv.ParseInt(digits, 10, 64)
-	return offset, name[20:], err == nil && offset >= 0
-}
 
 // segment is one .log with its indexes. What readers use is atomic or immutable; the writer's part is guarded by Log.mu.
 type segment struct {
@@ -112,6 +81,36 @@ type segmentWriter struct {
 	// truncated ends the segment: slices and socket buffers may still refer to the bytes that were cut off, and must
 	// not find other records there.
 	truncated bool
+}
+
+// Suffixes of a partition's files, as Kafka has them.
+const (
+	logExt      = ".log"
+	indexExt    = ".index"
+	timeExt     = ".timeindex"
+	txnExt      = ".txnindex"
+	snapshotExt = ".snapshot"
+	epochFile   = "leader-epoch-checkpoint"
+)
+
+// noTime is the largest timestamp of a segment without any. Kafka keeps nothing below 0 in a time index either.
+const noTime = -1
+
+// fileName is Kafka's: the offset in 20 digits, so that names sort.
+func fileName(offset int64, ext string) string {
+	digits := strconv.FormatInt(offset, 10)
+	const zeros = "00000000000000000000"
+	return zeros[:len(zeros)-len(digits)] + digits + ext
+}
+
+// parseFileName takes a file name apart; ok is false if it is not fileName's.
+func parseFileName(name string) (offset int64, ext string, ok bool) {
+	digits, _, _ := strings.Cut(name, ".")
+	if len(digits) != 20 {
+		return 0, "", false
+	}
+	offset, err := strconv.ParseInt(digits, 10, 64)
+	return offset, name[20:], err == nil && offset >= 0
 }
 
 func newSegment(l *Log, base int64) *segment {
@@ -257,14 +256,6 @@ func (s *segment) indexRoom(indexBytes int) int {
 // fits says that offset can be written relative to the base.
 func (s *segment) fits(offset int64) bool { return offset-s.base <= math.MaxInt32 }
 
-func offsetEntry(b []byte) (relative, pos int64) {
-	return int64(int32(binary.BigEndian.Uint32(b))), int64(int32(binary.BigEndian.Uint32(b[4:])))
-}
-
-func timeEntry(b []byte) (timestamp, relative int64) {
-	return int64(binary.BigEndian.Uint64(b)), int64(int32(binary.BigEndian.Uint32(b[8:])))
-}
-
 // segments are all of a log, by base offset; never empty, the last is the active one. A list does not change once published.
 type segments []*segment
 
@@ -311,20 +302,4 @@ func (l *Log) SegmentIDs() []SegmentID {
 func (l *Log) SegmentAt(offset int64) SegmentID {
 	list := *l.list.Load()
 	return SegmentID{list[max(list.find(offset), 0)]}
-}
-
-// Segment returns the segment that the slice is part of.
-func (s *Slice) Segment() SegmentID { return SegmentID{s.seg} }
-
-// FoundAtOpen reports whether Open has seen a file that is named like a segment, with an extension that the log itself
-// does not use. It spares the owner of such files from listing every directory again.
-func (l *Log) FoundAtOpen(ext string) bool { return slices.Contains(l.otherExts, ext) }
-
-// maxOtherExts bounds what stray files can make a log remember.
-const maxOtherExts = 64
-
-func (l *Log) noteOtherExt(ext string) {
-	if len(l.otherExts) < maxOtherExts && !l.FoundAtOpen(ext) {
-		l.otherExts = append(l.otherExts, ext)
-	}
 }

@@ -1,9 +1,7 @@
 package log
 
 import (
-	"gregor/log/batch"
 	"gregor/log/internal/commitlog"
-	"gregor/log/producer"
 )
 
 // An append is durable as soon as the directory's commit log has it, provided that everything before it is durable too.
@@ -78,12 +76,6 @@ func (l *Log) detach() {
 	if c := l.commitLog.Load(); c != nil {
 		c.Detach(c)
 	}
-}
-
-// AppendDeferred is Append for a caller that has more to append, to any log, and then calls Commit of each. The batch
-// may not become durable before that.
-func (l *Log) AppendDeferred(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check, deferred: true})
 }
 
 // Commit makes the deferred appends durable. It writes the commit log for all logs of the directory. With wait, the

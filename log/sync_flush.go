@@ -12,6 +12,16 @@ import (
 	"gregor/log/commit"
 )
 
+// Flush syncs everything written before the call. The error is ErrOffline when the sync, or an earlier one, failed.
+func (l *Log) Flush() error {
+	if l.closed.Load() {
+		return ErrClosed
+	}
+	l.pauseSyncs()
+	defer l.resumeSyncs()
+	return l.flushPaused()
+}
+
 // syncRetryDelay is the pause before a sync is tried again that found no free file descriptor.
 const syncRetryDelay = 50 * time.Millisecond
 
@@ -148,6 +158,8 @@ func (s *source) BeginSync() (commit.Target, bool) {
 
 // EndSync implements commit.Source. The log is not moved between the two.
 func (s *source) EndSync(t commit.Target, err error) { s.log.EndSync(t, err) }
+
+var _ commit.Source = (*Log)(nil)
 
 // BeginSync implements commit.Source.
 func (l *Log) BeginSync() (commit.Target, bool) {
@@ -292,16 +304,6 @@ func (l *Log) pauseSyncs() {
 	l.flush.Unlock()
 }
 
-// Flush syncs everything written before the call. The error is ErrOffline when the sync, or an earlier one, failed.
-func (l *Log) Flush() error {
-	if l.closed.Load() {
-		return ErrClosed
-	}
-	l.pauseSyncs()
-	defer l.resumeSyncs()
-	return l.flushPaused()
-}
-
 // flushPaused syncs on the caller's goroutine, between exclude and ready.
 func (l *Log) flushPaused() error {
 	raised, err := l.flushWithoutWaking()
@@ -331,4 +333,20 @@ func syncAll(files []commit.Syncer) error {
 		}
 	}
 	return nil
+}
+
+// flushDue says that unsynced bytes were seen by a Tick flush.ms ago. Log.mu must be held.
+func (l *Log) flushDue(now time.Time) bool {
+	f := &l.flush
+	f.Lock()
+	defer f.Unlock()
+	synced := l.synced.Load()
+	if l.end.offset.Load() == synced || f.seenSynced != synced || f.seenAt.IsZero() {
+		f.seenSynced, f.seenAt = synced, now
+		if l.end.offset.Load() == synced {
+			f.seenAt = time.Time{}
+		}
+		return false
+	}
+	return now.Sub(f.seenAt).Milliseconds() >= l.cfg.Load().FlushMs
 }

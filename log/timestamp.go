@@ -2,7 +2,6 @@ package log
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"slices"
 
@@ -184,31 +183,6 @@ func (s *segment) timeBefore(end int64) (indexEntry, error) {
 		at, err = s.times.floor(ts - 1)
 	}
 	return at, err
-}
-
-// scan calls visit for the entries from the one that holds offset from, below bound, until it has enough.
-func (s *segment) scan(from int64, bound mark, visit func(*scanner, vfs.File) (more bool, err error)) error {
-	handles := s.log.handles
-	file, err := handles.acquire(&s.data, s, logExt)
-	if err != nil {
-		return err
-	}
-	defer handles.release(&s.data)
-	buf := handles.blocks.get()
-	defer handles.blocks.put(buf)
-	scan := scanner{file: file, end: s.size.Load(), buf: buf.b}
-	for err = s.startScan(&scan, from); err == nil && scan.entry.BaseOffset < bound.offset; err = scan.next() {
-		if scan.entry.LastOffset < from {
-			continue
-		}
-		if more, err := visit(&scan, file); !more || err != nil {
-			return err
-		}
-	}
-	if err == nil || err == io.EOF {
-		return nil
-	}
-	return s.damaged(&scan, err)
 }
 
 // OffsetsBefore are the offsets at which segments begin that were last written to at ts (milliseconds) or before, and the log end offset if

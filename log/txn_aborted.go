@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 
 	"gregor/log/producer"
@@ -147,22 +146,6 @@ func (s *segment) openAtBase() (int64, error) {
 	}
 	s.firstOpen.Store(first)
 	return first, nil
-}
-
-// readSnapshot reads the producer snapshot at offset; nil if there is none that can be used.
-func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
-	b, err := vfs.ReadFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), maxSnapshotFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	entries, err := producer.DecodeSnapshot(b)
-	if err != nil {
-		return nil, nil
-	}
-	return entries, nil
 }
 
 // verifyTxnIndex makes sure that the transaction index of the last segment of list is right for markers from offset from on.

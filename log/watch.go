@@ -6,21 +6,6 @@ import (
 	"sync/atomic"
 )
 
-// Waiter is told once when what it watches for happened. Wake must not block. It may still come after Unwatch returned, or Watch
-// returned true, when the two cross: whoever is woken looks again. Implementations are comparable.
-type Waiter interface{ Wake() }
-
-// Signal is a Waiter for a goroutine that blocks. It needs a capacity of one.
-type Signal chan struct{}
-
-// Wake implements Waiter.
-func (s Signal) Wake() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
-
 // Watch registers w for one Wake when the offset that limit stands for reaches offset, or the log goes offline, is closed or
 // deleted, or its end moves back, or WakeAll is called. True means that this is so already, and w is not registered. A waiter is registered once per
 // log: watching again replaces.
@@ -34,6 +19,21 @@ func (l *Log) Watch(w Waiter, offset int64, limit ReadLimit) bool {
 	}
 	l.waiters.remove(w)
 	return true
+}
+
+// Waiter is told once when what it watches for happened. Wake must not block. It may still come after Unwatch returned, or Watch
+// returned true, when the two cross: whoever is woken looks again. Implementations are comparable.
+type Waiter interface{ Wake() }
+
+// Signal is a Waiter for a goroutine that blocks. It needs a capacity of one.
+type Signal chan struct{}
+
+// Wake implements Waiter.
+func (s Signal) Wake() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
 }
 
 // Unwatch forgets w.

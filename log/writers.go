@@ -10,14 +10,6 @@ import (
 	"time"
 )
 
-const (
-	// maxEvictionWait is how long one writer waits for syncs to free a file. After that it stays above the limit, so
-	// that a stuck disk does not stop the logs on the others.
-	maxEvictionWait = time.Second
-	// evictionRetry is the pause after which a writer looks again, although no sync has reported a clean log.
-	evictionRetry = 50 * time.Millisecond
-)
-
 // writers are the segments of a HandleCache that are open for writing: active ones, and sealed ones until they are
 // synced. Above the limit they are evicted by the clock algorithm, so that an append to an open file only sets a flag
 // under its own log's lock.
@@ -34,6 +26,14 @@ type writers struct {
 	mu    sync.Mutex // a leaf
 	queue list.List  // of *segment; the clock's hand is at the front
 }
+
+const (
+	// maxEvictionWait is how long one writer waits for syncs to free a file. After that it stays above the limit, so
+	// that a stuck disk does not stop the logs on the others.
+	maxEvictionWait = time.Second
+	// evictionRetry is the pause after which a writer looks again, although no sync has reported a clean log.
+	evictionRetry = 50 * time.Millisecond
+)
 
 func (w *writers) init() {
 	w.limit = math.MaxInt

@@ -11,72 +11,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// smallSegment is the size in bytes up to which a segment is read from its start rather than from what its indexes say: one
-// read instead of two files to open.
-const smallSegment = 64 << 10
-
-// errIndex is an index that cannot be that of its segment.
-var errIndex = errors.New("index does not match the log")
-
-// resume finds where reading s, a segment that becomes the active one, may begin: the batch of the last index entry that is
-// durable and not after the batch with the largest timestamp so far. What the indexes say up to there is kept. When they
-// say nothing useful it is the start.
-func (r *recovery) resume(s *segment, size int64) (place, error) {
-	below := int64(math.MaxInt64) // relative offsets that count
-	if !r.headersOnly {
-		below = r.recoveryPoint - s.base
-	}
-	if size <= smallSegment || below <= 0 {
-		return place{}, nil
-	}
-	at, err := s.resumeAt(size, below, r.headersOnly)
-	if errors.Is(err, errIndex) {
-		r.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
-		s.offsets.reset(0)
-		s.times.reset(0)
-		r.changed = true
-		return place{}, nil
-	}
-	return at, err
-}
-
-func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
-	if err := s.readIndexes(size, below, cheap); err != nil {
-		return place{}, err
-	}
-	newest, err := s.times.floor(math.MaxInt64)
-	if err != nil {
-		return place{}, err
-	}
-	ts, relative := timeEntry(newest.entry[:])
-	entry, err := s.offsets.floor(relative)
-	if newest.number < 0 || entry.number < 0 || err != nil {
-		s.offsets.reset(0)
-		s.times.reset(0)
-		return place{}, err
-	}
-	indexed, pos := offsetEntry(entry.entry[:])
-	s.size.Store(size)
-	if err := s.checkNewest(s.data.file, ts, relative); err != nil {
-		return place{}, err
-	}
-	first, err := s.entryAt(s.data.file, 0)
-	if err != nil {
-		return place{}, err
-	}
-	e, err := s.entryAt(s.data.file, pos)
-	if err != nil {
-		return place{}, err
-	}
-	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only the batches before it can show which is wrong
-		return place{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
-	}
-	s.offsets.reset(entry.number + 1)
-	s.maxTime.Store(ts)
-	s.writer.firstTime, s.writer.indexedTime, s.writer.maxTimeOffset = first.MaxTimestamp, ts, s.base+relative
-	return place{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
-}
-
 // loadIndexes looks at the indexes of a sealed segment when they are needed first, and rebuilds them if they are wrong.
 func (s *segment) loadIndexes() error {
 	if s.loaded.Load() {
@@ -105,6 +39,13 @@ func (s *segment) loadIndexes() error {
 	s.loaded.Store(true)
 	return nil
 }
+
+// smallSegment is the size in bytes up to which a segment is read from its start rather than from what its indexes say: one
+// read instead of two files to open.
+const smallSegment = 64 << 10
+
+// errIndex is an index that cannot be that of its segment.
+var errIndex = errors.New("index does not match the log")
 
 // checkSealed compares the ends of the indexes with the segment. What is right there was whole when it was written.
 func (s *segment) checkSealed() error {
@@ -197,6 +138,65 @@ func (s *segment) rebuildIndexes() error {
 	s.log.needSync(&fileSync{s.log, s.name(indexExt)})
 	s.log.needSync(&fileSync{s.log, s.name(timeExt)})
 	return nil
+}
+
+// resume finds where reading s, a segment that becomes the active one, may begin: the batch of the last index entry that is
+// durable and not after the batch with the largest timestamp so far. What the indexes say up to there is kept. When they
+// say nothing useful it is the start.
+func (r *recovery) resume(s *segment, size int64) (place, error) {
+	below := int64(math.MaxInt64) // relative offsets that count
+	if !r.headersOnly {
+		below = r.recoveryPoint - s.base
+	}
+	if size <= smallSegment || below <= 0 {
+		return place{}, nil
+	}
+	at, err := s.resumeAt(size, below, r.headersOnly)
+	if errors.Is(err, errIndex) {
+		r.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
+		s.offsets.reset(0)
+		s.times.reset(0)
+		r.changed = true
+		return place{}, nil
+	}
+	return at, err
+}
+
+func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
+	if err := s.readIndexes(size, below, cheap); err != nil {
+		return place{}, err
+	}
+	newest, err := s.times.floor(math.MaxInt64)
+	if err != nil {
+		return place{}, err
+	}
+	ts, relative := timeEntry(newest.entry[:])
+	entry, err := s.offsets.floor(relative)
+	if newest.number < 0 || entry.number < 0 || err != nil {
+		s.offsets.reset(0)
+		s.times.reset(0)
+		return place{}, err
+	}
+	indexed, pos := offsetEntry(entry.entry[:])
+	s.size.Store(size)
+	if err := s.checkNewest(s.data.file, ts, relative); err != nil {
+		return place{}, err
+	}
+	first, err := s.entryAt(s.data.file, 0)
+	if err != nil {
+		return place{}, err
+	}
+	e, err := s.entryAt(s.data.file, pos)
+	if err != nil {
+		return place{}, err
+	}
+	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only the batches before it can show which is wrong
+		return place{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
+	}
+	s.offsets.reset(entry.number + 1)
+	s.maxTime.Store(ts)
+	s.writer.firstTime, s.writer.indexedTime, s.writer.maxTimeOffset = first.MaxTimestamp, ts, s.base+relative
+	return place{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
 }
 
 // checkNewest checks that the batch that holds the relative offset has the timestamp, as the last entry of the time index says.

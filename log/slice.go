@@ -1,0 +1,178 @@
+package log
+
+import (
+	"fmt"
+	"io"
+	"iter"
+
+	"gregor/log/batch"
+	"gregor/log/vfs"
+)
+
+// Slice is a range of whole batches of one segment file; the last one may be cut off. File stays open and readable until
+// Release, which is to be called exactly once, whatever happens to the segment. The zero Slice is empty and needs none.
+//
+// A truncation may shorten the file under a slice, so that reading it ends early. It never puts other records there.
+type Slice struct {
+	File       vfs.File
+	Pos        int64 // of the first byte in File
+	Size       int   // in bytes; 0: nothing to read
+	Offset     int64 // base offset of the first batch; of magic 0 and 1 its only, or last, offset
+	FirstBatch int   // size of the first batch in bytes; more than Size if it did not fit and minOne was not asked
+	Older      bool  // the limit lies in a later segment: waiting makes the slice no longer
+
+	handles *HandleCache
+	file    *sharedFile
+	seg     *segment
+}
+
+// Release lets the file go. The slice must not be used afterwards.
+func (s *Slice) Release() {
+	if s.releaseFile() {
+		*s = Slice{}
+	}
+}
+
+// lentFile is the File of a slice that was not read from a log, such as a cached part of a remote segment.
+type lentFile interface{ ReleaseSlice() }
+
+func (s *Slice) releaseFile() (held bool) {
+	if s.file != nil {
+		s.handles.release(s.file)
+		return true
+	}
+	lent, held := s.File.(lentFile)
+	if held {
+		lent.ReleaseSlice()
+	}
+	return held
+}
+
+// Detach returns the bytes of the slice and lets its file go, also after an error. File is nil afterwards; the slice
+// still serves for Log.AbortedFor, and needs no Release.
+func (s *Slice) Detach() ([]byte, error) {
+	if s.File == nil {
+		return nil, nil
+	}
+	b, err := readAt(s.File, s.Pos, s.Size)
+	s.releaseFile()
+	s.File, s.file = nil, nil
+	return b, err
+}
+
+// Modified returns when the slice's segment was last written, in Unix milliseconds, if it is local and that is known.
+func (s *Slice) Modified() (at int64, known bool) {
+	if s.seg == nil {
+		return 0, false
+	}
+	at, err := s.seg.modified()
+	return at, err == nil
+}
+
+// fit cuts the slice to maxBytes.
+func (s Slice) fit(maxBytes int, minOne bool) Slice {
+	if minOne {
+		maxBytes = max(maxBytes, s.FirstBatch)
+	}
+	s.Size = min(s.Size, max(maxBytes, 0))
+	return s
+}
+
+// Segment returns the segment that the slice is part of.
+func (s *Slice) Segment() SegmentID { return SegmentID{s.seg} }
+
+// EntryHeader describes an entry of a Slice.
+type EntryHeader struct {
+	batch.Entry
+	// Pos is where the entry begins in Slice.File.
+	Pos int64
+	// TransactionalProducer is the producer id of a batch or marker of a transaction, and otherwise -1.
+	TransactionalProducer int64
+	// Control reports whether the entry is a marker.
+	Control bool
+}
+
+// Headers iterates over the entries of the slice without reading their records, and ends after an error. The slice
+// must not have been cut off inside an entry, which Read avoids if maxBytes is math.MaxInt. If the caller stops at
+// an entry, a Read that continues with it needs no search.
+func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
+	return func(yield func(EntryHeader, error) bool) {
+		if s.Size == 0 {
+			return
+		}
+		block := s.getBlock()
+		defer s.putBlock(block)
+		scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size)}
+		for size := s.FirstBatch; ; size = scan.entry.Size {
+			// A block pays only if it holds further headers. Entries tend to be as large as their predecessor.
+			if scan.buf = block.b; size >= len(block.b) {
+				scan.buf, scan.have = block.b[:batch.EntryHeaderSize], 0
+			}
+			next := scan.entry.LastOffset + 1
+			h, err := scan.nextHeader()
+			if err == io.EOF {
+				return
+			}
+			switch {
+			case s.seg == nil:
+			case err != nil:
+				err = s.seg.damaged(&scan, err)
+			case h.Pos > s.Pos && h.BaseOffset != next:
+				err = s.seg.checkGap(h.Pos, next)
+			}
+			if err != nil {
+				yield(EntryHeader{}, err)
+				return
+			}
+			if !yield(h, nil) {
+				if s.seg != nil && h.Pos > s.Pos && h.BaseOffset == next {
+					s.seg.lastSearch.set(next, place{pos: h.Pos, size: h.Size, offset: next})
+				}
+				return
+			}
+		}
+	}
+}
+
+// NewerThan reports if any whole entry of the slice has a magic above magic.
+func (s *Slice) NewerThan(magic int8) (bool, error) {
+	buf := s.getBlock()
+	defer s.putBlock(buf)
+	scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size), buf: buf.b}
+	for {
+		// An entry that is cut off at the end may be so small that not even its head is whole.
+		if scan.end-scan.pos < batch.MinEntrySize {
+			return false, nil
+		}
+		size, m, err := scan.overhead()
+		switch {
+		case err != nil:
+			return false, fmt.Errorf("reading %s: %w", s.path(), err)
+		case int64(size) > scan.end-scan.pos:
+			return false, nil
+		case m > magic:
+			return true, nil
+		}
+		scan.pos += int64(size)
+	}
+}
+
+func (s *Slice) path() string {
+	if s.seg == nil {
+		return "segment"
+	}
+	return s.seg.path(logExt)
+}
+
+func (s *Slice) getBlock() *buffer {
+	if s.handles == nil {
+		return &buffer{b: make([]byte, blockBytes)}
+	}
+	return s.handles.blocks.get()
+}
+
+func (s *Slice) putBlock(b *buffer) {
+	if s.handles != nil {
+		s.handles.blocks.put(b)
+	}
+}

@@ -1,0 +1,173 @@
+package log
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/log/producer"
+	"gregor/log/vfs"
+)
+
+// snapshotEvery is after how many bytes of new batches Tick writes a producer snapshot: recovery reads no more headers than
+// those above the newest one.
+const snapshotEvery = 16 << 20
+
+// bytesPerSnapshotProducer spaces the snapshots of very many producers further apart, so that they do not outweigh
+// the records.
+const bytesPerSnapshotProducer = 256
+
+// The idle times in the newest snapshot may fall behind by these fractions of the expiry. Producers live that much
+// longer after a crash and after a clean stop.
+const (
+	staleAtTick  = 8
+	staleAtClose = 100
+)
+
+// maxSnapshotFile bounds what is read of a snapshot, in bytes: millions of producers.
+const maxSnapshotFile = 256 << 20
+
+// snapshotList are the snapshot files that exist. Guarded by Log.mu.
+type snapshotList struct {
+	offsets []int64 // ascending
+	since   int64   // bytes appended after the newest
+	// producers is their number in the newest, and at is the producerTime when that was written or loaded.
+	producers int
+	at        int64
+}
+
+func (s *snapshotList) newest() (int64, bool) {
+	if len(s.offsets) == 0 {
+		return 0, false
+	}
+	return s.offsets[len(s.offsets)-1], true
+}
+
+// writeSnapshot writes the producer state at offset, unless it is there. Log.mu must be held.
+func (l *Log) writeSnapshot(offset int64) error {
+	if newest, ok := l.snapshots.newest(); ok && newest == offset {
+		return nil
+	}
+	content := l.localProducers().EncodeSnapshot(nil)
+	if err := l.writeBatches(offset); err != nil {
+		return err
+	}
+	if err := writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), content); err != nil {
+		return err
+	}
+	l.snapshots.offsets = append(l.snapshots.offsets, offset)
+	l.snapshots.since = 0
+	l.snapshots.producers = l.producers.Len()
+	l.snapshots.at = l.producerTime(l.now().UnixMilli())
+	return nil
+}
+
+// readSnapshot reads the producer snapshot at offset; nil if there is none that can be used.
+func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
+	b, err := vfs.ReadFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), maxSnapshotFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	entries, err := producer.DecodeSnapshot(b)
+	if err != nil {
+		return nil, nil
+	}
+	return entries, nil
+}
+
+// snapshotIfDue writes a snapshot between segment bases, with Log.mu held. It is a hint, so a failure is only told.
+func (l *Log) snapshotIfDue() {
+	grown := l.snapshots.since >= max(snapshotEvery, int64(l.producers.Len())*bytesPerSnapshotProducer)
+	if !grown && !l.snapshotIsStale(staleAtTick) || l.EndOffset() == l.list.Load().active().base {
+		return
+	}
+	if err := l.refreshSnapshot(); err != nil {
+		l.logger.Warn("producer snapshot cannot be written", "dir", l.Dir(), "error", err)
+		l.snapshots.at = l.producerTime(l.now().UnixMilli()) // idle times are not worth a warning at every tick
+	}
+}
+
+// snapshotIsStale reports whether a start would renew producers by more than a fraction of the expiry. Log.mu must be
+// held.
+func (l *Log) snapshotIsStale(fraction int64) bool {
+	age := l.producerTime(l.now().UnixMilli()) - l.snapshots.at
+	return l.snapshots.producers+l.producers.Len() > 0 && age > l.cfg.Load().ProducerExpiryMs/fraction
+}
+
+// refreshSnapshot writes the snapshot at the log end, even if it is there. That must not be the base of a segment,
+// whose snapshot may be the only trace of deleted batches and so must not be torn. Log.mu must be held.
+func (l *Log) refreshSnapshot() error {
+	end := l.EndOffset()
+	if newest, ok := l.snapshots.newest(); ok && newest == end {
+		// The old one goes first, so that the list matches the files even if the write fails.
+		l.snapshots.offsets = l.snapshots.offsets[:len(l.snapshots.offsets)-1]
+		l.removeSnapshot(end, nil)
+	}
+	if err := l.writeSnapshot(end); err != nil {
+		return err
+	}
+	l.pruneSnapshots()
+	return nil
+}
+
+// keepIdleTimes lets the next start go on with the expiry of producers where this run ends. Log.mu must be held.
+func (l *Log) keepIdleTimes() error {
+	if !l.snapshotIsStale(staleAtClose) && l.producers.Len() >= l.snapshots.producers {
+		return nil
+	}
+	end := l.EndOffset()
+	if end > l.list.Load().active().base {
+		return l.refreshSnapshot()
+	}
+	return l.writeState(l.localProducers(), l.idleTimes(), end)
+}
+
+// idleSince returns the latest time at which the snapshot at offset can have been written, so that the time since then
+// counts as idle. Timestamps alone do not tell, as clients choose them; they only guard against a file time that is too
+// old. In a cluster neither is trusted: the clock may have been wrong when they were written, or be wrong now.
+func (l *Log) idleSince(entries []producer.Entry, offset, now int64) int64 {
+	if len(entries) == 0 || l.earliest != nil {
+		return now
+	}
+	info, err := l.fs.Stat(filepath.Join(l.Dir(), fileName(offset, snapshotExt)))
+	if err != nil {
+		return now
+	}
+	latest := info.ModTime().UnixMilli()
+	for i := range entries {
+		latest = max(latest, entries[i].Timestamp)
+	}
+	return min(latest, now)
+}
+
+// pruneSnapshots removes the snapshots that are neither the newest nor at a segment's base, as Kafka keeps them, and those above
+// the log end. Log.mu must be held.
+func (l *Log) pruneSnapshots() {
+	list, end := *l.list.Load(), l.EndOffset()
+	l.snapshots.offsets = slices.DeleteFunc(l.snapshots.offsets, func(offset int64) bool {
+		newest, _ := l.snapshots.newest()
+		i := list.find(offset)
+		if offset <= end && (offset == newest || i >= 0 && list[i].base == offset) {
+			return false
+		}
+		l.removeSnapshot(offset, nil)
+		return true
+	})
+}
+
+// removeSnapshot deletes a snapshot, for a reason worth telling if there is one. It is a hint: one that stays does no harm.
+func (l *Log) removeSnapshot(offset int64, reason error) {
+	path := filepath.Join(l.Dir(), fileName(offset, snapshotExt))
+	if reason != nil {
+		l.logger.Warn("producer snapshot is not usable, the batches are read instead", "file", path, "error", reason)
+	}
+	for _, path := range []string{path, filepath.Join(l.Dir(), fileName(offset, batchesExt))} {
+		if err := l.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			l.logger.Warn("producer snapshot cannot be removed", "file", path, "error", err)
+		}
+	}
+}
