@@ -9,10 +9,10 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/inspect"
-	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/debugview"
 	"gregor/broker/internal/operate/monitoring"
+	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/tiered/remotelog"
 )
@@ -23,7 +23,7 @@ type inspectionParts struct {
 	replicas      *monitoring.Replicas // nil for a single broker
 	problems      *brokerview.Reporter
 	tiered        *remotelog.Reporter
-	backlog       *backlog.Watcher
+	backlog       *unfinished.Watcher
 	searchedBytes atomic.Int64 // read by searches for records
 }
 
@@ -123,8 +123,8 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 }
 
 // watchBacklog reports queues in trouble, and unread records that retention deletes. serve starts the watcher.
-func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *backlog.Watcher {
-	watcher := backlog.New(questions, backlog.Config{
+func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *unfinished.Watcher {
+	watcher := unfinished.NewWatcher(questions, unfinished.WatcherConfig{
 		NodeID:      b.store.NodeID,
 		Tree:        b.store.Tree,
 		Catalog:     b.replicas.Catalog(),

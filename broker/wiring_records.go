@@ -24,7 +24,7 @@ type recordParts struct {
 	produce       *produce.Handler // also appends dead letters and delayed records
 	deadLetters   *deadletter.Writer
 	shareFetches  *sharefetch.Handler
-	losses        *unfinished.Losses
+	losses        *unfinished.Counters
 	unfinished    *unfinished.Tracker
 	delivery      *delivery.Engine
 	deliveryState *deliverystate.Store
@@ -34,7 +34,7 @@ type recordParts struct {
 func (b *Broker) startRecords(ctx context.Context, s *services) error {
 	s.records.produce = b.serveProduce(s)
 	b.serveFetch(s)
-	s.records.losses = unfinished.NewLosses(b.logger)
+	s.records.losses = unfinished.NewCounters(b.logger)
 	s.records.deadLetters = b.startDeadLetters(s)
 	s.records.shareFetches = b.serveShareFetch(s)
 	s.records.unfinished = b.trackUnfinished(s)
@@ -128,7 +128,7 @@ func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
 
 // trackUnfinished tells retention how far the groups of gregor.retention.groups have come. serve starts the tracker.
 func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
-	tracker := unfinished.NewTracker(unfinished.Config{
+	tracker := unfinished.NewTracker(unfinished.TrackerConfig{
 		Catalog:     b.replicas.Catalog(),
 		Groups:      s.coordinators.groups,
 		GroupConfig: s.server.groupConfig,

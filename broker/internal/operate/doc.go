@@ -13,8 +13,7 @@
 //	inspect/schemaview    subjects of the schema registry, and the schemas of records
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
-//	inspect/backlog       queues, and unread records that retention deletes
-//	inspect/queueview     one queue, and the replay of its dead letters
+//	inspect/queueview     queues, and the replay of their dead letters
 //	inspect/txnview       transactions
 //	inspect/configview    settings of topics, groups and brokers
 //	inspect/moveview      moves of replicas

@@ -16,7 +16,7 @@
 //	sharefetch/sharesession    share sessions and their epochs
 //	sharefetch                 ShareFetch and ShareAcknowledge
 //	sharefetch/deadletter      writes rejected and undeliverable records to the dead-letter topic
-//	unfinished                 tells retention what groups still need, and counts what they have lost
+//	unfinished                 tells retention what groups still need, lists queues, and reports what is lost
 //
 // Delayed delivery is in these (docs/design/delivery.md):
 //

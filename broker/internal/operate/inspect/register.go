@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/accessview"
-	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/clientview"
 	"gregor/broker/internal/operate/inspect/groupexplain"
@@ -69,8 +68,8 @@ type Parts struct {
 	Tiered      *remotelog.Reporter
 	Delivery    *delivery.Engine
 	Unfinished  *unfinished.Tracker
-	Losses      *unfinished.Losses
-	Backlog     *backlog.Watcher
+	Losses      *unfinished.Counters
+	Backlog     *unfinished.Watcher
 	KeyIndexes  *keyindex.Indexer
 	// SearchedBytes counts what searches read.
 	SearchedBytes *atomic.Int64

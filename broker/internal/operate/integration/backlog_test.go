@@ -14,7 +14,6 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
@@ -31,7 +30,7 @@ func wantBacklog(t *testing.T, want string, brokers ...*brokertest.Broker) {
 	kafkatest.WaitFor(t, func() bool {
 		causes = nil
 		for _, b := range brokers {
-			w := brokertest.Part[*backlog.Watcher](b)
+			w := brokertest.Part[*unfinished.Watcher](b)
 			_, err := w.Check(t.Context())
 			brokertest.Must(t, err)
 			for _, p := range w.Problems() {
@@ -105,7 +104,7 @@ func TestAbandonedGroupsShareALogLineAndTakeTheirSeriesAlong(t *testing.T) {
 		c.CommitOffset(groups[i], "aged", 0)
 	}
 	expire(c, b, "aged", "retention.ms")
-	series := func() int { return len(brokertest.Part[*unfinished.Losses](b).All()) }
+	series := func() int { return len(brokertest.Part[*unfinished.Counters](b).All()) }
 	kafkatest.WaitFor(t, func() bool { return series() == 20 && strings.Contains(logged.String(), "groups=17") })
 	if n := strings.Count(logged.String(), "deleted before a group had finished"); n != 3 {
 		t.Errorf("%d groups have a line of their own", n)
@@ -247,7 +246,7 @@ func TestBacklogRights(t *testing.T) {
 	if err := acceptLoss(t, admin.Broker, user, "q"); !errors.Is(err, kerr.GroupAuthorizationFailed) {
 		t.Errorf("accepting a loss without READ: %v", err)
 	}
-	w := brokertest.Part[*backlog.Watcher](admin.Broker)
+	w := brokertest.Part[*unfinished.Watcher](admin.Broker)
 	_, err := w.Check(t.Context())
 	if text := fmt.Sprint(w.Problems()); err != nil || !strings.Contains(text, "theirs") || strings.Contains(text, "secret") {
 		t.Errorf("the health check has %s, %v", text, err)

@@ -72,7 +72,7 @@ type Sources struct {
 	Archive      func() archiver.Stats
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
-	Losses       func() []unfinished.Loss
+	Losses       func() []unfinished.Count
 	Delivery     func() []delivery.Stats
 	Mirror       func() []fetcher.Stats
 	ShareFetches func() sharefetch.Stats

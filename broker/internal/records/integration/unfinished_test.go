@@ -84,7 +84,7 @@ func (j *jobs) wantRetained(from int64) {
 
 func (j *jobs) awaitLosses(want string) {
 	j.T.Helper()
-	losses := brokertest.Part[*unfinished.Losses](j.Broker)
+	losses := brokertest.Part[*unfinished.Counters](j.Broker)
 	defer func() { j.T.Log("the losses are", losses.All()) }()
 	kafkatest.WaitFor(j.T, func() bool { return fmt.Sprint(losses.All()) == want })
 }

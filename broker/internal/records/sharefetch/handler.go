@@ -34,7 +34,7 @@ type Config struct {
 	Groups      *groupconfig.Source
 	State       *sharecoord.Client
 	DeadLetters *deadletter.Writer
-	Losses      *unfinished.Losses
+	Losses      *unfinished.Counters
 	Logger      *slog.Logger
 	// Now is the wall clock, from which by_duration counts back.
 	Now func() time.Time

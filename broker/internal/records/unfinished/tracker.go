@@ -24,8 +24,8 @@ import (
 // checks.
 const refreshInterval = 10 * time.Second
 
-// Config is what a Tracker needs.
-type Config struct {
+// TrackerConfig is what a Tracker needs.
+type TrackerConfig struct {
 	Catalog     *replica.Catalog
 	Groups      *groupcoord.Coordinator
 	GroupConfig *groupconfig.Source
@@ -33,7 +33,7 @@ type Config struct {
 	Peers cluster.Client
 	// Relay is for the Tracker's own questions.
 	Relay  *relay.Registry
-	Losses *Losses
+	Losses *Counters
 	// SkipDeleted moves a share group up to the log start of a partition, and adds what it had not finished to Losses.
 	SkipDeleted func(group string, p *replica.Partition)
 	Logger      *slog.Logger
@@ -41,7 +41,7 @@ type Config struct {
 
 // Tracker follows the offsets of groups in the partitions that this broker leads. It implements maintenance.Groups.
 type Tracker struct {
-	config     Config
+	config     TrackerConfig
 	refreshing chan struct{} // a semaphore, so that an older answer never replaces a newer one
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
@@ -64,7 +64,7 @@ type progress struct {
 }
 
 // NewTracker returns a Tracker for which every group holds everything until the first refresh.
-func NewTracker(c Config) *Tracker {
+func NewTracker(c TrackerConfig) *Tracker {
 	t := &Tracker{config: c, refreshing: make(chan struct{}, 1), partitions: map[*replica.Partition]*tracked{}}
 	t.dropped = map[string]map[string]int64{}
 	relay.AnswerLocally(c.Relay, offsetsQuestion,

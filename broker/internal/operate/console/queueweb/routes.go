@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
-	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/queueview"
 )
 
@@ -28,12 +27,12 @@ func Routes() []web.Route {
 	}
 }
 
-func list(r *web.Request) (backlog.Listing, error) {
+func list(r *web.Request) (queueview.Listing, error) {
 	q, err := r.List()
 	if err != nil {
-		return backlog.Listing{}, err
+		return queueview.Listing{}, err
 	}
-	return backlog.List(r.Context(), r.Caller, q)
+	return queueview.List(r.Context(), r.Caller, q)
 }
 
 func describe(r *web.Request) (queueview.Detail, error) {

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/backlog"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
@@ -36,8 +35,8 @@ type Config struct {
 	Catalog     *replica.Catalog
 	Source      *groupview.Source
 	Maintenance *maintenance.Manager
-	Losses      *unfinished.Losses
-	Backlog     *backlog.Watcher
+	Losses      *unfinished.Counters
+	Backlog     *unfinished.Watcher
 }
 
 // Register makes this broker answer the questions of this package.

@@ -41,7 +41,7 @@ type Config struct {
 	Peers cluster.Client
 	// CreateTopic creates a topic unless it exists.
 	CreateTopic func(context.Context, controller.NewTopic) error
-	Losses      *unfinished.Losses
+	Losses      *unfinished.Counters
 	Jobs        *jobs.Supervisor
 	Logger      *slog.Logger
 	Now         func() time.Time

@@ -1,4 +1,4 @@
-package backlog
+package unfinished
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/maintenance"
@@ -46,8 +45,6 @@ func canExpire(t *replica.Topic) bool {
 	conf := t.Config()
 	return !t.Internal && conf.CleanupPolicy.Delete && conf.Mirror == ""
 }
-
-func leads(p *replica.Partition) bool { return p != nil && p.Log != nil && p.Leadership().IsLeader }
 
 // readersSince returns an answer from after the given time. It lacks the groups of the coordinators that are silent.
 func (w *Watcher) readersSince(ctx context.Context, since time.Time) (readers, error) {
@@ -144,13 +141,13 @@ func (w *Watcher) BeforeExpiry(ctx context.Context, e maintenance.Expiry) (done 
 
 // addLosses notes that the offsets from first to below were deleted before the readers had read them.
 func (w *Watcher) addLosses(p *replica.Partition, readers []reader, below int64, first func(reader) int64) {
-	var running, others []unfinished.Unread
+	var running, others []Unread
 	for _, r := range readers {
-		lost := unfinished.Unread{Group: r.group.ID, First: first(r)}
+		lost := Unread{Group: r.group.ID, First: first(r)}
 		if lost.Records = r.unread(p, lost.First, below); lost.Records <= 0 {
 			continue
 		}
-		if w.ledger.addLoss(subscription{p.Topic, lost.Group}, lost.Records, w.Now()) {
+		if w.reports.add(subscription{p.Topic, lost.Group}, lost.Records, w.Now()) {
 			wake(w.saveDue)
 		}
 		switch {
@@ -213,7 +210,7 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 		}
 	}
 	w.searches = searches
-	w.ledger.setExpiring(expiring)
+	w.reports.setExpiring(expiring)
 	return offsets, nil
 }
 

@@ -1,4 +1,4 @@
-package backlog
+package unfinished
 
 import (
 	"cmp"
@@ -17,21 +17,21 @@ import (
 // maxStoredBytes is enough for about 500 losses.
 const maxStoredBytes = 64 << 10
 
-// store keeps the losses of a ledger in the metadata. Each broker has a node that only it writes, so a write whose
+// store keeps the reports in the metadata. Each broker has a node that only it writes, so a write whose
 // outcome is unknown can be repeated.
 type store struct {
-	tree   meta.Tree
-	path   string
-	ledger *ledger
-	loaded atomic.Bool
+	tree    meta.Tree
+	path    string
+	reports *reports
+	loaded  atomic.Bool
 
 	mu    sync.Mutex
-	saved int // the ledger's number of changes
+	saved int // the number of changes to the reports
 }
 
-func lossesPath(broker int32) string { return fmt.Sprint("/gregor/unread-losses/", broker) }
+func reportsPath(broker int32) string { return fmt.Sprint("/gregor/unread-losses/", broker) }
 
-// load adds the stored losses to the ledger, once.
+// load adds the stored reports to those in memory, once.
 func (s *store) load(ctx context.Context) error {
 	if s.loaded.Load() {
 		return nil
@@ -40,12 +40,12 @@ func (s *store) load(ctx context.Context) error {
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return fmt.Errorf("reading %s: %w", s.path, err)
 	}
-	var losses []loss
-	_ = json.Unmarshal(data, &losses) // an unreadable node must not keep new losses from being stored
+	var list []report
+	_ = json.Unmarshal(data, &list) // an unreadable node must not keep new losses from being stored
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.loaded.Load() {
-		s.ledger.restore(losses)
+		s.reports.restore(list)
 		s.loaded.Store(true)
 	}
 	return nil
@@ -55,11 +55,11 @@ func (s *store) load(ctx context.Context) error {
 func (s *store) save(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	losses, changes := s.ledger.snapshot()
+	list, changes := s.reports.snapshot()
 	if changes == s.saved || !s.loaded.Load() {
 		return nil
 	}
-	data := encodeLosses(losses)
+	data := encodeReports(list)
 	err := s.tree.Multi(ctx, meta.SetOp(s.path, data, meta.AnyVersion))
 	if errors.Is(err, meta.ErrNoNode) {
 		err = metatree.Ensure(ctx, s.tree, s.path, data)
@@ -71,11 +71,11 @@ func (s *store) save(ctx context.Context) error {
 	return nil
 }
 
-// encodeLosses keeps the latest if not all fit.
-func encodeLosses(losses []loss) []byte {
-	slices.SortFunc(losses, func(a, b loss) int { return cmp.Compare(b.LatestMs, a.LatestMs) })
+// encodeReports keeps the latest if not all fit.
+func encodeReports(list []report) []byte {
+	slices.SortFunc(list, func(a, b report) int { return cmp.Compare(b.LatestMs, a.LatestMs) })
 	kept, size := []json.RawMessage{}, len("[]")
-	for _, lost := range losses {
+	for _, lost := range list {
 		one, _ := json.Marshal(lost) // cannot fail
 		if size+len(one) < maxStoredBytes {
 			kept = append(kept, one)

@@ -1,4 +1,4 @@
-package backlog
+package unfinished
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/meta"
@@ -25,8 +24,8 @@ const (
 	pausePerOffset = 2 * time.Millisecond
 )
 
-// firstCheckWithLosses shows stored losses soon after a start, but gives the coordinators time to load.
-const firstCheckWithLosses = 250 * time.Millisecond
+// firstCheckWithReports shows stored losses soon after a start, but gives the coordinators time to load.
+const firstCheckWithReports = 250 * time.Millisecond
 
 // The questions to a leader. askFindings takes a group, or nothing for all. askForget returns the forgotten records.
 const (
@@ -34,8 +33,8 @@ const (
 	askForget   = relay.Question[[]finding, int64]("backlog.forget")
 )
 
-// Config is what a Watcher needs. All fields are required.
-type Config struct {
+// WatcherConfig is what a Watcher needs. All fields are required.
+type WatcherConfig struct {
 	NodeID      int32
 	Tree        meta.Tree
 	Catalog     *replica.Catalog
@@ -43,7 +42,7 @@ type Config struct {
 	GroupConfig *groupconfig.Source
 	Maintenance *maintenance.Manager
 	Meter       *lag.Meter
-	Losses      *unfinished.Losses
+	Losses      *Counters
 	// Running counts the jobs that workers have acquired from this broker, by group and topic.
 	Running func() map[string]map[string]int64
 	// Relay is for the Watcher's own questions.
@@ -53,11 +52,11 @@ type Config struct {
 	Now     func() time.Time
 }
 
-// Watcher is one broker's part of the package. It is safe for concurrent use.
+// Watcher reports the queues and the unread records that need attention. It is safe for concurrent use.
 type Watcher struct {
-	Config
+	WatcherConfig
 	readers   readerCache
-	ledger    ledger
+	reports   reports
 	uncounted uncounted
 	store     store
 	saveDue   chan struct{}
@@ -70,10 +69,10 @@ type Watcher struct {
 	groups map[string]status // that this broker coordinates, as of the last check
 }
 
-// New returns a Watcher, and makes r answer the questions of other brokers and of users.
-func New(r *relay.Registry, c Config) *Watcher {
-	w := &Watcher{Config: c, readers: readerCache{turn: make(chan struct{}, 1)}, saveDue: make(chan struct{}, 1)}
-	w.store = store{tree: c.Tree, path: lossesPath(c.NodeID), ledger: &w.ledger}
+// NewWatcher returns a Watcher, and makes r answer the questions of other brokers and of users.
+func NewWatcher(r *relay.Registry, c WatcherConfig) *Watcher {
+	w := &Watcher{WatcherConfig: c, readers: readerCache{turn: make(chan struct{}, 1)}, saveDue: make(chan struct{}, 1)}
+	w.store = store{tree: c.Tree, path: reportsPath(c.NodeID), reports: &w.reports}
 	w.register(r)
 	return w
 }
@@ -104,7 +103,7 @@ func (w *Watcher) runChecks(ctx context.Context, supervisor *jobs.Supervisor) {
 	})
 	schedule := jobs.Every(checkInterval)
 	if stored, _ := w.answerFindings(ctx, ""); len(stored) > 0 {
-		schedule.First = firstCheckWithLosses
+		schedule.First = firstCheckWithReports
 	}
 	var next time.Time
 	var err error
@@ -221,7 +220,7 @@ func (w *Watcher) readFindings(ctx context.Context, only string) (all []finding,
 
 func (w *Watcher) answerFindings(ctx context.Context, only string) ([]finding, error) {
 	_ = w.store.load(ctx) // runSaves reports a failure
-	return w.ledger.findings(w.Catalog, only, w.Now()), nil
+	return w.reports.findings(w.Catalog, only, w.Now()), nil
 }
 
 func (w *Watcher) publish(groups map[string]status) {
@@ -234,7 +233,7 @@ func (w *Watcher) publish(groups map[string]status) {
 func (w *Watcher) answerForget(ctx context.Context, findings []finding) (records int64, _ error) {
 	for _, f := range findings {
 		if t := w.Catalog.ByName(f.Topic); t != nil {
-			records += w.ledger.forget(subscription{t, f.Group}.lossKey())
+			records += w.reports.forget(subscription{t, f.Group}.reportKey())
 		}
 	}
 	w.withdraw(findings)

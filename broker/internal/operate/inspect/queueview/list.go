@@ -1,6 +1,7 @@
-package backlog
+package queueview
 
 import (
+	"cmp"
 	"context"
 
 	"gregor/broker/internal/core/relay"
@@ -23,10 +24,12 @@ func List(ctx context.Context, c relay.Caller, query listing.Query) (Listing, er
 	page, err := listing.Table[protocol.Queue]{
 		Name: func(q *protocol.Queue) string { return q.Topic + " " + q.Group },
 		Columns: map[string]func(*protocol.Queue) listing.Value{
-			"waiting":   func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.Waiting)) },
-			"failed":    func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.Failed)) },
-			"oldest_ms": func(q *protocol.Queue) listing.Value { return listing.Number(valueOf(q.OldestMillis)) },
+			"waiting":   func(q *protocol.Queue) listing.Value { return numberOrZero(q.Waiting) },
+			"failed":    func(q *protocol.Queue) listing.Value { return numberOrZero(q.Failed) },
+			"oldest_ms": func(q *protocol.Queue) listing.Value { return numberOrZero(q.OldestMillis) },
 		},
 	}.Page(all.Items, query)
 	return Listing{page, all.Silent}, err
 }
+
+func numberOrZero(n *int64) listing.Value { return listing.Number(*cmp.Or(n, new(int64))) }

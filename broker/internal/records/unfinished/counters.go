@@ -69,22 +69,23 @@ func (r Reason) message() string {
 // maxCounters bounds the memory, since clients choose the names of groups.
 const maxCounters = 10_000
 
-// Loss counts offsets, which include transaction markers and aborted records that the group had not reached.
-type Loss struct {
+// Count is how many records a group has lost in a topic. It counts offsets, which
+// include transaction markers and aborted records that the group had not reached.
+type Count struct {
 	Group, Topic string
 	Reason       Reason
 	Records      int64
 }
 
-// Losses counts and logs the records that groups have lost on this broker. It is safe for concurrent use.
-type Losses struct {
+// Counters count and log the records that groups have lost on this broker. They are safe for concurrent use.
+type Counters struct {
 	logger *slog.Logger
 
 	mu       sync.Mutex
-	counters map[lossKey]*counter
+	counters map[counterKey]*counter
 }
 
-type lossKey struct {
+type counterKey struct {
 	group, topic string
 	reason       Reason
 }
@@ -95,17 +96,17 @@ type counter struct {
 	log     loglimit.Limiter
 }
 
-// NewLosses returns a Losses without any.
-func NewLosses(logger *slog.Logger) *Losses {
-	return &Losses{logger: logger, counters: map[lossKey]*counter{}}
+// NewCounters returns Counters that have counted nothing.
+func NewCounters(logger *slog.Logger) *Counters {
+	return &Counters{logger: logger, counters: map[counterKey]*counter{}}
 }
 
 // Add notes that a group has lost records of p, from the offset first on. It does nothing unless records is positive.
-func (l *Losses) Add(group string, p *replica.Partition, reason Reason, first, records int64) {
+func (l *Counters) Add(group string, p *replica.Partition, reason Reason, first, records int64) {
 	if records <= 0 {
 		return
 	}
-	total, limiter := l.count(lossKey{group, p.Topic.Name, reason}, records)
+	total, limiter := l.count(counterKey{group, p.Topic.Name, reason}, records)
 	// Every request can give records up or pass compacted ones. The other reasons are rare, so each gets its line.
 	if reason != GivenUp && reason != Compacted || limiter.Allow() {
 		l.logger.Warn(reason.message(), "group", group, "topic", p.Topic.Name, "partition", p.Index,
@@ -124,14 +125,14 @@ type Unread struct {
 
 // AddDeleted is Add for all groups that one deletion from p has hit, the most important first. One line stands for all
 // but the first few, because abandoned groups can be thousands, and every deletion hits each of them.
-func (l *Losses) AddDeleted(p *replica.Partition, groups []Unread) {
+func (l *Counters) AddDeleted(p *replica.Partition, groups []Unread) {
 	named := min(len(groups), maxGroupLines)
 	for _, g := range groups[:named] {
 		l.Add(g.Group, p, Deleted, g.First, g.Records)
 	}
 	var most int64
 	for _, g := range groups[named:] {
-		l.count(lossKey{g.Group, p.Topic.Name, Deleted}, g.Records)
+		l.count(counterKey{g.Group, p.Topic.Name, Deleted}, g.Records)
 		most = max(most, g.Records)
 	}
 	if len(groups) > named {
@@ -146,7 +147,7 @@ func (l *Losses) AddDeleted(p *replica.Partition, groups []Unread) {
 const deletionShownFor = time.Hour
 
 // Groups returns the groups that have losses, sorted.
-func (l *Losses) Groups() (groups []string) {
+func (l *Counters) Groups() (groups []string) {
 	l.mu.Lock()
 	for key := range l.counters {
 		if key.group != "" {
@@ -159,10 +160,10 @@ func (l *Losses) Groups() (groups []string) {
 }
 
 // Forget drops the losses for which gone reports that the group no longer exists. gone must not block.
-func (l *Losses) Forget(gone func(group, topic string) bool) {
+func (l *Counters) Forget(gone func(group, topic string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.counters, func(key lossKey, c *counter) bool {
+	maps.DeleteFunc(l.counters, func(key counterKey, c *counter) bool {
 		if (key.reason == GroupDeleted || key.reason == TopicDeleted) && time.Since(c.changed) < deletionShownFor {
 			return false
 		}
@@ -171,17 +172,17 @@ func (l *Losses) Forget(gone func(group, topic string) bool) {
 }
 
 // WarnOfCompaction notes that a share group reads a compacted topic. All then lists it, even with no records.
-func (l *Losses) WarnOfCompaction(group string, p *replica.Partition) {
-	if _, limiter := l.count(lossKey{group, p.Topic.Name, Compacted}, 0); limiter.Allow() {
+func (l *Counters) WarnOfCompaction(group string, p *replica.Partition) {
+	if _, limiter := l.count(counterKey{group, p.Topic.Name, Compacted}, 0); limiter.Allow() {
 		l.logger.Warn(Compacted.message(), "group", group, "topic", p.Topic.Name)
 	}
 }
 
-func (l *Losses) count(key lossKey, records int64) (total int64, limiter *loglimit.Limiter) {
+func (l *Counters) count(key counterKey, records int64) (total int64, limiter *loglimit.Limiter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.counters[key] == nil && len(l.counters) >= maxCounters {
-		key = lossKey{reason: key.reason}
+		key = counterKey{reason: key.reason}
 	}
 	c := l.counters[key]
 	if c == nil {
@@ -194,14 +195,14 @@ func (l *Losses) count(key lossKey, records int64) (total int64, limiter *loglim
 }
 
 // All returns the losses since the broker started that are not forgotten, sorted by group, topic and reason.
-func (l *Losses) All() []Loss {
+func (l *Counters) All() []Count {
 	l.mu.Lock()
-	all := make([]Loss, 0, len(l.counters))
+	all := make([]Count, 0, len(l.counters))
 	for key, c := range l.counters {
-		all = append(all, Loss{key.group, key.topic, key.reason, c.records})
+		all = append(all, Count{key.group, key.topic, key.reason, c.records})
 	}
 	l.mu.Unlock()
-	slices.SortFunc(all, func(a, b Loss) int {
+	slices.SortFunc(all, func(a, b Count) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Reason, b.Reason))
 	})
 	return all
