@@ -4,11 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
@@ -35,16 +34,24 @@ type topicOffsets struct {
 	Finished map[int32]int64 `json:"finished,omitempty"`
 }
 
-func (g *groupOffsets) set(t *replica.Topic, partition int32, offset *int64, finished int64) {
-	if t == nil {
-		return
-	}
-	if g.Topics[t.Name] == nil {
-		g.Topics[t.Name] = &topicOffsets{t.ID, map[int32]*int64{}, map[int32]int64{}}
-	}
-	g.Topics[t.Name].Offsets[partition] = offset
-	if finished > 0 {
-		g.Topics[t.Name].Finished[partition] = finished
+// setFrom converts what a positionReader has found. The two questions keep their own forms, for older brokers.
+func (g *groupOffsets) setFrom(state *groupState) {
+	g.Share = state.Type == shareType
+	for name, t := range state.Topics {
+		if len(t.Positions) == 0 {
+			continue
+		}
+		offsets := &topicOffsets{t.ID, map[int32]*int64{}, map[int32]int64{}}
+		for _, at := range t.Positions {
+			offsets.Offsets[at.Partition] = nil
+			if !at.Unknown {
+				offsets.Offsets[at.Partition] = new(at.Offset)
+			}
+			if at.Finished > 0 {
+				offsets.Finished[at.Partition] = at.Finished
+			}
+		}
+		g.Topics[name] = offsets
 	}
 }
 
@@ -121,31 +128,15 @@ func (t *Tracker) ask(ctx context.Context, groups []string) (map[string]*groupOf
 }
 
 func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*groupOffsets, error) {
-	c := &t.config
+	r := positionReader{catalog: t.config.Catalog, coordinator: t.config.Groups, now: time.Now(), wanted: anyPartition}
 	found := map[string]*groupOffsets{}
-	var keys []sharestate.Key
 	for _, id := range groups {
-		g := &groupOffsets{Topics: map[string]*topicOffsets{}, Dropped: t.droppedBy(id)}
-		err := c.Groups.View(id, func(v groupcoord.View) {
-			for at, committed := range v.Offsets {
-				g.set(c.Catalog.ByName(at.Topic), at.Number, new(committed.Offset), 0)
-			}
-			keys = v.ShareKeys(keys)
-		})
-		if err == nil || err == kerr.GroupIDNotFound {
-			found[id] = g
+		if err := t.config.Groups.View(id, r.add); err == nil || err == kerr.GroupIDNotFound {
+			found[id] = &groupOffsets{Topics: map[string]*topicOffsets{}, Dropped: t.droppedBy(id)}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, shareStateTimeout)
-	defer cancel()
-	starts, errs := c.Groups.ReadShareOffsets(ctx, keys)
-	for i, key := range keys {
-		var offset *int64
-		if errs[i] == nil {
-			offset = &starts[i].Offset
-		}
-		found[key.Group].Share = true
-		found[key.Group].set(c.Catalog.ByID(key.TopicID), key.Partition, offset, starts[i].Complete)
+	for _, state := range r.finish(ctx, shareStateTimeout) {
+		found[state.ID].setFrom(&state)
 	}
 	return found, nil
 }

@@ -82,51 +82,41 @@ func (w *Watcher) coordinates(id string) (coordinates, exists bool) {
 	return err == nil || err == kerr.GroupIDNotFound, err == nil
 }
 
-// readGroups returns the wanted groups of this coordinator, with their positions in the wanted partitions.
-func (w *Watcher) readGroups(
-	ctx context.Context, wantGroup func(groupcoord.Summary) bool, wantPartition func(*replica.Partition) bool,
-) (groups []groupState) {
-	wanted := func(t *replica.Topic, index int32) bool {
-		return t != nil && t.Partition(index) != nil && wantPartition(t.Partition(index))
-	}
-	var keys []sharestate.Key
-	index := map[string]int{}
-	w.Groups.ViewAll(func(v groupcoord.View) {
-		if wantGroup(v.Summary()) {
-			index[v.ID()] = len(groups)
-			groups = append(groups, w.readGroup(v, wanted))
-			keys = v.ShareKeys(keys)
-		}
-	})
-	keys = slices.DeleteFunc(keys, func(k sharestate.Key) bool { return !wanted(w.Catalog.ByID(k.TopicID), k.Partition) })
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	starts, errs := w.Groups.ReadShareOffsets(ctx, keys)
-	for i, s := range starts {
-		if p := s.Partition; p != nil {
-			at := position{Partition: p.Index, Offset: s.Offset, Finished: s.Complete, Unknown: errs[i] != nil}
-			groups[index[s.Group]].add(p.Topic, at)
-		}
-	}
-	return groups
+// positionReader collects the positions of groups at their coordinator.
+type positionReader struct {
+	catalog     *replica.Catalog
+	coordinator *groupcoord.Coordinator
+	now         time.Time
+	wanted      func(*replica.Partition) bool
+	// onlyAssigned leaves out the offsets that a running group keeps in the topics that it has stopped reading.
+	onlyAssigned bool
+
+	groups    []groupState
+	shareKeys []sharestate.Key
 }
 
-func (w *Watcher) readGroup(v groupcoord.View, wanted func(*replica.Topic, int32) bool) groupState {
+func anyPartition(*replica.Partition) bool { return true }
+
+func (r *positionReader) wants(t *replica.Topic, index int32) bool {
+	return t != nil && t.Partition(index) != nil && r.wanted(t.Partition(index))
+}
+
+// add reads a group while the coordinator has it locked. The start offsets of a share group follow in finish.
+func (r *positionReader) add(v groupcoord.View) {
 	summary := v.Summary()
 	g := groupState{ID: summary.ID, Type: summary.Type, Topics: map[string]*topicState{}}
 	members, _ := v.Members()
 	for _, m := range members {
 		for _, a := range m.Assignment {
-			if t := w.Catalog.ByName(a.Topic); t != nil && len(a.Partitions) > 0 {
+			if t := r.catalog.ByName(a.Topic); t != nil && len(a.Partitions) > 0 {
 				g.topic(t).Members++
 			}
 		}
 	}
-	// A running group keeps the offsets of the topics that it has stopped reading.
-	onlyAssigned := summary.State == "Stable" && len(g.Topics) > 0
-	now := w.Now().UnixMilli()
+	onlyAssigned := r.onlyAssigned && summary.State == "Stable" && len(g.Topics) > 0
+	now := r.now.UnixMilli()
 	for at, c := range v.Commits {
-		if t := w.Catalog.ByName(at.Topic); wanted(t, at.Number) && (!onlyAssigned || g.Topics[t.Name] != nil) {
+		if t := r.catalog.ByName(at.Topic); r.wants(t, at.Number) && (!onlyAssigned || g.Topics[t.Name] != nil) {
 			rate := float32(c.Offset-c.Base.Offset) * 1000 / float32(max(now-c.Base.At, 1000))
 			if summary.Members == 0 && summary.ProtocolType != "" { // its consumers have left
 				rate = 0
@@ -141,7 +131,42 @@ func (w *Watcher) readGroup(v groupcoord.View, wanted func(*replica.Topic, int32
 			g.Unchanged = a.At.Timer - a.History.Rebalances[n-1].Began.Timer
 		}
 	}
-	return g
+	r.groups = append(r.groups, g)
+	r.shareKeys = v.ShareKeys(r.shareKeys)
+}
+
+// finish asks the share coordinators for the start offsets, and returns the groups that were added.
+func (r *positionReader) finish(ctx context.Context, timeout time.Duration) []groupState {
+	keys := slices.DeleteFunc(r.shareKeys, func(k sharestate.Key) bool {
+		return !r.wants(r.catalog.ByID(k.TopicID), k.Partition)
+	})
+	byID := make(map[string]*groupState, len(r.groups))
+	for i := range r.groups {
+		byID[r.groups[i].ID] = &r.groups[i]
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	starts, errs := r.coordinator.ReadShareOffsets(ctx, keys)
+	for i, s := range starts {
+		if p := s.Partition; p != nil {
+			at := position{Partition: p.Index, Offset: s.Offset, Finished: s.Complete, Unknown: errs[i] != nil}
+			byID[s.Group].add(p.Topic, at)
+		}
+	}
+	return r.groups
+}
+
+// readGroups returns the wanted groups of this coordinator, with their positions in the wanted partitions.
+func (w *Watcher) readGroups(
+	ctx context.Context, wantGroup func(groupcoord.Summary) bool, wantPartition func(*replica.Partition) bool,
+) []groupState {
+	r := positionReader{catalog: w.Catalog, coordinator: w.Groups, now: w.Now(), wanted: wantPartition, onlyAssigned: true}
+	w.Groups.ViewAll(func(v groupcoord.View) {
+		if wantGroup(v.Summary()) {
+			r.add(v)
+		}
+	})
+	return r.finish(ctx, peerTimeout)
 }
 
 // toolPrefixes begin the names of the groups that Kafka's tools make up, and that nobody comes back to.
@@ -203,7 +228,7 @@ func (w *Watcher) answerQueues(ctx context.Context, only string) (queueState, er
 	wanted := func(g groupcoord.Summary) bool {
 		return named[g.ID] || g.Type == shareType && (only == "" || g.ID == only)
 	}
-	groups := w.readGroups(ctx, wanted, func(*replica.Partition) bool { return true })
+	groups := w.readGroups(ctx, wanted, anyPartition)
 	for id := range named {
 		if mine, exists := w.coordinates(id); mine && !exists {
 			groups = append(groups, groupState{ID: id})
