@@ -45,25 +45,15 @@ func (l List) Has(kinds ...Kind) bool {
 	})
 }
 
+// Texts returns the string of each problem.
+func (l List) Texts() (texts []string) {
+	for _, p := range l {
+		texts = append(texts, p.String())
+	}
+	return texts
+}
+
 // DataMissing reports whether records or settings are missing.
 func (l List) DataMissing() bool {
 	return slices.ContainsFunc(l, func(p Problem) bool { return p.Kind.DataMissing })
-}
-
-// Impairment returns a clause that says why the list rules out the word "healthy", or "" if it does not.
-func (l List) Impairment() string {
-	has := func(i Impact) bool {
-		return slices.ContainsFunc(l, func(p Problem) bool { return p.Kind.Impact == i })
-	}
-	switch {
-	case l.DataMissing():
-		return "data is missing"
-	case has(ClientsFail):
-		return "some clients fail"
-	case has(WorkStalled):
-		return "work is stalled"
-	case l.Has(SilentBroker):
-		return "a broker did not answer"
-	}
-	return ""
 }

@@ -65,7 +65,7 @@ type Problem struct {
 	// Command carries out the last step of Fix, if a command can. It is quoted for a shell, and has no -b.
 	Command string
 	// Fails makes gregor health fail and, if a broker's own check sets it, the readiness route. That takes the broker
-	// out of service, so it is only for faults that make the whole broker useless.
+	// out of service, so it is only for faults that make the whole broker useless. Otherwise only verdict.go sets it.
 	Fails bool
 	// Imminent says that a risk will soon make clients fail.
 	Imminent bool
@@ -77,17 +77,6 @@ func (p Problem) Label() string {
 		return "note"
 	}
 	return "warning"
-}
-
-// FailsReadiness reports whether a problem that a broker reports takes that broker out of service. It leaves out the
-// failures that concern partitions or another node, because all brokers can report those at once while they serve.
-func (p Problem) FailsReadiness() bool {
-	return p.Fails && p.Kind != DisputedRecords && p.Kind != MetadataDiverged && !p.FailsCluster()
-}
-
-// FailsCluster reports whether a problem of one broker makes gregor health fail at every broker.
-func (p Problem) FailsCluster() bool {
-	return p.Kind == UnderMinISR || p.Kind == RegistryMissing
 }
 
 // String returns the problem as "cause: detail; fix: command". It omits a command that the fix already contains.

@@ -23,19 +23,3 @@ var (
 		Name: "depends_on_rack", Impact: AtRisk, Page: "reference/replication.md#surviving-the-next-failure",
 	}
 )
-
-// Fragility returns a clause that says why the cluster may not survive the next failure, or "". Like an impairment, it
-// rules out the word "healthy".
-func (l List) Fragility() string {
-	switch {
-	case l.Has(UnregisteredBroker, VoterAway):
-		return "a node is away"
-	case l.Has(UnderReplicated):
-		return "replicas are not in sync"
-	case l.Has(NoSpareReplica, DependsOnNode):
-		return "the loss of one node would stop writes"
-	case l.Has(DependsOnRack):
-		return "the loss of one rack would stop writes"
-	}
-	return ""
-}

@@ -186,7 +186,7 @@ func TestNodeThatRestartsWithoutTheRegistry(t *testing.T) {
 	q.Settings[2] = nil
 	q.Start(2)
 	kafkatest.WaitFor(t, func() bool { return len(missing()) > 0 })
-	if p := missing()[0]; !p.Fails || p.FailsReadiness() || p.Subject != problem.Broker(2) || p.Detail != "orders" {
+	if p := missing()[0]; !p.Fails || (problem.List{p}).For(problem.Readiness)[0].Fails || p.Subject != problem.Broker(2) || p.Detail != "orders" {
 		t.Errorf("another broker reports %#v", p)
 	}
 

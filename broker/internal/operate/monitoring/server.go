@@ -233,10 +233,8 @@ func (st *state) notReady() string {
 		return fmt.Sprintf("loading groups and transactions (partitions left: %d)", n)
 	}
 	st.loaded.Store(true)
-	for _, p := range st.sources.Checks() {
-		if p.FailsReadiness() {
-			return p.Public().String()
-		}
+	if failures := problem.List(st.sources.Checks()).Verdict(problem.Readiness).Failures; len(failures) > 0 {
+		return failures[0].Public().String()
 	}
 	return ""
 }

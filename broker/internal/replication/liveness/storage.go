@@ -54,9 +54,7 @@ func (m *Monitor) Problems() (problems []problem.Problem) {
 			problems = append(problems, pausingProblem(id))
 		}
 		if r := w.storage(); r.Faulty() && s.Controller == s.Self && !s.IsLive(id) {
-			p := r.Problem(id)
-			p.Fails = false // this broker is ready
-			problems = append(problems, p)
+			problems = append(problems, problem.List{r.Problem(id)}.OfAnotherBroker()...)
 		}
 	}
 	return problems

@@ -61,10 +61,7 @@ func (a *Reporter) health(ctx context.Context, req api.Request, scope problem.Sc
 	forming := a.Now().Sub(a.started) < formingTime && len(a.Catalog.Unsorted()) == 0
 	derived := p.Cluster.Problems().Where(func(p problem.Problem) bool {
 		return !scope.Local || p.Kind == problem.UnderMinISR
-	})
-	for i, d := range derived {
-		derived[i].Fails = d.Kind == problem.UnderMinISR || forming && d.Kind == problem.UnregisteredBroker
-	}
+	}).SeenByBroker(forming)
 	all := slices.Concat(visibleTo(req, append(a.Checks(), a.measured(req)...)), others,
 		clusterWide(req, append(derived, p.redundancyProblems()...)))
 	if !scope.All {
@@ -73,9 +70,8 @@ func (a *Reporter) health(ctx context.Context, req api.Request, scope problem.Sc
 	return problem.Join(all), nil
 }
 
-// askOthers adds the findings of the other brokers to view, and returns their problems. The trouble of another broker
-// fails no probe here, unless it keeps producers from writing.
-func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all []problem.Problem, err error) {
+// askOthers adds the findings of the other brokers to view, and returns their problems.
+func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all problem.List, err error) {
 	live := c.Cluster()
 	others := slices.DeleteFunc(live.IDs(), func(id int32) bool { return id == live.Self })
 	replies, silent, err := relay.AskEach(ctx, c, others, askFindings, func(int32) struct{} { return struct{}{} })
@@ -98,8 +94,5 @@ func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all 
 		all = append(all, r.Value...)
 	}
 	addSilent(view, append(silent, silentOlder...))
-	for i, p := range all {
-		all[i].Fails = p.FailsCluster()
-	}
-	return all, err
+	return all.OfAnotherBroker(), err
 }

@@ -68,30 +68,19 @@ func notUpError(c *topology.Cluster, b topology.Broker) error {
 	return errors.New(view.Absence(b.ID).String())
 }
 
-// judge sets the verdict. A rolling restart waits for the exit status, so of the problems that brokers report, only
-// those that should hold it up count against it. The others are warnings.
+// judge sets the verdict. Every problem that the metadata shows counts against it.
 func (st *status) judge(reported []problem.Problem) {
 	derived, own := st.view.Problems(), problem.Join(reported)
 	st.List = problem.Join(derived, own)
-	st.Problems = []string{}
-	for _, p := range derived {
-		st.Problems = append(st.Problems, p.String())
-	}
-	for _, p := range own {
-		if p.Fails || p.Kind.Strict && (p.Kind.DataMissing || p.Kind.Impact == problem.ClientsFail) {
-			st.Problems = append(st.Problems, p.String())
-		} else if p.Kind.Impact == problem.Note {
-			st.Notes = append(st.Notes, p.String())
-		} else {
-			st.Warnings = append(st.Warnings, p.String())
-		}
-	}
+	v := own.Verdict(problem.ClusterStatus)
+	st.Problems = append([]string{}, slices.Concat(derived, v.Failures).Texts()...)
+	st.Warnings, st.Notes = append(st.Warnings, v.Warnings.Texts()...), append(st.Notes, v.Notes.Texts()...)
 	switch {
-	case derived.Has(problem.NoQuorumLeader, problem.OfflinePartitions, problem.UnderMinISR):
+	case derived.Unavailable():
 		st.Verdict = unavailable
 	case len(st.Problems) > 0:
 		st.Verdict = degraded
-	case st.List.Impairment() != "", st.List.Fragility() != "":
+	case st.List.Verdict(problem.ClusterStatus).Impairment != "":
 		st.Verdict = impaired
 	default:
 		st.Verdict = healthy

@@ -242,7 +242,7 @@ func (st *status) show(p *terminal.Page) {
 	case healthy:
 		p.Linef("The cluster is healthy.")
 	case impaired:
-		p.Linef("The cluster is up, but %s.", cmp.Or(st.List.Impairment(), st.List.Fragility()))
+		p.Linef("The cluster is up, but %s.", st.List.Verdict(problem.ClusterStatus).Impairment)
 	}
 }
 

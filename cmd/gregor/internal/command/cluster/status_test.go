@@ -50,7 +50,7 @@ func TestStatusPrintsEachKindOnce(t *testing.T) {
 		clitest.Check(t, terminal.WritePage(&page, st.show))
 		output := fmt.Sprint(&page, st.Problems)
 		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker &&
-			problem.List{p}.Fragility() == "" || p.Kind.Impact == problem.Note
+			problem.List{p}.Verdict(problem.Health).Impairment == "" || p.Kind.Impact == problem.Note
 		if strings.Count(output, p.String()) != 1 || strings.Contains(output, "healthy") != onlyRisk {
 			t.Errorf("%s: %s", p.Kind.Name, output)
 		}

@@ -166,14 +166,13 @@ func assess(metadata *kmsg.MetadataResponse) (report, *problem.Cluster) {
 // merge joins what the broker reports with what its metadata shows, which is all that Apache Kafka tells. The broker's
 // own problems come first, because they may be the cause of the others.
 func merge(reported, derived problem.List, c criteria) problem.List {
+	purpose := problem.Health
 	if c.ready {
-		for i, p := range reported {
-			reported[i].Fails = p.FailsReadiness()
-		}
+		purpose = problem.Readiness
 	}
+	reported, derived = reported.For(purpose), derived.SeenByCommand(purpose)
 	for i := range derived {
 		d := &derived[i]
-		d.Fails = d.Kind.Impact == problem.ClientsFail && !c.ready
 		same := func(p problem.Problem) bool {
 			return p.Kind.Name == d.Kind.Name && (p.Subject.Type != problem.BrokerType || p.Subject == d.Subject)
 		}
@@ -194,22 +193,21 @@ func merge(reported, derived problem.List, c criteria) problem.List {
 
 // judge adds the problems to the report, and returns the first that fails the check.
 func (r *report) judge(all problem.List, strict bool) error {
-	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), cmp.Or(all.Impairment(), all.Fragility())
-	failing := all.Where(func(p problem.Problem) bool { return p.Fails })
-	for _, p := range all.Where(func(p problem.Problem) bool { return !p.Fails }) {
-		if p.Kind.Impact == problem.Note {
-			r.Notes = append(r.Notes, p.String())
-			continue
-		}
-		r.Warnings = append(r.Warnings, p.String())
-		if strict && p.Kind.Strict {
-			failing = append(failing, p)
-		}
+	v := all.Verdict(problem.Health)
+	r.List, r.DataMissing, r.Impairment = all, all.DataMissing(), v.Impairment
+	r.Warnings, r.Notes = v.Warnings.Texts(), v.Notes.Texts()
+	if strict && len(v.Failures) == 0 {
+		v = all.Verdict(problem.StrictHealth)
 	}
-	if len(failing) == 0 {
+	return r.fail(v)
+}
+
+// fail returns the first failure of a verdict, or nil.
+func (r *report) fail(v problem.Verdict) error {
+	if len(v.Failures) == 0 {
 		return nil
 	}
-	r.failure = failing[0]
+	r.failure = v.Failures[0]
 	return errors.New(r.failure.String())
 }
 

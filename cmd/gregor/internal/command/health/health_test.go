@@ -132,7 +132,7 @@ func (b reporting) check(t *testing.T, strict bool) (output string, passed bool)
 func TestEachKindIsPrintedOnce(t *testing.T) {
 	for _, p := range problemtest.OneOfEach(t) {
 		onlyRisk := p.Kind.Impact == problem.AtRisk && !p.Kind.DataMissing && p.Kind != problem.SilentBroker &&
-			problem.List{p}.Fragility() == "" || p.Kind.Impact == problem.Note
+			problem.List{p}.Verdict(problem.Health).Impairment == "" || p.Kind.Impact == problem.Note
 		for _, strict := range []bool{false, true} {
 			output, passed := reporting{p, p}.check(t, strict)
 			if strings.Count(output, p.String()) != 1 || passed == (strict && p.Kind.Strict) ||

@@ -19,15 +19,12 @@ func (r *report) checkReplicated(ctx context.Context, seed *kgo.Broker) error {
 	if err != nil && !question.IsUnknown(err) {
 		return err
 	}
-	failing := []problem.Kind{
-		problem.UnregisteredBroker, problem.SilentBroker, problem.VoterAway, problem.NoController, problem.NoQuorumLeader,
-	}
+	purpose := problem.NodeStop
 	if err != nil || verdict.Incomplete {
-		failing = append(failing, problem.UnderReplicated, problem.UnderMinISR, problem.OfflinePartitions)
+		purpose = problem.NodeStopByMetadata
 	}
-	if found := r.List.Where(func(p problem.Problem) bool { return problem.List{p}.Has(failing...) }); len(found) > 0 {
-		r.failure = found[0]
-		return errors.New(r.failure.String())
+	if err := r.fail(r.List.Verdict(purpose)); err != nil {
+		return err
 	}
 	if len(verdict.Reasons) > 0 {
 		return errors.New(verdict.Reasons[0])
