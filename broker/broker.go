@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/monitoring"
@@ -52,6 +53,8 @@ type Config struct {
 	// Progress, if set, is told what the start of a broker in a cluster is doing or waiting for. It is also
 	// called every few seconds while Shutdown uploads the last moment of a single broker. It must not block.
 	Progress func(step string)
+	// TestHook is for gregor's own tests, which use it to reach internal parts. Other programs leave it nil.
+	TestHook testhook.Hook
 }
 
 // Broker is one Kafka broker.
@@ -63,6 +66,7 @@ type Broker struct {
 	now      func() time.Time // this machine's clock, for logins, logs and durations
 	listener net.Listener
 	progress func(step string)
+	testHook testhook.Hook
 
 	// Built by New. The parts that only requests and other parts need are built by Start, and are in services.
 	life        *lifecycle
@@ -106,6 +110,7 @@ func New(c Config) (*Broker, error) {
 		now:      c.Now,
 		listener: c.Listener,
 		progress: c.Progress,
+		testHook: c.TestHook,
 		life:     newLifecycle(),
 	}
 	if b.now == nil {

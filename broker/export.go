@@ -54,5 +54,5 @@ type RecallOptions = recall.Options
 // Recall downloads the records that a stopped single broker has only in its remote store, and turns tiering off for their
 // topics (gregor data recall). It writes the result to out. After an interruption, call it again.
 func (m *MetadataTools) Recall(ctx context.Context, options RecallOptions, out io.Writer) error {
-	return offline.Tools(*m).Recall(ctx, options, out)
+	return m.tools().Recall(ctx, options, out)
 }

@@ -5,19 +5,18 @@ import (
 	"io"
 
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/offline"
 	"gregor/broker/internal/offline/unblock"
 )
 
 // Recover makes a stopped node the only voter of a cluster whose majority is lost for good (gregor cluster recover).
 // It writes to out what may be lost and calls confirm. If that returns an error, so does Recover, and nothing changes.
 func (m *MetadataTools) Recover(ctx context.Context, out io.Writer, confirm func() error) error {
-	return offline.Tools(*m).Recover(ctx, out, confirm)
+	return m.tools().Recover(ctx, out, confirm)
 }
 
 // OpenForRepair locks the directories of a stopped node for gregor repair. The caller must close the result.
 func (m *MetadataTools) OpenForRepair() (*unblock.Node, error) {
-	return offline.Tools(*m).OpenForRepair()
+	return m.tools().OpenForRepair()
 }
 
 // RestoreOptions has the flags of gregor backup restore as the fields At, Force, ReadOnly, AcceptMissing,
@@ -29,5 +28,5 @@ type RestoreOptions = restore.Options
 // (gregor backup restore). It writes to out what it would restore and calls confirm. If that returns an error, so does
 // Restore, and nothing changes. After an interruption, call it again.
 func (m *MetadataTools) Restore(ctx context.Context, options RestoreOptions, out io.Writer, confirm func() error) error {
-	return offline.Tools(*m).Restore(ctx, options, out, confirm)
+	return m.tools().Restore(ctx, options, out, confirm)
 }

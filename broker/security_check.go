@@ -17,7 +17,7 @@ type SecurityReport = securitycheck.Report
 func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
 	in := m.checkInput()
 	in.Empty = offline.EmptyTree{}
-	in.View = func(do func(meta.Tree) error) error { return offline.Tools(*m).ViewOrEmpty(ctx, do) }
+	in.View = func(do func(meta.Tree) error) error { return m.tools().ViewOrEmpty(ctx, do) }
 	return securitycheck.Run(ctx, in)
 }
 

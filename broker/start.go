@@ -26,7 +26,9 @@ func (b *Broker) Start(ctx context.Context) error {
 		return ErrStarted
 	}
 	defer close(b.life.startEnded)
-	ctx, cancel := context.WithCancel(b.listeners.Attach(ctx, &b.checks))
+	b.listeners.Hosts().Expose(b.testHook)
+	b.listeners.Watch(&b.checks)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(b.life.stopping, cancel)()
 

@@ -44,7 +44,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 		b.compareClocks()
 	}
 	peers := b.newPeerPool()
-	testhook.Visit(ctx, &peers)
+	b.testHook.Visit(&peers)
 	admin := topics.New(topics.Config{
 		Replicas:   b.replicas,
 		Controller: b.store.Controller,
@@ -65,7 +65,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 	b.checks.Add(admin.InternalTopicProblems)
 	b.checks.Add(admin.ValidationProblems)
 	s.controlPlane = controlPlaneParts{peers: peers, topics: admin, compared: b.newComparer()}
-	testhook.Visit(ctx, &admin, &s.controlPlane.member)
+	b.testHook.Visit(&admin, &s.controlPlane.member)
 	if b.conf.InCluster() {
 		return nil // the active controller resumes deletions
 	}
@@ -204,7 +204,7 @@ func (b *Broker) joinCluster(ctx context.Context, s *services) error {
 	if err := member.Join(ctx); err != nil {
 		return err
 	}
-	if !clusterTest(ctx).Paused {
+	if !b.clusterTest().Paused {
 		member.Start()
 		b.life.handOver = member.HandOver
 	}
@@ -216,7 +216,7 @@ func (b *Broker) joinCluster(ctx context.Context, s *services) error {
 }
 
 // clusterTest returns which parts of the cluster a test plays itself. Outside tests, it is the zero value.
-func clusterTest(ctx context.Context) (test testhook.Cluster) {
-	testhook.Visit(ctx, &test)
+func (b *Broker) clusterTest() (test testhook.Cluster) {
+	b.testHook.Visit(&test)
 	return test
 }

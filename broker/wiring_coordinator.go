@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 )
 
 // coordinatorParts holds the coordinators.
@@ -36,8 +35,8 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 	if setting.Tiering.Of(b.conf) {
 		s.coordinators.runtime.Barrier = new(coordinator.Barrier)
 	}
-	shares := b.startShareCoordinator(ctx, s)
-	b.startGroupsAndTransactions(ctx, s)
+	shares := b.startShareCoordinator(s)
+	b.startGroupsAndTransactions(s)
 	finder := &coordinator.Finder{
 		ByKeyType: map[int8]coordinator.Locator{
 			coordinator.GroupKey:       s.coordinators.groups,
@@ -55,7 +54,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 }
 
 // startShareCoordinator also makes the client through which groups and share fetches store their state.
-func (b *Broker) startShareCoordinator(ctx context.Context, s *services) *sharecoord.Coordinator {
+func (b *Broker) startShareCoordinator(s *services) *sharecoord.Coordinator {
 	local := sharecoord.New(sharecoord.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree})
 	b.replicas.Observe(local.Observer())
 	local.Start()
@@ -67,12 +66,12 @@ func (b *Broker) startShareCoordinator(ctx context.Context, s *services) *sharec
 	client := sharecoord.NewClient(local, b.cluster, b.newPeerPool())
 	b.onStop(client.Stop)
 	s.coordinators.shareState = client
-	testhook.Visit(ctx, &local, &client)
+	b.testHook.Visit(&local, &client)
 	return local
 }
 
 // startGroupsAndTransactions starts two coordinators that need each other for the offsets that transactions commit.
-func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
+func (b *Broker) startGroupsAndTransactions(s *services) {
 	txns := txncoord.New(txncoord.Config{
 		Config:              s.coordinators.runtime,
 		Settings:            b.settings.Current,
@@ -83,7 +82,7 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
 	})
 	var shareState groupcoord.ShareState = s.coordinators.shareState
-	testhook.Visit(ctx, &shareState)
+	b.testHook.Visit(&shareState)
 	groupRuntime := s.coordinators.runtime
 	groupRuntime.Earliest = s.controlPlane.compared.OffsetsTime
 	groups := groupcoord.New(groupcoord.Config{
@@ -107,5 +106,5 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 	b.checks.Add(coordinator.GrowthCheck(groups.Runtime, "check the offsets of groups, and set them with gregor group reset"))
 	b.checks.Add(coordinator.GrowthCheck(txns.Runtime, "look for open transactions with gregor explain txn"))
 	s.coordinators.groups, s.coordinators.txns = groups, txns
-	testhook.Visit(ctx, &groups, &txns)
+	b.testHook.Visit(&groups, &txns)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/admin/declared"
@@ -55,9 +54,9 @@ func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 		NodeID: b.store.NodeID, Settings: b.conf, State: state, Relay: s.inspection.questions, Peers: b.newPeerPool(),
 		Tree: b.store.Tree, Secrets: b.settings.Secrets(), Jobs: b.jobs, Logger: b.logger, Wait: startstate.DefaultWait,
 	}
-	testhook.Visit(ctx, &config)
+	b.testHook.Visit(&config)
 	s.declared.applier = startstate.New(config)
-	testhook.Visit(ctx, &s.declared.applier)
+	b.testHook.Visit(&s.declared.applier)
 	b.onStop(s.declared.applier.StopFollowing)
 	b.checks.Add(s.declared.applier.Problems)
 	if !b.conf.InCluster() {

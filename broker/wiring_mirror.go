@@ -5,7 +5,6 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
@@ -40,6 +39,6 @@ func (b *Broker) startMirror(ctx context.Context, s *services) error {
 	})
 	b.replicas.Observe(s.mirror.Observer())
 	b.onStop(s.mirror.Stop)
-	testhook.Visit(ctx, &s.mirror, &s.linkSources)
+	b.testHook.Visit(&s.mirror, &s.linkSources)
 	return nil
 }

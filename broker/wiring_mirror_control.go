@@ -4,14 +4,13 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/tiered/bucket"
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
-func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
+func (b *Broker) startMirrorControl(_ context.Context, s *services) error {
 	asking := b.newRelay() // with its own connections, so that no search in the console delays a stop
 	stores := &progress.Stores{
 		Catalog:       b.replicas.Catalog(),
@@ -51,7 +50,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 
 		IsPlainUser: b.listeners.SASL().IsPlainUser,
 	}
-	testhook.Visit(ctx, &c)
+	b.testHook.Visit(&c)
 	manager := control.New(c)
 	b.onStop(manager.Stop)
 	b.checks.Add(manager.Problems)

@@ -20,6 +20,8 @@ func (b *Broker) newStore() *bootstrap.Store {
 		Now:        b.now,
 		Clock:      b.clock,
 		Jobs:       b.jobs,
+		Network:    b.listeners.Hosts(),
+		TestHook:   b.testHook,
 		Logger:     b.logger,
 		DirLogger:  b.loggers.Logger(logOfStore),
 		TreeLogger: b.loggers.Logger(logOfController),
@@ -38,8 +40,8 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 			b.settings.Secrets().Add(session.Source(b.conf, b.logger))
 		}
 	}
-	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
-	testhook.Visit(ctx, &b.loggers.Levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
+	b.testHook.Visit(&b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
+	b.testHook.Visit(&b.loggers.Levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
 		&b.maintenance, &b.server, &b.clock, &b.jobs, new(&b.checks),
 		new(testhook.Kill(b.kill)), new(testhook.Halt(b.halt)))
 	return nil

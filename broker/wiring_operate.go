@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/console"
 	"gregor/broker/internal/operate/inspect"
 	"gregor/broker/internal/operate/inspect/brokerview"
@@ -118,7 +117,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	})
 	s.inspection.problems = reporter
 	s.inspection.questions = questions
-	testhook.Visit(ctx, &questions, &recorder, &reporter, &s.inspection.backlog)
+	b.testHook.Visit(&questions, &recorder, &reporter, &s.inspection.backlog)
 	return nil
 }
 

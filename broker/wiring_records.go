@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/records/fetch"
@@ -39,8 +38,8 @@ func (b *Broker) startRecords(ctx context.Context, s *services) error {
 	s.records.shareFetches = b.serveShareFetch(s)
 	s.records.unfinished = b.trackUnfinished(s)
 	b.serveLogOffsets(s)
-	s.records.delivery, s.records.deliveryState = b.newDelivery(ctx, s)
-	testhook.Visit(ctx, &s.records.deadLetters, &s.records.shareFetches, &s.records.delivery, &s.records.losses)
+	s.records.delivery, s.records.deliveryState = b.newDelivery(s)
+	b.testHook.Visit(&s.records.deadLetters, &s.records.shareFetches, &s.records.delivery, &s.records.losses)
 	return nil
 }
 
@@ -145,7 +144,7 @@ func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
 }
 
 // newDelivery returns the engine of delayed delivery, which serve starts, and the store of its progress.
-func (b *Broker) newDelivery(ctx context.Context, s *services) (*delivery.Engine, *deliverystate.Store) {
+func (b *Broker) newDelivery(s *services) (*delivery.Engine, *deliverystate.Store) {
 	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
 	// progress.
 	self, peers := b.newRelay().Self, b.newPeerPool()
@@ -171,7 +170,7 @@ func (b *Broker) newDelivery(ctx context.Context, s *services) (*delivery.Engine
 	if b.monitor != nil {
 		c.ObserveLateness = b.monitor.LatenessObserver()
 	}
-	testhook.Visit(ctx, &c.Store, &c.Append)
+	b.testHook.Visit(&c.Store, &c.Append)
 	engine := delivery.New(c)
 	b.replicas.Observe(state.Observer())
 	b.replicas.Observe(engine.Observer())

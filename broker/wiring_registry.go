@@ -3,13 +3,12 @@ package broker
 import (
 	"context"
 
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/registry/store"
 )
 
 // startRegistry starts the schema registry, if it has a listener.
-func (b *Broker) startRegistry(ctx context.Context, s *services) error {
+func (b *Broker) startRegistry(_ context.Context, s *services) error {
 	if b.conf.Registry.Address == "" {
 		return nil
 	}
@@ -25,6 +24,6 @@ func (b *Broker) startRegistry(ctx context.Context, s *services) error {
 	ambiguities := registry.NewAmbiguities(s.registry, b.logger)
 	b.checks.Add(ambiguities.Problems)
 	b.onStop(ambiguities.Start(b.jobs))
-	testhook.Visit(ctx, &ambiguities)
+	b.testHook.Visit(&ambiguities)
 	return nil
 }

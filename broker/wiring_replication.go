@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/isrchange"
@@ -28,17 +27,17 @@ type replicationParts struct {
 
 // startReplication builds the parts that only a broker in a cluster has. The active controller and the membership are
 // among them, because they and replication depend on each other in turn.
-func (b *Broker) startReplication(ctx context.Context, s *services) error {
+func (b *Broker) startReplication(_ context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
 	if inCluster {
 		s.replication.heartbeats = b.startHeartbeats(s)
-	} else if !clusterTest(ctx).Controlled {
+	} else if !b.clusterTest().Controlled {
 		return nil
 	}
 	fence := controlapi.NewFence(b.store.Controller, b.cluster)
 	active := b.newActiveController(session, fence, s)
 	b.startISRChanges(fence, active, s)
-	testhook.Visit(ctx, &fence, &active)
+	b.testHook.Visit(&fence, &active)
 	if !inCluster {
 		return nil // a test plays the controller and the followers
 	}
@@ -58,7 +57,7 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 		Cluster: b.cluster, Heartbeats: s.replication.heartbeats, Tree: session, Replicas: b.replicas,
 		TurnAway: s.server.turnAway.SetExcept, Depose: s.controlPlane.member.DeposeCutOff, Logger: b.logger,
 	}
-	testhook.Visit(ctx, &s.replication.fetchers, &cut)
+	b.testHook.Visit(&s.replication.fetchers, &cut)
 	detector := isolation.Start(cut)
 	b.onStop(detector.Stop)
 	b.checks.Add(detector.Problems)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/authn"
@@ -36,7 +35,7 @@ func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
 	s.tokens = credentials.Tokens
 	b.router.Add(credentials.Routes()...)
 	s.acls, err = b.serveACLs(ctx)
-	testhook.Visit(ctx, &s.acls)
+	b.testHook.Visit(&s.acls)
 	return err
 }
 

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/admission"
@@ -42,8 +41,8 @@ type serverParts struct {
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
 // are set by followSettings.
-func (b *Broker) createServer(ctx context.Context, s *services) (err error) {
-	if b.conf.InCluster() || clusterTest(ctx).Controlled {
+func (b *Broker) createServer(_ context.Context, s *services) (err error) {
+	if b.conf.InCluster() || b.clusterTest().Controlled {
 		b.router.RecognizeBrokers(b.cluster.IsPeer)
 	}
 	c := wire.Config{
@@ -88,7 +87,7 @@ func (b *Broker) pace(listener string) time.Duration {
 // loadServerState reads the feature levels and the subscriptions to client metrics, and applies the stored settings.
 func (b *Broker) loadServerState(ctx context.Context, s *services) error {
 	s.server.turnAway = turnaway.New(b.server, b.replicas.Catalog(), b.logger)
-	testhook.Visit(ctx, &s.server.turnAway)
+	b.testHook.Visit(&s.server.turnAway)
 	featureLevels, err := features.Load(ctx, b.store.Controller, b.conf.ZooKeeper.Connect != "", b.logger)
 	if err != nil {
 		return err
@@ -101,7 +100,7 @@ func (b *Broker) loadServerState(ctx context.Context, s *services) error {
 	b.router.Add(telemetry.Routes()...)
 	b.followSettings()
 	s.server.featureLevels, s.server.telemetry = featureLevels, telemetry
-	testhook.Visit(ctx, &featureLevels, &telemetry)
+	b.testHook.Visit(&featureLevels, &telemetry)
 	return nil
 }
 
@@ -133,7 +132,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 		return err
 	}
 	b.serveDiscovery(s)
-	testhook.Visit(ctx, &s.server.groupConfig, &s.server.configChanges)
+	b.testHook.Visit(&s.server.groupConfig, &s.server.configChanges)
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/integrity/scrub"
 	"gregor/broker/internal/integrity/vanished"
@@ -27,7 +26,7 @@ type storageParts struct {
 }
 
 // startStorage starts the work on the logs, except retention and compaction, which wait for serve.
-func (b *Broker) startStorage(ctx context.Context, s *services) error {
+func (b *Broker) startStorage(_ context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard(s)
@@ -44,7 +43,7 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	})
 	b.settings.OnChange(s.storage.scrubber.SettingsChanged)
 	b.replicas.Observe(replica.Observer{Repaired: b.maintenance.Repaired})
-	testhook.Visit(ctx, &s.storage.scrubber, &s.storage.disks)
+	b.testHook.Visit(&s.storage.scrubber, &s.storage.disks)
 	return nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
@@ -43,7 +42,7 @@ func (b *Broker) openBucket(ctx context.Context, s *services) error {
 	b.onStop(objects.Close)
 	b.settings.Secrets().Add(objects.Source(b.settings.Current))
 	s.tiered.bucket = objects
-	testhook.Visit(ctx, &s.tiered.bucket)
+	b.testHook.Visit(&s.tiered.bucket)
 	if err := b.restoreIfEmpty(ctx, s.tiered.bucket); err != nil {
 		return err
 	}
@@ -94,7 +93,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck, ReadOnly: s.tiered.drill,
 		Empty: len(b.store.Topics) == 0 && b.bucketMayHoldCluster(), Waiting: b.reportWaitForBucket,
 	}
-	testhook.Visit(ctx, &own)
+	b.testHook.Visit(&own)
 	if s.tiered.store, err = owner.Start(ctx, own); err != nil {
 		return err
 	}
@@ -103,11 +102,11 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 	c := remotelog.Config{
 		Config: metastore.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree, Self: b.newRelay().Self},
 		Store:  s.tiered.store, Current: b.settings.Current, Maintenance: b.maintenance, NodeID: b.store.NodeID,
-		CheckpointStarts: b.store.Dirs.CheckpointStarts, ReadOnly: s.tiered.drill,
+		CheckpointStarts: b.store.Dirs.CheckpointStarts, ReadOnly: s.tiered.drill, TestHook: b.testHook,
 		NeededFrom: func(p segments.Partition) int64 { return s.tiered.backups.NeededFrom(p.Topic, p.TopicID, p.Index) },
 	}
-	testhook.Visit(ctx, &c, &s.tiered.service, &s.tiered.store, &s.tiered.reader)
-	s.tiered.service = remotelog.New(ctx, c)
+	b.testHook.Visit(&c, &s.tiered.service, &s.tiered.store, &s.tiered.reader)
+	s.tiered.service = remotelog.New(c)
 	s.tiered.service.Follow(b.replicas)
 	b.maintenance.SetCopied(s.tiered.service.CopiedBelow)
 	b.maintenance.SetConfirming(s.tiered.service.Confirming)
@@ -119,7 +118,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
 		Store: s.tiered.store, Segments: reader.SegmentsOf(s.tiered.service), FS: b.fs, Dir: b.conf.LogDirs[0],
 		Room: s.storage.disks.RoomOn, Settings: b.settings.Current, Logger: b.logger,
 	}
-	testhook.Visit(ctx, &reading)
+	b.testHook.Visit(&reading)
 	s.tiered.reader = reader.New(reading)
 	b.replicas.SetRemoteReader(s.tiered.reader)
 	b.onStop(stopWatching, s.tiered.service.Stop, s.tiered.reader.Close)

@@ -9,13 +9,12 @@ import (
 	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/logdir"
 )
 
 // startBackup keeps what gregor backup restore needs in the bucket.
-func (b *Broker) startBackup(ctx context.Context, s *services) error {
+func (b *Broker) startBackup(_ context.Context, s *services) error {
 	if s.tiered.store == nil || s.tiered.drill {
 		return nil
 	}
@@ -37,7 +36,7 @@ func (b *Broker) startBackup(ctx context.Context, s *services) error {
 	b.life.backups = s.tiered.backups
 	b.checks.Add(s.tiered.backups.Problems)
 	b.onStop(s.tiered.backups.Stop)
-	testhook.Visit(ctx, &s.tiered.backups)
+	b.testHook.Visit(&s.tiered.backups)
 	return nil
 }
 

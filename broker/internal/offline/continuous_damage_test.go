@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
@@ -207,8 +206,9 @@ func TestRestoreWithTooFewRightsLeavesTheOwner(t *testing.T) {
 	s := newContinuousSite(t)
 	old := s.startUnhurried()
 	old.Stop()
-	ctx := testhook.With(t.Context(), func(store any) { *store.(*objectstore.Store) = undeletable{s.store} })
-	s.wantText(restore.Run(ctx, s.config(t.TempDir())), objectstore.ErrRejected.Error())
+	c := s.config(t.TempDir())
+	c.Store = undeletable{s.store}
+	s.wantText(restore.Run(t.Context(), c), objectstore.ErrRejected.Error())
 	o, err := owner.Read(t.Context(), s.store)
 	s.must(err)
 	s.want("owner", o.ClusterID, old.ClusterID())
@@ -222,8 +222,8 @@ func TestDryRunFindsArchivedPacks(t *testing.T) {
 	b.Stop()
 	s.store = store
 	store.Archive(s.keys(extents.Prefix)[0])
-	ctx := testhook.With(t.Context(), func(to any) { *to.(*objectstore.Store) = withoutClasses{store} })
-	c := s.config(t.TempDir())
+	ctx, c := t.Context(), s.config(t.TempDir())
+	c.Store = withoutClasses{store}
 	c.Confirm = func() error { return errors.New("passed") }
 	s.wantText(restore.Run(ctx, c), "--accept-missing")
 }

@@ -14,12 +14,10 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/batch"
 )
 
@@ -164,7 +162,8 @@ func TestBackupOnAFailingStore(t *testing.T) {
 		store.SetFaults(nil)
 		store.Repeat()
 		c := s.config(t.TempDir())
-		s.must(restore.Run(testhook.With(t.Context(), func(part any) { *part.(*objectstore.Store) = store }), c))
+		c.Store = store
+		s.must(restore.Run(t.Context(), c))
 		b = tieredtest.Start(t, c.Settings.LogDir, store, settings...)
 		s.want("records", s.values(b, "t"), want)
 		table := s.values(b, "table")

@@ -15,7 +15,7 @@ import (
 
 func (d dataDir) export(t *testing.T, z zooKeeper) offline.Moved {
 	t.Helper()
-	moved, err := d.tools(zkSetting).Export(z.context(t), true)
+	moved, err := z.serve(d.tools(zkSetting)).Export(t.Context(), true)
 	brokertest.Must(t, err)
 	return moved
 }
@@ -24,7 +24,7 @@ func TestExportKilledAtEveryStep(t *testing.T) {
 	t.Parallel()
 	for step, killed := 0, true; killed; step++ {
 		z, d := newZooKeeper(t), newNode(t, content(1)...)
-		_, err := d.tools(zkSetting).Export(z.intercepted(t, killAt(step)), true)
+		_, err := z.intercept(d.tools(zkSetting), killAt(step)).Export(t.Context(), true)
 		if killed = err != nil; killed && !errors.Is(err, errKilled) || z.usable(t) && d.canResume() {
 			t.Fatalf("step %d: brokers start on both sides, or the error is %v", step, err)
 		}
@@ -41,7 +41,7 @@ func TestExportKilledAtEveryStep(t *testing.T) {
 func TestExportDryRun(t *testing.T) {
 	t.Parallel()
 	z, d := newZooKeeper(t), newNode(t, content(1)...)
-	moved, err := d.tools(zkSetting).Export(z.context(t), false)
+	moved, err := z.serve(d.tools(zkSetting)).Export(t.Context(), false)
 	if brokertest.Must(t, err); moved.Topics != 1 || has(t, z, "/gregor") || !d.canResume() {
 		t.Errorf("it plans %d topics, or has changed something", moved.Topics)
 	}
@@ -54,13 +54,13 @@ func TestCancelExport(t *testing.T) {
 		t.Fatalf("the node is not frozen, or is told %q", moved.Next)
 	}
 	elsewhere := joiner.tools("zookeeper.connect=other.invalid:2181")
-	wantError(t, elsewhere.CancelExport(newZooKeeper(t).context(t)), "began to ZooKeeper at zk.invalid:2181")
-	if brokertest.Must(t, joiner.tools(zkSetting).CancelExport(z.context(t))); !joiner.canResume() {
+	wantError(t, newZooKeeper(t).serve(elsewhere).CancelExport(t.Context()), "began to ZooKeeper at zk.invalid:2181")
+	if brokertest.Must(t, z.serve(joiner.tools(zkSetting)).CancelExport(t.Context())); !joiner.canResume() {
 		t.Fatal("the node is still frozen")
 	}
 	joiner.export(t, z)
 	newNode(t, content(1)...).export(t, z)
-	if wantError(t, joiner.tools(zkSetting).CancelExport(z.context(t)), "the export is complete"); joiner.canResume() {
+	if wantError(t, z.serve(joiner.tools(zkSetting)).CancelExport(t.Context()), "the export is complete"); joiner.canResume() {
 		t.Fatal("the node starts although ZooKeeper has the metadata")
 	}
 }
@@ -83,7 +83,7 @@ func TestQuorumDirectoryOfALateNode(t *testing.T) {
 	if imported.importForCluster(t, z); imported.canResume() || !imported.canFound(t) {
 		t.Error("after a second import, the broker would not found a new quorum")
 	}
-	_, err = started.tools(zkSetting).Export(z.context(t), true)
+	_, err = z.serve(started.tools(zkSetting)).Export(t.Context(), true)
 	wantError(t, err, "was moved to the built-in quorum")
 }
 
@@ -92,7 +92,7 @@ func TestExportCopiesNoSecretInTheClear(t *testing.T) {
 	const key = "listener.name.other.ssl.key.password"
 	setting := meta.CreateOp(meta.BrokerConfigPath(1), meta.EncodeConfig(map[string]string{key: "s3cr3t"}), meta.Persistent)
 	d := newNode(t, append(content(1), setting)...)
-	_, err := d.tools(zkSetting).Export(newZooKeeper(t).context(t), true)
+	_, err := newZooKeeper(t).serve(d.tools(zkSetting)).Export(t.Context(), true)
 	if wantError(t, err, key); !d.canResume() {
 		t.Error("the node is frozen, so the advised start would fail")
 	}

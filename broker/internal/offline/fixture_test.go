@@ -1,7 +1,6 @@
 package offline_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +13,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
@@ -64,15 +62,16 @@ func newZooKeeper(t *testing.T, ops ...meta.Op) zooKeeper {
 	return z
 }
 
-// context makes the tools use z.
-func (z zooKeeper) context(t *testing.T) context.Context { return z.intercepted(t, nil) }
+// serve makes the tools use z.
+func (z zooKeeper) serve(tools offline.Tools) offline.Tools { return z.intercept(tools, nil) }
 
-func (z zooKeeper) intercepted(t *testing.T, f func(brokertest.Call) error) context.Context {
-	return testhook.With(t.Context(), func(pointer any) {
+func (z zooKeeper) intercept(tools offline.Tools, f func(brokertest.Call) error) offline.Tools {
+	tools.Connect = func() metatree.Tree {
 		session := z.Session()
 		session.Intercept(f)
-		*pointer.(*metatree.Tree) = session
-	})
+		return session
+	}
+	return tools
 }
 
 // usable reports whether a broker with data would start on z.

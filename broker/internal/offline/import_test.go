@@ -15,7 +15,7 @@ import (
 
 func (d dataDir) importForCluster(t *testing.T, z zooKeeper) offline.Moved {
 	t.Helper()
-	moved, err := d.tools(zkSetting, clusterSetting).Import(z.context(t), true)
+	moved, err := z.serve(d.tools(zkSetting, clusterSetting)).Import(t.Context(), true)
 	brokertest.Must(t, err)
 	return moved
 }
@@ -23,7 +23,7 @@ func (d dataDir) importForCluster(t *testing.T, z zooKeeper) offline.Moved {
 func TestImportForCluster(t *testing.T) {
 	t.Parallel()
 	z, first, second := newZooKeeper(t, content(1, 2, 3)...), newDataDir(t, 1), newDataDir(t, 2)
-	moved, err := first.tools(zkSetting, clusterSetting).Import(z.context(t), false)
+	moved, err := z.serve(first.tools(zkSetting, clusterSetting)).Import(t.Context(), false)
 	if brokertest.Must(t, err); moved.Topics != 1 || !z.usable(t) || first.canFound(t) {
 		t.Fatalf("the dry run plans %d topics, or has changed something", moved.Topics)
 	}
@@ -50,13 +50,13 @@ func TestImportIsUndoneByExport(t *testing.T) {
 	t.Parallel()
 	z, d := newZooKeeper(t, content(1)...), newDataDir(t, 1)
 	d.importForCluster(t, z)
-	_, err := d.tools(zkSetting).Import(z.context(t), true)
+	_, err := z.serve(d.tools(zkSetting)).Import(t.Context(), true)
 	wantError(t, err, "was moved to the built-in quorum")
-	if _, err := d.tools(zkSetting, clusterSetting).Export(z.context(t), true); err != nil || !z.usable(t) || d.canFound(t) {
+	if _, err := z.serve(d.tools(zkSetting, clusterSetting)).Export(t.Context(), true); err != nil || !z.usable(t) || d.canFound(t) {
 		t.Fatalf("the metadata is not back in ZooKeeper: %v", err)
 	}
 	wantError(t, d.checkSingle(t), "was moved to ZooKeeper")
-	_, err = d.tools(zkSetting).Import(z.context(t), true)
+	_, err = z.serve(d.tools(zkSetting)).Import(t.Context(), true)
 	brokertest.Must(t, err, d.checkSingle(t))
 }
 
@@ -65,7 +65,7 @@ func TestImportRefusals(t *testing.T) {
 	z := newZooKeeper(t, content(1, 2, 3)...)
 	refused := func(d dataDir, text string, settings ...string) {
 		t.Helper()
-		_, err := d.tools(append(settings, zkSetting)...).Import(z.context(t), true)
+		_, err := z.serve(d.tools(append(settings, zkSetting)...)).Import(t.Context(), true)
 		if wantError(t, err, text); !z.usable(t) || d.canFound(t) {
 			t.Fatal("a refused import has changed something")
 		}
@@ -106,7 +106,7 @@ func TestImportKilledAtEveryStep(t *testing.T) {
 				}
 				return n
 			}
-			_, err := first.tools(zkSetting, clusterSetting).Import(z.intercepted(t, killAt(step)), true)
+			_, err := z.intercept(first.tools(zkSetting, clusterSetting), killAt(step)).Import(t.Context(), true)
 			if killed = err != nil; killed && !errors.Is(err, errKilled) || sides() > 1 {
 				t.Fatalf("step %d: brokers start in %d places; %v", step, sides(), err)
 			}

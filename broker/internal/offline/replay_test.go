@@ -40,7 +40,7 @@ func TestFormat5MetaExportReplays(t *testing.T) {
 	t.Parallel()
 	d := dataDir{path: crashed(t)}
 	for _, carryOut := range []bool{false, true} {
-		_, err := d.tools(zkSetting).Export(newZooKeeper(t).context(t), carryOut)
+		_, err := newZooKeeper(t).serve(d.tools(zkSetting)).Export(t.Context(), carryOut)
 		brokertest.Must(t, err)
 		wantReplayed(t, d.path, carryOut)
 	}

@@ -20,7 +20,6 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
@@ -278,8 +277,9 @@ func TestInterruptedRestoreIsRepeated(t *testing.T) {
 	s.awaitBackup()
 	old.Kill()
 	for puts := 0; ; puts++ {
-		ctx := testhook.With(t.Context(), func(store any) { *store.(*objectstore.Store) = &interrupted{s.store, puts} })
-		err := restore.Run(ctx, s.config(dirs))
+		c := s.config(dirs)
+		c.Store = &interrupted{s.store, puts}
+		err := restore.Run(t.Context(), c)
 		if err == nil {
 			break
 		}

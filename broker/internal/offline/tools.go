@@ -11,7 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -21,6 +21,8 @@ import (
 type Tools struct {
 	Layers []config.Layer // the settings, the strongest first
 	Logger *slog.Logger   // nil: discard
+	// Connect, if set, returns a session in place of one with zookeeper.connect.
+	Connect func() metatree.Tree
 }
 
 // settings accepts what a broker would refuse as unsupported, since the tools serve no clients.
@@ -93,8 +95,10 @@ func withEmbedded(conf *config.Server, create bool, do func(meta.Tree) error) er
 // withZooKeeper calls do with the tree in ZooKeeper. With create, its path may be a new one.
 func (t Tools) withZooKeeper(ctx context.Context, conf *config.Server, create bool, do func(meta.Tree) error) error {
 	var tree metatree.Tree
-	if testhook.Visit(ctx, &tree); tree == nil {
-		session, err := zookeeper.Open(ctx, conf, t.Logger, create)
+	if t.Connect != nil {
+		tree = t.Connect()
+	} else {
+		session, err := zookeeper.Open(ctx, conf, network.System{}, t.Logger, create)
 		if err != nil {
 			return err
 		}

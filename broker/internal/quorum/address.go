@@ -31,7 +31,7 @@ func (n *Node) findAddress(ctx context.Context) (*config.Server, error) {
 	conf := settings.Current()
 	c := conf.Cluster
 	address, err := awaitOwnName(ctx, n.config.Logger, n.config.Progress, formerName(conf), func() (string, error) {
-		return formation.FindSelf(ctx, c.Nodes, c.Address, int(c.Port))
+		return formation.FindSelf(ctx, n.config.Gate.Listeners.Hosts(), c.Nodes, c.Address, int(c.Port))
 	})
 	if err != nil || c.Address == address {
 		return conf, err

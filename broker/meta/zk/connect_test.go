@@ -75,7 +75,8 @@ func openFake(t *testing.T, lookup func(context.Context, string) ([]string, erro
 		delete(delays, startingAddress)
 		return client, nil
 	}
-	tree, err := openAt(network.With(t.Context(), fake), o, target{servers: servers})
+	o.Network = fake
+	tree, err := openAt(t.Context(), o, target{servers: servers})
 	if err == nil {
 		t.Cleanup(func() { _ = tree.Close() })
 	}

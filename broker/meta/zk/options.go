@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"gregor/broker/internal/core/network"
 )
 
 // Options say which ZooKeeper, and how.
@@ -31,6 +33,8 @@ type Options struct {
 	// SASL is the user that logs in on each connection, or nil.
 	SASL   *Login
 	Logger *slog.Logger // nil: discard
+	// Network resolves and dials the servers, nil for that of the system. A broker passes its own.
+	Network network.Network
 }
 
 // target is Connect taken apart.

@@ -61,9 +61,9 @@ func openAt(ctx context.Context, o Options, at target) (*Tree, error) {
 	if t.logger == nil {
 		t.logger = slog.New(slog.DiscardHandler)
 	}
-	addresses, ofBroker := network.From(ctx).(*network.Hosts)
+	addresses, ofBroker := o.Network.(*network.Hosts)
 	if !ofBroker {
-		addresses = network.NewHosts(network.From(ctx), t.logger)
+		addresses = network.NewHosts(cmp.Or[network.Network](o.Network, network.System{}), t.logger)
 		t.ownHosts = addresses
 	}
 	for _, server := range at.servers {

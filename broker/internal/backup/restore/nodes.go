@@ -11,6 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/metanode"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -42,7 +43,7 @@ func findNodes(ctx context.Context, conf *config.Server, ids []int32) (n nodes, 
 		}
 		return n, err
 	}
-	address, err := formation.FindSelf(ctx, c.Nodes, c.Address, int(c.Port))
+	address, err := formation.FindSelf(ctx, network.System{}, c.Nodes, c.Address, int(c.Port))
 	for _, entry := range c.Nodes {
 		n.all = append(n.all, formation.Position(c.Nodes, entry))
 	}

@@ -13,7 +13,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
@@ -43,7 +42,7 @@ type Options struct {
 	Waiting func(cause error)
 }
 
-// Config is what a restore needs. Only Logger, Progress and Waiting may be nil.
+// Config is what a restore needs. Only Logger, Progress, Waiting and Store may be nil.
 type Config struct {
 	Options
 	// Settings are those of the new broker.
@@ -52,6 +51,8 @@ type Config struct {
 	// Out is told what would be restored. Nothing changes unless Confirm then returns nil.
 	Out     io.Writer
 	Confirm func() error
+	// Store, if set, is used by Run in place of the bucket that the settings name.
+	Store objectstore.Store
 
 	starting bool // see AtStart
 }
@@ -82,22 +83,22 @@ func Run(ctx context.Context, c Config) error {
 			return err
 		}
 	}
+	if c.Waiting == nil {
+		c.Waiting = func(error) {}
+	}
+	if c.Store != nil {
+		return run(ctx, c, c.Store)
+	}
 	store, err := bucket.Open(ctx, setting.RemoteStore.Of(c.Settings))
 	if err != nil {
 		return err
 	}
 	defer store.Close()
 	defer store.WatchKeys(c.Settings)()
-	if c.Waiting == nil {
-		c.Waiting = func(error) {}
-	}
 	return run(ctx, c, objectstore.Retrying(store, c.Waiting))
 }
 
 func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
-	if !c.starting {
-		testhook.Visit(ctx, &store)
-	}
 	if c.Progress == nil {
 		c.Progress = func(string, int, int) {}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/meta/zk"
 )
 
@@ -16,13 +17,15 @@ type Session struct {
 }
 
 // Open starts a session. With createChroot, it creates the path at the end of zookeeper.connect if that is missing.
-func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createChroot bool) (*Session, error) {
+func Open(
+	ctx context.Context, conf *config.Server, hosts network.Network, logger *slog.Logger, createChroot bool,
+) (*Session, error) {
 	s := new(Session)
 	options, err := s.configure(conf, logger)
 	if err != nil {
 		return nil, err
 	}
-	options.NoChroot = !createChroot
+	options.Network, options.NoChroot = hosts, !createChroot
 	if s.Tree, err = zk.Open(ctx, options); err != nil {
 		return nil, err
 	}

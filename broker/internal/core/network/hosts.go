@@ -59,12 +59,8 @@ func NewHosts(n Network, logger *slog.Logger) *Hosts {
 // Cached lets a test turn the cache off, and is true otherwise.
 type Cached bool
 
-// Attach puts h on the network of ctx, and returns a context whose network is h. It must precede any other use.
-func (h *Hosts) Attach(ctx context.Context) context.Context {
-	h.Network = From(ctx)
-	testhook.Visit(ctx, &h.cached)
-	return With(ctx, h)
-}
+// Expose lets a test replace the network, or turn the cache off. It must precede any other use.
+func (h *Hosts) Expose(hook testhook.Hook) { hook.Visit(&h.Network, &h.cached) }
 
 // Close ends the lookups. The known addresses can still be used.
 func (h *Hosts) Close() {

@@ -30,16 +30,3 @@ func (System) Listen(ctx context.Context, network, address string) (net.Listener
 func (System) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, network, host)
 }
-
-type key struct{}
-
-// With returns a context in which a broker starts on n.
-func With(ctx context.Context, n Network) context.Context { return context.WithValue(ctx, key{}, n) }
-
-// From returns the network of a context, which is System by default.
-func From(ctx context.Context) Network {
-	if n, ok := ctx.Value(key{}).(Network); ok {
-		return n
-	}
-	return System{}
-}

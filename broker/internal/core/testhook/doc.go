@@ -1,4 +1,3 @@
-// Package testhook lets the tests of internal packages reach the parts of a running broker without widening the public
-// API. The hook travels in the context of Broker.Start, as a trace does in net/http/httptrace. Only package brokertest
-// installs one.
+// Package testhook lets the tests of internal packages reach and replace the parts of a running broker, without a
+// setting for each part. A test passes its [Hook] in broker.Config.
 package testhook

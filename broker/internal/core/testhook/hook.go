@@ -1,20 +1,15 @@
 package testhook
 
-import "context"
+// Hook is called during the start with a pointer to each part. It may replace the part. A nil Hook does nothing.
+type Hook func(pointer any)
 
-type key struct{}
-
-// With returns a context whose hook is called with a pointer to each part. The hook may replace the part.
-func With(ctx context.Context, hook func(pointer any)) context.Context {
-	return context.WithValue(ctx, key{}, hook)
-}
-
-// Visit passes pointers to parts to the hook of ctx, if there is one.
-func Visit(ctx context.Context, pointers ...any) {
-	if hook, ok := ctx.Value(key{}).(func(any)); ok {
-		for _, p := range pointers {
-			hook(p)
-		}
+// Visit calls the hook with each pointer.
+func (h Hook) Visit(pointers ...any) {
+	if h == nil {
+		return
+	}
+	for _, p := range pointers {
+		h(p)
 	}
 }
 

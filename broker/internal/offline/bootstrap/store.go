@@ -19,6 +19,8 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/network"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum"
@@ -48,6 +50,8 @@ type Config struct {
 	// DirLogger is for the log directories, TreeLogger for the metadata, and Logger for the rest.
 	Logger, DirLogger, TreeLogger *slog.Logger
 	Jobs                          *jobs.Supervisor
+	Network                       network.Network
+	TestHook                      testhook.Hook // may replace the session with ZooKeeper
 }
 
 // Store is the metadata and the logs of a broker. Open sets its fields.

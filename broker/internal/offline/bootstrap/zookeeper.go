@@ -10,7 +10,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/meta/zk"
@@ -23,10 +22,10 @@ func (s *Store) openZooKeeper(ctx context.Context) (clusterID string, nodeID int
 	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
 	s.metadataDir = metadatadir.First(s.config.FS, s.config.Initial)
 	var tree metatree.Tree
-	if testhook.Visit(ctx, &tree); tree != nil {
+	if s.config.TestHook.Visit(&tree); tree != nil {
 		s.config.Clock.UseZooKeeper(tree)
 	} else {
-		session, err := zookeeper.Open(ctx, s.config.Initial, s.config.TreeLogger, true)
+		session, err := zookeeper.Open(ctx, s.config.Initial, s.config.Network, s.config.TreeLogger, true)
 		if errors.Is(err, zk.ErrUnreachable) {
 			err = fmt.Errorf("%w; start ZooKeeper, or remove zookeeper.connect to run a single broker without it", err)
 		}

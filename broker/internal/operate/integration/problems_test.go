@@ -12,7 +12,6 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -110,16 +109,17 @@ func TestTopicFromASmallerClusterHasTooFewCopies(t *testing.T) {
 
 // BenchmarkProblems measures the list, which each probe reads, and the sample, which runs once a minute.
 func BenchmarkProblems(b *testing.B) {
-	server, err := broker.New(broker.Config{Settings: map[string]string{
-		"log.dirs": b.TempDir(), "listeners": "PLAINTEXT://" + anyPort,
-	}})
-	brokertest.Must(b, err)
 	var reporter *brokerview.Reporter
-	brokertest.Must(b, server.Start(testhook.With(b.Context(), func(part any) {
-		if r, ok := part.(**brokerview.Reporter); ok {
-			reporter = *r
-		}
-	})))
+	server, err := broker.New(broker.Config{
+		Settings: map[string]string{"log.dirs": b.TempDir(), "listeners": "PLAINTEXT://" + anyPort},
+		TestHook: func(part any) {
+			if r, ok := part.(**brokerview.Reporter); ok {
+				reporter = *r
+			}
+		},
+	})
+	brokertest.Must(b, err)
+	brokertest.Must(b, server.Start(b.Context()))
 	defer server.Shutdown(b.Context())
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.Addr()))
 	brokertest.Must(b, err)

@@ -23,10 +23,10 @@ var ErrNoOwnName = errors.New("this node is not in --cluster")
 
 // FindSelf returns the entry of nodes that is this node: its advertised address, which may be empty, or else the one
 // address of this machine with the port of the inter-broker listener. Port 0 matches every port.
-func FindSelf(ctx context.Context, nodes []string, advertised string, port int) (string, error) {
+func FindSelf(ctx context.Context, n network.Network, nodes []string, advertised string, port int) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	return findSelf(nodes, advertised, port, func(host string) (bool, error) { return isLocal(ctx, host) })
+	return findSelf(nodes, advertised, port, func(host string) (bool, error) { return isLocal(ctx, n, host) })
 }
 
 func findSelf(nodes []string, advertised string, port int, isLocal func(host string) (bool, error)) (string, error) {
@@ -78,8 +78,8 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 	return "", errors.New("this node is not in --cluster " + problem)
 }
 
-func isLocal(ctx context.Context, host string) (bool, error) {
-	ips, err := network.From(ctx).LookupNetIP(ctx, "ip", host)
+func isLocal(ctx context.Context, n network.Network, host string) (bool, error) {
+	ips, err := n.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return false, fmt.Errorf("cannot resolve it: %w", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"gregor/broker/internal/core/network"
 )
 
 func TestFindSelf(t *testing.T) {
@@ -49,7 +51,7 @@ func TestOnlyNamesCanComeToBeThisNode(t *testing.T) {
 
 func TestFindSelfKnowsTheAddressesOfThisMachine(t *testing.T) {
 	// Only the text of these addresses is used. 192.0.2.0/24 is reserved for documentation.
-	got, err := FindSelf(t.Context(), []string{"127.0.0.2:9092", "192.0.2.201:9092", "192.0.2.202:9092"}, "", 9092)
+	got, err := FindSelf(t.Context(), network.System{}, []string{"127.0.0.2:9092", "192.0.2.201:9092", "192.0.2.202:9092"}, "", 9092)
 	if got != "127.0.0.2:9092" || err != nil {
 		t.Errorf("got %q, %v", got, err)
 	}

@@ -59,11 +59,9 @@ func (s *Set) StopDialing() {
 // Hosts returns the broker's network.
 func (s *Set) Hosts() *network.Hosts { return s.hosts }
 
-// Attach puts the broker on the network of ctx, and returns the context for the rest of its start. A broker in a
-// cluster keeps the addresses of the others current from then on, and adds a check of DNS. Every broker adds a check of its
-// certificates and revocation lists.
-func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context {
-	ctx = s.hosts.Attach(ctx)
+// Watch adds the checks of certificates, revocation lists and passwords. A broker in a cluster also keeps the addresses
+// of the others current from then on, and adds a check of DNS.
+func (s *Set) Watch(checks *health.Checks) {
 	checks.Add(s.certificateProblems)
 	checks.Add(s.revocationProblems)
 	checks.Add(s.passwordProblems)
@@ -76,7 +74,6 @@ func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context
 			return nil
 		})
 	}
-	return ctx
 }
 
 // peerHosts returns the hosts at which the other live brokers are dialed.

@@ -46,23 +46,23 @@ func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker 
 	if testing.Verbose() && c.Logger == nil {
 		c.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
 	}
-	b, err := broker.New(c)
-	if err != nil {
+	b := &Broker{T: t}
+	c.TestHook = b.visit
+	var err error
+	if b.Broker, err = broker.New(c); err != nil {
 		t.Fatal(err)
 	}
-	return &Broker{Broker: b, T: t}
+	return b
 }
 
 // Start starts the broker and collects its parts.
 func (b *Broker) Start(ctx context.Context) error {
-	err := b.start(ctx)
+	err := b.Broker.Start(ctx)
 	if err == nil {
 		b.T.Cleanup(b.Stop)
 	}
 	return err
 }
-
-func (b *Broker) start(ctx context.Context) error { return b.Broker.Start(testhook.With(ctx, b.visit)) }
 
 // MustStart starts the broker or fails the test.
 func (b *Broker) MustStart() *Broker {

@@ -16,7 +16,7 @@ func Part[T any](b *Broker) T {
 			return *part
 		}
 	}
-	panic(fmt.Sprintf("brokertest: Start has not passed a %T to testhook.Visit", new(T)))
+	panic(fmt.Sprintf("brokertest: Start has not passed a %T to the test hook", new(T)))
 }
 
 // Replace makes a broker that is not started yet use wrap(part) in place of its part of type T.

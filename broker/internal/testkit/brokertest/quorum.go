@@ -82,7 +82,7 @@ func (q *Quorum) Start(ids ...int32) {
 	for _, id := range ids {
 		b := q.New(id)
 		q.Brokers[id] = b
-		starts.Go(func() { errs[id] = b.start(q.T.Context()) })
+		starts.Go(func() { errs[id] = b.Broker.Start(q.T.Context()) })
 	}
 	q.T.Cleanup(q.StopAll)
 	starts.Wait()

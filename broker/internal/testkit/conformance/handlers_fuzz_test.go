@@ -211,12 +211,8 @@ type fuzzedBroker struct {
 
 // fuzzBroker is a broker that is stopped at the end.
 func fuzzBroker(f *testing.F, shared bool) *fuzzedBroker {
-	started, err := broker.New(broker.Config{Settings: map[string]string{"log.dirs": f.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", kafkatest.TwoPhaseSetting: "true"}})
-	if err != nil {
-		f.Fatal(err)
-	}
-	b := &fuzzedBroker{Broker: started}
-	ctx := testhook.With(f.Context(), func(pointer any) {
+	b := new(fuzzedBroker)
+	hook := func(pointer any) {
 		switch part := pointer.(type) {
 		case *testhook.Cluster:
 			part.Controlled = shared
@@ -225,8 +221,13 @@ func fuzzBroker(f *testing.F, shared bool) *fuzzedBroker {
 		case **controlapi.Fence:
 			b.fence = *part
 		}
-	})
-	if err := b.Start(ctx); err != nil {
+	}
+	settings := map[string]string{"log.dirs": f.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", kafkatest.TwoPhaseSetting: "true"}
+	var err error
+	if b.Broker, err = broker.New(broker.Config{Settings: settings, TestHook: hook}); err != nil {
+		f.Fatal(err)
+	}
+	if err := b.Start(f.Context()); err != nil {
 		f.Fatal(err)
 	}
 	f.Cleanup(func() {

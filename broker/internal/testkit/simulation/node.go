@@ -116,26 +116,32 @@ func (r *run) settings(n *node) map[string]string {
 
 // start starts a broker on a node that is down, and does not wait for it.
 func (r *run) start(n *node) {
-	b, err := broker.New(broker.Config{Settings: r.settings(n), FS: n.disk, Logger: r.journal.logger(n.name())})
-	if !r.check(err) {
-		return
-	}
-	ctx, cancel := context.WithCancel(r.ctx)
-	p := &process{broker: b, host: r.network.Boot(n.name()), cancelStart: cancel, startEnded: make(chan struct{})}
-	n.process = p
+	p := &process{startEnded: make(chan struct{})}
 	hook := func(pointer any) {
 		p.visit(pointer)
-		if store, ok := pointer.(*objectstore.Store); ok && r.app != nil {
-			*store = r.store
+		switch part := pointer.(type) {
+		case *network.Network:
+			*part = &watchedHost{Host: p.host, run: r, node: n, process: p}
+		case *objectstore.Store:
+			if r.app != nil {
+				*part = r.store
+			}
 		}
 		if r.options.Hook != nil {
 			r.options.Hook(pointer)
 		}
 	}
+	logger := r.journal.logger(n.name())
+	b, err := broker.New(broker.Config{Settings: r.settings(n), FS: n.disk, Logger: logger, TestHook: hook})
+	if !r.check(err) {
+		return
+	}
+	ctx, cancel := context.WithCancel(r.ctx)
+	p.broker, p.host, p.cancelStart = b, r.network.Boot(n.name()), cancel
+	n.process = p
 	go func() {
 		defer close(p.startEnded)
-		host := &watchedHost{Host: p.host, run: r, node: n, process: p}
-		err := b.Start(testhook.With(network.With(ctx, host), hook))
+		err := b.Start(ctx)
 		if err != nil && ctx.Err() == nil {
 			r.failf("%s does not start: %w", n.name(), err)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 )
@@ -66,11 +65,8 @@ func (r *run) runRestore(n *node, at time.Time) error {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, time.Hour)
 	defer cancel()
-	return restore.Run(testhook.With(ctx, func(pointer any) {
-		if store, ok := pointer.(*objectstore.Store); ok {
-			*store = objectstore.Retrying(r.store, func(error) {})
-		}
-	}), c)
+	c.Store = objectstore.Retrying(r.store, func(error) {})
+	return restore.Run(ctx, c)
 }
 
 // moveToSimulatedDisk takes over what a command has written to the real directory. Only the metadata belongs there.

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/network"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
@@ -23,9 +24,8 @@ func TestRewritesDoNotMakeAnIdleBrokerListItsBackup(t *testing.T) {
 			"listeners", "PLAINTEXT://:9092", "advertised.listeners", "PLAINTEXT://node:9092",
 			"remote.log.manager.task.interval.ms", "30000",
 			"gregor.remote.backup", "true", "gregor.backup.retention.ms", fmt.Sprint(retention.Milliseconds()))
-		if err := b.Start(network.With(t.Context(), host)); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Replace(b, func(network.Network) network.Network { return host })
+		b.MustStart()
 		conn, err := host.DialContext(t.Context(), "tcp", "node:9092")
 		if err != nil {
 			t.Fatal(err)

@@ -32,7 +32,8 @@ func startBackedUp(t *testing.T, config broker.Config, store objectstore.Store) 
 	b := tieredtest.New(t, config, t.TempDir(), store,
 		"listeners", "PLAINTEXT://:9092", "advertised.listeners", "PLAINTEXT://node:9092",
 		"remote.log.manager.task.interval.ms", "30000", "gregor.remote.backup", "true")
-	brokertest.Must(t, b.Start(network.With(t.Context(), host)))
+	brokertest.Replace(b, func(network.Network) network.Network { return host })
+	b.MustStart()
 	conn, err := host.DialContext(t.Context(), "tcp", "node:9092")
 	brokertest.Must(t, err)
 	t.Cleanup(func() { conn.Close() })

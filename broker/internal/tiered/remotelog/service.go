@@ -50,6 +50,7 @@ type Config struct {
 	NeededFrom func(segments.Partition) int64 // see leader.Shared
 	// CheckpointStarts makes the log start offsets durable.
 	CheckpointStarts func() error
+	TestHook         testhook.Hook
 }
 
 // Service copies and expires the segments of tiered topics.
@@ -72,9 +73,9 @@ type Service struct {
 }
 
 // New returns a service whose coordinator runs. The work on partitions waits for Start.
-func New(ctx context.Context, c Config) *Service {
+func New(c Config) *Service {
 	s := &Service{config: c, metadata: metastore.Start(c.Config)}
-	testhook.Visit(ctx, &s.metadata)
+	c.TestHook.Visit(&s.metadata)
 	var pacer pacing.Pacer
 	s.shared = leader.Shared{
 		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger, NeededFrom: c.NeededFrom,
