@@ -41,7 +41,7 @@ func damageEveryKind(t *testing.T, v variant) {
 	for _, kind := range slices.Compact(kinds) {
 		rule, known := rules()[kind]
 		if !known {
-			t.Errorf("%s is a new kind of file; decide what damage to it may do, and add it to rules", kind)
+			t.Errorf("%s is a new kind of file; decide what damage to it may do, and add it to files", kind)
 			continue
 		}
 		damages := []string{"remove", "empty", "shorten", "change", "outdate"}

@@ -3,7 +3,6 @@ package filefaults_test
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -31,6 +30,7 @@ func rareKinds(v variant) map[string]func(*scene) {
 
 		"gregor-remote-store.json":       plant("gregor-remote-store.json"),
 		"gregor-revocations.json":        plant("gregor-revocations.json"),
+		"gregor-kerberos.replay":         plant("gregor-kerberos.replay"),
 		"gregor-partitions-lost.txt":     plant("gregor-partitions-lost.txt"),
 		"gregor-settings-lost.txt":       plant("gregor-settings-lost.txt"),
 		"N-N.unreplayed":                 plant("1798222583000-0.unreplayed"),
@@ -86,46 +86,4 @@ func (s *scene) runAgain() {
 func TestOlderListOfMissingOffsets(t *testing.T) {
 	t.Parallel()
 	runCase(t, variant{nodes: 1}, "partition:gregor-missing-offsets", "outdate", namesOffsets)
-}
-
-func TestEveryDocumentedKindHasARule(t *testing.T) {
-	ruled := map[string]bool{"partition:N.log": true} // by its position
-	ruled["gregor-renaming"] = true                   // exists only during a change, whose tests cut the power
-	for kind := range rules() {
-		for i, c := range kind + ":" {
-			if c == ':' { // a directory has the rules of its files
-				ruled[kind[:i]] = true
-			}
-		}
-	}
-	for _, path := range documentedFiles(t) {
-		if !ruled[kindOf(path)] {
-			t.Errorf("docs/design/storage.md lists %s; add %s to rules, and to rareKinds if an ordinary run leaves none",
-				path, kindOf(path))
-		}
-	}
-}
-
-// documentedFiles returns the paths in the list of files.
-func documentedFiles(t *testing.T) (paths []string) {
-	page, err := os.ReadFile("../../../../docs/design/storage.md")
-	brokertest.Must(t, err)
-	list := strings.TrimPrefix(strings.Split(string(page), "```")[1], "text")
-	var dir string
-	for _, m := range regexp.MustCompile(`(?m)^( {4})?([^\s,]+)((?:, \.\w+)*)`).FindAllStringSubmatch(list, -1) {
-		path := strings.ReplaceAll(m[2], "...", "")
-		if m[1] == "" {
-			dir = path
-		} else {
-			path = dir + path
-		}
-		paths = append(paths, strings.TrimSuffix(path, "/"))
-		for _, ext := range strings.Split(m[3], ", ")[1:] {
-			paths = append(paths, strings.TrimSuffix(path, filepath.Ext(path))+ext)
-		}
-	}
-	if len(paths) == 0 {
-		t.Fatal("docs/design/storage.md lists no files")
-	}
-	return paths
 }

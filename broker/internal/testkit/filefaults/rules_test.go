@@ -20,73 +20,19 @@ const (
 	keepsWarning                 // it serves every record; the file itself is a warning
 	namesOffsets                 // it serves the other records, and names the missing offsets
 	refusesStart                 // it names the file, and serves every record once that is moved away
+	temporary                    // it exists only during a change, whose own tests cut the power
 )
 
 // rules has the kinds as filesByKind names them.
 func rules() map[string]rule {
-	return map[string]rule{
-		".kafka_cleanshutdown":             staysWhole,
-		".lock":                            staysWhole,
-		"cleaner-offset-checkpoint":        staysWhole,
-		"log-start-offset-checkpoint":      staysWhole,
-		"meta.properties":                  staysWhole,
-		"recovery-point-offset-checkpoint": staysWhole,
-		"replication-offset-checkpoint":    staysWhole,
-
-		"gregor-commitlog":  namesOffsets,
-		"gregor-meta.db":    refusesStart,
-		"gregor-run.json":   staysWhole,
-		"gregor-scrub.json": staysWhole,
-
-		"gregor-sync-points": staysWhole,
-
-		"gregor-manifest":         staysWhole,
-		".gregor-N.N-delete:N":    staysWhole,
-		"gregor-replicas.ledger":  staysWhole,
-		"gregor-retention.ledger": staysWhole,
-
-		"gregor-identity":                         staysWhole,
-		"gregor-quorum:revision":                  staysWhole,
-		"gregor-quorum:snapshots:N-N-N:checksum":  staysWhole,
-		"gregor-quorum:identity.json":             staysWhole,
-		"gregor-quorum:original":                  staysWhole,
-		"gregor-quorum:raft.db":                   staysWhole,
-		"gregor-quorum:snapshots:N-N-N:meta.json": staysWhole,
-		"gregor-quorum:snapshots:N-N-N:state.bin": staysWhole,
-
-		"partition":                         namesOffsets,
-		"partition:oldest.log":              namesOffsets,
-		"partition:middle.log":              namesOffsets,
-		"partition:newest.log":              namesOffsets,
-		"partition:N.batches":               staysWhole,
-		"partition:N.index":                 staysWhole,
-		"partition:N.keyindex":              staysWhole,
-		"partition:N.snapshot":              staysWhole,
-		"partition:N.timeindex":             staysWhole,
-		"partition:N.txnindex":              staysWhole,
-		"partition:leader-epoch-checkpoint": staysWhole,
-		"partition:partition.metadata":      staysWhole,
-
-		"partition:tiered-needs-newer-gregor.cleaned:start-and-epochs": staysWhole,
-
-		"gregor-handover.json":             refusesStart,
-		"gregor-meta.location":             staysWhole,
-		"gregor-quorum.oldN:raft.db":       staysWhole,
-		"gregor-remote-store.json":         staysWhole,
-		"gregor-partitions-lost.txt":       keepsWarning,
-		"gregor-settings-lost.txt":         keepsWarning,
-		"gregor-revocations.json":          staysWhole,
-		"N-N.unreplayed":                   staysWhole,
-		"partition:gregor-missing-offsets": namesOffsets,
-		"partition:gregor-set-aside.txt":   keepsWarning,
-		"partition:N-N.damaged":            staysWhole,
-		"partition:N-N.torn":               staysWhole,
-		"partition:N-N.truncated":          staysWhole,
-		"partition:N-N.unconfirmed":        staysWhole,
-		"partition:N-N.unreplayed":         staysWhole,
-		"partition:rebuild-needed":         staysWhole,
-		"partition:rebuild:N.log":          staysWhole,
+	all := map[string]rule{}
+	for _, f := range files {
+		all[kindOf(strings.TrimSuffix(f.example, "/"))] = f.rule
 	}
+	for _, position := range []string{"oldest", "middle", "newest"} {
+		all["partition:"+position+".log"] = all["partition:N.log"]
+	}
+	return all
 }
 
 // filesByKind returns the relative paths of the files and the partitions in a data directory.
