@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -40,10 +41,13 @@ func startThreeNodes(tb testing.TB, cfg Config) *Broker {
 	for _, node := range nodes {
 		node.AwaitReady(tb)
 	}
-	client := nodes[0].Client(tb)
+	var brokers []*kgo.Broker
+	for _, node := range nodes {
+		brokers = append(brokers, node.Client(tb).SeedBrokers()[0])
+	}
 	for deadline := time.Now().Add(startLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		m, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(tb.Context(), client)
-		if err != nil || len(m.Brokers) < len(nodes) || m.ControllerID < 0 {
+		m := formed(tb, brokers)
+		if m == nil {
 			continue
 		}
 		if m.Brokers[0].NodeID == m.ControllerID {
@@ -57,4 +61,16 @@ func startThreeNodes(tb testing.TB, cfg Config) *Broker {
 	}
 	tb.Fatalf("three nodes have no controller after %v:\n%s", startLimit, tail(nodes[0].Log(), 4000))
 	return nil
+}
+
+// formed returns the metadata once every node lists all nodes and a controller, and nil until then.
+func formed(tb testing.TB, brokers []*kgo.Broker) (m *kmsg.MetadataResponse) {
+	for _, b := range brokers {
+		var err error
+		m, err = (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(tb.Context(), b)
+		if err != nil || len(m.Brokers) < len(brokers) || m.ControllerID < 0 {
+			return nil
+		}
+	}
+	return m
 }

@@ -63,15 +63,22 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	return resp
 }
 
-// controller returns the controller that clients are told of. A controller that turns clients away guesses its
-// successor, because librdkafka would wait for a missing one without asking again. gregor's commands are told of none.
+// controller returns the controller that clients are told of. gregor's commands get no substitute for it.
 func (h *Handlers) controller(req api.Request) int32 {
 	live := h.Cluster.Snapshot()
+	isClient := req.Conn != nil && req.Conn.SoftwareName != peers.SoftwareName
+	if isClient && live.Controller >= 0 && !live.IsLive(live.Controller) {
+		// A broker that has just joined knows the controller's id before its address. Sarama fails at once on an id
+		// that is not among the brokers, so this broker takes the requests and forwards them.
+		return live.Self
+	}
 	if live.Controller != live.Self || !h.Gate.DisownsController() {
 		return live.Controller
 	}
+	// A controller that turns clients away guesses its successor, because librdkafka would wait for a missing one
+	// without asking again.
 	for _, id := range live.IDs() {
-		if id != live.Self && req.Conn != nil && req.Conn.SoftwareName != peers.SoftwareName {
+		if id != live.Self && isClient {
 			return id
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 )
@@ -54,5 +55,21 @@ func TestDescribeClusterEndpointTypes(t *testing.T) {
 				t.Errorf("v%d type %d: %d %q", v, kind, resp.ErrorCode, kafkatest.Text(resp.ErrorMessage))
 			}
 		}
+	}
+}
+
+// A broker that has just joined has read the controller's id, and has yet to be told of the other brokers.
+func TestControllerIsAmongTheListedBrokers(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	b.Cluster().Update(func(s *cluster.Snapshot) { s.Controller = brokertest.Neighbour })
+	controller := func() int32 {
+		return kafkatest.Do[*kmsg.MetadataResponse](b.Dial(), 9, kmsg.NewPtrMetadataRequest()).ControllerID
+	}
+	if got := controller(); got != b.NodeID() {
+		t.Errorf("the controller is %d, whose address is unknown", got)
+	}
+	b.AddNeighbour()
+	if got := controller(); got != brokertest.Neighbour {
+		t.Errorf("the controller is %d, although the real one is listed", got)
 	}
 }
