@@ -122,7 +122,7 @@ func (f *Follower) StartOver(offset int64, prepare func(floor int64) error) erro
 	return f.log.changeFiles(f.check, func() error { return f.startOver(offset, prepare) })
 }
 
-// restartAtLogStart runs inside Log.change.
+// startOver runs inside Log.change.
 func (f *Follower) startOver(offset int64, prepare func(floor int64) error) error {
 	l := f.log
 	// A crash can leave any number of the old segments, or none.

@@ -37,7 +37,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	return l.changeFiles(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
 }
 
-// restartAtLogStart does it with Log.mu held, alone.
+// startOver does it with Log.mu held, alone.
 func (l *Log) startOver(offset int64) (err error) {
 	defer func() {
 		if err != nil {
