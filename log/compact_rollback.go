@@ -2,7 +2,6 @@ package log
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"path/filepath"
@@ -159,11 +158,7 @@ func (s *unsizedSwap) keepAndReport() error {
 		return err
 	}
 	for _, f := range s.originals {
-		path := s.path(f.base, f.ext)
-		kept := fmt.Sprintf("%s.%d.cut", path, s.now().UnixMilli())
-		s.logger.Warn("keeping a segment that an interrupted compaction replaces; delete the renamed file if you do "+
-			"not need it", "file", path, "renamed", kept)
-		if err := errors.Join(s.fs.Rename(path, kept), s.fs.SyncDir(s.Dir())); err != nil {
+		if err := s.keepOriginal(s.path(f.base, f.ext)); err != nil {
 			return err
 		}
 	}

@@ -6,34 +6,46 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/osfile"
+	"gregor/internal/logapi/kept"
 	"gregor/log/vfs"
 )
 
-// A truncation below the high watermark removes records that consumers may have read, which happens after an unclean
-// election. They are kept in the partition's directory, under a name that Kafka ignores, in the format of a segment.
-const (
-	savedExt      = ".truncated"
-	maxSavedBytes = 64 << 20 // of one truncation
-	maxSavedFiles = 4        // of one log
-)
+// This file sets aside the records that leave a log for any reason but retention and compaction. Package kept has the
+// table of these files: how many stay, whether they expire, and whether they move with their partition.
 
-// saveCommitted copies what a truncation at cut removes, if any of it is below the high watermark. A failure does not
-// stop the truncation, since the replica could then never catch up. It runs inside Log.change.
+// UnconfirmedExt names a copy of truncated records that were not known to be committed. Kafka ignores such files.
+const UnconfirmedExt = kept.Unconfirmed
+
+// maxSavedBytes limits the copy that one truncation makes.
+const maxSavedBytes = 64 << 20
+
+// keptName returns a name for a copy of the records from offset on.
+func (l *Log) keptName(offset int64, ext string) string {
+	return fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(offset, ext))
+}
+
+// cutName returns the new path of a segment's file that is set aside as a whole.
+func (l *Log) cutName(path string) string {
+	return fmt.Sprintf("%s.%d%s", path, l.now().UnixMilli(), kept.Cut)
+}
+
+// saveCommitted copies what a truncation at cut removes, if consumers may have read any of it, as after an unclean
+// election. A failure does not stop the truncation, or the replica could never catch up. It runs inside Log.change.
 func (l *Log) saveCommitted(cut mark) {
 	high := l.HighWatermark()
 	if cut.offset >= high {
 		return
 	}
 	logger := l.logger.With("dir", l.Dir(), "offset", cut.offset, "high_watermark", high, "end", l.EndOffset())
-	path := filepath.Join(l.Dir(), l.keptName(cut.offset, savedExt))
-	l.pruneKept(savedExt)
+	path := filepath.Join(l.Dir(), l.keptName(cut.offset, kept.Truncated))
+	l.pruneKept(kept.Truncated)
 	saved, whole, err := l.copyFrom(cut, path)
 	if err != nil {
 		_ = l.fs.Remove(path) // it may not exist
@@ -42,11 +54,6 @@ func (l *Log) saveCommitted(cut mark) {
 	}
 	logger.Warn("truncating committed records that the leader lacks, as after an unclean election; "+
 		"gregor repair prints or deletes their copy", "copy", path, "bytes", saved, "complete", whole)
-}
-
-// keptName returns a name for a copy of the records from offset on.
-func (l *Log) keptName(offset int64, ext string) string {
-	return fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(offset, ext))
 }
 
 // copyFrom durably copies up to maxSavedBytes of the log, from the given mark on, into a new file.
@@ -81,29 +88,44 @@ func (s *segment) copyTo(w io.Writer, pos, size int64) (int64, error) {
 	return io.Copy(w, io.NewSectionReader(file, pos, size))
 }
 
-// keepSegment keeps the records of a segment after the cut under another name. After a power cut they were never synced,
+// keepSegment renames a segment that recovery removes from the log. After a power cut its records were never synced,
 // but a segment that was deleted or truncated by hand leaves the same gap.
 func (r *recovery) keepSegment(s *segment) error {
 	info, err := r.fs.Stat(s.path(logExt))
 	if err != nil || info.Size() == 0 {
 		return err
 	}
-	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
+	renamed := r.cutName(s.path(logExt))
 	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
 		"a segment was deleted or truncated; gregor repair prints or deletes the renamed file",
-		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
-	return r.fs.Rename(s.path(logExt), kept)
+		"file", s.path(logExt), "renamed", renamed, "bytes", info.Size(), "offset", r.end)
+	return r.fs.Rename(s.path(logExt), renamed)
 }
 
-// belowStartSuffix ends the name of a segment that was set aside below an unproven log start. It has the base offset of
-// the next segment, and tells the file from other *.cut files, whose offsets may have been used again.
-func belowStartSuffix(next int64) string { return fmt.Sprintf(".before-%d.cut", next) }
+// renameBelowStart sets aside the first n segments, which lie below a log start that has no checksum.
+func (r *recovery) renameBelowStart(n int) error {
+	stamp := fmt.Sprintf(".%d", r.now().UnixMilli())
+	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
+		"or see docs/reference/damage.md#what-a-start-cannot-notice",
+		"dir", r.Dir(), "start", r.StartOffset(), "suffix", stamp+".*"+kept.Cut)
+	for i, s := range r.list[:n] {
+		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+stamp+kept.BelowStart(r.list[i+1].base)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-// tornExt names the copy of a tail that looks like a torn write. A power cut can take the sync point that would have
-// shown it to be damage.
-const tornExt = ".torn"
+// keepOriginal durably sets aside the file of a segment that an interrupted compaction replaces.
+func (l *Log) keepOriginal(path string) error {
+	renamed := l.cutName(path)
+	l.logger.Warn("keeping a segment that an interrupted compaction replaces; delete the renamed file if you do "+
+		"not need it", "file", path, "renamed", renamed)
+	return errors.Join(l.fs.Rename(path, renamed), l.fs.SyncDir(l.Dir()))
+}
 
-// keepTorn copies a torn tail to a file, unless it is only zeros. A full disk is an error only if it has intact batches.
+// keepTorn copies a tail that looks like a torn write, unless it is only zeros. It may be damage, because a power cut
+// can take the sync point that would show that. A full disk is an error only if the tail has intact batches.
 func (t *segmentTail) keepTorn() (name string, err error) {
 	_, hasBatches := t.nextIntact(math.MaxInt64)
 	if _, ok := t.batchAt(t.start, true); ok {
@@ -112,8 +134,8 @@ func (t *segmentTail) keepTorn() (name string, err error) {
 	if !hasBatches && t.isBlank() || t.err != nil {
 		return "", t.err
 	}
-	t.pruneKept(tornExt)
-	name = t.keptName(t.end, tornExt)
+	t.pruneKept(kept.Torn)
+	name = t.keptName(t.end, kept.Torn)
 	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
 		return "", nil
 	}
@@ -130,11 +152,9 @@ func (t *segmentTail) isBlank() bool {
 	return true
 }
 
-// damagedExt names the copy of bytes that recovery has removed although they were durable. Only an operator deletes it.
-const damagedExt = ".damaged"
-
+// keepDamaged copies bytes that recovery removes although they were durable.
 func (r *recovery) keepDamaged(content io.Reader) error {
-	name := r.keptName(r.end, damagedExt)
+	name := r.keptName(r.end, kept.Damaged)
 	if err := r.copyAside(name, content); err != nil {
 		return err
 	}
@@ -143,27 +163,14 @@ func (r *recovery) keepDamaged(content io.Reader) error {
 	return nil
 }
 
-// unreplayedExt names the copy of entries that do not continue the log.
-const unreplayedExt = ".unreplayed"
-
-// keepUnreplayed saves the appends for which the log has no place.
+// keepUnreplayed copies the appends in the commit log that do not continue the log.
 func (r *recovery) keepUnreplayed() error {
-	var batches bytes.Buffer
-	for i, e := range r.redo.Entries {
-		if e.End <= r.end {
-			continue
-		}
-		b, err := r.redo.Bytes(&r.redo.Entries[i])
-		if err != nil {
-			return err
-		}
-		batches.Write(b)
+	batches, err := r.redo.BytesAbove(r.end)
+	if err != nil || len(batches) == 0 {
+		return err
 	}
-	if batches.Len() == 0 {
-		return nil
-	}
-	name := r.keptName(r.end, unreplayedExt)
-	if err := r.copyAside(name, &batches); err != nil {
+	name := r.keptName(r.end, kept.Unreplayed)
+	if err := r.copyAside(name, bytes.NewReader(batches)); err != nil {
 		return err
 	}
 	r.logger.Warn("the last records in the commit log do not continue the log and are saved in a file; they were not "+
@@ -186,31 +193,20 @@ func (r *recovery) copyAside(name string, content io.Reader) error {
 // pruneKept makes room for one more copy by removing the oldest.
 func (l *Log) pruneKept(ext string) {
 	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
-	var names []string
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ext) {
-			names = append(names, e.Name())
-		}
-	}
-	slices.Sort(names)
-	for _, name := range names[:max(len(names)-maxSavedFiles+1, 0)] {
-		path := filepath.Join(l.Dir(), name)
+	for _, e := range kept.Surplus(entries, ext) {
+		path := filepath.Join(l.Dir(), e.Name())
 		l.logger.Warn("removing the oldest copy of truncated records", "file", path, "error", l.fs.Remove(path))
 	}
 }
 
-// UnconfirmedExt names a copy of truncated records that were not known to be committed. Kafka ignores such files.
-const UnconfirmedExt = ".unconfirmed"
-
-// expireCopies removes the copies that ordinary crashes leave once the log start has passed their offsets. Nobody is
-// asked to look at them, so they would keep records beyond their retention. The next deletion tries again.
+// expireCopies removes the copies that expire and lie below the log start. After a failure, the next call tries again.
 func (l *Log) expireCopies(start int64) {
 	entries, _ := l.fs.List(l.Dir())
 	for _, e := range entries {
-		ext := filepath.Ext(e.Name())
-		if ext != tornExt && ext != UnconfirmedExt {
+		if kind, _ := kept.Of(e.Name()); !kind.Expires {
 			continue
 		}
+		ext := filepath.Ext(e.Name())
 		for part := range strings.SplitSeq(strings.TrimSuffix(e.Name(), ext), "-") {
 			if offset, _, ok := parseFileName(part + ext); ok && offset < start {
 				_ = l.fs.Remove(filepath.Join(l.Dir(), e.Name()))
@@ -219,14 +215,10 @@ func (l *Log) expireCopies(start int64) {
 	}
 }
 
-// copySetAside copies the files that a recovery has left to the operator. They may have the only copy of some records.
-func (m *Move) copySetAside(ctx context.Context) error {
-	entries, err := m.log.fs.List(m.log.Dir())
-	if err != nil {
-		return err
-	}
+// copyKept copies those kept files in a listing of the log's directory that move with it, and are not copied yet.
+func (m *Move) copyKept(ctx context.Context, entries []fs.DirEntry) error {
 	for _, e := range entries {
-		if !slices.Contains([]string{damagedExt, unreplayedExt, ".cut"}, filepath.Ext(e.Name())) {
+		if kind, _ := kept.Of(e.Name()); !kind.Moves {
 			continue
 		}
 		if err := ctx.Err(); err != nil {

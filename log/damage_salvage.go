@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/logapi/kept"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -280,7 +281,7 @@ func findBelowStart(o *Options, offset, first int64) (names []string, err error)
 	}
 	for _, e := range slices.Backward(entries) {
 		base, ext, ok := parseFileName(e.Name())
-		if ok && offset < first && base < first && strings.HasSuffix(ext, belowStartSuffix(first)) {
+		if ok && offset < first && base < first && strings.HasSuffix(ext, kept.BelowStart(first)) {
 			names = append(names, e.Name())
 			first = base
 		}

@@ -61,8 +61,8 @@ func (r *recovery) keepBelowStart() error {
 	if r.StartOffset() == r.list[0].base {
 		return nil
 	}
-	below := r.list[:r.list.find(r.StartOffset())]
-	if len(below) == 0 {
+	below := r.list.find(r.StartOffset())
+	if below == 0 {
 		r.logger.Warn("a log start that has no checksum hides records; unless they were trimmed, see "+
 			"docs/reference/damage.md#what-a-start-cannot-notice",
 			"dir", r.Dir(), "first", r.list[0].base, "start", r.StartOffset())
@@ -71,15 +71,8 @@ func (r *recovery) keepBelowStart() error {
 	if err := r.Flush(); err != nil {
 		return err
 	}
-	stamp := fmt.Sprintf(".%d", r.now().UnixMilli())
-	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
-		"or see docs/reference/damage.md#what-a-start-cannot-notice",
-		"dir", r.Dir(), "start", r.StartOffset(), "suffix", stamp+".*.cut")
-	for i, s := range below {
-		suffix := stamp + belowStartSuffix(r.list[i+1].base)
-		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+suffix); err != nil {
-			return err
-		}
+	if err := r.renameBelowStart(below); err != nil {
+		return err
 	}
 	return r.DeleteBelowStart()
 }

@@ -70,7 +70,13 @@ func (m *Move) pace(ctx context.Context, n int) error {
 
 // Copy copies until little is left. The log is not held up.
 func (m *Move) Copy(ctx context.Context) error {
-	if err := m.copySetAside(ctx); err != nil {
+	m.log.files.Lock() // so that the listing has no copy that a truncation is still writing
+	entries, err := m.log.fs.List(m.log.Dir())
+	m.log.files.Unlock()
+	if err == nil {
+		err = m.copyKept(ctx, entries)
+	}
+	if err != nil {
 		return errors.Join(m.log.writable(), err)
 	}
 	// A limited copy must catch up, or Finish would hold appends for the whole backlog.
@@ -320,6 +326,13 @@ func (m *Move) complete(ctx context.Context) (segments, error) {
 	}
 	old := *l.list.Load()
 	if _, err := m.pass(ctx, old); err != nil {
+		return nil, err
+	}
+	entries, err := l.fs.List(l.Dir())
+	if err == nil {
+		err = m.copyKept(ctx, entries) // a truncation may have added one since Copy began
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, offset := range l.snapshots.offsets {

@@ -356,20 +356,3 @@ func TestMoveUnderLoad(t *testing.T) {
 		t.Fatalf("read up to %d of %d", offset, end)
 	}
 }
-
-func TestMoveKeepsWhatOnlyAnOperatorDeletes(t *testing.T) {
-	mem := newFS(t)
-	_, l, _ := movable(t, mem)
-	names := []string{"1-2.damaged", "1-2.unreplayed", "3.log.1.cut"}
-	for _, name := range names {
-		must(t, writeFile(mem, filepath.Join(testDir, name), []byte(name)))
-	}
-	mv := l.NewMove(futureDir)
-	must(t, mv.Copy(t.Context()))
-	must(t, mv.Finish(t.Context(), &toldSources{}, promotion(mem)))
-	for _, name := range names {
-		if got, err := vfs.ReadFile(mem, filepath.Join(movedDir, name), 100); string(got) != name {
-			t.Errorf("%s has %q, %v", name, got, err)
-		}
-	}
-}

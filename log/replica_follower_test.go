@@ -279,7 +279,7 @@ func TestCommittedRecordsAreSavedBeforeTruncation(t *testing.T) {
 	f := l.Follow(0)
 	saved := func() (all []string) {
 		for name, content := range filesOf(t, o.FS) {
-			if strings.HasSuffix(name, savedExt) {
+			if strings.HasSuffix(name, ".truncated") {
 				all = append(all, content)
 			}
 		}
@@ -290,13 +290,13 @@ func TestCommittedRecordsAreSavedBeforeTruncation(t *testing.T) {
 	if len(saved()) > 0 {
 		t.Fatal("uncommitted records were saved")
 	}
-	for range maxSavedFiles + 2 {
+	for range 6 {
 		clock.advance(1e6)
 		mustFollow(t, f, leaders(t, 0, 6, 9, 12, 15, 18))
 		must(t, errors.Join(l.Flush(), f.SetHighWatermark(15), f.Truncate(7, noCheckpoints)))
 		wantHigh(t, l, 6)
 	}
-	want := slices.Repeat([]string{string(leaders(t, 0, 6, 9, 12, 15, 18))}, maxSavedFiles)
+	want := slices.Repeat([]string{string(leaders(t, 0, 6, 9, 12, 15, 18))}, 4)
 	if !slices.Equal(saved(), want) || !lines.has("truncating committed records") {
 		t.Fatalf("%d copies, which are not the truncated batches or were not logged", len(saved()))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/logapi/kept"
 	"gregor/log/internal/commitlog"
 )
 
@@ -25,7 +26,7 @@ func (d *Dir) dropRecords(names []string) {
 	for i, name := range names {
 		shared := d.commitLog.Partition(name)
 		if tp, _ := parseName(name); !wasDeleted[tp] && !slices.Contains(d.replayedElsewhere, tp) {
-			file := fmt.Sprintf("%d-%d.unreplayed", d.opts.Now().UnixMilli(), i)
+			file := fmt.Sprintf("%d-%d%s", d.opts.Now().UnixMilli(), i, kept.Unreplayed)
 			logger := d.opts.Logger.With("dir", d.Path(), "partition", name)
 			if saved, err := d.saveRecords(shared, d.read[recoveryPoints][tp], file); err != nil {
 				logger.Error("the commit log keeps the newest records of a partition that is not in the directory, because "+
@@ -47,19 +48,9 @@ func (d *Dir) saveRecords(shared *commitlog.Partition, recoveryPoint int64, name
 		return false, err
 	}
 	defer replay.Close()
-	var batches []byte
-	for i, e := range replay.Entries {
-		if e.End <= recoveryPoint {
-			continue
-		}
-		b, err := replay.Bytes(&replay.Entries[i])
-		if err != nil {
-			return false, err
-		}
-		batches = append(batches, b...)
-	}
-	if len(batches) == 0 {
-		return false, nil
+	batches, err := replay.BytesAbove(recoveryPoint)
+	if err != nil || len(batches) == 0 {
+		return false, err
 	}
 	if err := atomicfile.WriteSynced(d.opts.FS, filepath.Join(d.Path(), name), batches); err != nil {
 		return false, err

@@ -33,6 +33,20 @@ func (r *Replay) Bytes(e *Entry) ([]byte, error) {
 	return r.buf, nil
 }
 
+// BytesAbove returns the bytes of all appends that end above offset, in order.
+func (r *Replay) BytesAbove(offset int64) (all []byte, err error) {
+	for i, e := range r.Entries {
+		if e.End > offset {
+			b, err := r.Bytes(&r.Entries[i])
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, b...)
+		}
+	}
+	return all, nil
+}
+
 // Close ends the reading.
 func (r *Replay) Close() {
 	if r.file != nil {

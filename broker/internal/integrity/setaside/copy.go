@@ -8,20 +8,16 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/logapi/kept"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
-const (
-	// earlierUnconfirmed is how many copies of earlier truncations a log keeps.
-	earlierUnconfirmed = 3
-	maxNameLength      = 255
-)
+const maxNameLength = 255
 
 // Name returns a name for a stray directory, which is the same for the same key.
 func Name(id logdir.TopicPartition, key string) string {
@@ -52,13 +48,12 @@ func CopyUnconfirmed(fsys vfs.FS, l *log.Log, from int64) (path string, err erro
 	if err != nil {
 		return "", err
 	}
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != log.UnconfirmedExt })
-	for _, e := range entries[:max(len(entries)-earlierUnconfirmed, 0)] {
+	for _, e := range kept.Surplus(entries, kept.Unconfirmed) {
 		_ = fsys.Remove(filepath.Join(l.Dir(), e.Name())) // the next copy tries again
 	}
 	epoch, _ := l.LatestEpoch()
 	err = eachSegment(l, from, math.MaxInt64, func(base int64, batches *io.SectionReader) error {
-		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, log.UnconfirmedExt))
+		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, kept.Unconfirmed))
 		return writeFile(fsys, path, batches)
 	})
 	return path, err

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/logapi/kept"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -40,16 +41,9 @@ type kind struct {
 // asideSuffix and a number end the name that File gives.
 const asideSuffix = ".aside"
 
-// kinds is the one table of what is set aside. The first row that matches counts.
+// kinds lists what is set aside in a log directory itself. Package kept lists the files of a partition.
 var kinds = []kind{
-	{fileOfPartition, "*.torn", true, "an incomplete write, which is normal after a power cut"},
-	{fileOfPartition, "*.damaged", true, "damaged bytes that were cut out of a segment"},
-	{fileOfPartition, "*.before-*.cut", true, "a segment below the log start, needed only if that start is wrong"},
-	{fileOfPartition, "*.cut", true, "a segment that came after an incomplete write or an interrupted compaction"},
-	{fileOfPartition, "*.unreplayed", true, "records from the commit log that came after an incomplete write"},
-	{fileOfPartition, "*.truncated", true, "committed records that a new leader lacked; this may be their only copy"},
-	{fileOfPartition, "*.unconfirmed", true, "records that were never committed, unless the metadata was restored"},
-	{fileOfLogDir, "*.unreplayed", true, "the newest records of a partition that was gone after a crash"},
+	{fileOfLogDir, "*" + kept.Unreplayed, true, "the newest records of a partition that was gone after a crash"},
 	{fileOfLogDir, "gregor-commitlog.stale", false, "a commit log that was damaged or out of date"},
 	{fileOfLogDir, "*" + asideSuffix + "[0-9]*", false, "a file that kept the broker from starting"},
 	{dirOfLogDir, "*-stray", true, "a replica that was replaced; after an accepted loss, an unclean election or two " +
@@ -64,6 +58,10 @@ var (
 
 // kindOf matches no symbolic link.
 func kindOf(e fs.DirEntry, places ...place) (kind, bool) {
+	if slices.Contains(places, fileOfPartition) {
+		k, ok := kept.Of(e.Name())
+		return kind{place: fileOfPartition, records: true, reason: k.Reason}, ok && e.Type().IsRegular()
+	}
 	for _, k := range kinds {
 		isRightType := e.Type().IsRegular()
 		if k.place == dirOfLogDir {

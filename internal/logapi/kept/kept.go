@@ -1,0 +1,70 @@
+// Package kept is the one table of the files in which a partition keeps records that have left its log. The files have
+// the format of a segment, and names that Kafka ignores. Package log writes them, and gregor repair lists them.
+package kept
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// The extensions of the files. Frozen: these are on disk.
+const (
+	Torn        = ".torn"
+	Damaged     = ".damaged"
+	Cut         = ".cut"
+	Unreplayed  = ".unreplayed"
+	Truncated   = ".truncated"
+	Unconfirmed = ".unconfirmed"
+
+	belowStart = ".before-"
+)
+
+// Kind says how long the files of one kind stay. A rebuild of the replica removes none of them.
+type Kind struct {
+	ext, infix string
+	// Newest is how many copies a partition keeps. If it is 0, only an operator deletes them.
+	Newest int
+	// Expires is set for what ordinary crashes leave. Nobody is asked to look at such a file, so it is deleted when the
+	// log start passes its offset. Otherwise it would keep records beyond their retention.
+	Expires bool
+	// Moves is set if the file may be the only copy of committed records, and so follows its partition to another disk.
+	Moves bool
+	// Reason tells an operator what the file holds.
+	Reason string
+}
+
+// Of returns the kind of a file in a partition's directory, or the zero Kind. The first row that matches counts.
+func Of(name string) (_ Kind, ok bool) {
+	ext := filepath.Ext(name)
+	for _, k := range [...]Kind{
+		{Torn, "", 4, true, false, "an incomplete write, which is normal after a power cut"},
+		{Damaged, "", 0, false, true, "damaged bytes that were cut out of a segment"},
+		{Cut, belowStart, 0, false, true, "a segment below the log start, needed only if that start is wrong"},
+		{Cut, "", 0, false, true, "a segment that came after an incomplete write or an interrupted compaction"},
+		{Unreplayed, "", 0, false, true, "records from the commit log that came after an incomplete write"},
+		{Truncated, "", 4, false, true, "committed records that a new leader lacked; this may be their only copy"},
+		{Unconfirmed, "", 4, true, false, "records that were never committed, unless the metadata was restored"},
+	} {
+		if k.ext == ext && strings.Contains(name, k.infix) {
+			return k, true
+		}
+	}
+	return Kind{}, false
+}
+
+// Surplus returns the oldest files of a sorted listing that must be removed to make room for one more with ext.
+func Surplus(entries []fs.DirEntry, ext string) []fs.DirEntry {
+	k, _ := Of(ext)
+	if k.Newest == 0 {
+		return nil
+	}
+	copies := slices.DeleteFunc(slices.Clone(entries), func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) != ext })
+	return copies[:max(len(copies)-k.Newest+1, 0)]
+}
+
+// BelowStart ends the name of a segment that was set aside below an unproven log start. next is the base offset of the
+// following segment. The suffix tells the file from other Cut files, whose offsets may have been used again.
+func BelowStart(next int64) string { return fmt.Sprintf("%s%d%s", belowStart, next, Cut) }
