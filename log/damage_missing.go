@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"
@@ -150,9 +151,7 @@ func (l *Log) writeFiller(offset int64) error {
 		}
 	}
 	epoch, _ := l.LatestEpoch()
-	filler := batch.AppendEmpty(nil, &batch.Header{
-		Magic: 2, LeaderEpoch: epoch, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-	})
+	filler := tierlog.Filler(0, 0, epoch) // write assigns the offset
 	h, err := batch.ReadHeader(filler)
 	if err != nil {
 		return err

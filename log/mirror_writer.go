@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -54,9 +55,7 @@ func (w mirrorWriter) Append(records []byte) (int, error) {
 }
 
 func (w mirrorWriter) SkipTo(end int64) error {
-	_, err := w.Append(batch.AppendEmpty(nil, &batch.Header{
-		BaseOffset: end - 1, Magic: 2, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-	}))
+	_, err := w.Append(tierlog.Filler(end-1, end-1, w.follower.epoch))
 	return err
 }
 

@@ -1,5 +1,7 @@
 package tierlog
 
+import "gregor/log/batch"
+
 // A log that may have lost its end skips offsets. An empty batch spans them, and a second one ends a range that is too
 // wide for one. A consumer that has read all records before the range commits its first offset, and would be out of
 // range if the log started later. So the range begins a segment, which retention deletes only with the next record.
@@ -12,6 +14,15 @@ const (
 
 	emptyBatch = 61 // the size of a batch without records
 )
+
+// Filler returns an empty batch that spans the offsets from first to last. A log that appends it continues after last,
+// and consumers that read it move there too.
+func Filler(first, last int64, leaderEpoch int32) []byte {
+	return batch.AppendEmpty(nil, &batch.Header{
+		BaseOffset: first, LastDelta: int32(last - first), LeaderEpoch: leaderEpoch, Magic: 2, MaxTimestamp: -1,
+		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+	})
+}
 
 // OnlySkips reports whether a segment with that many bytes and offsets is part of a skipped range, and has no record.
 // continues says that the same holds for the segment before it.

@@ -3,7 +3,6 @@ package seed
 import (
 	"gregor/internal/logapi/tierlog"
 	"gregor/log"
-	"gregor/log/batch"
 )
 
 // The bounds of the number of offsets that are left out after a loss.
@@ -37,10 +36,7 @@ func SkipLost(l *log.Log, f *log.Follower, next int64) error {
 // span begins at the log end, so that retention keeps that position valid; see tierlog.OnlySkips.
 func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	end := l.EndOffset()
-	_, err := f.Append(batch.AppendEmpty(nil, &batch.Header{
-		BaseOffset: end, LastDelta: int32(min(next-end, maxReserve) - 1), LeaderEpoch: epoch, Magic: 2, MaxTimestamp: -1,
-		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-	}))
+	_, err := f.Append(tierlog.Filler(end, min(next, end+maxReserve)-1, epoch))
 	if err == nil && l.EndOffset() < next { // one batch cannot span that many
 		err = SkipTo(l, f, next)
 	}

@@ -87,10 +87,7 @@ func (w *Writer) Finish() error {
 // SkipTo continues a log at a later offset, after an empty batch.
 func SkipTo(l *log.Log, f *log.Follower, next int64) error {
 	epoch, _ := l.LatestEpoch()
-	_, err := f.Append(batch.AppendEmpty(nil, &batch.Header{
-		BaseOffset: next - 1, LeaderEpoch: epoch, Magic: 2, MaxTimestamp: -1,
-		ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
-	}))
+	_, err := f.Append(tierlog.Filler(next-1, next-1, epoch))
 	return err
 }
 
