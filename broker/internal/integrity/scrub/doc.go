@@ -1,5 +1,5 @@
 // Package scrub finds damage in the stored segments of a broker, and repairs it from other replicas. See
-// docs/design/scrubbing.md.
+// docs/design/integrity.md.
 //
 // Three things make it read a segment with log.Log.Scrub: the background pass (pass.go), a suspicion that a reader has
 // raised (suspects.go), and the command gregor cluster scrub (request.go). What they find is repaired in place

@@ -5,7 +5,7 @@
 // local segment. The file has no name, so it ends with the process and no program finds it in the directory. Of the
 // indexes, a few entries for each chunk stay in memory.
 //
-// A read never waits: it starts the load, and says when to try again. See docs/design/tiered-reads.md.
+// A read never waits: it starts the load, and says when to try again. See docs/design/tiered.md.
 //
 // Locks:
 //   - Reader.mu: the cache, the loads and the borders of all indexes; never held over I/O
