@@ -127,6 +127,18 @@ func (l *Log) formerEnd(end int64) int64 {
 // fillerSize is the size of a segment that has only an empty batch.
 const fillerSize = batch.HeaderSize
 
+// guardMissingRecords is the last step of Open that deals with damage. It keeps missing records from turning into wrong
+// ones: an aborted transaction that counts as committed, segments deleted for a wrong log start, or offsets used twice.
+func (r *recovery) guardMissingRecords() error {
+	if err := r.holdUndecided(); err != nil {
+		return err
+	}
+	if err := r.keepBelowStart(); err != nil || r.replicated {
+		return err
+	}
+	return r.SkipLostEnd()
+}
+
 // SkipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. A
 // filler, which is an empty batch with the last of them, takes consumers to the new end. It has a segment of its own,
 // so the lost files can be put back. Open calls it unless the log is a replica, which can usually fetch the records.

@@ -6,17 +6,21 @@ import (
 	"gregor/log/internal/commitlog"
 )
 
-// Open opens the log in o.Dir, or makes it, and recovers it as far as needed: after a clean stop the newest segment is looked at,
-// after a crash everything above the recovery point is checked and what is not whole is cut off. Damage below the recovery
-// point is a *CorruptError and nothing is changed, but a Loss in a log that has Options.Contents and no replicas.
+// Open opens or creates the log in o.Dir, and recovers it. After a clean stop it reads only the end of the newest
+// segment. After a crash it verifies every batch above the recovery point, and truncates the log at the first
+// incomplete one. The high watermark then starts at the recovery point, and advances with the first sync.
 //
-// When the log was not closed cleanly, the high watermark starts at the recovery point and moves on with the first sync.
+// Damage below the recovery point is a *CorruptError, and nothing is changed. In a log that has Options.Contents and no
+// replicas, it becomes a Loss instead.
 func Open(o Options) (*Log, error) {
 	l := newLog(o)
 	l.fs = l.handles.Reclaiming(l.fs)
-	r := &recovery{Log: l, recoveryPoint: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), cleanStop: o.Clean,
-		headersOnly: o.Clean || o.FastBoot, fastBoot: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
-		replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents, checkStart: o.CheckStart}
+	r := &recovery{
+		Log: l, recoveryPoint: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0),
+		cleanStop: o.Clean, headersOnly: o.Clean || o.FastBoot, fastBoot: o.FastBoot, keepGaps: o.KeepGaps,
+		link: o.Link, replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents,
+		checkStart: o.CheckStart,
+	}
 	shared := commitLogOf(o.Committer)
 	err := r.readCommitLog(shared)
 	defer r.redo.Close()
@@ -33,13 +37,7 @@ func Open(o Options) (*Log, error) {
 	l.purges.add(l.EndOffset(), nil)
 	l.changed = l.changed || !r.cleanStop
 	if err = r.proveUnsynced(); err == nil {
-		err = r.holdUndecided()
-	}
-	if err == nil {
-		err = r.keepBelowStart()
-	}
-	if err == nil && !r.replicated {
-		err = l.SkipLostEnd()
+		err = r.guardMissingRecords()
 	}
 	if err != nil {
 		l.Abandon()
@@ -61,43 +59,58 @@ func Open(o Options) (*Log, error) {
 	return l, nil
 }
 
-// recovery is the state of an Open.
+// recovery is the state of one call of Open.
 type recovery struct {
 	*Log
-	inv           *inventory
-	recoveryPoint int64 // recovery point
-	visible       int64 // what consumers may have seen for sure: a log start that was moved is below the high watermark
-	cleanStop     bool  // everything is durable
-	headersOnly   bool  // look at headers only
-	fastBoot      bool  // and do not even compare with what should be there
+	// These five steer the recovery. Each step of run says which of them it may change.
+	recoveryPoint int64     // all records below it were durable
+	cleanStop     bool      // the log was closed, so all its records are durable
+	headersOnly   bool      // checksums are not verified
+	fastBoot      bool      // the log is not compared with the recovery point either
+	storedEpochs  epochList // the leader epoch checkpoint, or nil if it is missing or wrong
 
-	keepGaps bool               // Options.KeepGaps
-	link     func(string) error // Options.Link
+	keepGaps   bool               // Options.KeepGaps
+	link       func(string) error // Options.Link
+	replicated bool               // Options.Replicated
+	committed  int64              // Options.HighWatermark
+	checkStart bool               // Options.CheckStart
+	contents   string             // Options.Contents
 
-	replicated bool  // Options.Replicated
-	committed  int64 // Options.HighWatermark
-	checkStart bool  // Options.CheckStart
+	inv         *inventory
+	sizes       map[int64]int64 // the cache of fileSize
+	lastFileEnd mark            // the cache of cachedFileEnd
 
-	list         segments
-	end          int64     // log end offset so far
-	high         mark      // the first point between batches at visible or above, or the end if there is none
-	cut          bool      // something was cut off or removed
-	storedEpochs epochList // the checkpoint; nil: none
-	foundEpochs  epochList // with the epochs of the batches that were read
+	list        segments
+	end         int64      // the log end offset so far
+	visible     int64      // the high watermark had reached this: the recovery point, or a higher log start
+	high        mark       // the first batch boundary at or above visible, or else the log end
+	cut         bool       // a segment was truncated or removed, so the directory needs a sync
+	foundEpochs epochList  // storedEpochs, and those of the batches that were read
+	replayed    []*segment // their transaction indexes are built from their batches
 
-	contents    string          // Options.Contents
-	sizes       map[int64]int64 // see fileSize
-	lastFileEnd mark            // see reach
-
-	replayed []*segment // whose transaction index comes from the replay
-
-	redo   *commitlog.Replay // what the commit log has above the recovery point
+	redo   *commitlog.Replay // the appends in the commit log above the recovery point
 	redone int               // how many of its entries are in the segments
 	tailEvidence
 }
 
+// run recovers the log in three steps. Their I/O is ordered so that a crash at any point loses no record.
 func (r *recovery) run(logStart int64) error {
-	var err error
+	if err := r.compareWithEvidence(logStart); err != nil {
+		return err
+	}
+	logStart = r.confirmedTieredStart(logStart)
+	if err := r.loadSegments(logStart); err != nil {
+		return err
+	}
+	return r.rebuildState(logStart)
+}
+
+// compareWithEvidence lists the directory, and compares its files with what LossFile, Options.Contents and the commit
+// log say they held. Missing records become Losses.
+//
+// It sets storedEpochs. It may raise recoveryPoint to that of Options.Contents, lower it to where a known loss begins,
+// and clear fastBoot. It changes neither cleanStop nor headersOnly.
+func (r *recovery) compareWithEvidence(logStart int64) (err error) {
 	if r.inv, err = r.takeInventory(r.contents); err != nil {
 		return err
 	}
@@ -117,10 +130,15 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	r.foundEpochs = r.storedEpochs
-	if err := r.recreateSegments(); err != nil {
-		return err
-	}
-	logStart = r.confirmedTieredStart(logStart)
+	return r.recreateSegments()
+}
+
+// loadSegments reads the segments, replays the commit log into them, truncates a torn tail, and checks that the log
+// reaches the recovery point.
+//
+// It may clear cleanStop, headersOnly and fastBoot, if the files need a full check after all. It may lower
+// recoveryPoint to where a loss begins. It does not change storedEpochs.
+func (r *recovery) loadSegments(logStart int64) error {
 	if err := r.loadAll(logStart); err != nil {
 		return err
 	}
@@ -128,9 +146,15 @@ func (r *recovery) run(logStart int64) error {
 		return err
 	}
 	if r.end < r.recoveryPoint && !r.fastBoot {
-		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(),
-			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.recoveryPoint, missingAdvice)}
+		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(), Err: fmt.Errorf(
+			"the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.recoveryPoint, missingAdvice)}
 	}
+	return nil
+}
+
+// rebuildState publishes the segments, and restores the log start, the high watermark, the leader epochs and the
+// producer state. It changes none of the five fields that steer the recovery.
+func (r *recovery) rebuildState(logStart int64) error {
 	if err := r.markKafkasTier(logStart); err != nil {
 		return err
 	}
@@ -154,7 +178,7 @@ func (r *recovery) run(logStart int64) error {
 	return nil
 }
 
-// publish makes the segments the log's.
+// publish hands the segments to the log, and sets its start, end and recovery point.
 func (r *recovery) publish(start int64) {
 	s := r.list.active()
 	list := r.list // a pointer into r would keep it and its inventory for the life of the log
