@@ -15,17 +15,12 @@ import (
 	"gregor/log/batch"
 )
 
-// leftovers are what a clean left that a crash ended, by the base offsets of their segments.
-type leftovers struct {
-	swaps   map[int64][]string // extensions of the files with .swap
-	cleaned int64              // the least base of a file with .cleaned, math.MaxInt64 if there is none
-}
-
 // recoverSwaps ends or takes back the compactions that an earlier process did not end. It does what Apache Kafka's start does with its own, so that the
 // directory may come from either. While a .cleaned file is there whose base is not above a swap's, not all files have got their .swap and nothing was
 // replaced: the swap is taken back. Else it is ended: the segments that it replaces go, and it gets their name. It reports whether files changed.
 func (l *Log) recoverSwaps(entries []fs.DirEntry, contents string) (bool, error) {
-	left := leftovers{swaps: make(map[int64][]string), cleaned: math.MaxInt64}
+	swaps := make(map[int64][]string)    // the extensions of the .swap files, by base offset
+	firstCleaned := int64(math.MaxInt64) // the lowest base offset of a .cleaned file
 	for _, e := range entries {
 		name, swap := strings.CutSuffix(e.Name(), swapExt)
 		name, cleaned := strings.CutSuffix(name, cleanedExt)
@@ -33,18 +28,18 @@ func (l *Log) recoverSwaps(entries []fs.DirEntry, contents string) (bool, error)
 		switch {
 		case !ok:
 		case cleaned:
-			left.cleaned = min(left.cleaned, base)
+			firstCleaned = min(firstCleaned, base)
 		case swap:
-			left.swaps[base] = append(left.swaps[base], ext)
+			swaps[base] = append(swaps[base], ext)
 		}
 	}
-	if len(left.swaps) == 0 {
+	if len(swaps) == 0 {
 		return false, nil
 	}
-	for _, base := range slices.Sorted(maps.Keys(left.swaps)) {
-		exts := left.swaps[base]
+	for _, base := range slices.Sorted(maps.Keys(swaps)) {
+		exts := swaps[base]
 		var err error
-		begun, sized := base < left.cleaned, false
+		begun, sized := base < firstCleaned, false
 		if begun && contents != "" {
 			if begun, sized, err = l.swapHasBegun(base, contents); err != nil {
 				return true, err
@@ -208,7 +203,7 @@ func (l *Log) readEntryAt(path string, offset int64) (e batch.Entry, data []byte
 		switch err := scan.next(); {
 		case err == nil && scan.entry.BaseOffset <= previous:
 			return e, nil, &CorruptError{File: path, Pos: scan.at, Err: errors.New("its offsets do not ascend")}
-		case err != nil && isDamage(err):
+		case isDamage(err):
 			return e, nil, &CorruptError{File: path, Pos: scan.pos, Err: err}
 		case err != nil:
 			return e, nil, err

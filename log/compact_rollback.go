@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/log/batch"
+	"gregor/log/vfs"
 )
 
 // unsizedSwap is a swap whose size is not on record. If it ends below the next segment, either compaction has removed
@@ -108,17 +109,8 @@ func (s *unsizedSwap) restorable() (files []fileKey, err error) {
 // liesWithin reports whether each batch of the swap is in the range of one of files, which end at ends.
 func (s *unsizedSwap) liesWithin(files []fileKey, ends []int64) (bool, error) {
 	path := s.path(s.base, logExt+swapExt)
-	file, err := s.fs.OpenRead(path)
-	if err != nil {
-		return false, err
-	}
-	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return false, err
-	}
 	within := true
-	_, err = SurveySegment(file, path, 0, size, false, func(_ int64, e batch.Entry) error {
+	err := surveyFile(s.fs, path, path, false, func(_ vfs.File, _ int64, e batch.Entry) error {
 		i, _ := slices.BinarySearch(ends, e.LastOffset+1)
 		within = within && i < len(files) && files[i].base <= e.BaseOffset
 		return nil

@@ -56,26 +56,23 @@ func (c *cleaner) cleanGroup(old segments) error {
 	before := c.filter.Stats()
 	err = c.cleanInto(out, old)
 	after := c.filter.Stats()
-	if err == nil && len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() && after.EntriesRebuilt == before.EntriesRebuilt {
-		// Nothing went.
-		c.done.Filter = after
-		c.done.SegmentsOld++
-		c.done.SegmentsNew++
-		return c.discardOutput(out, nil)
-	}
-	if err == nil {
+	unchanged := len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() &&
+		after.EntriesRebuilt == before.EntriesRebuilt
+	if err == nil && !unchanged {
 		err = out.finish(old)
 	}
 	if err != nil {
 		return c.discardOutput(out, c.writeError(err))
 	}
-	if err := c.swap(out, old); err != nil {
+	if unchanged {
+		err = c.discardOutput(out, nil)
+	} else if err := c.swap(out, old); err != nil {
 		return err
 	}
 	c.done.Filter = after
 	c.done.SegmentsOld += len(old)
 	c.done.SegmentsNew++
-	return nil
+	return err
 }
 
 // writeError says where an error comes from; a full disk is told from others.
@@ -182,25 +179,15 @@ func (out *output) finish(old segments) error {
 		return err
 	}
 	for _, name := range files {
-		if err := (&hardSync{out.log, name}).Sync(); err != nil {
+		f, err := out.log.openRead(name)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
 			return err
 		}
 	}
 	return out.log.fs.SyncDir(out.log.Dir())
-}
-
-// hardSync syncs a file that must be there.
-type hardSync struct {
-	log  *Log
-	name string
-}
-
-func (s *hardSync) Sync() error {
-	f, err := s.log.openRead(s.name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // keepTime gives the output the modification time of the newest segment that it stands for.

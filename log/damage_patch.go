@@ -96,16 +96,14 @@ func (l *Log) checkPatch(d *Damage, stored, batches []byte) error {
 	return nil
 }
 
-// vouchFor notes that another replica has the same batch at pos, which outweighs the leader epochs and the index.
-// Log.files must be held.
+// vouchFor records that another replica has the same batch at pos. Scrub then believes the batch, even if the leader
+// epochs or the index contradict it. Log.files must be held.
 func (s *segment) vouchFor(pos int64) {
-	positions := []int64{pos}
-	if earlier := s.vouched.Load(); earlier != nil && !s.vouchedFor(pos) {
-		positions = append(positions, *earlier...)
-	} else if earlier != nil {
-		return
+	if earlier := s.vouched.Load(); earlier == nil {
+		s.vouched.Store(&[]int64{pos})
+	} else if !slices.Contains(*earlier, pos) {
+		s.vouched.Store(new(append([]int64{pos}, *earlier...)))
 	}
-	s.vouched.Store(&positions)
 }
 
 func (s *segment) vouchedFor(pos int64) bool {

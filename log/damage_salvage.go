@@ -99,17 +99,8 @@ func (p *SalvagePlan) add(base int64, damage Loss) {
 // verifySegment returns the offset after the intact batches at the start of a segment, which must be below limit.
 func (p *SalvagePlan) verifySegment(fsys vfs.FS, dir string, base, limit int64) (end int64, err error) {
 	name := fileName(base, logExt)
-	file, err := fsys.OpenRead(filepath.Join(dir, name))
-	if err != nil {
-		return 0, err
-	}
-	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return 0, err
-	}
 	end = base
-	_, err = SurveySegment(file, name, 0, size, true, func(pos int64, e batch.Entry) error {
+	err = surveyFile(fsys, filepath.Join(dir, name), name, true, func(_ vfs.File, pos int64, e batch.Entry) error {
 		if overlapsNext(&e, end, limit) { // Open accepts this only below the recovery point
 			return fmt.Errorf("%s overlaps %s from byte %d on, as when it is restored after a split; "+
 				"start the broker, and first do what gregor cluster scrub says about that",
@@ -201,24 +192,15 @@ func (s *undecidedScan) markUpTo(offset int64) (done bool) {
 }
 
 func (s *undecidedScan) readSegment(name string) error {
-	file, err := s.FS.OpenRead(filepath.Join(s.Dir, name))
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return err
-	}
 	header := make([]byte, batch.HeaderSize)
-	_, err = SurveySegment(file, name, 0, size, false, func(pos int64, e batch.Entry) error {
+	err := surveyFile(s.FS, filepath.Join(s.Dir, name), name, false, func(file vfs.File, at int64, e batch.Entry) error {
 		if s.markUpTo(e.BaseOffset) {
 			return ErrStop
 		}
 		if e.Magic < 2 {
 			return nil
 		}
-		if _, err := file.ReadAt(header, pos); err != nil {
+		if _, err := file.ReadAt(header, at); err != nil {
 			return err
 		}
 		switch h, err := batch.ReadHeader(header); {

@@ -183,8 +183,7 @@ func (c *segmentCheck) run() error {
 			continue
 		default:
 			e := &c.scan.entry
-			damage = fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt, e.BaseOffset,
-				e.LastOffset, c.next, c.limit-1)
+			damage = checkPlace(e, c.next, c.limit)
 			search = c.scan.pos
 			salvageable = !overlapsNext(e, c.next, c.limit) && !c.last.followsGap()
 			if b := &c.last; b.followsGap() && e.BaseOffset < c.next && e.BaseOffset > b.floor {

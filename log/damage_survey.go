@@ -50,6 +50,23 @@ func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, 
 	}
 }
 
+// surveyFile is SurveySegment for the whole file at path. Errors call the file name.
+func surveyFile(fsys vfs.FS, path, name string, verify bool, visit func(vfs.File, int64, batch.Entry) error) error {
+	file, err := fsys.OpenRead(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return err
+	}
+	_, err = SurveySegment(file, name, 0, size, verify, func(at int64, e batch.Entry) error {
+		return visit(file, at, e)
+	})
+	return err
+}
+
 // SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
 // older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
 // find.
@@ -109,11 +126,9 @@ func SurveyTier(fsys vfs.FS, dir string) (start, next int64, epochs []EpochStart
 	if err != nil {
 		return 0, 0, nil, fmt.Errorf("%s: %w; start gregor and stop it, to have the file written again", path, err)
 	}
-	entries, err := fsys.List(dir)
-	for _, e := range entries {
-		if base, ext, ok := parseFileName(e.Name()); ok && ext == logExt {
-			return mark.start, base, mark.epochs, nil
-		}
+	bases, err := surveyBases(fsys, dir)
+	if len(bases) > 0 {
+		return mark.start, bases[0], mark.epochs, nil
 	}
 	return 0, 0, nil, cmp.Or(err, fmt.Errorf("%s has no segment; start gregor and stop it", dir))
 }

@@ -126,7 +126,7 @@ func (m *Move) removeStale(list segments) error {
 			continue
 		}
 		dropped = true
-		for _, ext := range []string{logExt, indexExt, timeExt, txnExt} {
+		for _, ext := range segmentExts() {
 			if err := m.remove(s.name(ext)); err != nil {
 				return err
 			}

@@ -117,12 +117,20 @@ func (r *recovery) loadProducers() error {
 	if err := r.beginAborted(from); err != nil {
 		return err
 	}
-	if from >= r.end {
-		r.producers.SetHighWatermark(r.HighWatermark())
-		r.publishFirstOpen()
-		return r.endAborted()
+	if err := r.replayProducers(from, now); err != nil {
+		return fmt.Errorf("reading the producers of %s: %w", r.Dir(), err)
 	}
-	err := r.entries(from, func(scan *scanner, file vfs.File) (bool, error) {
+	r.producers.SetHighWatermark(r.HighWatermark())
+	r.publishFirstOpen()
+	return r.endAborted()
+}
+
+// replayProducers applies the batches from an offset on to the producer state.
+func (r *recovery) replayProducers(from, now int64) error {
+	if from >= r.end {
+		return nil
+	}
+	return r.entries(from, func(scan *scanner, file vfs.File) (bool, error) {
 		if scan.entry.Magic < 2 || scan.entry.BaseOffset < from {
 			return true, nil
 		}
@@ -133,12 +141,6 @@ func (r *recovery) loadProducers() error {
 		}
 		return err == nil, err
 	})
-	if err != nil {
-		return fmt.Errorf("reading the producers of %s: %w", r.Dir(), err)
-	}
-	r.producers.SetHighWatermark(r.HighWatermark())
-	r.publishFirstOpen()
-	return r.endAborted()
 }
 
 // restoreSnapshot loads the snapshot at offset. False: it is not usable and was removed.
