@@ -15,25 +15,27 @@ import (
 	"gregor/log/producer"
 )
 
-// Compaction. A clean reads the dirty segments into an index of the newest offset of each key, then passes all segments up to where the index ends
-// through a filter, group by group, and swaps each group for one segment. Reading and writing hold no lock; only the swap of a group takes Log.files, which
-// appends and syncs do not wait for, and Log.mu for the moment in which the list changes.
+// A clean is one round of compaction. It reads the dirty segments into an index with the newest offset of each key,
+// which Kafka calls the offset map. It then filters all segments up to the end of that index, in groups, and swaps each
+// group for one new segment. Reading and writing hold no lock. A swap holds Log.files, which appends and syncs do not
+// need, and takes Log.mu only to change the list of segments.
 
-// ErrCleanAgain is a clean that met a truncation, a deletion or a move of the log: nothing is lost, and another clean may begin at once.
+// ErrCleanAgain reports that a truncation, deletion or move interrupted a clean. Nothing is lost, and the caller may
+// retry at once.
 var ErrCleanAgain = errors.New("log changed while it was cleaned")
 
-// Cleanable is what a clean would find.
+// Cleanable describes the work that a clean would find.
 type Cleanable struct {
 	First      int64 // first dirty offset
 	End        int64 // first offset that may not be cleaned yet: the base of a segment
 	CleanBytes int64 // size of the segments below First
 	DirtyBytes int64 // size of the segments from First to End
-	// OldestMs is the least timestamp of the first batches of all dirty segments but the active one, math.MaxInt64 if there is none; for
-	// max.compaction.lag.ms.
+	// OldestMs is the lowest timestamp of the first batch of any sealed dirty segment, or math.MaxInt64 if there is
+	// none. It is compared with max.compaction.lag.ms.
 	OldestMs int64
 }
 
-// Ratio is the dirty share of what can be cleaned, from 0 to 1.
+// Ratio returns the dirty share of the cleanable bytes, from 0 to 1.
 func (c Cleanable) Ratio() float64 {
 	if c.DirtyBytes == 0 {
 		return 0
@@ -41,11 +43,12 @@ func (c Cleanable) Ratio() float64 {
 	return float64(c.DirtyBytes) / float64(c.DirtyBytes+c.CleanBytes)
 }
 
-// CleanBelow is the offset below which the log is clean, as far as it is known; for cleaner-offset-checkpoint.
+// CleanBelow returns the offset below which the log is known to be compacted, for cleaner-offset-checkpoint.
 func (l *Log) CleanBelow() int64 { return l.cleanBelow.Load() }
 
-// Cleanable says what can be cleaned. What may not be cleaned: the active segment, segments that the last stable offset has not passed, and
-// segments with records younger than minLagMs. OldestMs is looked for only if it is asked for: it costs a read for each dirty segment.
+// Cleanable returns what can be cleaned. That excludes the active segment, segments that the last stable offset has not
+// passed, and segments with records younger than minLagMs. It sets OldestMs only if oldest is true, because that costs
+// one read for each dirty segment.
 func (l *Log) Cleanable(minLagMs int64, oldest bool) (Cleanable, error) {
 	for {
 		if err := l.writable(); err != nil {
@@ -88,8 +91,8 @@ func (l *Log) cleanable(list segments, minLagMs int64, oldest bool) (Cleanable, 
 	return c, nil
 }
 
-// firstDirty is the first offset that is not clean. One from a checkpoint that cannot be right, being outside of what is durable and sealed, counts as
-// the log start: to clean again what is clean costs time, to leave something out could bring a deleted key back.
+// firstDirty returns the first dirty offset. If the checkpointed one is outside the durable, sealed segments, it
+// returns the log start: cleaning twice only costs time, but skipping records could bring a deleted key back.
 func (l *Log) firstDirty(list segments) int64 {
 	first := l.cleanBelow.Load()
 	if start := max(l.StartOffset(), list[0].base); first < start || first > min(list.active().base, l.RecoveryPoint()) {
@@ -98,9 +101,9 @@ func (l *Log) firstDirty(list segments) int64 {
 	return first
 }
 
-// cleanEnd is the number of the first segment that may not be cleaned.
+// cleanEnd returns the index in list of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
-	// Merged segments would leave no place for a lost one.
+	// A lost segment could not be put back once its neighbours are merged.
 	if l.damage.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil {
 		return 0, nil
 	}
@@ -121,7 +124,7 @@ func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
 	return end, nil
 }
 
-// lastTime is the largest timestamp of a segment, or when it was written if it has none.
+// lastTime returns the largest timestamp of a segment, or its modification time if it has no timestamps.
 func (s *segment) lastTime() (int64, error) {
 	if err := s.loadIndexes(); err != nil {
 		return 0, err
@@ -132,7 +135,7 @@ func (s *segment) lastTime() (int64, error) {
 	return s.modified()
 }
 
-// modified is when the file of a segment was written last, in milliseconds.
+// modified returns the modification time of a segment's file, in milliseconds.
 func (s *segment) modified() (int64, error) {
 	info, err := s.log.fs.Stat(s.path(logExt))
 	if err != nil {
@@ -141,7 +144,7 @@ func (s *segment) modified() (int64, error) {
 	return info.ModTime().UnixMilli(), nil
 }
 
-// firstBatchTimestamp is the timestamp of a segment's first batch, noTime if there is none.
+// firstBatchTimestamp returns the timestamp of a segment's first batch, or noTime if it is empty.
 func (s *segment) firstBatchTimestamp() (int64, error) {
 	if s.size.Load() == 0 {
 		return noTime, nil
@@ -159,35 +162,36 @@ func (s *segment) firstBatchTimestamp() (int64, error) {
 	return scan.entry.MaxTimestamp, nil
 }
 
-// CleanOptions say what a clean does.
+// CleanOptions control a clean.
 type CleanOptions struct {
-	// Bound is an offset below which everything is durable and below the checkpointed recovery point: what a clean leaves has gaps, which a recovery would not
-	// take from a log that is not compacted any more.
+	// Bound limits the clean to lower offsets. It must not be above the checkpointed recovery point, because recovery
+	// rejects gaps there if the topic is not compacted any more.
 	Bound             int64
 	MinLagMs          int64 // min.compaction.lag.ms
 	DeleteRetentionMs int64 // delete.retention.ms
 	Index             compact.Limits
-	BufferBytes       int // of a read and of a write, log.cleaner.io.buffer.size
-	// Pace is told of every so many bytes that were read or written and may wait (log.cleaner.io.max.bytes.per.second). Its error ends the clean. nil: no limit.
+	BufferBytes       int // log.cleaner.io.buffer.size, for reading and for writing
+	// Pace, if set, is called with the number of bytes read or written. It may wait, to enforce
+	// log.cleaner.io.max.bytes.per.second. An error from it ends the clean.
 	Pace func(bytes int) error
 }
 
-// Cleaned is what a clean did.
+// Cleaned is the result of a clean.
 type Cleaned struct {
 	Next int64 // first offset that is not clean, for the next clean
 	Full bool  // the index was full: there is more that could be cleaned
 	// Keys and IndexBytes are those of the index.
 	Keys       int64
 	IndexBytes int64
-	// IndexedBytes is what was read for the index, besides what Filter counts.
+	// IndexedBytes is the number of bytes read to build the index. Filter does not count them.
 	IndexedBytes             int64
 	Filter                   compact.Stats
 	SegmentsOld, SegmentsNew int
 }
 
-// Clean compacts the log up to the first segment that may not be cleaned, or as far as the index goes. After an error what is below is as it was, or clean;
-// the clean can be done again. One clean of a log may run at a time. Errors: a *CorruptError names the damage; ErrCleanAgain; ErrNoSpace; ErrClosed;
-// ErrOffline; those of ctx and of Pace.
+// Clean compacts the log up to the first segment that may not be cleaned, or until the index is full. Only one clean of
+// a log may run at a time. After an error, each segment is unchanged or compacted, and the clean can be repeated. The
+// errors are a *CorruptError, ErrCleanAgain, ErrNoSpace, ErrClosed, ErrOffline, and those of ctx and Pace.
 func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	c := &cleaner{Log: l, ctx: ctx, options: o, buf: make([]byte, max(o.BufferBytes, chunkBytes))}
 	c.truncationsBefore = l.truncations.Load()
@@ -201,10 +205,10 @@ func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	return c.done, err
 }
 
-// errSegmentGone is a segment that went while it was cleaned.
+// errSegmentGone reports a segment that was removed during the clean.
 var errSegmentGone = errors.New("segment is not in the log any more")
 
-// cleaner is a Clean that runs.
+// cleaner is the state of one call of Clean.
 type cleaner struct {
 	*Log
 	ctx           context.Context
@@ -213,7 +217,7 @@ type cleaner struct {
 	bound         int64    // base of the segment after them
 	index         *compact.Index
 	filter        *compact.Filter
-	legacyHorizon int64 // modification time from which on segments keep their tombstones of magic 0 and 1
+	legacyHorizon int64 // segments modified later keep their tombstones of magic 0 and 1
 	done          Cleaned
 	buf           []byte // for reading
 	big           []byte // for entries larger than buf
@@ -247,7 +251,8 @@ func (c *cleaner) run() error {
 		return err
 	}
 	if c.index.End() <= first {
-		return fmt.Errorf("cleaning %s: no key fits into an index of %d bytes; raise log.cleaner.dedupe.buffer.size", c.Dir(), c.options.Index.Bytes)
+		return fmt.Errorf("cleaning %s: no key fits into an index of %d bytes; raise log.cleaner.dedupe.buffer.size",
+			c.Dir(), c.options.Index.Bytes)
 	}
 	if err := c.makeFilter(first); err != nil {
 		return err
@@ -263,7 +268,7 @@ func (c *cleaner) run() error {
 	return nil
 }
 
-// advance notes how far the log is clean now, unless it was truncated meanwhile.
+// advance moves the first dirty offset forward, unless the log was truncated or is being rebuilt.
 func (c *cleaner) advance(first int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
@@ -275,7 +280,7 @@ func (c *cleaner) advance(first int64) {
 	}
 }
 
-// buildOffsetMap reads the dirty segments.
+// buildOffsetMap reads the dirty segments into c.index, until that is full.
 func (c *cleaner) buildOffsetMap(first int64) error {
 	aborted, err := c.abortedFrom(first)
 	if err != nil {
@@ -306,7 +311,7 @@ func (c *cleaner) buildOffsetMap(first int64) error {
 	return nil
 }
 
-// nextBase is the base of the segment after number i of those that may be cleaned.
+// nextBase returns the base offset of the segment that follows c.list[i].
 func (c *cleaner) nextBase(i int) int64 {
 	if i+1 < len(c.list) {
 		return c.list[i+1].base
@@ -339,7 +344,7 @@ func (c *cleaner) makeFilter(first int64) error {
 	return nil
 }
 
-// abortedFrom are the aborted transactions that overlap what is cleaned, from an offset on, by their first offsets.
+// abortedFrom returns the aborted transactions that overlap [offset, c.bound), sorted by their first offsets.
 func (c *cleaner) abortedFrom(offset int64) ([]compact.Aborted, error) {
 	found, err := c.AbortedIn(offset, c.bound)
 	if err != nil {
@@ -353,7 +358,8 @@ func (c *cleaner) abortedFrom(offset int64) ([]compact.Aborted, error) {
 	return list, nil
 }
 
-// lastBatches are the last batches of the producers that the log knows. A producer that writes meanwhile has its last batch above the bound.
+// lastBatches returns the last batch of each known producer. Batches that are appended later lie above the clean's
+// bound.
 func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	l.mu.Lock()
 	entries := slices.AppendSeq(make([]producer.Entry, 0, l.producers.Len()), l.producers.All)
@@ -371,7 +377,7 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	return last
 }
 
-// groupBySize divides segments so that what is left of each group fits into one.
+// groupBySize divides segments into groups that each fit into one segment, with its indexes.
 func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
 	var all []segments
@@ -383,7 +389,7 @@ func (c *cleaner) groupBySize(list segments) []segments {
 			size += s.size.Load()
 			offsets += s.offsets.entries() * offsetEntrySize
 			times += s.times.entries() * timeEntrySize
-			// Room for the last entry of the time index.
+			// The time index needs room for the entry that sealing adds.
 			full := size > cfg.SegmentBytes || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
 			if full || !list[at].fits(c.nextBase(at+n)-1) {
 				break
@@ -395,8 +401,8 @@ func (c *cleaner) groupBySize(list segments) []segments {
 	return all
 }
 
-// entries calls visit for every whole entry of s from the one that holds offset from on, until it wants no more. Checksums are checked: what is
-// damaged must be neither trusted nor removed. The bytes are valid during the call.
+// entries calls visit with each entry of s, from the one that holds offset from, until visit returns false. The bytes
+// are valid during the call. Checksums are verified, because damaged records must be neither trusted nor removed.
 func (c *cleaner) entries(s *segment, from int64, visit func(b []byte) (bool, error)) error {
 	file, err := c.handles.acquire(&s.data, s, logExt)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -430,7 +436,7 @@ func (c *cleaner) entries(s *segment, from int64, visit func(b []byte) (bool, er
 		if err != nil {
 			return s.damaged(&scan, err)
 		}
-		if err := checkPlace(&scan.entry, floor, list.limit(i)); err != nil { // no read checks the output
+		if err := checkPlace(&scan.entry, floor, list.limit(i)); err != nil { // Read trusts the output
 			return s.corrupt(scan.at, err)
 		}
 		more, err := c.visit(&scan, file, visit)
@@ -443,15 +449,16 @@ func (c *cleaner) entries(s *segment, from int64, visit func(b []byte) (bool, er
 	}
 }
 
-// decodeError tells what cannot be decoded, which is damage as well, from what else ended a clean.
+// decodeError turns a failure to decode a batch into a *CorruptError, and returns other errors unchanged.
 func (s *segment) decodeError(scan *scanner, err error) error {
-	if !errors.Is(err, batch.ErrInvalid) && !errors.Is(err, batch.ErrCorrupt) && !errors.Is(err, batch.ErrTooLarge) && !errors.Is(err, batch.ErrCodec) {
+	if !errors.Is(err, batch.ErrInvalid) && !errors.Is(err, batch.ErrCorrupt) &&
+		!errors.Is(err, batch.ErrTooLarge) && !errors.Is(err, batch.ErrCodec) {
 		return err
 	}
 	return &CorruptError{File: s.path(logExt), Pos: scan.at, Err: err}
 }
 
-// visit hands one entry on.
+// visit reads the scanner's current entry, and passes it to visit.
 func (c *cleaner) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (bool, error)) (bool, error) {
 	size := scan.entry.Size
 	b := c.big
@@ -461,7 +468,7 @@ func (c *cleaner) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (b
 			return false, err
 		}
 	} else {
-		// Its checksum was right, so that its size is no mere claim.
+		// The checksum has been verified, so the size is safe to allocate.
 		if cap(b) < size {
 			b = make([]byte, size)
 			c.big = b
@@ -477,7 +484,7 @@ func (c *cleaner) visit(scan *scanner, file io.ReaderAt, visit func(b []byte) (b
 	return visit(b)
 }
 
-// pace waits as long as it has to after some bytes, and looks whether the clean is to end.
+// pace throttles the clean after it has read or written some bytes, and fails if the clean must stop.
 func (c *cleaner) pace(bytes int) error {
 	if err := c.writable(); err != nil {
 		return err

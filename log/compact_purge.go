@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// To purge is to remove a tombstone or a transaction marker. Whatever else compaction removes has a successor later in
-// the log, so a replica that misses it ends up with the same state. One that has the records before a purged entry and
-// misses that entry keeps a deleted key, or a transaction that never ends.
+// A purge is the removal of a tombstone or a transaction marker. Any other record that compaction removes has a
+// successor in the log, so a replica that misses it reaches the same state. A replica that has the earlier records but
+// misses a purged one keeps a deleted key, or a transaction that never ends.
 
 const (
 	// purgeHold is how long after its last call of Purged a replica keeps the cleaner from purging ahead of it.
@@ -19,8 +19,8 @@ const (
 	maxPurgeSteps = 64
 )
 
-// purges is what may have been purged from a log. It is not stored: whatever Open finds may have been purged by an
-// earlier process, be it another version or Apache Kafka. The lock is a leaf.
+// purges records what may have been purged from a log. It is not stored, so Open assumes that an earlier process, of
+// gregor or of Apache Kafka, has purged everywhere. No other lock is taken while mu is held.
 type purges struct {
 	mu         sync.Mutex
 	generation int64
@@ -68,8 +68,8 @@ func (p *purges) heldFrom() int64 {
 }
 
 // Purged tells a replica that copies this log whether compaction has removed a tombstone or a transaction marker that
-// it needs. All that were removed after the generation since lie below the returned offset; since 0 covers the whole
-// life of the log. Generations are valid while the log is open.
+// it needs. Every purge after the generation since lies below the returned offset. Generation 0 covers the whole life
+// of the log, and the others are valid while the log is open.
 //
 // For some minutes, Clean then keeps the tombstones and markers from position on, so that a slow copy can finish.
 func (l *Log) Purged(replica int32, position, since int64) (below, generation int64) {

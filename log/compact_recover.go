@@ -15,9 +15,11 @@ import (
 	"gregor/log/batch"
 )
 
-// recoverSwaps ends or takes back the compactions that an earlier process did not end. It does what Apache Kafka's start does with its own, so that the
-// directory may come from either. While a .cleaned file is there whose base is not above a swap's, not all files have got their .swap and nothing was
-// replaced: the swap is taken back. Else it is ended: the segments that it replaces go, and it gets their name. It reports whether files changed.
+// recoverSwaps completes or aborts the swaps that a crash interrupted, and reports whether files have changed. It
+// follows Apache Kafka's rules, so that either broker may have written the directory.
+//
+// If a .cleaned file exists at or below the base offset of a swap, not all files were renamed to .swap and no segment
+// was replaced, so the swap is aborted. Otherwise the replaced segments are deleted, and the .swap suffix is removed.
 func (l *Log) recoverSwaps(entries []fs.DirEntry, contents string) (bool, error) {
 	swaps := make(map[int64][]string)    // the extensions of the .swap files, by base offset
 	firstCleaned := int64(math.MaxInt64) // the lowest base offset of a .cleaned file
@@ -63,11 +65,11 @@ func (l *Log) recoverSwaps(entries []fs.DirEntry, contents string) (bool, error)
 	return true, nil
 }
 
-// abortSwap removes the files of a swap that did not begin. The .cleaned file that says so goes after it, when all of it is durably gone.
+// abortSwap durably removes the .swap files at base. The .cleaned file that invalidates them is removed only
+// afterwards.
 func (l *Log) abortSwap(base int64, exts []string) error {
 	l.logger.Info("removing the output of a compaction that did not end", "dir", l.Dir(), "segment", base)
-	all := segmentExts()
-	for _, ext := range slices.Backward(all[:]) { // indexes that outlast their .log would be swapped in
+	for _, ext := range slices.Backward(segmentExts()) { // indexes that outlast their .log would be swapped in
 		if !slices.Contains(exts, ext) {
 			continue
 		}
@@ -79,7 +81,8 @@ func (l *Log) abortSwap(base int64, exts []string) error {
 	return nil
 }
 
-// completeSwap gives a compacted segment its name. If its .log has it already, the others follow.
+// completeSwap deletes the replaced segments and renames the .swap files. If the .log is renamed already, only the
+// indexes are left.
 func (l *Log) completeSwap(base int64, exts []string, entries []fs.DirEntry) error {
 	l.logger.Info("ending a compaction that was swapping its output in", "dir", l.Dir(), "segment", base)
 	if slices.Contains(exts, logExt) {
@@ -97,7 +100,7 @@ func (l *Log) completeSwap(base int64, exts []string, entries []fs.DirEntry) err
 	return l.fs.SyncDir(l.Dir())
 }
 
-// renameSwapped takes .swap off the files that have it, of the .log first.
+// renameSwapped removes the .swap suffix from the files that have it, beginning with the .log.
 func (l *Log) renameSwapped(base int64, exts []string) error {
 	for _, ext := range segmentExts() {
 		if !slices.Contains(exts, ext) {
@@ -111,12 +114,12 @@ func (l *Log) renameSwapped(base int64, exts []string) error {
 	return nil
 }
 
-// removeReplaced removes the files of the segments that a compacted one with the offsets [base, end) stands for, its own base's too.
+// removeReplaced removes the files of the segments with base offsets in [base, end), and always of the one at base.
 func (l *Log) removeReplaced(base, end int64, entries []fs.DirEntry) error {
 	for _, e := range entries {
 		offset, ext, ok := parseFileName(e.Name())
 		inside := offset >= base && offset < max(end, base+1)
-		replaced := slices.Contains([]string{logExt, indexExt, timeExt, txnExt}, ext) || ext == snapshotExt && offset > base
+		replaced := slices.Contains(segmentExts(), ext) || ext == snapshotExt && offset > base
 		if !ok || !inside || !replaced {
 			continue
 		}
@@ -127,8 +130,8 @@ func (l *Log) removeReplaced(base, end int64, entries []fs.DirEntry) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// swapHasBegun reports whether originals of a swap may be gone. Before the first goes, Contents has the size of the new
-// segment, and sized says that it does.
+// swapHasBegun reports whether some original segments of a swap may have been deleted. Contents records the size of the
+// new segment before the first deletion, and sized reports whether it has that size.
 func (l *Log) swapHasBegun(base int64, recorded string) (begun, sized bool, err error) {
 	c, err := decodeContents(recorded)
 	if err != nil {
@@ -154,8 +157,8 @@ func (l *Log) swapHasBegun(base int64, recorded string) (begun, sized bool, err 
 	return true, true, err
 }
 
-// swapEnd returns the offset after the last entry of a .log with .swap. The segments below it are about to be deleted,
-// and no checksum covers an offset, so that entry is compared with its original if that still exists.
+// swapEnd returns the offset after the last entry of a .log.swap file. The segments below it will be deleted, and no
+// checksum covers an offset, so that entry is compared with its original if that still exists.
 func (l *Log) swapEnd(base int64, entries []fs.DirEntry) (int64, error) {
 	path := filepath.Join(l.Dir(), fileName(base, logExt)+swapExt)
 	last, compacted, err := l.readEntryAt(path, math.MaxInt64)

@@ -11,8 +11,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// unsizedSwap is a swap whose size is not on record. If it ends below the next segment, either compaction has removed
-// the records between them, or the file was cut. Going back to the originals is right in both cases.
+// unsizedSwap is a swap whose size Contents does not record. If it ends below the next segment, either compaction has
+// removed the records between them, or the file was truncated. Restoring the original segments is right in both cases.
 type unsizedSwap struct {
 	*Log
 	base, end int64
@@ -21,7 +21,8 @@ type unsizedSwap struct {
 	split     bool      // Kafka was dividing one segment among several swaps
 }
 
-// recoverUnsizedSwap rolls the swap back if it may have been cut. Without its originals, it reports the offsets in doubt.
+// recoverUnsizedSwap rolls back a swap that may have been truncated. Without its originals, it reports the doubtful
+// offsets as a Loss.
 func (l *Log) recoverUnsizedSwap(base int64, exts []string, entries []fs.DirEntry) error {
 	end, err := l.swapEnd(base, entries)
 	if err != nil {
@@ -118,8 +119,8 @@ func (s *unsizedSwap) liesWithin(files []fileKey, ends []int64) (bool, error) {
 	return within, err
 }
 
-// restore gives the originals their names back. The newest comes first, so that a crash leaves an earlier step of the
-// swap. The offset and time indexes are rebuilt.
+// restore renames the original segments back, the newest first, so that a crash leaves an earlier state of the swap.
+// The offset and time indexes are rebuilt.
 func (s *unsizedSwap) restore(originals []fileKey) error {
 	for _, f := range slices.Backward(originals) {
 		for _, ext := range []string{txnExt, logExt} {

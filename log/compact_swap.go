@@ -12,14 +12,13 @@ import (
 	"gregor/log/vfs"
 )
 
-// swap puts out in the place of old. What a power cut leaves at each step:
+// swap replaces the segments old with out. After a power cut, Open finds one of these states:
 //
-//	files with .cleaned, some of them with .swap: the clean did not happen; they are removed
-//	all with .swap, durably: unless Contents shows that no original has gone, the start deletes what they replace and takes the suffix off
-//	some without suffix, the others with .swap: likewise
+//   - Some files end in .cleaned, and others may end in .swap. Open removes them all, so the clean did not happen.
+//   - All files end in .swap, or some have their final names. Open deletes the old segments and removes the suffix,
+//     unless Contents shows that no old segment was deleted yet.
 //
-// The old segments go one after the other, durably: those that are left after a cut are the newest, so that no record comes back without what
-// came after it.
+// The old segments are deleted durably, the oldest first, so that no record survives without the records after it.
 func (c *cleaner) swap(out *output, old segments) error {
 	c.files.Lock()
 	defer c.files.Unlock()
@@ -61,18 +60,20 @@ func (c *cleaner) swap(out *output, old segments) error {
 	return nil
 }
 
-// stillInLog says that old are in the log yet, one after the other.
+// stillInLog reports whether old are still adjacent, sealed segments of the log.
 func (c *cleaner) stillInLog(old segments) bool {
 	list := *c.Log.list.Load()
 	i := slices.Index(list, old[0])
 	return i >= 0 && i+len(old) < len(list) && slices.Equal(list[i:i+len(old)], old)
 }
 
-// openSegment is the segment of out with open handles, under the names that its files will have.
+// openSegment returns out as a segment with open handles, under the final names of its files.
 func (out *output) openSegment(first *segment) (*segment, error) {
 	s := newSegment(out.log, out.base)
 	s.data.adopt(out.file)
-	for _, x := range []struct{ to, from *segmentIndex }{{&s.offsets, &out.offsets}, {&s.times, &out.times}, {&s.aborted, &out.segment.aborted}} {
+	for _, x := range []struct{ to, from *segmentIndex }{
+		{&s.offsets, &out.offsets}, {&s.times, &out.times}, {&s.aborted, &out.aborted},
+	} {
 		if x.from.ext == txnExt && x.from.entries() == 0 {
 			continue
 		}
@@ -86,7 +87,7 @@ func (out *output) openSegment(first *segment) (*segment, error) {
 	}
 	s.size.Store(out.end)
 	s.maxTime.Store(out.maxTime.Load())
-	// The transactions come from indexes that were proven.
+	// The aborted transactions were taken from verified indexes, so this index needs no check.
 	s.writer.abortedInFile = s.aborted.entries()
 	s.proven.Store(s.base)
 	s.firstOpen.Store(first.firstOpen.Load())
@@ -94,7 +95,7 @@ func (out *output) openSegment(first *segment) (*segment, error) {
 	return s, nil
 }
 
-// closeFresh closes the indexes of a segment that will not be published; its .log is out's.
+// closeFresh closes the indexes of a segment that will not be published. Its .log handle belongs to the output.
 func closeFresh(s *segment) {
 	for _, f := range []vfs.File{s.offsets.file.file, s.times.file.file, s.aborted.file.file} {
 		if f != nil {
@@ -103,8 +104,8 @@ func closeFresh(s *segment) {
 	}
 }
 
-// renameToSwap renames the files from .cleaned to .swap, durably: from then on a start may complete the clean. When it fails
-// nothing of them may stay, since a later start would take it for a clean of what the log is then.
+// renameToSwap durably renames the files from .cleaned to .swap, after which Open may complete the swap. After a
+// failure it removes them all, because a later Open would swap them into a log that has changed since.
 func (c *cleaner) renameToSwap(out *output) error {
 	dir := c.Dir()
 	err := c.renameAll(out.base, cleanedExt, swapExt)
@@ -128,7 +129,8 @@ func (c *cleaner) renameToSwap(out *output) error {
 	return c.writeError(err)
 }
 
-// renameAll renames the files of a segment from one suffix to another. A transaction index may not be there, nor any index after an older failure.
+// renameAll changes the suffix of a segment's files. The transaction index may not exist, nor any index after a
+// failure.
 func (l *Log) renameAll(base int64, from, to string) error {
 	for _, ext := range segmentExts() {
 		path := filepath.Join(l.Dir(), fileName(base, ext))
@@ -140,7 +142,7 @@ func (l *Log) renameAll(base int64, from, to string) error {
 	return nil
 }
 
-// replaceInList publishes the log with fresh in the place of old, and returns the producer snapshots that go with old.
+// replaceInList publishes the segment list with fresh in place of old, and returns the producer snapshots to delete.
 func (c *cleaner) replaceInList(fresh *segment, old segments) (snapshots []int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,8 +163,8 @@ func (c *cleaner) replaceInList(fresh *segment, old segments) (snapshots []int64
 	return snapshots
 }
 
-// moveHighWatermark moves the high watermark from the end of a segment that goes to the same offset at the start of the next. It is stored before the list, which
-// readers load first.
+// moveHighWatermark moves a high watermark at the end of a replaced segment to the same offset in the next segment. It
+// must be stored before the list, because readers load the list first.
 func (c *cleaner) moveHighWatermark(old segments, next int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
@@ -172,7 +174,7 @@ func (c *cleaner) moveHighWatermark(old segments, next int64) {
 	}
 }
 
-// replaceOnDisk takes the old files away and gives the new ones their names.
+// replaceOnDisk deletes the old files, and gives the new ones their final names.
 func (c *cleaner) replaceOnDisk(fresh *segment, old segments) error {
 	if err := c.discard(old); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// cleanedExt and swapExt go after the names of a compacted segment's files while it is written, and while it takes the place of others, as in Kafka.
+// As in Kafka, the files of a compacted segment end in .cleaned while they are written, and in .swap during the swap.
 const (
 	cleanedExt = ".cleaned"
 	swapExt    = ".swap"
@@ -22,13 +22,13 @@ const (
 type output struct {
 	*segment
 	file vfs.File
-	buf  []byte // what is not written yet
-	end  int64  // of the entries, written or not
+	buf  []byte // entries that are not written yet
+	end  int64  // the size of the segment, including buf
 
 	trickle trickle
 }
 
-// newOutput makes the file. One that is there is left from a clean that failed.
+// newOutput creates the .log.cleaned file, after it removes any files that a failed clean has left.
 func (c *cleaner) newOutput(base int64) (*output, error) {
 	s := newSegment(c.Log, base)
 	s.suffix = cleanedExt
@@ -44,10 +44,12 @@ func (c *cleaner) newOutput(base int64) (*output, error) {
 	return &output{segment: s, file: f}, nil
 }
 
-// segmentExts are the files of a segment; the .log is the segment and comes first.
-func segmentExts() [4]string { return [4]string{logExt, indexExt, timeExt, txnExt} }
+// segmentExts returns the extensions of a segment's files. The .log comes first, because it decides whether the segment
+// exists.
+func segmentExts() []string { return []string{logExt, indexExt, timeExt, txnExt} }
 
-// cleanGroup cleans segments into one and swaps it in.
+// cleanGroup compacts segments into one and swaps it in. It leaves a single segment alone if nothing in it would
+// change.
 func (c *cleaner) cleanGroup(old segments) error {
 	out, err := c.newOutput(old[0].base)
 	if err != nil {
@@ -75,7 +77,7 @@ func (c *cleaner) cleanGroup(old segments) error {
 	return err
 }
 
-// writeError says where an error comes from; a full disk is told from others.
+// writeError adds the directory to err, and wraps ErrNoSpace if the disk is full.
 func (c *cleaner) writeError(err error) error {
 	if osfile.NoSpace(err) {
 		return fmt.Errorf("%w: cleaning %s: %w", ErrNoSpace, c.Dir(), err)
@@ -83,7 +85,7 @@ func (c *cleaner) writeError(err error) error {
 	return fmt.Errorf("cleaning %s: %w", c.Dir(), err)
 }
 
-// discardOutput closes and removes what was written.
+// discardOutput closes and removes the files of out. It returns cause, if that is set.
 func (c *cleaner) discardOutput(out *output, cause error) error {
 	err := out.file.Close()
 	for _, ext := range segmentExts() {
@@ -92,7 +94,7 @@ func (c *cleaner) discardOutput(out *output, cause error) error {
 		}
 	}
 	if cause != nil {
-		return cause // the files go at the next clean or start
+		return cause // the next clean or Open removes any file that is left
 	}
 	return err
 }
@@ -120,7 +122,7 @@ func (c *cleaner) cleanInto(out *output, old segments) error {
 	return out.write()
 }
 
-// filterEntry adds what is left of one entry to out.
+// filterEntry appends to out what the filter keeps of one entry.
 func (c *cleaner) filterEntry(out *output, b []byte) error {
 	from := len(out.buf)
 	var err error
@@ -158,7 +160,7 @@ func (out *output) write() error {
 	return out.trickle.wrote(out.file, out.end)
 }
 
-// finish writes the indexes and makes all files durable, entries of the directory too.
+// finish writes the indexes, and syncs all files and the directory.
 func (out *output) finish(old segments) error {
 	out.size.Store(out.end)
 	if err := out.seal(); err != nil {
@@ -190,7 +192,7 @@ func (out *output) finish(old segments) error {
 	return out.log.fs.SyncDir(out.log.Dir())
 }
 
-// keepTime gives the output the modification time of the newest segment that it stands for.
+// keepTime gives the output the modification time of the newest segment that it replaces.
 func keepTime(out *output, newest *segment) error {
 	setter, ok := out.log.fs.(vfs.ModTimeSetter)
 	if !ok {

@@ -11,14 +11,14 @@ import (
 	"strings"
 )
 
-// contents is what the files of a log must hold. It names only what is durable, so no crash makes it untrue.
+// contents records what the files of a log must hold. It lists only durable data, so it stays true after any crash.
 type contents struct {
 	start, end int64  // the log start and the recovery point
 	epochs     uint32 // the checksum of the leader epochs between them
 	encoded    string // the spans that come before segments, if they are encoded already
 	segments   []segmentSpan
 	tier       *tierMark // nil unless the log is tiered
-	losses     []Loss    // repeats LossFile, whose older copy would hide the later ones
+	losses     []Loss    // a copy of LossFile, because an outdated LossFile would hide later losses
 }
 
 // segmentFile identifies one version of a segment's file.
@@ -108,7 +108,8 @@ func (l *Log) recordContents(durably bool) error {
 	return nil
 }
 
-// withdraw takes segments out of the stored Contents, so that they can be replaced. Log.files is held until reinstate.
+// withdraw removes segments from the stored Contents so they can be replaced. The caller holds Log.files until
+// reinstate.
 func (l *Log) withdraw(r baseRange) error {
 	l.damage.changing.Store(&r)
 	err := l.recordContents(true)
@@ -118,7 +119,7 @@ func (l *Log) withdraw(r baseRange) error {
 	return err
 }
 
-// reinstate ends withdraw once the new files are durable. Those of a log that went offline stay in doubt.
+// reinstate undoes withdraw once the new files are durable. If the log has gone offline, its segments stay withdrawn.
 func (l *Log) reinstate() {
 	if l.Err() == nil {
 		l.damage.changing.Store(nil)
@@ -155,8 +156,8 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 // minEncodedSpans keeps short logs, which are cheap to encode, from holding their text twice.
 const minEncodedSpans = 64
 
-// encodedSpans saves a long log from visiting all segments whenever one is added or deleted. The size of a sealed
-// segment never changes: truncation, compaction and repair put another *segment in its place.
+// encodedSpans caches the encoded spans, so that a long log does not visit every segment when one is added or deleted.
+// The size of a sealed segment never changes: truncation, compaction and repair replace the *segment.
 type encodedSpans struct {
 	list segments
 	text string // the spans of all but the last of list

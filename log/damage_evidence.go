@@ -12,8 +12,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// checkContents compares the files with Options.Contents, reports what they lack, and leaves them so that the rest can
-// be loaded. Unless something is wrong, it reads no segment.
+// checkContents compares the files with Options.Contents, reports missing records as Losses, and prepares the remaining
+// files for loading. It reads no segment unless something is wrong.
 func (r *recovery) checkContents(logStart int64) error {
 	if r.contents == "" {
 		return r.checkFirstSegment(logStart)
@@ -42,8 +42,9 @@ func (r *recovery) checkContents(logStart int64) error {
 	return r.checkTierMark(c.tier)
 }
 
-// checkFirstSegment keeps a replica without Options.Contents from imposing a log start that nobody has decided. At a
-// clean stop, every gregor has checkpointed its log start, and Kafka has dropped the leader epochs below it.
+// checkFirstSegment reports missing oldest segments of a replica without Options.Contents, so that it does not impose a
+// higher log start on the others. After a clean stop the true start is known: every release of gregor checkpoints it,
+// and Kafka drops the leader epochs below it.
 func (r *recovery) checkFirstSegment(logStart int64) error {
 	if !r.replicated || !r.cleanStop || r.keepGaps || r.isTiered() || len(r.storedEpochs) == 0 || len(r.inv.bases) == 0 {
 		return nil
@@ -93,8 +94,8 @@ func (r *recovery) checkSegments(c *contents) error {
 	return nil
 }
 
-// lossesOfShortSegment returns what is lost with a segment that is gone or too short. The last one may have grown since it was
-// recorded.
+// lossesOfShortSegment returns the offsets that a missing or shortened segment lacks. The last segment may have grown
+// since Contents recorded it.
 func (r *recovery) lossesOfShortSegment(want segmentSpan, size, start int64, last bool) ([]Loss, error) {
 	name := fileName(want.base, logExt)
 	m := Loss{From: max(want.base, start), To: want.next, Reason: name + " is gone", file: want.segmentFile}
@@ -110,8 +111,8 @@ func (r *recovery) lossesOfShortSegment(want segmentSpan, size, start int64, las
 	return r.uncovered(m)
 }
 
-// lossesOfLargerSegment judges a sealed segment that is larger than it was. In a compacted log that is a version from before a
-// compaction, which lacks the segments that were merged into it, and may have records whose tombstones are gone.
+// lossesOfLargerSegment examines a sealed segment that is larger than recorded. In a compacted log, it is a copy from
+// before a compaction: it lacks the segments that were merged into it, and may have records whose tombstones are gone.
 func (r *recovery) lossesOfLargerSegment(want segmentSpan, size int64) ([]Loss, error) {
 	m := Loss{From: want.base, To: want.next, file: want.segmentFile,
 		Reason: fmt.Sprintf("%s has %d bytes instead of %d", fileName(want.base, logExt), size, want.size)}
@@ -123,7 +124,7 @@ func (r *recovery) lossesOfLargerSegment(want segmentSpan, size int64) ([]Loss, 
 	return []Loss{m}, nil
 }
 
-// cutPartialBatch moves what follows the last whole batch of a segment to another file, since no reader could pass it.
+// cutPartialBatch sets aside the bytes after the last complete batch of a segment, because no reader can pass them.
 func (r *recovery) cutPartialBatch(base int64) error {
 	end, err := r.fileEnd(base)
 	if err != nil {
@@ -175,8 +176,8 @@ func (r *recovery) checkTierMark(want *tierMark) error {
 	return want.write(r.fs, r.Dir())
 }
 
-// checkHoles looks for gaps between the loaded segments of a replica without Options.Contents, unless it shows signs of
-// compaction. It reads the end of each, which only the first start after an upgrade pays for.
+// checkHoles reports gaps between the segments of a replica without Options.Contents, unless the log may have been
+// compacted. It reads the end of every segment, but only at the first start after an upgrade.
 func (r *recovery) checkHoles() error {
 	compacted := r.cfg.Load().Compacted || r.cleanBelow.Load() > 0 || r.NeedsRebuild()
 	if r.contents != "" || !r.replicated || r.fastBoot || r.keepGaps || compacted {

@@ -17,15 +17,15 @@ type fileChecks struct {
 	last       time.Duration // when the writer's handle was last checked, counted from Log.opened
 	nextSealed int
 
-	// A write to a truncated file restores its size, and leaves zeros in place of the earlier writes. These are the
-	// positions in written of the latest write, and of the one that the next check reads back.
+	// A write to a truncated file restores its size, and leaves zeros in place of the earlier writes. To detect that,
+	// each check reads back the position probe of the segment written. latest is the position of the latest write.
 	written       *segment
 	latest, probe int64
 }
 
 // CheckFiles takes the log offline if another program has removed or replaced its active segment or its directory.
-// Appends do the same once a second. Each call also looks for one of the older segments, in turn, and reports a missing
-// one to OnDamage's function.
+// Appends make the same check once a second. Each call also checks that one sealed segment, in turn, still exists, and
+// reports a missing one to OnDamage's function.
 func (l *Log) CheckFiles() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,14 +46,14 @@ func (s *segment) checkFileIfDue() error {
 	if time.Since(l.opened)-l.damage.fileChecks.last < fileCheckInterval {
 		return nil
 	}
-	if filepath.Base(l.Dir()) == rebuildDir { // it is not told when the log that it is to replace is moved or deleted
+	if filepath.Base(l.Dir()) == rebuildDir { // a rebuild is not told when its owner is moved or deleted
 		return nil
 	}
 	return s.checkFile()
 }
 
-// checkFile takes the log offline unless s, the active segment, is still the file at its path. Log.mu must be held, as
-// it is whenever the log itself renames, cuts or replaces that file.
+// checkFile takes the log offline unless s, the active segment, is still the file at its path. Log.mu must be held. The
+// log itself renames, truncates or replaces that file only under Log.mu.
 func (s *segment) checkFile() error {
 	l := s.log
 	var open fs.FileInfo
@@ -70,8 +70,8 @@ func (s *segment) checkFile() error {
 	return l.offlineIf(osfile.CheckInPlace(l.fs.Stat, s.path(logExt), open))
 }
 
-// noteWrite precedes a write at the end of s, the active segment. If there is no earlier write to read back, it checks
-// the size instead, while that still shows a truncation.
+// noteWrite is called before each write to s, the active segment. If there is no earlier write to read back, it checks
+// the file size, because the write would hide a truncation.
 func (s *segment) noteWrite() error {
 	c := &s.log.damage.fileChecks
 	c.latest = s.size.Load()

@@ -14,7 +14,7 @@ import (
 // A batch's checksum does not cover its offset, length, leader epoch and magic. Recovery checks them against the
 // batch's neighbours, the sync point and the commit log, and corrects a field whose value those prove.
 
-// prefix is the bytes of those fields.
+// prefix is the start of a batch, which holds those fields.
 type prefix [batch.MagicPos + 1]byte
 
 // headerCheck reads the batches of one segment for a recovery.
@@ -60,9 +60,9 @@ func (c *headerCheck) isUnexpected(e *batch.Entry) bool {
 	return e.BaseOffset != c.end || contradicted || known && e.Magic >= 2 && e.LeaderEpoch != epoch
 }
 
-// leaveToScrub steps over a damaged batch below the recovery point whose bounds are certain, and marks the segment as
-// suspect. Most such batches are not read by a recovery at all, so one that happens to be must not take the only copy
-// of a log offline.
+// leaveToScrub skips a damaged batch below the recovery point if its bounds are certain, and marks the segment as
+// suspect. Recovery reads few batches down there, and meeting one by chance must not take the only copy of a log
+// offline.
 func (c *headerCheck) leaveToScrub(pos int64, damage error) bool {
 	e, ok := c.peek(pos, nil)
 	if !ok || c.replicated || e.BaseOffset != c.end || e.LastOffset >= min(c.recoveryPoint, c.provenEnd) {
@@ -159,7 +159,7 @@ func (c *headerCheck) fromCommitLog(pos int64, p prefix) prefix {
 	return prefix(logged)
 }
 
-// fromNeighbours returns p with the offset or the leader epoch for which alone there is room.
+// fromNeighbours returns p with the only offset or leader epoch that fits between the neighbouring batches.
 func (c *headerCheck) fromNeighbours(pos int64, p prefix) prefix {
 	moved := p
 	binary.BigEndian.PutUint64(moved[:], uint64(c.end))
@@ -191,8 +191,8 @@ func (c *headerCheck) fromNeighbours(pos int64, p prefix) prefix {
 	return p
 }
 
-// rightEpoch returns the checkpoint's leader epoch for e, and whether that overrules the one in e. The checkpoint may
-// be wrong itself, so it needs a witness: leader epochs never fall.
+// rightEpoch returns the checkpoint's leader epoch for e, and whether the one in e is wrong. The checkpoint may be
+// wrong itself, so the sync point must confirm it, or the rule that leader epochs never decrease.
 func (c *headerCheck) rightEpoch(e *batch.Entry, after boundary) (epoch int32, wrong bool) {
 	epoch, known := c.storedEpochs.at(e.BaseOffset)
 	if !known || e.Magic < 2 {
@@ -208,7 +208,7 @@ func (c *headerCheck) rightEpoch(e *batch.Entry, after boundary) (epoch int32, w
 	return epoch, oneBit && after.leaderEpoch == next && falls
 }
 
-// fromChecksum returns p with the bit of its length or magic flipped that makes the checksum right, or else p.
+// fromChecksum looks for one bit of the length or magic whose flip makes the checksum right. It returns p if none does.
 func (c *headerCheck) fromChecksum(pos int64, p prefix) prefix {
 	if p == (prefix{}) {
 		return p
@@ -231,8 +231,8 @@ type boundary struct {
 	// leaderEpoch is that of the batch itself at a sync point, else that of the next batch, or -1.
 	leaderEpoch int32
 	isSyncPoint bool
-	confirmed   bool // the offset is not the word of one header alone
-	synced      bool // no torn write can have changed it
+	confirmed   bool // more than one header supports the offset
+	synced      bool // the offset cannot come from a torn write
 }
 
 func (c *headerCheck) boundaryAt(pos int64) (boundary, bool) {
@@ -245,7 +245,8 @@ func (c *headerCheck) boundaryAt(pos int64) (boundary, bool) {
 	return b, ok
 }
 
-// claimAt asks the best single witness. If that is the next batch, it returns its header too.
+// claimAt returns what the most reliable source says about the boundary at pos: the sync point, the next batch, the
+// next segment, or the recovery point. If the source is the next batch, it returns that header too.
 func (c *headerCheck) claimAt(pos int64) (b boundary, next batch.Entry, ok bool) {
 	if p := &c.syncPoint; c.isSyncPoint(c.segment, pos) {
 		return boundary{offset: p.Offset, leaderEpoch: p.LeaderEpoch, isSyncPoint: true, confirmed: true}, next, true
@@ -284,7 +285,7 @@ func (c *headerCheck) isIntact(pos int64, p prefix) bool {
 	return scan.next() == nil
 }
 
-// withPrefix is a file as it would be with another prefix at pos. It is not read below pos.
+// withPrefix reads a file as if it had another prefix at pos. It must not be read below pos.
 type withPrefix struct {
 	file   io.ReaderAt
 	pos    int64
@@ -299,8 +300,8 @@ func (w withPrefix) ReadAt(b []byte, pos int64) (int, error) {
 	return n, err
 }
 
-// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit and tells it from up
-// to four.
+// markerSize is the size of a transaction marker. In so few bytes, CRC-32C locates one wrong bit, and does not confuse
+// it with up to four.
 const markerSize = 78
 
 // correctedMarker returns the transaction marker that differs from b in one bit, or nil.
@@ -321,8 +322,8 @@ func isControl(b []byte) bool {
 	return err == nil && h.Control()
 }
 
-// headerOrMarker returns the header of the current entry, or all of it if it may be a transaction marker. A marker
-// decides about other batches, so it is verified even if the scanner reads only headers.
+// headerOrMarker returns the header of the current entry, or the whole entry if it may be a transaction marker. A
+// marker decides the outcome of other batches, so it is verified even if the scanner reads only headers.
 func (l *Log) headerOrMarker(scan *scanner) ([]byte, error) {
 	if scan.entry.Size != markerSize {
 		return scan.header()

@@ -18,13 +18,13 @@ import (
 // LossFile is the file in a log's directory that lists its losses. Deleting it while the log is closed accepts them.
 const LossFile = "gregor-missing-offsets"
 
-// UnknownEnd is the To of a Loss that may have taken any number of records, or none.
+// UnknownEnd is the To of a Loss whose extent is unknown. Any number of records may be missing, or none.
 const UnknownEnd = -1
 
 const (
 	maxLossFile = 16 << 20
 	lossLine    = "%d %d %d %d %q\n" // frozen: this is on disk
-	unrecorded  = -1                 // frozen: the size of Loss.file if the log is not known to have had the records
+	unrecorded  = -1                 // frozen: the size of Loss.file if the records may never have existed
 )
 
 // Loss says that a log lacks the records from offset From up to, but not including, To.
@@ -36,7 +36,7 @@ type Loss struct {
 	// count as committed although it was aborted, unless the log starts at To or above. Open sets it.
 	Undecided bool
 
-	// file is the segment whose return ends the loss, although compaction has left gaps in it. It may be zero.
+	// file, if not zero, is a segment that ends the loss when it is put back, even if compaction has left gaps in it.
 	file segmentFile
 }
 
@@ -48,7 +48,7 @@ func (m Loss) String() string {
 	return fmt.Sprintf("offsets %d to %d are missing (%s)", m.From, m.To-1, m.Reason)
 }
 
-// DescribeLosses names ascending losses in one line, and joins those that touch.
+// DescribeLosses describes losses, sorted by offset, in one line. It merges adjacent ones.
 func DescribeLosses(all []Loss) string {
 	var texts []string
 	for len(all) > 0 {
@@ -64,7 +64,7 @@ func DescribeLosses(all []Loss) string {
 	return strings.Join(texts, ", ")
 }
 
-// contains reports whether other adds nothing to m.
+// contains reports whether m covers all of other.
 func (m Loss) contains(other Loss) bool {
 	return m.From <= other.From && other.To <= m.To && (m.To == UnknownEnd) == (other.To == UnknownEnd)
 }
@@ -83,8 +83,8 @@ func (l *Log) HasCertainLoss() bool {
 	return slices.ContainsFunc(l.Losses(), func(m Loss) bool { return m.file.size != unrecorded })
 }
 
-// LostOnlyNewest reports whether fetching from the log end makes up for all Losses. That is not so if a segment that
-// was checkpointed has changed: it may be an old copy, with records that were truncated since.
+// LostOnlyNewest reports whether fetching from the log end restores all Losses. It does not if a checkpointed segment
+// has changed, because that may be an old copy with records that were truncated since.
 func (l *Log) LostOnlyNewest() bool {
 	return !slices.ContainsFunc(l.Losses(), func(m Loss) bool {
 		return m.From < l.EndOffset() || m.file != segmentFile{}
@@ -127,7 +127,7 @@ func (l *Log) EndLossesBelow(end int64) error {
 	return l.storeLosses(left)
 }
 
-// expireLosses ends the losses that a deletion up to start would have taken anyway. Log.files must be held.
+// expireLosses drops the losses below start, whose records would be deleted by now. Log.files must be held.
 func (l *Log) expireLosses(start int64) error {
 	var left []Loss
 	for _, m := range l.Losses() {
@@ -148,7 +148,7 @@ func (l *Log) logLosses(all []Loss) {
 		"accept the loss with gregor repair", "dir", l.Dir(), "loss", DescribeLosses(all))
 }
 
-// storeLosses replaces the list. Log.files must be held.
+// storeLosses durably replaces Losses. Log.files must be held.
 func (l *Log) storeLosses(all []Loss) (err error) {
 	if slices.Equal(all, l.Losses()) {
 		return nil
@@ -172,7 +172,7 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 	return nil
 }
 
-// readLosses is called by Open for a log that has LossFile.
+// readLosses loads LossFile into Losses.
 func (l *Log) readLosses() error {
 	b, err := vfs.ReadFile(l.fs, filepath.Join(l.Dir(), LossFile), maxLossFile)
 	if err != nil {
@@ -205,14 +205,14 @@ func decodeLosses(text string) (all []Loss) {
 	return all
 }
 
-// overlaps reports whether m is known to have taken an offset in [from, to).
+// overlaps reports whether m is known to include an offset in [from, to).
 func (m Loss) overlaps(from, to int64) bool { return max(m.From, from) < min(m.To, to) }
 
-// FirstMissing returns the first offset at or above from that one of Losses is known to have taken, or math.MaxInt64.
-// It is below StartOffset if the oldest segments are missing.
+// FirstMissing returns the first offset at or above from that is known to be in one of Losses, or math.MaxInt64. It is
+// below StartOffset if the oldest segments are missing.
 //
-// Read skips such offsets. Their files may still be put back, so a caller that never returns to an offset, or deletes
-// what it has passed, has to wait there.
+// Read skips such offsets, but their files may still be put back. A caller that reads each offset only once, or deletes
+// what it has read, must therefore stop there.
 func (l *Log) FirstMissing(from int64) int64 {
 	for _, m := range l.Losses() {
 		if m.overlaps(from, math.MaxInt64) {

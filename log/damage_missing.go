@@ -14,8 +14,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// uncovered returns the parts of m that no segment spans. It goes by the batches and not by the names of the files,
-// because a copy from another replica may be divided differently.
+// uncovered returns the parts of m that no segment covers. It reads the batches and does not rely on file names,
+// because a copy from another replica may have rolled at other offsets.
 func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
 	above, _ := slices.BinarySearch(r.inv.bases, m.From+1)
 	for _, base := range r.inv.bases[max(above-1, 0):] {
@@ -42,7 +42,7 @@ func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
 	return parts, nil
 }
 
-// cachedFileEnd is fileEnd, but remembers the last result: a run of missing segments asks for the same file each time.
+// cachedFileEnd is fileEnd with the last result cached, because adjacent missing segments ask about the same file.
 func (r *recovery) cachedFileEnd(base int64) (_ mark, err error) {
 	if r.lastFileEnd.segment != base || r.lastFileEnd.pos == 0 {
 		r.lastFileEnd, err = r.fileEnd(base)
@@ -50,7 +50,8 @@ func (r *recovery) cachedFileEnd(base int64) (_ mark, err error) {
 	return r.lastFileEnd, err
 }
 
-// knownLosses adds to Losses what an outdated or damaged LossFile lacks. A removed one has accepted them all.
+// knownLosses returns Losses, and those in Options.Contents that an outdated or damaged LossFile lacks. If the operator
+// has removed LossFile, all losses are accepted.
 func (r *recovery) knownLosses() []Loss {
 	if len(r.Losses()) == 0 {
 		return nil
@@ -66,7 +67,7 @@ func (r *recovery) knownLosses() []Loss {
 	return all
 }
 
-// reviewLosses ends the losses whose records are back, and logs the others.
+// reviewLosses drops the losses whose records have been put back, and logs the others.
 func (r *recovery) reviewLosses() error {
 	if err := r.removeFillers(); err != nil {
 		return err
@@ -111,12 +112,12 @@ func (r *recovery) allowForLostEnd() error {
 	return err
 }
 
-// lostUpTo reports whether a loss explains why the log has nothing just below base.
+// lostUpTo reports whether a known loss explains a gap just below base.
 func (r *recovery) lostUpTo(base int64) bool {
 	return slices.ContainsFunc(r.Losses(), func(m Loss) bool { return m.From <= base && base <= m.To })
 }
 
-// formerEnd returns how far a log that ends at end is known to have reached before its losses.
+// formerEnd returns the log end offset before the losses, given the current one.
 func (l *Log) formerEnd(end int64) int64 {
 	for _, m := range l.Losses() {
 		end = max(end, m.To)
@@ -139,10 +140,10 @@ func (r *recovery) guardMissingRecords() error {
 	return r.SkipLostEnd()
 }
 
-// SkipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. A
-// filler, which is an empty batch with the last of them, takes consumers to the new end. It has a segment of its own,
-// so the lost files can be put back. Open calls it unless the log is a replica, which can usually fetch the records.
-// Nobody may append meanwhile.
+// SkipLostEnd continues a log above the offsets that it has lost at its end, so that no other record gets them. It
+// appends a filler: an empty batch at the last lost offset, which moves consumers to the new end. The filler has its
+// own segment, so the lost files can be put back. Open calls SkipLostEnd unless the log is a replica, which can usually
+// fetch the records. The caller must prevent concurrent appends.
 func (l *Log) SkipLostEnd() error {
 	end := l.formerEnd(l.EndOffset())
 	if end == l.EndOffset() {
@@ -175,7 +176,7 @@ func (l *Log) writeFiller(offset int64) error {
 	return err
 }
 
-// removeFillers removes the fillers whose offsets the segment before them has again.
+// removeFillers removes each filler whose offset the previous segment has again, because its file was put back.
 func (r *recovery) removeFillers() error {
 	for i := len(r.inv.bases) - 2; i > 0; i-- {
 		base := r.inv.bases[i]
@@ -196,7 +197,7 @@ func (r *recovery) removeFillers() error {
 		if before.offset != base+1 {
 			continue
 		}
-		r.removeSnapshotsFrom(base) // they know nothing of the batches that are back
+		r.removeSnapshotsFrom(base) // they lack the batches that were put back
 		if err := errors.Join(r.fs.SyncDir(r.Dir()), r.removeSynced(segments{newSegment(r.Log, base)})); err != nil {
 			return err
 		}
@@ -247,8 +248,8 @@ func (r *recovery) holdUndecided() error {
 	return nil
 }
 
-// firstOpenRemotely bounds the open transactions of a log that has lost its oldest local segments, from offset on. The
-// remote store may still have some of their records, but not the markers that follow.
+// firstOpenRemotely returns the lowest offset at which a transaction may be open in a log that has lost its oldest
+// local segments, from offset on. The remote store may have its records, but not its marker.
 func (r *recovery) firstOpenRemotely(offset int64) int64 {
 	if mark := r.tierMark.Load(); mark != nil {
 		for _, first := range mark.open.first {

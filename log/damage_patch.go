@@ -10,7 +10,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// ErrOtherBatches is a patch that is not what the damaged bytes were, as when two replicas are compacted differently.
+// ErrOtherBatches reports a patch whose batches differ from the damaged ones, as when replicas are compacted
+// differently.
 var ErrOtherBatches = errors.New("the batches are not those that were damaged")
 
 // Patch overwrites damage with another replica's committed batches for the same offsets, and syncs them. They must fill
@@ -18,7 +19,7 @@ var ErrOtherBatches = errors.New("the batches are not those that were damaged")
 // errors include ErrOtherBatches and ErrSegmentChanged.
 func (l *Log) Patch(d Damage, batches []byte) error {
 	s := d.Segment.segment
-	l.files.Lock() // keeps truncation, compaction, retention and the end of a move away
+	l.files.Lock() // excludes truncation, compaction, retention and the end of a move
 	defer l.files.Unlock()
 	if err := l.writable(); err != nil {
 		return err
@@ -59,9 +60,9 @@ func (l *Log) Patch(d Damage, batches []byte) error {
 	return err
 }
 
-// checkPatch returns why batches cannot be shown to be what stored was before its damage. Batches that compaction has
-// not touched are, since nothing else of their size has these offsets. Others must each share the checksum or the
-// records with the stored bytes, because replicas can keep different records of equal size.
+// checkPatch fails unless batches are provably what stored held before the damage. Uncompacted batches are, because no
+// other batches of that size have these offsets. A compacted batch must share its checksum or its records with the
+// stored bytes, because replicas can keep different records of equal size.
 func (l *Log) checkPatch(d *Damage, stored, batches []byte) error {
 	complete, alike, next, compacted := true, true, d.First, l.cfg.Load().Compacted
 	for len(batches) > 0 {

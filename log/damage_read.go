@@ -11,8 +11,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// checkedRange is a range of positions in which the offsets of a segment ascend. Both ends share a word, so that
-// readers need no lock. An update that is lost only repeats a check.
+// checkedRange is a range of positions in which the offsets of a segment are known to ascend. Both ends share one
+// atomic word, so that readers need no lock. A lost update only repeats a check.
 type checkedRange struct{ packed atomic.Int64 }
 
 func (c *checkedRange) load() (from, to int64) {
@@ -37,7 +37,7 @@ func (c *checkedRange) add(from, to int64) {
 }
 
 // readCheck compares the offsets of the batches of one read with those of their neighbours. No checksum covers a base
-// offset, and a consumer takes a wrong one for a gap that compaction has left.
+// offset, and a consumer would mistake a wrong one for a gap left by compaction.
 type readCheck struct {
 	segment *segment
 	limit   int64 // all offsets of the segment are lower
@@ -45,7 +45,8 @@ type readCheck struct {
 	bytes   int   // how much to check beyond the start of the first batch
 }
 
-// run returns the position at which a read that begins with first has to end. It fails if first may be the wrong batch.
+// run returns the position at which a read from first must stop because of damage. It fails if first may be the wrong
+// batch.
 func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 	s := c.segment
 	size := s.size.Load()
@@ -59,7 +60,7 @@ func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 	return end, nil
 }
 
-// scan reports and returns the first damage between first and position to. Without any, end is math.MaxInt64.
+// scan reports and returns the first damage between first and position to. If there is none, end is math.MaxInt64.
 func (c readCheck) scan(file vfs.File, first place, to, size int64) (end int64, err error) {
 	s := c.segment
 	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
@@ -95,7 +96,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			misplaced = checkPlace(e, floor, c.limit)
 		}
 		switch {
-		case at < from && (err != nil || scan.pos > from): // the index has led the search around this
+		case at < from && (err != nil || scan.pos > from): // the search has used the index to skip this damage
 			scan.pos, last = from, verifiedBatch{}
 			continue
 		case err == io.EOF:
@@ -112,7 +113,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 				intactFrom = scan.pos
 			}
 			if e.BaseOffset <= c.offset {
-				damage = nil // it has only taken earlier offsets
+				damage = nil // the damage affects only offsets below the requested one
 			}
 			last = verifiedBatch{*e, at, floor}
 		}

@@ -14,12 +14,12 @@ import (
 	"gregor/log/vfs"
 )
 
-// SalvagePlan describes a log with damage below its recovery point, which Open may refuse. Above the recovery point,
-// Open sets damaged bytes aside and reports their offsets, so the plan lowers that point.
+// SalvagePlan describes a log with damage below its recovery point, which Open may refuse. The plan lowers that point,
+// because above it Open sets damaged bytes aside and reports their offsets.
 type SalvagePlan struct {
 	// Damage has one range for each damaged segment, from its first damaged batch to its end.
 	Damage []Loss
-	// DurableEnd is the recovery point so far.
+	// DurableEnd is the recovery point before the salvage.
 	DurableEnd int64
 	// RecoveryPoint and Contents replace the Options of those names.
 	RecoveryPoint int64
@@ -182,7 +182,7 @@ func (s *undecidedScan) readTierMark(bases []int64) error {
 	return nil
 }
 
-// markUpTo judges the losses that begin at or below offset, and reports whether none is left.
+// markUpTo sets Undecided in the losses that begin at or below offset, and reports whether no loss is left.
 func (s *undecidedScan) markUpTo(offset int64) (done bool) {
 	for ; s.next < len(s.losses) && s.losses[s.next].From <= offset; s.next++ {
 		m := &s.losses[s.next]
@@ -193,7 +193,8 @@ func (s *undecidedScan) markUpTo(offset int64) (done bool) {
 
 func (s *undecidedScan) readSegment(name string) error {
 	header := make([]byte, batch.HeaderSize)
-	err := surveyFile(s.FS, filepath.Join(s.Dir, name), name, false, func(file vfs.File, at int64, e batch.Entry) error {
+	path := filepath.Join(s.Dir, name)
+	err := surveyFile(s.FS, path, name, false, func(file vfs.File, at int64, e batch.Entry) error {
 		if s.markUpTo(e.BaseOffset) {
 			return ErrStop
 		}

@@ -14,7 +14,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// ErrSegmentChanged is a segment that was deleted, replaced or patched meanwhile. Nothing is known about its successor.
+// ErrSegmentChanged reports that a segment was deleted, replaced or patched during a check, which then proves nothing.
 var ErrSegmentChanged = errors.New("the segment has changed")
 
 var errFileMissing = errors.New("the file is missing")
@@ -26,15 +26,15 @@ const (
 	maxBadBlocks = 256
 )
 
-// Damage is a part of a segment that lies between intact batches, or the segment's ends.
+// Damage is a damaged part of a segment. It is bounded by intact batches or by the ends of the segment.
 type Damage struct {
 	CorruptError
 	Segment SegmentID
 	End     int64 // the position after the damaged bytes, which begin at Pos
 	// The records that were there have offsets of at least First, and below Next.
 	First, Next int64
-	// BadHeader says that the headers do not lead through the damage. Read goes around it after Scrub, but whatever
-	// needs all of the segment may fail: AbortedIn, a search by time, and retention.
+	// BadHeader says that a scan cannot follow the batch headers through the damage. Read skips it after Scrub, but
+	// operations that need the whole segment may fail: AbortedIn, a search by timestamp, and retention.
 	BadHeader bool
 	// Salvageable says that PlanSalvage finds the damage too. It does not compare batches with the leader epochs or the
 	// index, and stops at an unreadable sector.
@@ -48,10 +48,10 @@ type Scrubbed struct {
 	Reindexed error
 }
 
-// ScrubOptions say how Scrub reads.
+// ScrubOptions control how Scrub reads.
 type ScrubOptions struct {
-	// Cached checks what consumers and followers are sent, up to the log end. Otherwise the disk is read, up to the high
-	// watermark, and the page cache is left as it is.
+	// Cached checks what consumers and followers are sent, up to the log end. Otherwise the disk is read, up to the
+	// high watermark, and the page cache is left as it is.
 	Cached bool
 	// Pace, if set, is called after each read with its size. It may wait, and an error from it ends the check.
 	Pace func(bytes int) error
@@ -94,7 +94,7 @@ func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
 	return Scrubbed{Damage: slices.DeleteFunc(c.found, func(d Damage) bool { return d.Next <= start })}, nil
 }
 
-// segmentCheck is one reading of a segment.
+// segmentCheck is the state of one call of Scrub.
 type segmentCheck struct {
 	segment *segment
 	patches int32
@@ -121,7 +121,7 @@ type verifiedBatch struct {
 
 func (b *verifiedBatch) followsGap() bool { return b.Size > 0 && b.BaseOffset > b.floor }
 
-// open opens handles of its own. Under Log.files, the names are those of the segments in the list.
+// open opens separate handles for the check. It holds Log.files, so that the file names match the listed segments.
 func (c *segmentCheck) open(o ScrubOptions) error {
 	s, l := c.segment, c.segment.log
 	l.files.Lock()
@@ -163,7 +163,7 @@ func (c *segmentCheck) open(o ScrubOptions) error {
 
 func (c *segmentCheck) close() { closeAll(c.files) }
 
-// run reads up to the high watermark. An offset after a gap may be a damaged one, which only the next batch shows.
+// run reads up to the high watermark. After a gap it reads one more batch, which shows whether the offset is wrong.
 func (c *segmentCheck) run() error {
 	for c.next < c.high || c.last.followsGap() || c.limit <= c.high {
 		var damage error
@@ -208,7 +208,8 @@ func (c *segmentCheck) run() error {
 	return nil
 }
 
-// isUnreadable tells a bad sector, or a file system's own checksum error, from failures that say nothing about the file.
+// isUnreadable reports whether err is a bad sector or a checksum error of the file system, and so is damage of the
+// file.
 func isUnreadable(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.EILSEQ)
 }
@@ -221,8 +222,8 @@ func (c *segmentCheck) accept(b verifiedBatch) {
 	c.beforeLast, c.last, c.next = c.last, b, b.LastOffset+1
 }
 
-// checkEpoch reports the last batch if it alone contradicts the leader epochs of the log. Those are only a hint, so
-// they count for nothing where a neighbour contradicts them too.
+// checkEpoch reports the last batch as damaged if only it contradicts the leader epochs of the log. Those are only a
+// hint, so they are ignored where a neighbouring batch contradicts them too.
 func (c *segmentCheck) checkEpoch(following *verifiedBatch) {
 	b := &c.last
 	want, known := c.epochs.at(b.BaseOffset)
@@ -252,7 +253,7 @@ func (list epochList) at(offset int64) (epoch int32, known bool) {
 	return list[list.first(offset)].Epoch, true
 }
 
-// addDamage adds damage, and joins it with earlier damage that it touches.
+// addDamage records damage, and merges it with adjacent earlier damage.
 func (c *segmentCheck) addDamage(err error, pos, end, first, next int64) {
 	if n := len(c.found); n > 0 && (c.found[n-1].End >= pos || n == maxDamages) {
 		c.found[n-1].End, c.found[n-1].Next = end, next
@@ -266,7 +267,7 @@ func (c *segmentCheck) addDamage(err error, pos, end, first, next int64) {
 }
 
 // skip moves to the first intact batch at or after pos whose offset is at least first, or to the end. It tries every
-// byte, because a damaged length leads nowhere.
+// byte, because the length in a damaged header cannot be trusted.
 func (c *segmentCheck) skip(pos, first int64) error {
 	scan := &c.scan
 	for bad := 0; bad < maxBadBlocks && scan.end-pos >= batch.MinEntrySize; pos++ {
@@ -300,8 +301,8 @@ func (c *segmentCheck) skip(pos, first int64) error {
 // seekPointInterval is the distance in bytes between seek points where there is no damage.
 const seekPointInterval = 64 << 10
 
-// seekPoints are intact batches that Scrub has found in a damaged segment, among them the first after each damage.
-// Reads start from these, because no walk passes a damaged header, not even the one that rebuilds the indexes.
+// seekPoints are intact batches that Scrub has found in a damaged segment, including the first after each damage. Reads
+// start from these, because no scan can pass a damaged header, not even the one that rebuilds the indexes.
 type seekPoints []place
 
 // floor returns the last point at or before offset, or the zero place. p may be nil.

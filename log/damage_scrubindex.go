@@ -14,7 +14,7 @@ import (
 
 const indexReadBytes = 64 << 10
 
-// indexCheck compares the indexes of a sealed segment with its batches as those are read. The zero value checks nothing.
+// indexCheck compares the indexes of a sealed segment with its batches during a scrub. The zero value checks nothing.
 type indexCheck struct {
 	offsets, times indexEntries
 	wrong          error
@@ -72,7 +72,7 @@ func (x *indexCheck) end() {
 	}
 }
 
-// checkIndexes takes the entries that belong to b.
+// checkIndexes compares b with the index entries that point to it, and advances past them.
 func (c *segmentCheck) checkIndexes(b *verifiedBatch) {
 	x, base := &c.indexes, c.segment.base
 	if b.pos == 0 {
@@ -106,8 +106,8 @@ func (c *segmentCheck) checkIndexes(b *verifiedBatch) {
 	case offset == b.LastOffset || offset == b.BaseOffset || b.Magic < 2 && offset >= b.floor && offset < c.limit:
 	case offset > b.LastOffset && c.isLastOffsetAhead(offset):
 	case c.couldEndAt(b, offset) && !c.segment.vouchedFor(b.pos):
-		c.addDamage(fmt.Errorf("%w: the batch ends at offset %d, but the index says %d", batch.ErrCorrupt, b.LastOffset, offset),
-			b.pos, b.pos+int64(b.Size), b.floor, c.offsetAfter())
+		c.addDamage(fmt.Errorf("%w: the batch ends at offset %d, but the index says %d", batch.ErrCorrupt,
+			b.LastOffset, offset), b.pos, b.pos+int64(b.Size), b.floor, c.offsetAfter())
 	default:
 		x.fail("offset %d is not at byte %d", offset, pos)
 	}
@@ -136,13 +136,13 @@ func (c *segmentCheck) isLastOffsetAhead(offset int64) bool {
 	return offset >= c.offsetAfter() && offset < c.limit
 }
 
-// couldEndAt reports whether the gaps around b leave room for it to end at offset. The index is then the only witness.
+// couldEndAt reports whether the gaps around b allow it to end at offset. Only the index can then show a wrong offset.
 func (c *segmentCheck) couldEndAt(b *verifiedBatch, offset int64) bool {
 	return b.Magic == 2 && offset-(b.LastOffset-b.BaseOffset) >= b.floor && offset < c.offsetAfter()
 }
 
 // reindex replaces a sealed segment with one that has the same file and new indexes. Readers use the old indexes
-// without a lock, so they cannot be rebuilt where they are.
+// without a lock, so they cannot be rebuilt in place.
 func (l *Log) reindex(old *segment) error {
 	l.files.Lock()
 	defer l.files.Unlock()

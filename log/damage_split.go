@@ -12,14 +12,14 @@ import (
 	"gregor/log/vfs"
 )
 
-// sectorSize is the least that a disk writes as a whole.
+// sectorSize is the smallest unit that a disk writes atomically.
 const sectorSize = 512
 
 const missingAdvice = "restore the missing data, or accept the loss with gregor repair or, " +
 	"on a stopped broker, gregor data log salvage"
 
-// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That needs
-// a recovery point with a checksum. A replica is copied from the others instead.
+// salvagesCheckpointed reports whether damage below the recovery point becomes a Loss instead of an error. That
+// requires a recovery point with a checksum. A damaged replica is copied from the leader instead.
 func (r *recovery) salvagesCheckpointed() bool {
 	return r.contents != "" && !r.replicated && !r.fastBoot
 }
@@ -82,7 +82,8 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 
 // explainsGap reports whether a segment above the recovery point may end below the next one, which begins at base.
 func (r *recovery) explainsGap(base int64) bool {
-	return base != math.MaxInt64 && (base-r.end >= wideGap || r.end < max(r.recoveryPoint, r.cleanBelow.Load()) || r.NeedsRebuild())
+	return base != math.MaxInt64 &&
+		(base-r.end >= wideGap || r.end < max(r.recoveryPoint, r.cleanBelow.Load()) || r.NeedsRebuild())
 }
 
 // reportUpTo reports the offsets between the end of the log so far and end as missing.
@@ -93,7 +94,7 @@ func (r *recovery) reportUpTo(end int64, reason string) error {
 	return nil
 }
 
-// split ends segment i before its tail, of which the part from next on becomes a new segment.
+// split truncates segment i before its tail t. It sets the damaged bytes aside, and makes a new segment from next on.
 func (r *recovery) split(i int, t *segmentTail, next place) error {
 	s := r.list[i]
 	if next.pos < t.scan.end {
@@ -111,13 +112,13 @@ func (r *recovery) split(i int, t *segmentTail, next place) error {
 	return r.cutSegment(s)
 }
 
-// segmentTail is the bytes of a segment after its last valid batch.
+// segmentTail reads the bytes of a segment that follow its last valid batch.
 type segmentTail struct {
 	*recovery
 	segment *segment
 	start   int64
 	scan    scanner
-	err     error // the first read that has failed, after which no result counts
+	err     error // the first read error; it invalidates all results
 }
 
 func (r *recovery) openTail(s *segment) (*segmentTail, error) {
@@ -169,8 +170,8 @@ func (t *segmentTail) isChangedBatch() bool {
 
 func isZeros(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 
-// nextIntact finds the first batch behind the damage, with offsets below limit. It tries every byte, because a damaged
-// length leads nowhere.
+// nextIntact finds the first intact batch after the damage, with offsets below limit. It tries every byte, because the
+// length in a damaged header cannot be trusted.
 func (t *segmentTail) nextIntact(limit int64) (place, bool) {
 	from, claimed := t.start+1, int64(-1)
 	if e, ok := t.batchAt(t.start, false); ok {
@@ -188,7 +189,7 @@ func (t *segmentTail) nextIntact(limit int64) (place, bool) {
 		if _, ok := t.batchAt(pos, true); !ok {
 			continue
 		}
-		// A record may hold a copy of batches, but those lead to no place where a batch of this log is known to end.
+		// A record's value may itself contain batches, but those do not lead to a known batch boundary of this log.
 		end, known := t.follow(pos)
 		if known || pos == claimed {
 			return place{pos: pos, offset: offset}, true
@@ -198,8 +199,8 @@ func (t *segmentTail) nextIntact(limit int64) (place, bool) {
 	return place{}, false
 }
 
-// skipOverlap is called with the end of a first batch of which only the offset is in doubt. If the second overlaps it,
-// either may be the wrong one. It returns the end of the second too, unless what follows confirms it.
+// skipOverlap returns where to search after a first batch that ends at pos and has only a doubtful offset. If the
+// second batch overlaps it, either may be wrong, so the second is skipped too unless what follows confirms it.
 func (t *segmentTail) skipOverlap(pos int64) int64 {
 	c := headerCheck{recovery: t.recovery, segment: t.segment, scan: &t.scan}
 	second, ok := t.batchAt(pos, true)
@@ -209,7 +210,7 @@ func (t *segmentTail) skipOverlap(pos int64) int64 {
 	return pos
 }
 
-// follow goes from the batch at pos to the following ones, until it reaches a known end of a batch or finds no header.
+// follow walks the batch headers from pos until it reaches a known batch boundary or an invalid header.
 func (t *segmentTail) follow(pos int64) (end int64, known bool) {
 	for {
 		if pos == t.scan.end || t.isSyncPoint(t.segment, pos) || t.loggedAt(t.segment, pos) != nil {

@@ -2,13 +2,13 @@ package log
 
 import "fmt"
 
-// unprovenStart is a replica's log start for which there is only a number without a checksum, or only the absence of
+// unprovenStart is a replica's log start that rests only on a checkpoint without a checksum, or only on the absence of
 // older segments.
 type unprovenStart struct {
 	offset int64
 	// lowest is the first offset that the files have.
 	lowest int64
-	// lacking names the records that another replica has below lowest. It is nil until one is known to.
+	// lacking is set once another replica is known to have records below lowest, and describes them.
 	lacking error
 }
 
@@ -16,7 +16,7 @@ func (r *recovery) isTiered() bool {
 	return r.tierMark.Load() != nil || r.cfg.Load().Tiered
 }
 
-// doubtsStart reports whether Options.LogStart needs a second source. A log with a tier mark has one.
+// doubtsStart reports whether Options.LogStart needs confirmation. A tiered log gets that from its tier mark.
 func (r *recovery) doubtsStart() bool {
 	return r.checkStart && r.contents == "" && r.tierMark.Load() == nil
 }
@@ -38,7 +38,8 @@ func (r *recovery) confirmedTieredStart(checkpointed int64) int64 {
 	return m.start
 }
 
-// noteUnprovenStart notes a log start on which no two of the checkpoint, the first segment and the leader epochs agree.
+// noteUnprovenStart marks the log start as unproven, unless two of the checkpoint, the first segment and the leader
+// epochs agree on it.
 func (r *recovery) noteUnprovenStart(checkpointed int64) {
 	start, lowest := r.StartOffset(), r.list[0].base
 	if !r.doubtsStart() || checkpointed == lowest || checkpointed < lowest && r.lostUpTo(start) {
@@ -77,7 +78,7 @@ func (r *recovery) keepBelowStart() error {
 	return r.DeleteBelowStart()
 }
 
-// doubtedStart returns nil if the start is proven, or has been moved since.
+// doubtedStart returns the unproven log start, or nil if the start is proven or has moved since Open.
 func (l *Log) doubtedStart() *unprovenStart {
 	if u := l.damage.unproven.Load(); u != nil && u.offset == l.StartOffset() {
 		return u
@@ -95,7 +96,8 @@ func (r *recovery) epochsStart() int64 {
 }
 
 // StartUnproven reports whether the log start waits for CompareStart; see Options.CheckStart. The log then deletes
-// nothing, and no other replica may adopt its start. lacking is set if the log needs a Rebuild to be whole.
+// nothing, and no other replica may adopt its start. lacking is set if the log lacks records that only a Rebuild can
+// restore.
 func (l *Log) StartUnproven() (unproven bool, lacking error) {
 	if u := l.doubtedStart(); u != nil {
 		return true, u.lacking
@@ -132,7 +134,7 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 	return true
 }
 
-// SettleStart ends the doubt about a log start that no other replica can prove. A start that would delete segments is
+// SettleStart accepts a log start that no other replica can confirm. If that start would delete segments, it is
 // lowered. It does no I/O.
 func (l *Log) SettleStart() {
 	l.mu.Lock()

@@ -18,9 +18,9 @@ type damageState struct {
 	losses atomic.Pointer[[]Loss]
 	// undecided is the first offset of a transaction whose marker may be lost, math.MaxInt64 if none.
 	undecided atomic.Int64
-	// changing are the segments that Contents leaves out, or nil. Stored under files.
+	// changing selects the segments that Contents omits while they are replaced, or is nil. Stored under files.
 	changing atomic.Pointer[baseRange]
-	// spans is what Contents has last encoded of a long log, or nil.
+	// spans caches the part of Contents that describes the sealed segments of a long log, or is nil.
 	spans atomic.Pointer[encodedSpans]
 	// unproven is read through doubtedStart. Stored under mu.
 	unproven   atomic.Pointer[unprovenStart]
@@ -28,7 +28,7 @@ type damageState struct {
 	fileChecks fileChecks // guarded by mu
 }
 
-// suspicion is damage that a reader has met. Readers take no lock, so they may only have crossed a truncation.
+// suspicion is apparent damage that a reader has met. Readers take no lock, so a truncation may be the real cause.
 type suspicion struct {
 	segment atomic.Pointer[segment]
 	report  atomic.Pointer[func()]
@@ -52,8 +52,8 @@ func (s *segment) corrupt(pos int64, err error) error {
 	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err}
 }
 
-// Verify checks what a follower would, and Read does not, of the batches that Read returns for offset and maxBytes, and
-// of at least one. Damage is a *CorruptError; the other errors are those of Read.
+// Verify checks the checksums, offsets and leader epochs of the batches that Read returns for offset and maxBytes, as a
+// follower would. It checks at least one batch. Damage is a *CorruptError; the other errors are those of Read.
 func (l *Log) Verify(offset int64, maxBytes int) error {
 	slice, err := l.Read(offset, math.MaxInt, ToLogEnd, true)
 	defer slice.Release()
@@ -84,8 +84,8 @@ func (l *Log) Suspect() (SegmentID, bool) {
 	return SegmentID{s}, s != nil && slices.Contains(*l.list.Load(), s)
 }
 
-// CheckDamage reads the whole segment in which damage was last met. It returns the damage if the segment is still part
-// of the log and does have any, otherwise nil. The log is not held up meanwhile.
+// CheckDamage reads the whole segment that Suspect returns, and returns its first damage, or nil. Appends and reads
+// continue meanwhile.
 func (l *Log) CheckDamage() *CorruptError {
 	id, ok := l.Suspect()
 	if !ok {

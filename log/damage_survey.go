@@ -12,7 +12,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// How much of a segment is read at once, in bytes: all of it, or headers alone.
+// A survey reads this many bytes at once: more if it verifies checksums, and fewer if it needs only headers.
 const (
 	surveyChunk       = 1 << 20
 	surveyHeaderChunk = 16 << 10
@@ -21,9 +21,9 @@ const (
 // ErrStop ends a SurveySegment early, without an error.
 var ErrStop = errors.New("enough was seen")
 
-// SurveySegment calls visit with each entry of a segment's file from pos on, up to size; with verify every checksum is compared. It changes nothing
-// and returns the position after the last whole entry. An error that is not visit's says what is wrong with the entry there: a *CorruptError
-// for damage or an entry that is cut off, another for a failure of the disk.
+// SurveySegment calls visit with each entry of a segment's file between pos and size, and checks the checksums if
+// verify is set. It changes nothing, and returns the position after the last complete entry. If the entry there is
+// damaged or incomplete, the error is a *CorruptError. Other errors come from visit or from the disk.
 func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, visit func(pos int64, e batch.Entry) error) (int64, error) {
 	chunk := int64(surveyHeaderChunk)
 	if verify {
@@ -68,14 +68,12 @@ func surveyFile(fsys vfs.FS, path, name string, verify bool, visit func(vfs.File
 }
 
 // SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
-// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
-// find.
+// older release may have written ahead of its records. size is the file's size. It does not look for damage.
 func SurveySize(file io.ReaderAt, size int64) int64 {
 	if !isPadding(file, size-1, size) {
 		return size
 	}
-	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that
-	// point.
+	// Records may end in zeros, so only their headers show where the padding begins. A running broker may append more.
 	for from := int64(0); ; {
 		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
 		switch {
@@ -99,7 +97,7 @@ func surveyBases(fsys vfs.FS, dir string) (bases []int64, err error) {
 	return bases, err
 }
 
-// SurveyEpochs reads the leader-epoch-checkpoint in a log's directory, nil when there is none.
+// SurveyEpochs reads the leader-epoch-checkpoint in a log's directory. It returns nil if there is none.
 func SurveyEpochs(fsys vfs.FS, dir string) ([]EpochStart, error) {
 	b, err := vfs.ReadFile(fsys, filepath.Join(dir, epochFile), maxEpochFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -111,8 +109,8 @@ func SurveyEpochs(fsys vfs.FS, dir string) ([]EpochStart, error) {
 	return decodeEpochs(b)
 }
 
-// SurveyTier reads the directory of a log that gregor has tiered. The offsets from start to below next are only in the
-// remote store, unless the checkpoint has a higher log start, and epochs are theirs. Other logs have no such offsets.
+// SurveyTier returns the offsets [start, next) that a log tiered by gregor has only in the remote store, and their
+// leader epochs. The checkpoint may have a higher log start. For any other log, the range is empty.
 func SurveyTier(fsys vfs.FS, dir string) (start, next int64, epochs []EpochStart, _ error) {
 	path := filepath.Join(dir, tierDir, tierMarkFile)
 	b, err := vfs.ReadFile(fsys, path, maxEpochFile)

@@ -11,14 +11,14 @@ import (
 	"gregor/log/vfs"
 )
 
-// inventory is what a log's directory holds.
+// inventory lists the files in a log's directory.
 type inventory struct {
 	bases     []int64              // of the .log files, ascending
 	files     map[fileKey]struct{} // .index, .timeindex, .txnindex and .batches files
 	snapshots []int64              // ascending
 	links     []string             // paths of segment files that are symbolic links
 	epochs    bool                 // there is a leader-epoch-checkpoint
-	made      bool                 // the directory was made just now
+	made      bool                 // Open has created the directory
 }
 
 type fileKey struct {
@@ -26,8 +26,8 @@ type fileKey struct {
 	ext  string
 }
 
-// takeInventory lists dir, making it when it is missing, and removes what an earlier process left half done: files that were to
-// be deleted, output of an unfinished compaction, temporary files.
+// takeInventory lists the directory, or creates it. It first completes or undoes an interrupted rebuild or compaction,
+// and removes the temporary files and deleted segments that an earlier process left.
 func (l *Log) takeInventory(contents string) (*inventory, error) {
 	dir := l.Dir()
 	inv := &inventory{files: make(map[fileKey]struct{})}
@@ -133,7 +133,8 @@ func (l *Log) removeOrphans(inv *inventory) error {
 	return nil
 }
 
-// readEpochs loads the leader-epoch-checkpoint; nil if there is none that can be used; an empty one is not nil.
+// readEpochs loads the leader-epoch-checkpoint. It returns nil if that is missing or unusable, and an empty list if it
+// is valid but has no epochs.
 func (l *Log) readEpochs(inv *inventory) (epochList, error) {
 	if !inv.epochs {
 		return nil, nil
@@ -156,7 +157,7 @@ func (l *Log) readEpochs(inv *inventory) (epochList, error) {
 	return nil, nil
 }
 
-// removeAll deletes segments, the newest first, so that what a crash in between leaves has no hole.
+// removeAll deletes segments, the newest first, so that a crash leaves no gap in the log.
 func removeAll(list []*segment) error {
 	for _, s := range slices.Backward(list) {
 		if err := s.remove(); err != nil {
@@ -166,7 +167,7 @@ func removeAll(list []*segment) error {
 	return nil
 }
 
-// hasIndexes says that both indexes of a segment exist.
+// hasIndexes reports whether the offset index and the time index of a segment exist.
 func (inv *inventory) hasIndexes(base int64) bool {
 	_, index := inv.files[fileKey{base, indexExt}]
 	_, times := inv.files[fileKey{base, timeExt}]
@@ -178,7 +179,7 @@ func (r *recovery) hasSegment(base int64) bool {
 	return found
 }
 
-// fileSize returns the size that the segment at base had when it was first asked for, or -1 if there is none.
+// fileSize returns the size of the segment at base, or -1 if there is none. The first result is cached.
 func (r *recovery) fileSize(base int64) (int64, error) {
 	if !r.hasSegment(base) {
 		return -1, nil

@@ -15,8 +15,9 @@ import (
 	"gregor/log/vfs"
 )
 
-// Move takes a log into another directory, maybe on another disk, while it is in use: Copy copies it as far as it is, Finish copies the rest with
-// appends held back and lets the log go on there. Watches, readers and producers notice nothing. It is used by one goroutine, but for Progress.
+// Move moves a log that is in use to another directory, which may be on another disk. Copy copies most of it. Finish
+// blocks appends, copies the rest, and switches the log to the new directory. Watches, readers and producers are not
+// affected. Only Progress may be called from a second goroutine.
 type Move struct {
 	log *Log
 	dir string
@@ -25,14 +26,15 @@ type Move struct {
 	files  map[string]struct{} // indexes and snapshots that were copied, by name
 	offset atomic.Int64
 	bytes  atomic.Int64
-	// lost is a failed sync or writeback of a copy. It is final, since a later sync would succeed without those bytes.
+	// syncErr is a failed sync or writeback of a copy. It ends the move: a later sync would succeed without those
+	// bytes.
 	syncErr error
 
 	rate  func() int64 // see SetRate
 	pacer pacing.Pacer
 }
 
-// segmentCopy is how far a segment was copied.
+// segmentCopy is the progress of copying one segment.
 type segmentCopy struct {
 	bytes   int64
 	whole   bool  // it is sealed, and its indexes were copied
@@ -40,18 +42,18 @@ type segmentCopy struct {
 }
 
 const (
-	// maxFinishBytes is what Copy leaves for Finish at most, if it can keep up.
+	// maxFinishBytes ends Copy: after a pass that copies no more than this, little is left for Finish.
 	maxFinishBytes = 1 << 20
-	// movePasses bounds the tries to keep up.
+	// movePasses limits how often Copy tries to catch up with appends.
 	movePasses = 20
 )
 
-// NewMove prepares to move the log to dir, which is there and has nothing of a log in it.
+// NewMove prepares to move the log to dir, which must exist and hold no files of a log.
 func (l *Log) NewMove(dir string) *Move {
 	return &Move{log: l, dir: dir, copies: make(map[*segment]*segmentCopy), files: make(map[string]struct{})}
 }
 
-// Progress is the number of bytes that were copied, and the offset up to which whole segments were.
+// Progress returns the number of bytes copied, and the offset below which all segments are copied.
 func (m *Move) Progress() (bytes, offset int64) { return m.bytes.Load(), m.offset.Load() }
 
 // SetRate limits Copy to the bytes per second that rate returns. A nil function or math.MaxInt64 is no limit. Finish
@@ -68,7 +70,7 @@ func (m *Move) pace(ctx context.Context, n int) error {
 	return m.pacer.Wait(ctx, n, func() int64 { return max(m.rate(), 1) })
 }
 
-// Copy copies until little is left. The log is not held up.
+// Copy copies the log until little is left. Appends and reads continue meanwhile.
 func (m *Move) Copy(ctx context.Context) error {
 	m.log.files.Lock() // so that the listing has no copy that a truncation is still writing
 	entries, err := m.log.fs.List(m.log.Dir())
@@ -96,7 +98,7 @@ func (m *Move) Copy(ctx context.Context) error {
 	return m.log.writable()
 }
 
-// pass copies what there is now.
+// pass brings the copy up to date with list, and returns the number of bytes that it copied.
 func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
 	if m.syncErr != nil {
 		return 0, m.syncErr
@@ -117,8 +119,8 @@ func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
 	return did, nil
 }
 
-// removeStale removes copies of segments that were patched, or are not in list any more. The log may have been truncated, so
-// that no snapshot is kept either.
+// removeStale removes the copies of segments that were patched or have left the log. It then also removes the copied
+// producer snapshots, because the log may have been truncated.
 func (m *Move) removeStale(list segments) error {
 	dropped := false
 	for s, c := range m.copies {
@@ -156,7 +158,7 @@ func (m *Move) remove(name string) error {
 	return err
 }
 
-// copySegment copies what is new of s, and syncs it.
+// copySegment copies and syncs the new bytes of s, and the indexes and snapshot of a sealed segment.
 func (m *Move) copySegment(ctx context.Context, s *segment, sealed bool) (did int64, err error) {
 	c := m.copies[s]
 	if c == nil {
@@ -179,7 +181,7 @@ func (m *Move) copySegment(ctx context.Context, s *segment, sealed bool) (did in
 	return c.bytes - from, m.keepTime(s)
 }
 
-// keepTime gives the copy of a sealed segment its modification time, which is the age of one without timestamps.
+// keepTime preserves the modification time of a sealed segment, which retention uses if it has no timestamps.
 func (m *Move) keepTime(s *segment) error {
 	setter, ok := m.log.fs.(vfs.ModTimeSetter)
 	if !ok {
@@ -228,7 +230,7 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 	return errors.Join(err, m.syncErr, to.Close())
 }
 
-// open opens a file of the new directory for writing, making it if it is not there.
+// open opens or creates a file in the new directory, for writing.
 func (m *Move) open(name string) (vfs.File, error) {
 	path := filepath.Join(m.dir, name)
 	f, err := m.log.fs.Open(path)
@@ -238,7 +240,7 @@ func (m *Move) open(name string) (vfs.File, error) {
 	return f, err
 }
 
-// copyFile copies a file that is a hint, if it is there, and syncs it.
+// copyFile copies and syncs a file, unless it is copied already or does not exist.
 func (m *Move) copyFile(name string) error {
 	if _, done := m.files[name]; done {
 		return nil
@@ -282,9 +284,9 @@ func (m *Move) copyFile(name string) error {
 	return errors.Join(err, to.Close())
 }
 
-// Finish copies what is left while appends and syncs wait, and lets the log go on in the new directory. When all of it is durable there promote is
-// called, which gives the directory its final name, durably, ends the old one, and returns the name; committer serves the log from then on. The new
-// directory shares the log's HandleCache. After an error the log goes on where it was.
+// Finish copies the rest while appends and syncs wait, and switches the log to the new directory. Once the copy is
+// durable it calls promote, which must durably give that directory its final name, retire the old one, and return the
+// name. committer then serves the log, which keeps its HandleCache. After an error, the log stays where it was.
 func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Source) }, promote func() (dir string, err error)) error {
 	m.rate = nil
 	l := m.log
@@ -315,11 +317,11 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 	return nil
 }
 
-// complete makes the copy whole and durable, and returns its segments. Log.mu must be held, alone.
+// complete finishes and syncs the copy, and returns its segments. Log.mu must be held, and no sync may be running.
 func (m *Move) complete(ctx context.Context) (segments, error) {
 	l := m.log
 	if active := l.list.Load().active(); active.size.Load() > 0 {
-		// So the new directory begins with a segment of its own, and the old one's indexes are files.
+		// The roll writes the indexes to files that can be copied, and the copy gets an empty active segment.
 		if _, err := l.roll(active); err != nil && !errors.Is(err, ErrNoSpace) { // a full disk is a reason to move
 			return nil, err
 		}
@@ -373,8 +375,8 @@ func (m *Move) writeEpochs() error {
 	return errors.Join(err, f.Close())
 }
 
-// segments are those of the copy, as after a clean stop; active is the file of the last, which is empty and begins at base. If the old directory has no such segment,
-// the indexes of its last are made anew when they are needed.
+// segments returns the segments of the copy, as after a clean stop. The last is empty, begins at base, and has the file
+// active. If the old log could not roll, the indexes of its last segment are rebuilt on first use.
 func (m *Move) segments(old segments, base int64, active vfs.File) segments {
 	list := make(segments, len(old), len(old)+1)
 	for i, s := range old {
@@ -396,7 +398,7 @@ func (m *Move) segments(old segments, base int64, active vfs.File) segments {
 	return list
 }
 
-// switchOver makes the copy the log. Everything in it is durable. Log.mu must be held, alone.
+// switchOver makes the durable copy the log. Log.mu must be held, and no sync may be running.
 func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(commit.Source) }) {
 	l := m.log
 	old := *l.list.Load()

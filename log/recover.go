@@ -11,14 +11,15 @@ import (
 	"gregor/log/batch"
 )
 
-// loadAll fills list and end.
+// loadAll fills r.list and finds the log end offset. If the files contradict a clean stop, it reads them again as after
+// a crash.
 func (r *recovery) loadAll(logStart int64) error {
 	if len(r.inv.bases) == 0 {
 		return r.startEmpty(logStart)
 	}
 	if r.fastBoot && !r.cleanStop && r.endsInPadding() {
-		// A write that was torn within padding has left its header and the file's size intact, so checksums must be
-		// verified. A wrong one below the recovery point is then damage, and no reason to cut the log.
+		// A write that was torn inside the padding leaves its header and the file size intact, so only checksums show
+		// it. A wrong checksum below the recovery point is then damage, and no reason to truncate the log.
 		r.headersOnly, r.fastBoot = false, false
 	}
 	err := r.readSegments()
@@ -41,17 +42,17 @@ func (r *recovery) loadAll(logStart int64) error {
 	return err
 }
 
-// errNotClean is damage after a stop that claims to have been clean.
+// errNotClean reports a log that does not end as a clean stop leaves it.
 var errNotClean = errors.New("unexpected end of the log")
 
-// readSegments fills list: segments below the recovery point as they are, the others read.
+// readSegments accepts the segments below the recovery point unread, and recovers the others in order.
 func (r *recovery) readSegments() error {
 	for _, base := range r.inv.bases {
 		r.list = append(r.list, newSegment(r.Log, base))
 	}
 	first := len(r.list) - 1
 	if !r.headersOnly {
-		// Of the segment that begins at the recovery point nothing was durable, but all of the one before was.
+		// A segment that begins at the recovery point has no durable batch, and the one before it is durable.
 		first = max(r.list.find(r.recoveryPoint), 0)
 	}
 	for i, s := range r.list[:first] {
@@ -74,8 +75,7 @@ func (r *recovery) readSegments() error {
 	return nil
 }
 
-// loadSealed takes a segment below the recovery point as it is. Its indexes are looked at when they are needed, unless the last
-// stop was unclean.
+// loadSealed accepts a segment below the recovery point. After a clean stop, its indexes are loaded on first use.
 func (r *recovery) loadSealed(s *segment) error {
 	size, err := r.fileSize(s.base)
 	if err != nil {
@@ -98,7 +98,8 @@ func (r *recovery) loadSealed(s *segment) error {
 		Err: fmt.Errorf("%w; unless another replica has the records, %s", damage.Err, missingAdvice)}
 }
 
-// recoverSegment reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
+// recoverSegment seals the previous segment, reads segment i, makes it the active one, and replays the commit log into
+// it. damage says why its valid batches end before its file does.
 func (r *recovery) recoverSegment(i int) (damage, err error) {
 	s := r.list[i]
 	if i > 0 && r.list[i-1].writer.pinned {
@@ -131,8 +132,8 @@ func (r *recovery) recoverSegment(i int) (damage, err error) {
 	return damage, err
 }
 
-// load reads s from where its indexes are known to be good. damage is why it ended before the end of the file; err is a failure
-// to read, which proves nothing.
+// load reads s from the last position up to which its indexes can be trusted. damage says why the valid batches end
+// before the file does. err is a failure to read, which says nothing about the content.
 func (r *recovery) load(s *segment) (damage, err error) {
 	size, err := s.data.file.Size()
 	if err != nil {
@@ -173,12 +174,13 @@ func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
 	return nil, fmt.Errorf("reading %s: %w", s.path(logExt), err)
 }
 
-// addBatch adds the scanner's entry to s, or says why it cannot be there.
+// addBatch adds the scanner's batch to s and to the leader epochs. It fails if the offsets do not continue the log.
 func (r *recovery) addBatch(s *segment, scan *scanner) error {
 	e := &scan.entry
 	follows := e.LastOffset >= r.end && (e.Magic < 2 || e.BaseOffset >= r.end) && s.fits(e.LastOffset)
-	// Offsets are outside the checksum. A batch began at the recovery point: one that comes after a gap around it has a wrong one.
-	if e.BaseOffset > r.recoveryPoint && r.end < r.recoveryPoint && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
+	// No checksum covers the offsets. A batch began at the recovery point, so one that skips it has a wrong offset.
+	skipsPoint := r.end < r.recoveryPoint && e.BaseOffset > r.recoveryPoint
+	if skipsPoint && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
 		follows = false
 	}
 	if !follows {
@@ -199,14 +201,15 @@ func (r *recovery) addBatch(s *segment, scan *scanner) error {
 	return nil
 }
 
-// noteHighWatermark remembers the end of s so far, until that is past what consumers may have seen.
+// noteHighWatermark advances r.high to the current end of s, until it has reached r.visible.
 func (r *recovery) noteHighWatermark(s *segment) {
 	if r.high.offset < r.visible || r.high == (mark{}) {
 		r.high = mark{offset: r.end, segment: s.base, pos: s.size.Load()}
 	}
 }
 
-// checkSegmentEnd looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
+// checkSegmentEnd deals with damage or a gap at the end of segment i, and reports whether the log continues with the
+// next segment. If it does not, the torn tail and the later segments have been set aside.
 func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
 	s := r.list[i]
 	if damage != nil && r.end < r.recoveryPoint && !r.fastBoot {
@@ -223,7 +226,8 @@ func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
 	if i < len(r.list)-1 {
 		next := r.list[i+1]
 		if r.end > next.base {
-			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
+			return false, &CorruptError{File: next.path(logExt),
+				Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
 		}
 		if damage != nil && r.end == next.base { // no offset is missing, so the later segments stay
 			return true, r.cutTail(s, damage)
@@ -231,7 +235,7 @@ func (r *recovery) checkSegmentEnd(i int, damage error) (bool, error) {
 		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
 			return true, nil
 		}
-		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
+		// The missing records were not durable. Syncs run in order, so no later record was durable either.
 		if err := r.removeSegmentsAfter(i); err != nil {
 			return false, err
 		}
@@ -249,18 +253,18 @@ func (r *recovery) acceptsGap(base int64) bool {
 	}
 	compacted := r.cfg.Load().Compacted
 	if !r.replicated {
-		// gregor compacts only below the checkpointed recovery point. In its own log, the gap is thus from a power cut,
-		// and a producer's retry of the lost records would pass for a duplicate.
+		// gregor compacts only below the checkpointed recovery point, so a gap in a log that it wrote comes from a
+		// power cut. If the gap stayed, a producer's retry of the lost records would be dropped as a duplicate.
 		foreign := r.contents == "" && r.syncPoint.Offset == 0
 		return r.keepGaps || compacted && foreign || base-r.end >= wideGap
 	}
-	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
-	// have been durable cannot have such a gap.
+	// If a power cut left the gap, this replica would never fetch the leader's records in it. A power cut cannot leave
+	// a gap among records that are known to have been durable.
 	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
 	return r.keepGaps || compacted && durable || base-r.end >= wideGap
 }
 
-// sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
+// sealRecovered seals a segment that has a successor. As after a roll, its files are synced later.
 func (r *recovery) sealRecovered(s *segment) error {
 	if err := s.seal(); osfile.NoSpace(err) {
 		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
@@ -275,12 +279,13 @@ func (r *recovery) sealRecovered(s *segment) error {
 	return nil
 }
 
-// removeSegmentsAfter removes the segments after i.
+// removeSegmentsAfter sets aside the segments after i, unless some of their records were durable.
 func (r *recovery) removeSegmentsAfter(i int) error {
 	gone := slices.Clone(r.list[i+1:])
 	if gone[0].base < r.recoveryPoint && !r.fastBoot {
-		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
-			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.recoveryPoint)}
+		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(), Err: fmt.Errorf(
+			"it ends at offset %d and the next segment starts at %d, but everything up to %d was durable",
+			r.end, gone[0].base, r.recoveryPoint)}
 	}
 	r.list = r.list[:i+1]
 	r.cut = true
@@ -292,8 +297,8 @@ func (r *recovery) removeSegmentsAfter(i int) error {
 	return removeAll(gone)
 }
 
-// cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may
-// be records beyond the first hole in it, which later appends must not link up with.
+// cutTail truncates s after its last valid batch, and keeps a copy of the rest. Padding is truncated too: after a power
+// cut it may hide records, which must not reappear behind later appends.
 func (r *recovery) cutTail(s *segment, damage error) error {
 	t, err := r.openTail(s)
 	if err != nil {
@@ -323,8 +328,7 @@ func (r *recovery) cutSegment(s *segment) error {
 	return s.data.file.Sync()
 }
 
-// cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of
-// segment.cutIndexes.
+// cutIndexes truncates the index files of s before its records, so that no index entry outlives its batch.
 func (r *recovery) cutIndexes(s *segment) error {
 	for _, x := range []*segmentIndex{&s.offsets, &s.times} {
 		if _, ok := r.inv.files[fileKey{s.base, x.ext}]; !ok {
@@ -337,11 +341,11 @@ func (r *recovery) cutIndexes(s *segment) error {
 	return nil
 }
 
-// startEmpty makes the first segment of a new log.
+// startEmpty creates the first segment of a new log.
 func (r *recovery) startEmpty(base int64) error {
 	if base < r.recoveryPoint && !r.fastBoot {
-		return &CorruptError{File: r.Dir(),
-			Err: fmt.Errorf("there is no segment, but everything up to offset %d was durable; %s", r.recoveryPoint, missingAdvice)}
+		return &CorruptError{File: r.Dir(), Err: fmt.Errorf(
+			"there is no segment, but everything up to offset %d was durable; %s", r.recoveryPoint, missingAdvice)}
 	}
 	if err := r.removeTierMark(); err != nil {
 		return err
@@ -355,7 +359,7 @@ func (r *recovery) startEmpty(base int64) error {
 	return nil
 }
 
-// restartAtLogStart goes on at the log start when all segments lie below it: nothing in them may be read.
+// restartAtLogStart replaces the segments with an empty one at the log start, because they all lie below it.
 func (r *recovery) restartAtLogStart(logStart int64) error {
 	r.logger.Warn("all segments lie below the log start offset and are removed", "dir", r.Dir(), "end", r.end, "start", logStart)
 	if r.contents == "" { // no checksum covers the log start, so the records are kept
@@ -385,7 +389,7 @@ func isPadding(file io.ReaderAt, pos, size int64) bool {
 	return n == len(b) && isZeros(b)
 }
 
-// endsInPadding reports whether the newest segment may have padding. A failure to tell is left to the reading of it.
+// endsInPadding reports whether the newest segment may end in padding. The later read reports any I/O error.
 func (r *recovery) endsInPadding() bool {
 	file, err := r.openRead(fileName(slices.Max(r.inv.bases), logExt))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// loadEpochs publishes the epochs, reading them from all batches when the checkpoint was lost.
+// loadEpochs publishes and checkpoints the leader epochs. Without a usable checkpoint, it reads them from all batches.
 func (r *recovery) loadEpochs() error {
 	list := r.foundEpochs
 	empty := r.list[0].base == r.end
@@ -45,8 +45,8 @@ func (r *recovery) loadEpochs() error {
 	return err
 }
 
-// lacksFirstEpoch reports whether a replica's first batch is older than its epochs. Those below the log start are
-// dropped, and a crash during a truncation can lower the start again.
+// lacksFirstEpoch reports whether a replica's first batch precedes its first known leader epoch. Epochs below the log
+// start are dropped, and a crash during a truncation can lower the start again.
 func (r *recovery) lacksFirstEpoch() (lacks bool) {
 	start, known := r.localStart(), int64(math.MaxInt64)
 	if len(r.foundEpochs) > 0 {
@@ -88,7 +88,7 @@ func (r *recovery) loadProducers() error {
 	for i := len(r.inv.snapshots) - 1; i >= 0; i-- {
 		offset := r.inv.snapshots[i]
 		if offset < from {
-			// Batches and markers that came after it are deleted: it would know old sequences, and transactions that nothing ends.
+			// Later batches are deleted, so the snapshot has stale sequences, and transactions whose markers are gone.
 			for _, old := range r.inv.snapshots[:i+1] {
 				r.removeSnapshot(old, nil)
 			}
@@ -102,7 +102,7 @@ func (r *recovery) loadProducers() error {
 		if ok {
 			from, restored = offset, true
 			if offset > r.HighWatermark() && (!r.limited.Load() || r.producers.Transactional()) {
-				// The snapshot does not say which transactions have their marker between, where it is not committed yet.
+				// The snapshot does not say which transactions have a marker above the high watermark.
 				r.producers.Hold(r.start.Load(), offset-1)
 			}
 			break
@@ -143,11 +143,11 @@ func (r *recovery) replayProducers(from, now int64) error {
 	})
 }
 
-// restoreSnapshot loads the snapshot at offset. False: it is not usable and was removed.
+// restoreSnapshot loads the producer snapshot at offset. If that is unusable, it removes it and reports false.
 func (r *recovery) restoreSnapshot(offset, now int64) (bool, error) {
 	if offset > r.end {
 		r.removeSnapshot(offset, nil)
-		r.needDirSync() // should it come back when the log has grown past it, it would tell of batches that are not there
+		r.needDirSync() // if a power cut brought it back later, it would describe other batches than the log's
 		return false, nil
 	}
 	b, err := vfs.ReadFile(r.fs, filepath.Join(r.Dir(), fileName(offset, snapshotExt)), maxSnapshotFile)
@@ -156,7 +156,7 @@ func (r *recovery) restoreSnapshot(offset, now int64) (bool, error) {
 	}
 	entries, decodeErr := producer.DecodeSnapshot(b)
 	if decodeErr != nil {
-		r.removeSnapshot(offset, decodeErr) // also one that is gone
+		r.removeSnapshot(offset, decodeErr) // a missing file fails to decode too
 		return false, nil
 	}
 	written := r.idleSince(entries, offset, now)
@@ -164,7 +164,7 @@ func (r *recovery) restoreSnapshot(offset, now int64) (bool, error) {
 	r.snapshots.producers = len(entries)
 	list := r.readBatches(offset)
 	r.producers.RestoreBatches(list)
-	// The two files can be of different writes after a crash, so the later time counts.
+	// After a crash, the .snapshot and .batches files may be from different writes, so the later time counts.
 	r.producers.RestoreIdleTimes(list, offset, func(wall int64) int64 { return min(max(written, wall), now) })
 	return true, nil
 }

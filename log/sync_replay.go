@@ -13,10 +13,11 @@ import (
 	"gregor/log/internal/commitlog"
 )
 
-// The replay of the commit log only continues a segment where its valid batches end, and never changes one of those.
-// So it can be repeated, and does no harm if another broker has used the directory since the crash.
+// A replay of the commit log appends where a segment's valid batches end, and never changes one of them. It can
+// therefore be repeated, and does no harm if another broker has used the directory since the crash.
 
-// readCommitLog finds the appends that the segments may have lost. The caller closes r.redo.
+// readCommitLog finds the appends that the segments may have lost. If there are any, or the commit log is damaged, it
+// clears cleanStop, headersOnly and fastBoot. The caller closes r.redo.
 func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 	if r.redo = new(commitlog.Replay); p == nil {
 		return nil
@@ -34,10 +35,9 @@ func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
 	return nil
 }
 
-// replayCommitLog writes the appends to s again, which has been read up to its last valid batch. It reports whether
-// there is more to read.
-//
-// What s has already is written too. After a failed writeback, the page cache has bytes that no sync would write.
+// replayCommitLog writes the logged appends into s, which has been read up to its last valid batch, and reports whether
+// s has grown. It also rewrites the bytes that s has: after a failed writeback, they may exist only in the page cache,
+// where no sync would write them.
 func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
 	valid := s.size.Load()
 	end := valid
@@ -64,7 +64,7 @@ func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
 				"has written to it since the crash, or it was replaced", "file", s.path(logExt), "position", e.Position)
 			break
 		}
-		// A full disk does not keep a log from being read whose records are all there.
+		// If the segment already has all the bytes, a full disk must not keep the log from opening.
 		if n, err := s.data.file.WriteAt(b, e.Position); n < len(b) && (present < len(b) || !osfile.NoSpace(err)) {
 			return false, fmt.Errorf("replaying the commit log into %s: %w", s.path(logExt), cmp.Or(err, io.ErrShortWrite))
 		}
@@ -77,7 +77,7 @@ func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
 	return end > valid, nil
 }
 
-// recreateSegments gives the entries of a durable segment that is gone a file to be replayed into.
+// recreateSegments creates an empty file for each missing segment whose durable records are in the commit log.
 func (r *recovery) recreateSegments() error {
 	for _, e := range r.redo.Entries {
 		i, found := slices.BinarySearch(r.inv.bases, e.Segment)
@@ -93,8 +93,8 @@ func (r *recovery) recreateSegments() error {
 	return nil
 }
 
-// replayBehindDamage writes the appends that lie beyond the valid batches, for nextIntact to find. The damage hides
-// whether they continued the log, so they count as acknowledged.
+// replayBehindDamage writes the appends that lie beyond the valid batches, so that nextIntact finds them. The damage
+// hides whether they continued the log, so they count as acknowledged.
 func (t *segmentTail) replayBehindDamage() error {
 	for i, e := range t.redo.Entries {
 		if e.Segment != t.segment.base || e.Position <= t.start || e.Size == 0 {
@@ -133,8 +133,8 @@ func (r *recovery) loggedAt(s *segment, pos int64) []byte {
 	return b[pos-entries[i].Position:]
 }
 
-// joinCommitLog attaches the opened log. An entry that was not replayed names offsets that other records will get, so
-// it must be void before the first append.
+// joinCommitLog attaches the opened log to the commit log. Other records will get the offsets of an entry that was not
+// replayed, so such entries must be void before the first append.
 func (r *recovery) joinCommitLog(p *commitlog.Partition) {
 	if p == nil {
 		return

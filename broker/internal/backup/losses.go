@@ -23,8 +23,8 @@ const (
 	lossReportTime = 24 * time.Hour
 )
 
-// LossReport says that a partition has gone on without records that it had committed. It is no log.Loss, which would have a
-// replica repaired from the others.
+// LossReport says that a partition has continued without records that it had committed. Unlike a log.Loss, it does not
+// cause a replica to be repaired from the others.
 type LossReport struct {
 	Partition
 	LeaderEpoch int32     `json:"leader_epoch"`
@@ -53,7 +53,8 @@ func (r *recorder) recordLoss(ctx context.Context, c *cut, at position) error {
 	if _, original := c.originals[at.Topic]; !original || r.last.Delta == nil {
 		return nil
 	}
-	return LossReport{at.Partition, at.LeaderEpoch, c.began, r.logs[at.Partition].To, r.last.Delta.Taken}.Record(ctx, r.config.Tree)
+	report := LossReport{at.Partition, at.LeaderEpoch, c.began, r.logs[at.Partition].To, r.last.Delta.Taken}
+	return report.Record(ctx, r.config.Tree)
 }
 
 // Problems returns the losses of the last day, if this broker is the controller.
