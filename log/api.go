@@ -11,11 +11,11 @@ var (
 	ErrOffsetOutOfRange = errors.New("offset is outside the log")
 	// ErrClosed is any use after Close.
 	ErrClosed = errors.New("log is closed")
-	// ErrOffline is any write to a log whose disk failed; errors.Unwrap gives the first failure.
+	// ErrOffline is a write to a log whose disk has failed. errors.Unwrap returns the first failure.
 	ErrOffline = errors.New("log is offline after a storage failure")
-	// ErrNoSpace is an append that did not fit on the disk; the log goes on when there is room again.
+	// ErrNoSpace is an append that did not fit on the disk. The log accepts appends again once there is space.
 	ErrNoSpace = errors.New("no space left for the log")
-	// ErrTooLarge is a batch larger than a segment can be.
+	// ErrTooLarge is a batch larger than segment.bytes.
 	ErrTooLarge = errors.New("batch is larger than segment.bytes")
 	// ErrNotLeader is an append to the log of a follower, or one whose leadership ended before it was committed.
 	ErrNotLeader = errors.New("replica is not the leader")
@@ -23,14 +23,14 @@ var (
 	ErrNotFollower = errors.New("replica no longer follows under this leader epoch")
 	// ErrOverlap is a leader's batch that begins below the end of the follower's log.
 	ErrOverlap = errors.New("batch overlaps the log")
-	// ErrNewerEpoch is a leader's batch from a later leader epoch than the one that the replica follows under.
+	// ErrNewerEpoch is a leader's batch whose leader epoch is newer than the follower's.
 	ErrNewerEpoch = errors.New("batch has a newer leader epoch")
 )
 
-// CorruptError is damage below the recovery point: bytes that were durable once and are not valid now.
+// CorruptError is damage below the recovery point: bytes that were once durable are invalid.
 type CorruptError struct {
 	File string
-	Pos  int64 // of the first bad byte's entry, in bytes
+	Pos  int64 // file position of the damaged entry
 	Err  error
 }
 
@@ -40,19 +40,19 @@ func (e *CorruptError) Error() string {
 
 func (e *CorruptError) Unwrap() error { return e.Err }
 
-// Appended is where a batch went.
+// Appended is the result of an append.
 type Appended struct {
 	BaseOffset int64
 	LastOffset int64
-	// Duplicate says that the batch was there already (idempotent producer); nothing was written and the offsets are those of the first time.
+	// Duplicate is set for an idempotent producer's retry. Nothing was written, and the offsets are the original's.
 	Duplicate bool
-	// Timestamp is the batch's max timestamp in milliseconds (of the first time, for a duplicate).
+	// Timestamp is the batch's max timestamp in milliseconds, or the original's for a duplicate.
 	Timestamp int64
 
 	leadership *leadership // for Log.Committed
 }
 
-// ReadLimit says how far a read may go.
+// ReadLimit selects the offset at which a read stops.
 type ReadLimit int8
 
 const (
@@ -72,7 +72,7 @@ type EpochStart struct {
 	Start int64
 }
 
-// TimestampOffset is the answer to a search by time.
+// TimestampOffset is the result of a search by timestamp.
 type TimestampOffset struct {
 	Timestamp   int64
 	Offset      int64

@@ -11,30 +11,30 @@ import (
 	"gregor/log/producer"
 )
 
-// Append writes one batch of magic 2 that batch.Check has passed; h is its header. It stamps base offset and leader epoch into
-// b and does not keep it. When it returns the batch is written, not durable: a duplicate too is visible only when the high
-// watermark passes its LastOffset.
+// Append writes one batch of magic 2 that has passed batch.Check; h is its header. It stamps the base offset and the
+// leader epoch into b, and does not retain b. On return the batch is written but not yet durable. Consumers see it, or
+// the original of a duplicate, when the high watermark passes LastOffset.
 //
-// Errors: those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline, ErrClosed. After one
-// nothing of b is in the log.
+// The errors are those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline and ErrClosed.
+// After an error, no part of b is in the log.
 func (l *Log) Append(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
 	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check})
 }
 
-// AppendFromZero is Append for a batch of a producer with transaction version 2, which bumps its epoch with each transaction: if the log does not
-// know the producer, the batch must have sequence 0 (KIP-890).
+// AppendFromZero is Append for a producer with transaction version 2, which bumps its epoch with each transaction. If
+// the log does not know the producer, the batch must have sequence 0 (KIP-890).
 func (l *Log) AppendFromZero(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
 	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckFromZero})
 }
 
-// AppendOwn is Append for a batch that the broker itself made in a producer's transaction, as are the offsets of a group: the producer's epoch is
-// checked, its sequence is not.
+// AppendOwn is Append for a batch that the broker builds inside a producer's transaction, such as a group's offsets. It
+// checks the producer's epoch, but not its sequence.
 func (l *Log) AppendOwn(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
 	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckOwn})
 }
 
-// AppendDeferred is Append for a caller that has more to append, to any log, and then calls Commit of each. The batch
-// may not become durable before that.
+// AppendDeferred is Append for a caller that appends several batches, to any logs, and then calls Commit on each log.
+// The batch need not become durable before that.
 func (l *Log) AppendDeferred(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
 	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check, deferred: true})
 }
@@ -57,7 +57,7 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appe
 	out, err := l.append(b, &h, mode)
 	l.mu.Unlock()
 	if errors.Is(err, producer.ErrOutOfOrder) {
-		// Another connection may have completed the state meanwhile, so the batch is checked again in any case.
+		// Another connection may have done the backfill meanwhile, so the batch is always checked again.
 		if err = l.backfill(producerBatch(&h)); err == nil {
 			l.mu.Lock()
 			out, err = l.append(b, &h, mode)
@@ -71,7 +71,7 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appe
 	return out, err
 }
 
-// append does the work under Log.mu.
+// append checks the producer's epoch and sequence, and writes the batch. Log.mu must be held.
 func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, error) {
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
@@ -90,7 +90,7 @@ func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, erro
 	return l.write(b, h, now, nil, mode.deferred)
 }
 
-// write puts the batch b at the log end, with Log.mu held; marker is what b says if it is a control batch.
+// write puts b at the log end. marker is the content of b if that is a control batch. Log.mu must be held.
 func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marker, deferred bool) (Appended, error) {
 	h.BaseOffset, h.LeaderEpoch = l.EndOffset(), max(h.LeaderEpoch, l.role.epoch)
 	s, err := l.rollIfDue(h, now)
@@ -122,7 +122,7 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 		leadership: l.role.leadership}, nil
 }
 
-// appended tells whoever waits for new bytes. end is the log end offset that the append made.
+// appended requests a sync if one is due, and wakes the waiters. end is the log end offset after the append.
 func (l *Log) appended(end int64, deferred bool) {
 	cfg := l.cfg.Load()
 	if cfg.FlushMessages > 1 {
@@ -148,8 +148,7 @@ func (l *Log) writeAtEnd(s *segment, b []byte) error {
 	return nil
 }
 
-// writeFailed handles a write that did not succeed, with Log.mu held. Whatever of it reached the file is cut off before anything
-// else happens, so that no later batch follows half of one.
+// writeFailed removes a partial write at once, so that no later batch follows half of one. Log.mu must be held.
 func (l *Log) writeFailed(s *segment, err error) error {
 	if err == nil {
 		err = io.ErrShortWrite
@@ -157,7 +156,7 @@ func (l *Log) writeFailed(s *segment, err error) error {
 	return l.undoWrite(s, l.storageFailed(fmt.Errorf("writing to %s: %w", s.path(logExt), err)))
 }
 
-// undoWrite cuts the file of the active segment at the end of the log, for an append that fails with err.
+// undoWrite truncates the active segment's file to the log end, for an append that fails with err.
 func (l *Log) undoWrite(s *segment, err error) error {
 	if cutErr := s.data.file.Truncate(s.size.Load()); cutErr != nil {
 		return l.setOffline(fmt.Errorf("cutting a failed write off %s: %w", s.path(logExt), errors.Join(cutErr, err)))
@@ -165,7 +164,7 @@ func (l *Log) undoWrite(s *segment, err error) error {
 	return err
 }
 
-// storageFailed tells a full disk and a process without file handles, which pass, from a failing disk, which takes the log offline.
+// storageFailed takes the log offline unless err is transient: a full disk, a short write or no file descriptor.
 func (l *Log) storageFailed(err error) error {
 	if osfile.NoSpace(err) {
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
@@ -181,7 +180,6 @@ func producerBatch(h *batch.Header) producer.Batch {
 		LastDelta: h.LastDelta, Timestamp: h.MaxTimestamp, Transactional: h.Transactional()}
 }
 
-// headerEntry is what the segment needs of a client's batch.
 func headerEntry(h *batch.Header) batch.Entry {
 	return batch.Entry{Size: h.Size(), Magic: 2, BaseOffset: h.BaseOffset, LastOffset: h.LastOffset(),
 		MaxTimestamp: h.MaxTimestamp, LeaderEpoch: h.LeaderEpoch}

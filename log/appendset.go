@@ -7,13 +7,14 @@ import (
 	"gregor/log/batch"
 )
 
-// AppendSet writes a set of several entries, all or nothing, in one write: messages of magic 0 and 1, or batches of magic 2 without producer
-// id. build is given the offset that the first record
-// gets and returns the entries, one after the other, with offsets from there on: absolute ones inside a wrapper of magic 0, and a wrapper has
-// the offset of its last record (KIP-31). build is called with the log locked, since offsets inside compressed data cannot be changed later.
-// What it returns is checked before anything is written; leader epochs are stamped into batches of magic 2. It is not kept.
+// AppendSet writes several entries in one write, all or nothing: messages of magic 0 and 1, or batches of magic 2
+// without a producer id. build receives the offset of the first record and returns the concatenated entries, numbered
+// from there. A compressed wrapper has the offset of its last record, and in magic 0 its inner offsets are absolute
+// (KIP-31). build runs with the log locked, because offsets inside compressed data cannot be changed later. Its result
+// is validated, stamped with the leader epoch in magic 2, and not retained.
 //
-// When it returns the set is written, not durable. Errors: those of build and of Append; ErrInvalid of package batch for a set that is no set.
+// On return the set is written but not yet durable. The errors are those of build and of Append, and batch.ErrInvalid
+// for a malformed set.
 func (l *Log) AppendSet(leaderEpoch int32, build func(base int64) ([]byte, error)) (Appended, error) {
 	l.mu.Lock()
 	out, err := l.appendSet(leaderEpoch, build)
@@ -62,15 +63,14 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, leadership: l.role.leadership}, nil
 }
 
-// entrySet is a set of entries to append.
 type entrySet struct {
 	entries    []batch.Entry
 	base, last int64
 	size       int
-	newest     int64 // timestamp
+	newest     int64 // the largest timestamp
 }
 
-// readSet checks that b holds whole entries with right checksums, whose offsets go up from base.
+// readSet checks that b holds whole entries with valid checksums, whose offsets ascend from base.
 func readSet(b []byte, base int64) (entrySet, error) {
 	set := entrySet{base: base, last: base - 1, size: len(b), newest: noTime}
 	for len(b) > 0 {
@@ -96,12 +96,12 @@ func readSet(b []byte, base int64) (entrySet, error) {
 	return set, nil
 }
 
-// header is that of a batch of magic 2 with as many bytes and offsets, for what decides on the segment.
+// header returns a batch header with the size and the offsets of the set, for rollIfDue.
 func (s *entrySet) header() *batch.Header {
 	return &batch.Header{BaseOffset: s.base, Length: int32(s.size - batch.OverheadSize), LastDelta: int32(s.last - s.base), MaxTimestamp: s.newest}
 }
 
-// hasProducer reports if the batch of magic 2 at the start of b has a producer id, whose state this does not keep, or is a control batch.
+// hasProducer reports whether the first batch of b needs producer state, which AppendSet does not update.
 func hasProducer(b []byte) bool {
 	h, err := batch.ReadHeader(b)
 	return err != nil || h.ProducerID >= 0 || h.Control() || h.Transactional()

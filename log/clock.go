@@ -7,8 +7,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// Tick does what is due by time: a sync by FlushMs, forgetting idle producers, a snapshot of the producer state after many new
-// bytes or a long time.
+// Tick does the periodic work: it starts a sync after flush.ms, expires idle producers, and writes a producer snapshot
+// after many new bytes or a long time.
 func (l *Log) Tick() error {
 	now := l.now()
 	l.mu.Lock()
@@ -29,8 +29,8 @@ func (l *Log) Tick() error {
 	return err
 }
 
-// earliestMs returns how late it is at least, in Unix milliseconds. Whatever deletes by age must compare with this, and
-// whatever stamps must use now. It is 0 while the time is not known.
+// earliestMs returns a lower bound of the current time in Unix milliseconds, or 0 while the time is unknown. Deletion
+// by age must use it, so that a clock that is ahead deletes nothing early. Timestamps must come from Log.now.
 func (l *Log) earliestMs() int64 {
 	if l.earliest == nil {
 		return l.now().UnixMilli()
@@ -38,8 +38,8 @@ func (l *Log) earliestMs() int64 {
 	return l.earliest().UnixMilli()
 }
 
-// producerTime returns the time by which producers are idle, given the wall clock. In a cluster it is the monotonic
-// clock, because a producer that a jump of the wall clock has expired would have its retries appended twice.
+// producerTime converts the wall clock to the clock by which producers expire. In a cluster that is the monotonic
+// clock: if a jump of the wall clock expired a producer, its retries would be appended twice.
 func (l *Log) producerTime(now int64) int64 {
 	if l.earliest == nil {
 		return now
@@ -50,7 +50,7 @@ func (l *Log) producerTime(now int64) int64 {
 // fileTimeSlack is how far the machine's clock may be behind before the times of its files are distrusted.
 const fileTimeSlack = time.Second
 
-// machineBehind reports whether the kernel stamps files with a time that the cluster has long passed.
+// machineBehind reports whether the machine's clock, which stamps the files, is behind the cluster's.
 func (l *Log) machineBehind() bool {
 	return l.earliest != nil && time.Until(l.now()) > fileTimeSlack
 }
@@ -66,8 +66,8 @@ func (s *segment) writtenMs() (int64, error) {
 	return s.fileTime()
 }
 
-// fileTime is when s was written last: only for segments without timestamps. What was recovered after an unclean stop is not taken to be
-// older than that: its time may not have reached the disk.
+// fileTime returns the modification time of s. After an unclean stop that may not have reached the disk, so a recovered
+// segment counts as written no earlier than its recovery.
 func (s *segment) fileTime() (int64, error) {
 	info, err := s.log.fs.Stat(s.path(logExt))
 	if err != nil {
@@ -98,7 +98,7 @@ func later(at, ms int64) int64 {
 	return at + ms
 }
 
-// milliseconds is a duration of ms, or the longest there is.
+// milliseconds converts ms to a duration, saturating instead of overflowing.
 func milliseconds(ms int64) time.Duration {
 	const most = int64(1<<63-1) / int64(time.Millisecond)
 	return time.Duration(min(ms, most)) * time.Millisecond

@@ -4,8 +4,8 @@ import (
 	"fmt"
 )
 
-// Close syncs, writes indexes and producer snapshot, and closes the files. Slices stay readable until they are released. The
-// error is that of the sync: then the stop was not clean. A second Close does nothing.
+// Close syncs the log, writes the indexes and the producer snapshot, and closes the files. Slices stay readable until
+// they are released. An error means that the sync failed, so the stop was not clean. A second Close does nothing.
 func (l *Log) Close() error {
 	l.files.Lock()
 	defer l.files.Unlock()
@@ -27,8 +27,8 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// writeHints writes what spares the next start work. It is checked when it is read, so it is not worth a sync each.
-// Log.mu must be held.
+// writeHints writes the indexes and the producer snapshot, which speed up the next start. They are validated when they
+// are read, so they are not synced. Log.mu must be held.
 func (l *Log) writeHints() error {
 	if end := l.EndOffset(); l.changed && end != (*l.list.Load())[0].base {
 		if err := l.sealForRoll(l.list.Load().active(), end); err != nil {
@@ -51,15 +51,14 @@ func (l *Log) Abandon() {
 	}
 }
 
-// markClosed ends appending; false says that it had ended before. An append that is under way is waited for, so that a sync after shut
-// covers all.
+// markClosed rejects further appends, and reports whether the log was open. It waits for an append in progress, so that
+// a later sync covers every record.
 func (l *Log) markClosed() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.closed.Swap(true)
 }
 
-// releaseFiles gives the files up and tells whoever waits.
 func (l *Log) releaseFiles() {
 	l.mu.Lock()
 	for _, s := range *l.list.Load() {

@@ -11,10 +11,9 @@ import (
 	"gregor/log/vfs"
 )
 
-// Dir is the directory of the log.
+// Dir returns the directory of the log.
 func (l *Log) Dir() string { return *l.dir.Load() }
 
-// parentDir is where the log's directory is an entry.
 func (l *Log) parentDir() string { return filepath.Dir(l.Dir()) }
 
 // Rename moves the directory; the log stays open. The caller syncs the parent directories.
@@ -34,7 +33,7 @@ func (l *Log) Rename(newDir string) error {
 	return nil
 }
 
-// rename is a change of the log's directory. While it lasts, a file may be in neither the old nor the new one.
+// rename is a move of the log's directory. While it is in progress, a file may be missing under both paths.
 type rename struct {
 	done chan struct{}
 	dir  string // where the files are once done is closed
@@ -69,12 +68,12 @@ func (l *Log) openWith(open func(path string) (vfs.File, error), name string) (v
 
 func (l *Log) openRead(name string) (vfs.File, error) { return l.openWith(l.fs.OpenRead, name) }
 
-// replaceFile writes a small file beside and renames it into place.
+// replaceFile replaces a small file by a rename, without a sync.
 func (l *Log) replaceFile(name string, content []byte) error {
 	return atomicfile.ReplaceHint(l.fs, filepath.Join(l.Dir(), name), content)
 }
 
-// writeFile makes a file with content; one that is there is left from a crash and goes.
+// writeFile creates a file. If one exists, a crash has left it, and it is replaced.
 func writeFile(fsys vfs.FS, path string, content []byte) error {
 	f, err := fsys.Create(path)
 	if err != nil {
@@ -89,11 +88,11 @@ func writeFile(fsys vfs.FS, path string, content []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// FoundAtOpen reports whether Open has seen a file that is named like a segment, with an extension that the log itself
-// does not use. It spares the owner of such files from listing every directory again.
+// FoundAtOpen reports whether Open saw a file that is named like a segment but has the foreign extension ext. It saves
+// the owner of such files from listing every directory again.
 func (l *Log) FoundAtOpen(ext string) bool { return slices.Contains(l.otherExts, ext) }
 
-// maxOtherExts bounds what stray files can make a log remember.
+// maxOtherExts bounds the memory that stray files can use.
 const maxOtherExts = 64
 
 func (l *Log) noteOtherExt(ext string) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// AdvanceStart moves the log start offset forward (MoveStart) and deletes the segments below it (DeleteBelowStart).
+// AdvanceStart is MoveStart followed by DeleteBelowStart.
 func (l *Log) AdvanceStart(offset int64) error {
 	if err := l.MoveStart(offset); err != nil {
 		return err
@@ -17,9 +17,9 @@ func (l *Log) AdvanceStart(offset int64) error {
 	return l.DeleteBelowStart()
 }
 
-// MoveStart moves the log start offset forward, at most to the high watermark: readers find nothing below it from now on. An offset below the
-// start changes nothing. The start is kept by the caller (log-start-offset-checkpoint), before he calls DeleteBelowStart if it is not to
-// fall back after a crash to the base of the segment that holds it. It writes nothing.
+// MoveStart raises the log start offset, which hides the records below it from readers. offset must not be above the
+// high watermark, and one below the log start changes nothing. MoveStart does no I/O: the caller writes
+// log-start-offset-checkpoint before DeleteBelowStart, or a crash resets the log start to the base of its segment.
 func (l *Log) MoveStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,7 +33,7 @@ func (l *Log) MoveStart(offset int64) error {
 	return nil
 }
 
-// DeleteBelowStart deletes the segments that lie wholly below the log start offset. Appends and syncs go on meanwhile.
+// DeleteBelowStart deletes the segments that lie wholly below the log start offset. It blocks no append or sync.
 func (l *Log) DeleteBelowStart() error {
 	l.files.Lock()
 	defer l.files.Unlock()
@@ -45,7 +45,7 @@ func (l *Log) DeleteBelowStart() error {
 	}
 	start := l.StartOffset()
 	if l.tierMark.Load() != nil {
-		// The first segment will not show that these records are gone, should the checkpoint be lost.
+		// If the checkpoint is lost, only the tier mark shows that these records were deleted.
 		if err := l.saveEpochsBelow(start); err != nil {
 			return err
 		}
@@ -61,8 +61,8 @@ func (l *Log) DeleteBelowStart() error {
 	return l.expireLosses(start)
 }
 
-// segmentsPerListing spaces out expireCopies, which lists the directory. A log with more segments than this runs it
-// only after it has deleted one in so many.
+// segmentsPerListing limits how often expireCopies lists the directory: only after one in so many of the log's segments
+// has been deleted.
 const segmentsPerListing = 100
 
 // SizeBelow returns the number and total size of the sealed segments that lie wholly below offset.
@@ -75,13 +75,13 @@ func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
 	return segments, bytes
 }
 
-// deleteBelow deletes and returns the segments that lie wholly below offset. Log.files is held, and the log settled.
+// deleteBelow deletes and returns the segments wholly below offset. The caller holds Log.files and ran syncSealed.
 func (l *Log) deleteBelow(offset int64) (segments, error) {
 	gone, snapshots, err := l.dropBelow(offset)
 	if err != nil {
 		return nil, err
 	}
-	// The epochs below stay until the next open: they are needed should the new start be forgotten.
+	// The older leader epochs stay until the next Open, because a crash may lose the new log start.
 	err = l.discard(gone)
 	if l.hasRemoteOnly() {
 		// A segment that stays or comes back needs its snapshot, for the transactions that began in the remote store.
@@ -98,7 +98,7 @@ func (l *Log) deleteBelow(offset int64) (segments, error) {
 	return gone, err
 }
 
-// dropBelow publishes the log without the segments below an offset, and returns those and the snapshots that go with them.
+// dropBelow takes the segments below an offset out of the list, and returns them and the offsets of their snapshots.
 func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,8 +123,8 @@ func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err erro
 	return list[:i], snapshots, nil
 }
 
-// firstPendingSync is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
-// what was sealed after settle. len(list) if there is none.
+// firstPendingSync returns the index of the first segment that awaits a sync and so cannot be deleted, or len(list).
+// With flush.messages above 1, the log start may pass a segment that was sealed after syncSealed.
 func (l *Log) firstPendingSync(list segments) int {
 	l.flush.Lock()
 	defer l.flush.Unlock()
@@ -138,7 +138,7 @@ func (l *Log) firstPendingSync(list segments) int {
 	return len(list)
 }
 
-// syncSealed makes sure that no sync waits for a file of a sealed segment, which could then not be deleted. Log.files is held.
+// syncSealed completes the pending syncs of sealed segments, so that they can be deleted. Log.files must be held.
 func (l *Log) syncSealed() error {
 	l.flush.Lock()
 	waiting := len(l.flush.pending) > 0
@@ -149,14 +149,14 @@ func (l *Log) syncSealed() error {
 	return l.Flush()
 }
 
-// deletedExt goes after the name of a file that is to be removed, as in Kafka. Open removes what a stop left of them.
+// deletedExt is the suffix of a file that awaits removal, as in Kafka. Open removes any that are left.
 const deletedExt = ".deleted"
 
-// discards are segments on their way off the disk. Guarded by Log.files.
+// discards tracks the segments that are being deleted. Guarded by Log.files.
 type discards struct {
-	segments []*segment  // not in the list any more, whose files have their names yet, in the order in which they go
+	segments []*segment  // out of the list but not renamed yet, in the order of deletion
 	files    []discarded // renamed
-	renamed  bool        // a segment has been, at any time; the directory may not have been synced since
+	renamed  bool        // set by the first rename; the directory may not have been synced since
 	// lingering are the renamed segments that still use disk space, for Forecast.
 	lingering []lingering
 }
@@ -169,23 +169,24 @@ type lingering struct {
 
 func (d lingering) read() bool { return d.segment.data.users.Load() > 0 }
 
-// discarded is a file with deletedExt.
+// discarded is a file that has been renamed to end in deletedExt.
 type discarded struct {
 	name string
 	due  time.Time
 	err  error // of the last attempt to remove it
 }
 
-// removalRetry is the pause before a file that could not be removed is tried again.
+// removalRetry is the delay before a failed removal is retried.
 const removalRetry = time.Second
 
-// discard takes segments off the disk that are not in the published list any more: their files get the suffix .deleted at once and are
-// removed by Sweep file.delete.delay.ms later. Log.files must be held, and Log.mu not: this is I/O, which no append waits for. No
-// sync may be pending for the segments (settle). Slices of them stay readable until they are released.
+// discard deletes segments that have left the list. It renames their files to .deleted, and Sweep removes those after
+// file.delete.delay.ms. Slices stay readable until they are released. The caller holds Log.files but not Log.mu, so
+// that appends do not wait, and no sync may be pending for the segments (see syncSealed).
 //
-// The segments go in the order of list, each for good before the next: a directory may forget any of several renames, and the log must not come
-// back with a hole in it. The .log goes before its indexes: while it is there the segment is. The last rename is durable with the next
-// sync, or when the caller syncs the directory. After an error (ErrNoSpace; others take the log offline) what is left goes with the next discard.
+// Each segment's rename is durable before the next begins, because a crash may undo any unsynced rename and must not
+// leave a hole in the log. The .log is renamed first, since it decides whether the segment exists. The last rename is
+// durable with the next sync of the directory. After ErrNoSpace the next discard deletes the rest; a disk failure takes
+// the log offline.
 func (l *Log) discard(list []*segment) error {
 	l.mu.Lock()
 	for _, s := range list {
@@ -217,7 +218,6 @@ func (l *Log) discard(list []*segment) error {
 	return nil
 }
 
-// markDeleted renames the files of s.
 func (l *Log) markDeleted(s *segment) error {
 	// A reader that is rebuilding the indexes would write them under their old names.
 	s.loadMu.Lock()
@@ -238,8 +238,8 @@ func (l *Log) markDeleted(s *segment) error {
 	return nil
 }
 
-// Sweep removes the files of segments that were deleted file.delete.delay.ms ago. It returns when the next ones are due, zero if there
-// are none. Removing a large file may take long; nothing but truncation, compaction and Close waits for it.
+// Sweep removes the files of segments whose file.delete.delay.ms has passed. It returns when the next are due, or the
+// zero time. Removing a large file can be slow, but only truncation, compaction and Close wait for it.
 func (l *Log) Sweep() (next time.Time) {
 	l.files.Lock()
 	defer l.files.Unlock()
@@ -258,7 +258,7 @@ func (l *Log) SweepError() error {
 	return nil
 }
 
-// sweep does it with Log.files held.
+// sweep is Sweep with Log.files held.
 func (l *Log) sweep() (next time.Time) { return l.sweepAt(l.now()) }
 
 // sweepAll does not wait for file.delete.delay.ms.

@@ -7,25 +7,25 @@ import (
 	"gregor/log/batch"
 )
 
-// Entries reads the entries of a slice one after the other, for readers that cannot take the bytes as they are stored. Its zero value is
-// ready for Reset; it reuses its buffer.
+// Entries reads the entries of a slice into memory one at a time, for callers that cannot send the stored bytes as they
+// are. The zero value is ready for Reset, and the buffer is reused.
 type Entries struct {
 	slice    *Slice
 	from     int64 // position of the next entry in the slice
 	buf      []byte
-	pos, end int // of what is read and not used
+	pos, end int // buf[pos:end] is read but not yet returned
 }
 
-// entriesBytes is how much Entries reads at once; an entry that is larger is read whole.
+// entriesBytes is how much Entries reads at once. A larger entry is read whole.
 const entriesBytes = 64 << 10
 
-// Reset starts on s, which must stay as it is, unreleased, until the last Next. skip bytes at its start, which must be whole entries, are
-// left out.
+// Reset starts reading s after skip bytes, which must be whole entries. s must not be changed or released before the
+// last Next.
 func (e *Entries) Reset(s *Slice, skip int) {
 	e.slice, e.from, e.pos, e.end = s, int64(skip), 0, 0
 }
 
-// Release lets the slice go, and a buffer that is too large to keep.
+// Release forgets the slice, and the buffer if it is too large to keep.
 func (e *Entries) Release() {
 	e.slice = nil
 	if cap(e.buf) > 1<<20 {
@@ -33,11 +33,11 @@ func (e *Entries) Release() {
 	}
 }
 
-// Pos is how many bytes of the slice were read as entries, with those that were skipped.
+// Pos returns how many bytes of the slice have been returned or skipped.
 func (e *Entries) Pos() int { return int(e.from) }
 
-// Next returns the next whole entry, valid until the next call. io.EOF is the end: an entry that is cut off there is left out. Damage is a
-// *CorruptError. The checksum is not checked.
+// Next returns the next whole entry, which is valid until the next call. It returns io.EOF at the end or at a partial
+// last entry, and a *CorruptError for damage. It does not verify checksums.
 func (e *Entries) Next() ([]byte, error) {
 	left := e.slice.Size - int(e.from)
 	if left <= batch.MagicPos {
@@ -62,7 +62,7 @@ func (e *Entries) Next() ([]byte, error) {
 	return b, nil
 }
 
-// have reads until n bytes, which the slice has, are at buf[pos:].
+// have fills the buffer until buf[pos:end] holds n bytes. The slice must have that many left.
 func (e *Entries) have(n int) error {
 	if e.end-e.pos >= n {
 		return nil

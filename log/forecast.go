@@ -8,7 +8,7 @@ import (
 	"gregor/internal/logapi/tierlog"
 )
 
-// Forecast tells what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
+// Forecast reports what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
 // ends of the indexes of every segment. Unlike Retain, it trusts a time index that passes this check, so after a crash
 // Retain may find newer records in a segment and keep it.
 func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
@@ -36,8 +36,8 @@ type Forecast struct {
 	Segments []SegmentForecast // the oldest first; the last is the active one
 	Deleted  []DeletedSegment  // no longer in the log, but still on the disk
 
-	// The active segment rolls when a batch arrives that is larger than RollBytes or dated after RollAfterMs. A segment
-	// that has no timestamps goes by the clock. An empty one does not roll.
+	// The active segment rolls when a batch arrives that is larger than RollBytes or dated after RollAfterMs. If the
+	// segment has no timestamps, the clock is used instead. An empty segment does not roll.
 	RollBytes, RollAfterMs int64
 }
 
@@ -64,7 +64,7 @@ type DeletedSegment struct {
 
 func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error) {
 	all := make([]SegmentForecast, len(*q.list))
-	var longest *SegmentForecast // of the segments so far, the one that its age keeps the longest
+	var longest *SegmentForecast // the segment that retention.ms keeps the longest so far
 	for i, s := range *q.list {
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -12,11 +12,11 @@ import (
 	"gregor/log/vfs"
 )
 
-// HandleCache keeps the segments and indexes of many logs open, since opening costs more than a read. It bounds the
-// handles that nobody is using and, after SetLimits, those that are open for writing. One that is being read or has
-// unsynced writes is never closed. The logs share scan buffers through it, too.
+// HandleCache keeps the segments and indexes of many logs open, because opening a file costs more than a read. It
+// limits the idle handles and, after SetLimits, those that are open for writing. It never closes a file that is being
+// read or has unsynced writes. The logs also share their scan buffers through it.
 //
-// HandleCache.mu is a leaf and not held over opening or closing.
+// HandleCache.mu is a leaf, and is not held while a file is opened or closed.
 type HandleCache struct {
 	fsys vfs.FS
 	max  int
@@ -53,9 +53,9 @@ func NewHandleCache(fsys vfs.FS, max int) *HandleCache {
 
 // SetLimits lets any number of logs share a fixed number of file descriptors. Call it before a log uses the cache.
 //
-// About writing segments stay open for appends. An append that opens one more closes another, and waits for the logs'
-// committers if all have unsynced writes. Other files, idle or not, are kept to about reading, provided that whoever
-// holds many slices at a time heeds [Log.ShortOfFiles].
+// writing is a soft limit on the segments that are open for appends. An append that opens one more closes another, and
+// waits for a sync if all have unsynced writes. reading is a soft limit on all other files, idle or not. It holds only
+// if callers that keep many slices check [Log.ShortOfFiles].
 func (c *HandleCache) SetLimits(writing, reading int) {
 	c.writers.limit, c.maxReading = max(writing, 1), max(reading, 1)
 }
@@ -64,7 +64,7 @@ func (c *HandleCache) SetLimits(writing, reading int) {
 // works, but a caller that has slices should release or detach any further ones.
 func (l *Log) ShortOfFiles() bool { return l.handles.crowded.Load() }
 
-// Close closes the idle handles; one in use is closed by its last user. The cache keeps none from then on.
+// Close closes the idle handles and stops caching. A handle that is in use is closed by its last user.
 func (c *HandleCache) Close() {
 	c.mu.Lock()
 	c.max = 0
@@ -73,19 +73,19 @@ func (c *HandleCache) Close() {
 	closeAll(victims)
 }
 
-// sharedFile is a file of a segment with the one handle that all share. Its zero value is a file that is not open.
+// sharedFile is the reference-counted handle of a segment or index file. The zero value is a file that is not open.
 type sharedFile struct {
-	// users counts who may use file. It leaves 0 only under HandleCache.mu, so a file found at 0 under it stays unused.
+	// users is the reference count. It rises from 0 only under HandleCache.mu, so that lock keeps an idle file idle.
 	users atomic.Int64
-	file  vfs.File // set before users leaves 0
+	file  vfs.File // set before users rises from 0
 
 	// Guarded by HandleCache.mu.
-	gone       bool        // the segment was deleted: close instead of keeping
+	gone       bool        // the segment was deleted, so the handle is closed rather than cached
 	counted    bool        // in HandleCache.reading
 	prev, next *sharedFile // in the ring; nil outside
 }
 
-// adopt makes file, which was opened elsewhere, the handle of s, with one user. s is not shared yet.
+// adopt makes an open file the handle of s, with one user. s must not be shared yet.
 func (s *sharedFile) adopt(file vfs.File) {
 	s.file = file
 	s.users.Store(1)
@@ -94,7 +94,7 @@ func (s *sharedFile) adopt(file vfs.File) {
 // acquire returns the handle of s, opening it by name when needed. The caller releases it. It fails with fs.ErrNotExist
 // after drop.
 func (c *HandleCache) acquire(s *sharedFile, seg *segment, ext string) (vfs.File, error) {
-	// A segment that is being written to has a user, its writer: then no lock is needed.
+	// The writer of a segment holds a reference, so reads of the active segment need no lock.
 	for n := s.users.Load(); n > 0; n = s.users.Load() {
 		if s.users.CompareAndSwap(n, n+1) {
 			return s.file, nil
@@ -134,7 +134,7 @@ func (c *HandleCache) acquire(s *sharedFile, seg *segment, ext string) (vfs.File
 	return file, err
 }
 
-// setWriter says whether a writer is among the users of s, which is open.
+// setWriter records whether a writer holds s, which must be open.
 func (c *HandleCache) setWriter(s *sharedFile, held bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -142,7 +142,7 @@ func (c *HandleCache) setWriter(s *sharedFile, held bool) {
 	c.noteCrowding()
 }
 
-// count puts s into c.reading or takes it out. c.mu must be held.
+// count includes s in c.reading or excludes it. c.mu must be held.
 func (c *HandleCache) count(s *sharedFile, counted bool) {
 	switch {
 	case counted && !s.counted:
@@ -153,14 +153,14 @@ func (c *HandleCache) count(s *sharedFile, counted bool) {
 	s.counted = counted
 }
 
-// noteCrowding publishes whether readers use all that they may. c.mu must be held.
+// noteCrowding publishes whether readers have reached maxReading. c.mu must be held.
 func (c *HandleCache) noteCrowding() {
 	if crowded := c.reading-c.n >= c.maxReading; crowded != c.crowded.Load() {
 		c.crowded.Store(crowded)
 	}
 }
 
-// reuse returns the open handle of s, nil if there is none.
+// reuse adds a user to s and returns its handle, or nil if it is not open.
 func (c *HandleCache) reuse(s *sharedFile) (vfs.File, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,13 +181,12 @@ func (c *HandleCache) use(s *sharedFile) vfs.File {
 	return s.file
 }
 
-// release ends one use.
 func (c *HandleCache) release(s *sharedFile) {
 	if s.users.Add(-1) > 0 {
 		return
 	}
 	c.mu.Lock()
-	// Between the two steps another goroutine may have used and released it.
+	// Another goroutine may have acquired or released s before the lock was taken.
 	if s.users.Load() > 0 || s.file == nil || s.next != nil {
 		c.mu.Unlock()
 		return
@@ -203,7 +202,7 @@ func (c *HandleCache) release(s *sharedFile) {
 	closeAll(victims)
 }
 
-// drop says that the file is deleted or replaced: its handle is closed by the last user, and nobody gets it any more.
+// drop is called for a deleted or replaced file. Its last user closes the handle, and nobody can acquire it again.
 func (c *HandleCache) drop(s *sharedFile) {
 	c.mu.Lock()
 	s.gone = true
@@ -215,7 +214,7 @@ func (c *HandleCache) drop(s *sharedFile) {
 	closeAll(victims)
 }
 
-// evict shuts the longest unused files beyond the limits. c.mu must be held.
+// evict appends the least recently used handles beyond the limits to victims. c.mu must be held.
 func (c *HandleCache) evict(victims []vfs.File) []vfs.File {
 	for c.n > c.max || c.n > 0 && c.reading > c.maxReading {
 		victims = append(victims, c.takeHandle(c.idle.prev))
@@ -224,7 +223,7 @@ func (c *HandleCache) evict(victims []vfs.File) []vfs.File {
 	return victims
 }
 
-// takeHandle takes an idle file out of the ring; the caller closes the handle. c.mu must be held.
+// takeHandle removes an idle file from the ring and returns its handle for closing. c.mu must be held.
 func (c *HandleCache) takeHandle(s *sharedFile) vfs.File {
 	c.unlink(s)
 	c.count(s, false)
@@ -248,7 +247,7 @@ func (c *HandleCache) unlink(s *sharedFile) {
 	c.n--
 }
 
-// closeAll closes handles whose content is synced or no longer wanted, so an error says nothing.
+// closeAll ignores errors, because the files are either synced or no longer wanted.
 func closeAll(files []vfs.File) {
 	for _, f := range files {
 		_ = f.Close()
@@ -261,7 +260,7 @@ type buffers struct {
 	size int
 }
 
-// buffer has a pointer of its own, so that putting it back allocates nothing.
+// buffer lets the pool hold a pointer, so that put does not allocate.
 type buffer struct{ b []byte }
 
 func (p *buffers) get() *buffer {

@@ -12,8 +12,8 @@ const NoLimit = math.MaxInt64
 // maxBatchEnds bounds watermarks.ends. Followers that are further behind cost readers one more index lookup.
 const maxBatchEnds = 512
 
-// watermarks is what the high watermark is computed from: it is the smaller of limit and durable, and only truncation
-// lowers it. Guarded by flushState.Mutex.
+// watermarks holds the inputs of the high watermark, which is the smaller of limit and durable. Only truncation lowers
+// it. Guarded by flushState.Mutex.
 type watermarks struct {
 	durable mark
 	limit   int64
@@ -23,8 +23,8 @@ type watermarks struct {
 	ends []mark
 }
 
-// DurableEnd is the offset below which records survive a power cut. With FlushMessages above 1, where that is not
-// promised, it is the log end. A follower must not report more than this to its leader.
+// DurableEnd returns the offset below which records survive a power cut. FlushMessages above 1 gives up that promise,
+// and DurableEnd is then the log end offset. A follower must not report more than this to its leader.
 func (l *Log) DurableEnd() int64 { return l.durableEnd.Load() }
 
 // LimitHighWatermark lets the high watermark of a leader rise to offset and no further. The limit may be lower than
@@ -60,8 +60,8 @@ func (l *Log) raiseDurable(m mark) bool {
 	return l.raiseHigh()
 }
 
-// raiseDurableToEnd counts everything written as durable, for FlushMessages above 1. It reads the end under the lock
-// that truncation takes after lowering it.
+// raiseDurableToEnd counts everything written as durable, for FlushMessages above 1. It reads the log end with flush
+// locked: a truncation takes that lock after lowering the end, and so corrects a stale value.
 func (l *Log) raiseDurableToEnd() {
 	l.flush.Lock()
 	raised := l.raiseDurable(l.end.load())
@@ -111,7 +111,7 @@ func (l *Log) noteBatchEnd(m mark) {
 	f.Unlock()
 }
 
-// durableRaised wakes the waiters after raiseDurable, whose result is high. No lock may be held.
+// durableRaised wakes the waiters after raiseDurable. high reports whether the high watermark rose. No lock is held.
 func (l *Log) durableRaised(high bool) {
 	if high {
 		l.highRaised()

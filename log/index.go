@@ -9,8 +9,9 @@ import (
 	"sync/atomic"
 )
 
-// segmentIndex is an index of a segment: entries of fixed size, ascending by key. The first ones are in the file, the newest,
-// while the segment is active, in memory. One goroutine adds, under Log.mu; readers take no lock.
+// segmentIndex is a segment's offset, time or transaction index: entries of fixed size in ascending key order. The
+// older entries are in the file, and the newest of an active segment in memory. The writer holds Log.mu; readers take
+// no lock.
 type segmentIndex struct {
 	seg   *segment
 	ext   string
@@ -19,13 +20,13 @@ type segmentIndex struct {
 	tail  atomic.Pointer[indexTail]
 }
 
-// Layout of the index files, big-endian (Kafka's OffsetIndex and TimeIndex; the transaction index is in txnindex.go). Frozen: this is on disk.
+// Layout of Kafka's OffsetIndex and TimeIndex, big-endian. Frozen: this is on disk.
 const (
 	offsetEntrySize = 8  // offset - base int32, position int32
 	timeEntrySize   = 12 // timestamp int64, offset - base int32
 )
 
-// indexTail are the entries in memory. b never moves and an entry is written before n counts it, so readers need only n.
+// indexTail holds the entries in memory. b never moves, and n is raised after an entry is written, so reads are safe.
 type indexTail struct {
 	before int          // entries in the file, which come first
 	n      atomic.Int32 // entries in b
@@ -37,7 +38,7 @@ func (x *segmentIndex) init(seg *segment, ext string, width int) {
 	x.tail.Store(&indexTail{})
 }
 
-// key is what an entry is found by: the relative offset, the timestamp, or the offset of the marker.
+// key returns an entry's sort key: the relative offset, the timestamp, or the offset of the abort marker.
 func (x *segmentIndex) key(entry []byte) int64 {
 	switch x.width {
 	case offsetEntrySize:
@@ -56,20 +57,19 @@ func timeEntry(b []byte) (timestamp, relative int64) {
 	return int64(binary.BigEndian.Uint64(b)), int64(int32(binary.BigEndian.Uint32(b[8:])))
 }
 
-// entries is the number of entries.
 func (x *segmentIndex) entries() int {
 	t := x.tail.Load()
 	return t.before + int(t.n.Load())
 }
 
-// reset says that the first n entries of the file are good and that there are no others.
+// reset makes the index consist of the first n entries of its file.
 func (x *segmentIndex) reset(n int) { x.tail.Store(&indexTail{before: n}) }
 
-// spillEntries is how many entries of an active segment are held in memory before they are written to the file: with the
-// default interval 2 MiB of log, so that the write costs nothing, and at most 10 KiB for both indexes of a log.
+// spillEntries is how many entries an index buffers before it writes them. At the default interval that is one write
+// for 2 MiB of records, and at most 10 KiB of memory for both indexes.
 const spillEntries = 512
 
-// add appends an entry. An index that cannot be written stays in memory: it is a hint, and sealing the segment tries again.
+// add appends an entry. If the file cannot be written, the entries stay in memory and seal tries again.
 func (x *segmentIndex) add(entry []byte) {
 	t := x.tail.Load()
 	n := int(t.n.Load())
@@ -89,13 +89,13 @@ func (x *segmentIndex) add(entry []byte) {
 	t.n.Store(int32(n + 1))
 }
 
-// write puts entries into the file, from entry number at on, and cuts off what comes after.
+// write stores entries in the file from entry number at on, and truncates the file after them.
 func (x *segmentIndex) write(at int, entries []byte) error {
 	fsys, name := x.seg.log.fs, x.seg.path(x.ext)
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if x.width == txnEntrySize && len(entries) == 0 && at == 0 {
-			return nil // made on first use, as Kafka does
+			return nil // Kafka also creates a transaction index only for its first entry
 		}
 		f, err = fsys.Create(name)
 	}
@@ -123,7 +123,7 @@ func (x *segmentIndex) seal() error {
 	return nil
 }
 
-// cut keeps the entries below number n, all of them in the file, and syncs it.
+// cut truncates the index to its first n entries, writes them all to the file, and syncs it.
 func (x *segmentIndex) cut(n int) error {
 	err := x.seal()
 	if err == nil && n < x.entries() {
@@ -136,13 +136,13 @@ func (x *segmentIndex) cut(n int) error {
 	return (&fileSync{x.seg.log, x.seg.name(x.ext)}).Sync()
 }
 
-// indexEntry is an entry and its number; number -1: none.
+// indexEntry is the result of a lookup. Its number is -1 if there is no such entry.
 type indexEntry struct {
 	number int
-	entry  [txnEntrySize]byte // of the largest kind
+	entry  [txnEntrySize]byte // large enough for any index
 }
 
-// floor finds the last entry whose key is at most target.
+// floor returns the last entry whose key is at most target.
 func (x *segmentIndex) floor(target int64) (indexEntry, error) {
 	t := x.tail.Load()
 	if n := int(t.n.Load()); n > 0 && (t.before == 0 || x.key(t.b) <= target) {
@@ -159,7 +159,7 @@ func (x *segmentIndex) floor(target int64) (indexEntry, error) {
 	return x.floorFile(f, t.before, target)
 }
 
-// floorIn searches entries in memory; first is the number of the first of them.
+// floorIn is a binary search of the entries in b, which are numbered from first.
 func (x *segmentIndex) floorIn(b []byte, first int, target int64) indexEntry {
 	lo, hi := 0, len(b)/x.width // the answer is lo-1 once they meet
 	for lo < hi {
@@ -178,8 +178,8 @@ func (x *segmentIndex) floorIn(b []byte, first int, target int64) indexEntry {
 	return out
 }
 
-// floorFile searches the n entries of the file, a block at a time. Keys grow about evenly, so that the block is guessed from
-// those at the ends of the range, and one or two reads are usual; every second step halves, which bounds the others.
+// floorFile searches the n entries of the file, a block at a time. Keys grow about evenly, so interpolation usually
+// finds the block in one or two reads. Every second step bisects instead, which bounds the worst case.
 func (x *segmentIndex) floorFile(f io.ReaderAt, n int, target int64) (indexEntry, error) {
 	blocks := &x.seg.log.handles.blocks
 	buf := blocks.get()
@@ -187,7 +187,7 @@ func (x *segmentIndex) floorFile(f io.ReaderAt, n int, target int64) (indexEntry
 	per := len(buf.b) / x.width
 	best := indexEntry{number: -1}
 	lo, hi := 0, n                     // the answer is best, or in [lo,hi)
-	loKey, hiKey := int64(0), int64(0) // keys at the ends, while known hiKey > loKey
+	loKey, hiKey := int64(0), int64(0) // keys at the ends of that range, known once hiKey > loKey
 	for step := 0; lo < hi; step++ {
 		guess := lo + (hi-lo)/2
 		if step&1 == 1 && loKey <= target && target < hiKey {

@@ -11,7 +11,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// loadIndexes looks at the indexes of a sealed segment when they are needed first, and rebuilds them if they are wrong.
+// loadIndexes validates the indexes of a sealed segment on first use, and rebuilds them if they are wrong.
 func (s *segment) loadIndexes() error {
 	if s.loaded.Load() {
 		return nil
@@ -40,14 +40,12 @@ func (s *segment) loadIndexes() error {
 	return nil
 }
 
-// smallSegment is the size in bytes up to which a segment is read from its start rather than from what its indexes say: one
-// read instead of two files to open.
+// smallSegment is the size in bytes up to which scanning a whole segment is cheaper than opening its two indexes.
 const smallSegment = 64 << 10
 
-// errIndex is an index that cannot be that of its segment.
 var errIndex = errors.New("index does not match the log")
 
-// checkSealed compares the ends of the indexes with the segment. What is right there was whole when it was written.
+// checkSealed compares the last entries of the indexes with the segment. If they match, the indexes are complete.
 func (s *segment) checkSealed() error {
 	size := s.size.Load()
 	if err := s.readIndexes(size, math.MaxInt64, true); err != nil {
@@ -73,7 +71,8 @@ func (s *segment) checkSealed() error {
 	return s.checkTail(file, ts)
 }
 
-// checkTail reads from the last index entry to the end: no batch there may lack an entry or be newer than the time index says.
+// checkTail scans from the last index entry to the end, and fails for a batch that should have been indexed or is newer
+// than the time index says.
 func (s *segment) checkTail(file vfs.File, newest int64) error {
 	last, err := s.offsets.floor(math.MaxInt64)
 	if err != nil {
@@ -86,7 +85,7 @@ func (s *segment) checkTail(file vfs.File, newest int64) error {
 	buf := s.log.handles.blocks.get()
 	defer s.log.handles.blocks.put(buf)
 	scan := scanner{file: file, pos: pos, end: s.size.Load(), buf: buf.b}
-	// The interval may have been another one when the index was written.
+	// index.interval.bytes may have been different when the index was written.
 	enough := int64(max(smallSegment, 4*s.log.cfg.Load().IndexIntervalBytes))
 	for {
 		err := scan.next()
@@ -108,7 +107,7 @@ func (s *segment) checkTail(file vfs.File, newest int64) error {
 	}
 }
 
-// rebuildIndexes makes the indexes of a sealed segment from its headers. If they cannot be written they stay in memory.
+// rebuildIndexes indexes a sealed segment from its batch headers. Indexes that cannot be written stay in memory.
 func (s *segment) rebuildIndexes() error {
 	s.offsets.reset(0)
 	s.times.reset(0)
@@ -140,9 +139,8 @@ func (s *segment) rebuildIndexes() error {
 	return nil
 }
 
-// resume finds where reading s, a segment that becomes the active one, may begin: the batch of the last index entry that is
-// durable and not after the batch with the largest timestamp so far. What the indexes say up to there is kept. When they
-// say nothing useful it is the start.
+// resume returns where recovery may begin to scan s, the future active segment, and keeps the indexes up to there. That
+// is the last durable index entry at or before the batch with the largest timestamp, or else the start of s.
 func (r *recovery) resume(s *segment, size int64) (place, error) {
 	below := int64(math.MaxInt64) // relative offsets that count
 	if !r.headersOnly {
@@ -190,7 +188,7 @@ func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
 	if err != nil {
 		return place{}, err
 	}
-	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only the batches before it can show which is wrong
+	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only a full scan can tell which is wrong
 		return place{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
 	}
 	s.offsets.reset(entry.number + 1)
@@ -199,7 +197,7 @@ func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
 	return place{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
 }
 
-// checkNewest checks that the batch that holds the relative offset has the timestamp, as the last entry of the time index says.
+// checkNewest verifies the last entry of the time index: the batch at the relative offset must have timestamp ts.
 func (s *segment) checkNewest(file vfs.File, ts, relative int64) error {
 	from, err := s.lookup(s.base+relative, s.size.Load())
 	if err != nil {
@@ -234,8 +232,8 @@ func (s *segment) entryAt(file vfs.File, pos int64) (batch.Entry, error) {
 	return scan.entry, err
 }
 
-// readIndexes finds how much of both index files can be right for a segment of size bytes; entries for relative offsets from
-// below on do not count. Cheaply: if the last entries are right, all are.
+// readIndexes loads the plausible prefix of both index files for a segment of size bytes, up to the relative offset
+// below. With cheap, valid last entries are taken as proof that all are valid.
 func (s *segment) readIndexes(size, below int64, cheap bool) error {
 	lastKey, lastPos := int64(-1), int64(-1)
 	err := s.offsets.readFile(cheap, below == math.MaxInt64, func(b []byte, first bool) bool {
@@ -256,8 +254,8 @@ func (s *segment) readIndexes(size, below int64, cheap bool) error {
 	})
 }
 
-// readFile counts the entries at the start of the index file that ascend, as next tells. cheap looks at the last ones first;
-// whole asks for an error when not all are good.
+// readFile loads the longest prefix of the index file whose entries next accepts. With cheap, it checks only the last
+// block unless that fails. With whole, a missing file or a rejected entry is an errIndex.
 func (x *segmentIndex) readFile(cheap, whole bool, next func(b []byte, first bool) bool) error {
 	x.reset(0)
 	f, err := x.seg.log.openRead(x.seg.name(x.ext))
@@ -296,7 +294,7 @@ func (x *segmentIndex) readFile(cheap, whole bool, next func(b []byte, first boo
 	return nil
 }
 
-// count reads entries from number from to n until one is not good, and returns its number.
+// count returns the number of the first entry in [from, n) that next rejects, or n.
 func (x *segmentIndex) count(f io.ReaderAt, from, n int, next func(b []byte, first bool) bool) (int, error) {
 	blocks := &x.seg.log.handles.blocks
 	buf := blocks.get()

@@ -29,11 +29,10 @@ type Log struct {
 	cfg        atomic.Pointer[Config]
 	list       atomic.Pointer[segments]
 	epochsNow  atomic.Pointer[epochList]
-	failure    atomic.Pointer[offlineError] // why the log is offline
+	failure    atomic.Pointer[offlineError] // nil while the log is online
 	closed     atomic.Bool
-	// recovered says that Open has finished, and openedFile that keepFileLimit has something to do.
+	// recovered is set when Open has finished, and openedFile when keepFileLimit may have a file to close.
 	recovered, openedFile atomic.Bool
-	// warnedFutureTimestamp is set once a timestamp in the future has been logged.
 	warnedFutureTimestamp atomic.Bool
 
 	end   markBox // log end offset; stored under mu
@@ -46,13 +45,13 @@ type Log struct {
 	limited    atomic.Bool
 	// truncations counts the truncations, for readers and compaction, which take no lock. Stored under mu.
 	truncations atomic.Int64
-	// synced is the recovery point: everything below is durable in the log's own files.
+	// synced is the recovery point: all records below it are durable in the log's own files.
 	synced atomic.Int64
-	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
+	// cleanBelow is the first offset that has not been compacted. It is a hint until firstDirty has checked it.
 	cleanBelow atomic.Int64
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
-	// producerCount and expiredBelow are those of producers. Stored under mu.
+	// producerCount and expiredBelow publish these values of producers to readers. Stored under mu.
 	producerCount atomic.Int64
 	expiredBelow  atomic.Int64
 
@@ -61,17 +60,17 @@ type Log struct {
 	// commitLog is nil without one.
 	commitLog atomic.Pointer[commitOwner]
 
-	// files serialises whoever deletes, replaces or renames files of segments. It is held over that I/O.
+	// files is held while segment files are deleted, replaced or renamed.
 	files    sync.Mutex
 	discards discards
 	unlisted int // segments deleted since the last expireCopies
 
-	// mu serialises whoever changes segments, end or producers.
+	// mu is held while list, end or producers change.
 	mu        sync.Mutex
 	producers *producer.State
 	snapshots snapshotList
-	changed   bool // the indexes and the snapshot on disk are not those of the log's end
-	// epochsAhead says that the epochs differ from their checkpoint, which is written with the next append.
+	changed   bool // the indexes and the snapshot on disk lag behind the log end
+	// epochsAhead is set while the epochs differ from their checkpoint, which the next append writes.
 	epochsAhead     bool
 	role            role
 	firstLeadership leadership
@@ -123,31 +122,32 @@ func newLog(o Options) *Log {
 	return l
 }
 
-// ownHandles is the number of idle handles of a log that shares no cache.
+// ownHandles is the number of idle handles that a log keeps if it has no shared HandleCache.
 const ownHandles = 8
 
-// StartOffset is the first offset that can be read. In the log of a tiered topic, Read fails for the offsets from
-// there to the first segment, which are only in the remote store.
+// StartOffset returns the log start offset. In a tiered log, the offsets from there to the first segment are only in
+// the remote store, and Read fails for them.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
-// EndOffset is the offset that the next record gets.
+// EndOffset returns the log end offset, which the next record gets.
 func (l *Log) EndOffset() int64 { return l.end.offset.Load() }
 
-// HighWatermark is the offset up to which consumers read.
+// HighWatermark returns the offset up to which consumers read.
 func (l *Log) HighWatermark() int64 { return l.high.offset.Load() }
 
-// LastStable is the offset up to which read_committed consumers read. A transaction that began below the log start holds it there.
+// LastStable returns the offset up to which read_committed consumers read. An open transaction that began below the log
+// start offset keeps it at the log start.
 func (l *Log) LastStable() int64 { return min(l.HighWatermark(), l.firstUnstable()) }
 
 func (l *Log) firstUnstable() int64 {
 	return max(min(l.firstOpen.Load(), l.damage.undecided.Load()), l.StartOffset())
 }
 
-// RecoveryPoint is the offset below which the log's own files are durable, indexes of sealed segments too. Records
-// between it and DurableEnd are in the commit log.
+// RecoveryPoint returns the offset below which the log's own files are durable, including the indexes of sealed
+// segments. Records between it and DurableEnd are in the commit log.
 func (l *Log) RecoveryPoint() int64 { return l.synced.Load() }
 
-// Size is the sum of the segments' sizes in bytes.
+// Size returns the total size of the segments in bytes.
 func (l *Log) Size() int64 {
 	sum := int64(0)
 	for _, s := range *l.list.Load() {
@@ -156,7 +156,7 @@ func (l *Log) Size() int64 {
 	return sum
 }
 
-// Err says why the log is offline, nil while it is not.
+// Err returns the reason why the log is offline, or nil.
 func (l *Log) Err() error {
 	if f := l.failure.Load(); f != nil {
 		return f
@@ -164,7 +164,6 @@ func (l *Log) Err() error {
 	return nil
 }
 
-// writable is nil while the log takes writes.
 func (l *Log) writable() error {
 	if l.closed.Load() {
 		return ErrClosed
@@ -172,7 +171,7 @@ func (l *Log) writable() error {
 	return l.Err()
 }
 
-// setOffline ends writing for good; the first failure stays the reason.
+// setOffline rejects all further writes. The first failure remains the reason.
 func (l *Log) setOffline(err error) error {
 	f := &offlineError{err}
 	if !l.failure.CompareAndSwap(nil, f) {
@@ -185,7 +184,6 @@ func (l *Log) setOffline(err error) error {
 	return f
 }
 
-// offlineIf takes the log offline if err is not nil.
 func (l *Log) offlineIf(err error) error {
 	if err == nil {
 		return nil
@@ -193,7 +191,7 @@ func (l *Log) offlineIf(err error) error {
 	return l.setOffline(err)
 }
 
-// SetConfig changes the configuration from the next append on. Segments keep the jitter they were made with.
+// SetConfig changes the configuration from the next append on. Existing segments keep their roll jitter.
 func (l *Log) SetConfig(c Config) {
 	c = c.withDefaults()
 	l.mu.Lock()
@@ -204,6 +202,6 @@ func (l *Log) SetConfig(c Config) {
 		l.raiseDurableToEnd()
 	}
 	if l.EndOffset()-l.synced.Load() >= c.FlushMessages {
-		l.markDirty() // nobody may write again
+		l.markDirty() // there may be no further append to trigger the sync
 	}
 }

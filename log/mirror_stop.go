@@ -96,8 +96,8 @@ func (l *Log) firstLocal() int64 {
 	return fork.Offset
 }
 
-// localProducers returns the producer state without what it has learned below the fork. That is removed on use, because
-// recovery and a follower may pass the fork before they are told of it. Log.mu must be held.
+// localProducers returns the producer state without what it has learned below the fork. That is removed lazily, because
+// recovery and a follower may pass the fork before SetFork is called. Log.mu must be held.
 func (l *Log) localProducers() *producer.State {
 	if first := l.firstLocal(); first > 0 && first <= l.EndOffset() {
 		l.producers.ForgetBelow(first)

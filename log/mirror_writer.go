@@ -12,7 +12,6 @@ import (
 // they are for the broker only.
 func (l *Log) Mirror() mirrorlog.Role { return mirrorRole{l} }
 
-// mirrorRole implements mirrorlog.Role.
 type mirrorRole struct{ log *Log }
 
 func (r mirrorRole) Set(mirror bool) {

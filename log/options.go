@@ -9,31 +9,31 @@ import (
 	"gregor/log/vfs"
 )
 
-// Config is what can change while a log is open (SetConfig). The names are those of Kafka's topic keys. The zero value of a
-// field means its default.
+// Config holds the settings that SetConfig can change while a log is open. They are named after Kafka's topic configs.
+// A zero field means its default.
 type Config struct {
-	SegmentBytes       int64 // segment.bytes: a segment is rolled before it would grow larger; default 1 GiB
+	SegmentBytes       int64 // segment.bytes: the largest size of a segment; default 1 GiB
 	SegmentMs          int64 // segment.ms: age at which a segment is rolled; default 7 days
-	SegmentJitterMs    int64 // segment.jitter.ms: up to this much is taken off SegmentMs; default 0
-	IndexIntervalBytes int   // index.interval.bytes: at least so many bytes between index entries; default 4096
+	SegmentJitterMs    int64 // segment.jitter.ms: the most that is randomly subtracted from SegmentMs
+	IndexIntervalBytes int   // index.interval.bytes: least distance between index entries; default 4096
 	SegmentIndexBytes  int   // segment.index.bytes: the largest size of either index; default 10 MiB
-	// FlushMessages (flush.messages) is the number of unsynced records that starts a sync. 1, the default, is group commit: a
-	// record is visible when it is durable. Above 1 a record is visible as soon as it is written, as in Kafka.
+	// FlushMessages (flush.messages) is the number of unsynced records that starts a sync. With 1, the default, a
+	// record is visible once it is durable. Above 1 it is visible as soon as it is written, as in Kafka.
 	FlushMessages int64
-	FlushMs       int64 // flush.ms: age of unsynced records that starts a sync, seen by Tick; default: never
-	Preallocate   bool  // preallocate: reserve disk space for a whole segment when it is made
-	// Compacted (cleanup.policy has compact) says that a segment may end before the next one begins. In other logs such a gap
-	// above the recovery point is what a power cut leaves.
+	FlushMs       int64 // flush.ms: age of unsynced records at which Tick starts a sync; default never
+	Preallocate   bool  // preallocate: reserve the disk space of each new segment
+	// Compacted (cleanup.policy has compact) allows a gap between segments. In other logs, such a gap above the
+	// recovery point is taken for the result of a power cut.
 	Compacted bool
-	// FileDeleteDelayMs (file.delete.delay.ms) is how long the files of a deleted segment stay on the disk, as .deleted; 0: not at all.
+	// FileDeleteDelayMs (file.delete.delay.ms) is how long a deleted segment's files stay as .deleted. It may be 0.
 	FileDeleteDelayMs int64
 	ProducerExpiryMs  int64 // producer.id.expiration.ms; default 1 day
-	// Tiered (remote.storage.enable) says that the log may start below its first segment. Only Open reads it, for a log
+	// Tiered (remote.storage.enable) allows the log to start below its first segment. Only Open reads it, for a log
 	// that has no tier mark, such as one that Apache Kafka has written.
 	Tiered bool
 }
 
-// Defaults of Config, as in Kafka but for FlushMessages.
+// Defaults of Config. They are Kafka's, except that FlushMessages is 1.
 const (
 	DefaultSegmentBytes       = 1 << 30
 	DefaultSegmentMs          = 7 * 24 * 60 * 60 * 1000
@@ -60,12 +60,12 @@ func setDefault[T int | int64](field *T, value T) {
 	}
 }
 
-// Options say where a log is and what is known about its last stop.
+// Options tell Open where a log is and what is known about its last stop.
 type Options struct {
 	FS     vfs.FS
-	Dir    string // of the partition; made when missing
+	Dir    string // the partition's directory; created if missing
 	Config Config
-	// Handles holds the open files of all logs that share it; nil: one of the log's own.
+	// Handles holds the open files of all logs that share it. If it is nil, the log has a cache of its own.
 	Handles *HandleCache
 	// Committer is told when there are bytes to sync; nil: the caller uses Flush. If it has a method
 	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held. If it has a
@@ -75,11 +75,11 @@ type Options struct {
 	Committer interface{ Dirty(commit.Source) }
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now
-	// Earliest is set in a cluster, where Now may be wrong, and returns how late it is at least. Records expire by it,
-	// and producers then expire by the monotonic clock. nil: everything expires by Now.
+	// Earliest returns a lower bound of the current time. It is set in a cluster, where Now may be wrong: records then
+	// expire by Earliest, and producers by the monotonic clock. If it is nil, both expire by Now.
 	Earliest func() time.Time
-	// Offline is called once, when a storage failure has taken the log offline. It is called with locks held: it neither waits nor uses the log.
-	// nil: nobody is told.
+	// Offline, if set, is called once when a storage failure takes the log offline. Locks are held, so it must neither
+	// block nor use the log.
 	Offline func()
 	// RecoveryPoint is the offset below which everything was durable at the last checkpoint; 0 when there was none.
 	RecoveryPoint int64
@@ -87,18 +87,18 @@ type Options struct {
 	LogStart int64
 	// CleanBelow is the checkpointed offset below which the log is compacted, 0 when there was none.
 	CleanBelow int64
-	// Replicated says that the partition has other replicas. The high watermark then starts at HighWatermark, the
-	// checkpointed one, and stays there until Lead or Follow.
+	// Replicated means that the partition has other replicas. The high watermark then starts at the checkpointed
+	// HighWatermark, and stays there until Lead or Follow.
 	Replicated    bool
 	HighWatermark int64
-	// Contents is the last stored Log.Contents, or empty. What the files lack of it becomes the log's Losses.
+	// Contents is the last stored Log.Contents, or empty. Records that it lists and the files lack become Losses.
 	Contents string
-	// Clean says that the last stop was clean: everything was synced, only cheap checks are made.
+	// Clean means that the last stop synced everything, so Open makes only cheap checks.
 	Clean bool
 	// FastBoot skips validation: the files are taken as they are up to the last whole entry. A log that ends in
 	// zeros written ahead of its records is validated nevertheless.
 	FastBoot bool
-	// KeepGaps says that the recovery point was lost, so a gap between segments is not taken for a power cut.
+	// KeepGaps means that the recovery point was lost, so a gap between segments is not taken for a power cut.
 	KeepGaps bool
 	// CheckStart says that without Contents, LogStart may be wrong and the oldest segments may have been removed.
 	// Unless the files confirm the log start, a replica waits for Log.CompareStart, and any other log renames what is

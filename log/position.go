@@ -5,34 +5,32 @@ import (
 	"sync/atomic"
 )
 
-// mark is a point between two batches: an offset and where it lies. At a segment boundary it may name the end of the older
-// segment or the start of the newer.
+// mark is an offset between two batches, with its segment and file position, like Kafka's LogOffsetMetadata. At a
+// segment boundary it may name the end of the older segment or the start of the newer.
 type mark struct {
 	offset  int64
 	segment int64 // base offset
 	pos     int64 // in the segment's file, in bytes
 }
 
-// unknownPos is the position of a mark that only the index knows.
+// unknownPos stands for a file position that readers have to look up in the index.
 const unknownPos = -1
 
-// unplaced returns a mark whose position readers have to look up.
 func (list segments) unplaced(offset int64) mark {
 	return mark{offset: offset, segment: list[max(list.find(offset), 0)].base, pos: unknownPos}
 }
 
-// place is where an entry lies.
+// place is the position, size and base offset of an entry in a segment file, like Kafka's LogOffsetPosition.
 type place struct {
 	pos    int64
 	size   int
-	offset int64 // base offset
+	offset int64
 }
 
-// markBox publishes a mark to readers that take no lock and must see its three parts together. One goroutine stores at a
-// time. It is a seqlock: a pointer to an immutable mark would be simpler, but would be an allocation for each append.
+// markBox is a seqlock that publishes the three fields together, from one writer at a time to lock-free readers. A
+// pointer to an immutable value would be simpler, but would cost an allocation for each append.
 //
-// A reader that overlaps a store sees an odd count before, or another count after it has read the parts, and reads again. The
-// store is four atomic writes, so this ends soon; Gosched covers a writer that was preempted in between.
+// A reader that overlaps a store finds count odd or changed, and retries. Gosched lets a preempted writer finish.
 type markBox struct {
 	count   atomic.Uint64 // odd during a store
 	offset  atomic.Int64

@@ -8,9 +8,9 @@ import (
 	"gregor/log/vfs"
 )
 
-// Read finds the batches from the one that holds offset on, up to limit, in one segment. ErrOffsetOutOfRange is an offset outside
-// [StartOffset, EndOffset]; at the limit or above the slice is empty. With minOne the first batch is whole even if it is larger
-// than maxBytes; otherwise the slice may end inside a batch, the first one too.
+// Read returns up to maxBytes of one segment, from the batch that holds offset up to limit. The slice is empty if
+// offset is at or above limit, and an offset outside [StartOffset, EndOffset] is ErrOffsetOutOfRange. The slice may end
+// inside a batch, but with minOne the first batch is whole even if it is larger than maxBytes.
 //
 // The slice ends before a batch whose offset contradicts its neighbours, and reading that batch is a *CorruptError. A
 // maxBytes of math.MaxInt checks only the first batch, and leaves the others to Slice.Headers.
@@ -24,7 +24,7 @@ func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Sl
 		list := l.list.Load()
 		s, err := l.read(*list, offset, checkBytes, limit)
 		if l.truncations.Load() != truncations {
-			s.Release() // it may combine records that were cut with a later limit
+			s.Release() // it may combine truncated records with a limit from after the truncation
 			continue
 		}
 		if err == nil {
@@ -36,8 +36,8 @@ func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Sl
 	}
 }
 
-// changedSince says that a read of list may have failed because its files were cut or deleted under it. Only then readers wait for
-// the writer.
+// changedSince reports whether list has been replaced, so that a failed read may have raced with a truncation or a
+// deletion and should be retried. It takes Log.mu, so readers call it only after a failure.
 func (l *Log) changedSince(list *segments) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,7 +55,7 @@ func (l *Log) read(list segments, offset int64, checkBytes int, limit ReadLimit)
 	if offset >= bound.offset {
 		return Slice{}, nil
 	}
-	// A gap that compaction left at the end of a segment leads on to the next.
+	// If compaction has removed the end of a segment, the read continues in the next one.
 	for i := max(list.find(offset), 0); i < len(list) && list[i].base <= bound.segment; i++ {
 		check := readCheck{segment: list[i], limit: list.limit(i), offset: offset, bytes: checkBytes}
 		s, err := list[i].slice(check, bound)
@@ -67,7 +67,7 @@ func (l *Log) read(list segments, offset int64, checkBytes int, limit ReadLimit)
 	return Slice{}, nil
 }
 
-// bound is how far a read may go. With an open transaction it is the transaction's first batch, wherever that lies.
+// bound returns where a read up to limit ends. For ToLastStable that is the oldest open transaction's first batch.
 func (l *Log) bound(limit ReadLimit) mark {
 	switch limit {
 	case ToLogEnd:
@@ -84,7 +84,7 @@ func (l *Log) bound(limit ReadLimit) mark {
 	return high
 }
 
-// endBelow is the position in s below which bound lets read.
+// endBelow returns the file position in s at which a read up to bound ends.
 func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 	end := s.size.Load()
 	switch {
@@ -100,7 +100,7 @@ func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 	return bound.pos, nil
 }
 
-// slice is the part of s that holds check.offset and what follows; empty if all of s lies below.
+// slice returns the part of s from the batch that holds check.offset up to bound, or an empty slice.
 func (s *segment) slice(check readCheck, bound mark) (Slice, error) {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)

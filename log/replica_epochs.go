@@ -12,14 +12,14 @@ import (
 	"gregor/log/internal/plaintext"
 )
 
-// maxEpochFile bounds the checkpoint in bytes: far more leader changes than any partition sees.
+// maxEpochFile limits the checkpoint in bytes. It allows far more leader changes than any partition sees.
 const maxEpochFile = 16 << 20
 
-// epochList are the leader epochs of a log, ascending in both fields. It is immutable.
+// epochList is Kafka's leader epoch cache: epochs and their start offsets, both ascending. It is immutable.
 type epochList []EpochStart
 
-// assign adds an epoch that starts at start. Epochs that would not be below it in both fields never wrote anything that is
-// still there, and go. An epoch that is not newer changes nothing.
+// assign adds an epoch that begins at start, and reports whether the list changed. Epochs that begin at or after start
+// have no records, and are dropped. An epoch that is not the newest changes nothing.
 func (list epochList) assign(epoch int32, start int64) (epochList, bool) {
 	if epoch < 0 || len(list) > 0 && list[len(list)-1].Epoch >= epoch {
 		return list, false
@@ -28,8 +28,8 @@ func (list epochList) assign(epoch int32, start int64) (epochList, bool) {
 	return append(slices.Clip(kept), EpochStart{Epoch: epoch, Start: start}), true
 }
 
-// follow returns the list as the batch e, the newest so far, shows it to be. Newer epochs that are said to begin before
-// its end belong to a history that was truncated.
+// follow returns the list updated with e, the newest batch so far. A newer epoch that begins at or before e's last
+// offset belongs to a truncated history, and is dropped.
 func (list epochList) follow(e *batch.Entry) epochList {
 	if n := len(list); e.LeaderEpoch < 0 || n > 0 && list[n-1].Epoch == e.LeaderEpoch {
 		return list
@@ -42,24 +42,24 @@ func (list epochList) follow(e *batch.Entry) epochList {
 	return list
 }
 
-// contradicts reports whether the list gives an offset of the batch e another epoch than e does, or none.
+// contradicts reports whether the list lacks the leader epoch of batch e, or gives its offsets a different one.
 func (list epochList) contradicts(e *batch.Entry) bool {
 	first, known := list.at(e.BaseOffset)
 	last, _ := list.at(e.LastOffset)
 	return e.LeaderEpoch >= 0 && (!known || first != e.LeaderEpoch || last != e.LeaderEpoch)
 }
 
-// truncateEnd drops the epochs that start at end or above: they have no record.
+// truncateEnd drops the epochs that begin at or after end.
 func (list epochList) truncateEnd(end int64) epochList {
 	return list[:sort.Search(len(list), func(i int) bool { return list[i].Start >= end })]
 }
 
-// first is the place of the epoch that holds start, or else of the first.
+// first returns the index of the epoch that holds start, or 0.
 func (list epochList) first(start int64) int {
 	return max(0, sort.Search(len(list), func(i int) bool { return list[i].Start > start })-1)
 }
 
-// truncateStart drops the epochs that end at or below start; the one that holds it begins there.
+// truncateStart drops the epochs that end at or below start, and makes the epoch that holds start begin there.
 func (list epochList) truncateStart(start int64) epochList {
 	if len(list) == 0 || list[0].Start >= start {
 		return list
@@ -82,13 +82,13 @@ func (list epochList) end(epoch int32, logStart, logEnd int64) (floor int32, end
 	case epoch > newest:
 		return -1, -1, false
 	case next == 0:
-		// Older than all that is known: whoever asks agrees with us on nothing above our first epoch's start.
+		// The epoch is older than all known ones, so the replicas agree on nothing from the first known epoch on.
 		return epoch, max(list[0].Start, logStart), true
 	}
 	return list[next-1].Epoch, list[next].Start, true
 }
 
-// encode makes Kafka's leader-epoch-checkpoint: version, count, then epoch and start offset a line.
+// encode returns Kafka's leader-epoch-checkpoint: the version, the count, then one line for each epoch.
 func (list epochList) encode() []byte {
 	b := strconv.AppendInt([]byte("0\n"), int64(len(list)), 10)
 	b = append(b, '\n')
@@ -106,7 +106,7 @@ var errEpochFile = errors.New("not a leader epoch checkpoint")
 func decodeEpochs(b []byte) (epochList, error) {
 	b = plaintext.Normalize(b)
 	if !bytes.HasSuffix(b, []byte("\n")) {
-		return nil, fmt.Errorf("%w: the last line has no end", errEpochFile) // a torn one may still be a number
+		return nil, fmt.Errorf("%w: the last line has no end", errEpochFile) // a torn line could still parse
 	}
 	lines := bytes.Split(bytes.TrimRight(b, "\n"), []byte("\n"))
 	if len(lines) < 2 || string(lines[0]) != "0" {
@@ -131,8 +131,8 @@ func decodeEpochs(b []byte) (epochList, error) {
 	return list, nil
 }
 
-// AssignEpoch records that offsets from start on are written under epoch. Older or equal epochs change nothing. It is durable
-// before an offset of the epoch is.
+// AssignEpoch records that offsets from start on are written under epoch, unless that is not newer than the latest. The
+// entry becomes durable before any record of the epoch does.
 func (l *Log) AssignEpoch(epoch int32, start int64) error {
 	l.mu.Lock()
 	err := l.writable()
@@ -146,7 +146,7 @@ func (l *Log) AssignEpoch(epoch int32, start int64) error {
 	return err
 }
 
-// assignEpoch does it with Log.mu held.
+// assignEpoch is AssignEpoch with Log.mu held.
 func (l *Log) assignEpoch(epoch int32, start int64) error {
 	list, changed := l.epochs().assign(epoch, start)
 	if !changed && !l.epochsAhead {
@@ -157,9 +157,9 @@ func (l *Log) assignEpoch(epoch int32, start int64) error {
 
 // setEpochs publishes list and writes the checkpoint. Log.mu must be held.
 //
-// The file is replaced by a rename, and file and directory are synced with the next sync, before offsets of the new epoch count
-// as durable. If a crash leaves an older checkpoint the missing epochs are above the recovery point and found again in the
-// batches; if it leaves none or an empty one all batches are read.
+// The next sync covers the file and the directory before records of the new epoch count as durable. If a crash leaves
+// an older checkpoint, the missing epochs are above the recovery point, and recovery finds them in the batches. If it
+// leaves none or an empty one, recovery reads all batches.
 func (l *Log) setEpochs(list epochList) error {
 	if !l.epochsAhead && slices.Equal(list, l.epochs()) {
 		return nil
@@ -189,7 +189,7 @@ func (l *Log) writeEpochs(list epochList) error {
 
 func (l *Log) epochs() epochList { return *l.epochsNow.Load() }
 
-// LatestEpoch is the newest epoch that has a start offset.
+// LatestEpoch returns the newest leader epoch that has a start offset.
 func (l *Log) LatestEpoch() (int32, bool) {
 	list := l.epochs()
 	if len(list) == 0 {
@@ -198,8 +198,8 @@ func (l *Log) LatestEpoch() (int32, bool) {
 	return list[len(list)-1].Epoch, true
 }
 
-// EpochEnd answers OffsetForLeaderEpoch: the largest known epoch that is not above the asked one, and the offset where it
-// ended. An epoch below all known ends where the first known starts. ok is false, with -1 and -1, for epochs above all known.
+// EpochEnd answers OffsetForLeaderEpoch with the largest known epoch that is at most epoch, and its end offset. An
+// epoch older than all known ones ends where the first of them starts. For a newer one, it returns -1, -1 and false.
 func (l *Log) EpochEnd(epoch int32) (floor int32, end int64, ok bool) {
 	return l.epochs().end(epoch, l.StartOffset(), l.EndOffset())
 }

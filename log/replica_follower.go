@@ -9,8 +9,8 @@ import (
 	"gregor/log/batch"
 )
 
-// Follower changes a log as its leader dictates, under one leader epoch. Once Lead or Follow has been called again,
-// every method fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
+// Follower applies a leader's changes to a log, under one leader epoch. After the next Lead or Follow, every method
+// fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
 type Follower struct {
 	log      *Log
 	epoch    int32
@@ -23,7 +23,7 @@ type Follower struct {
 // that offset do not bring their producers back.
 func (f *Follower) ExpireProducersBelow(offset int64) { f.expiredBelow.Store(offset) }
 
-// check is nil while f may change the log. Log.mu must be held.
+// check returns an error unless f may change the log. Log.mu must be held.
 func (f *Follower) check() error {
 	switch role := &f.log.role; {
 	case f.ofMirror && role.mirrorWriter != f:
@@ -66,12 +66,12 @@ func (f *Follower) MoveStart(leaders int64) (moved bool, err error) {
 	return true, nil
 }
 
-// Truncate cuts the log so that it ends at or below offset; a batch that holds offset goes as a whole. Below the log
-// start it is StartOver. Records below the high watermark are first copied aside. With nothing to cut, it only forgets
-// leader epochs without records and does no I/O.
+// Truncate removes the records from offset on, including the whole batch that holds offset. Below the log start it is
+// StartOver. Records below the high watermark are first copied aside. If no record is removed, it only drops the leader
+// epochs without records and does no I/O.
 //
 // prepare is called before any file changes, with the log locked. It must durably lower the log's checkpoints to floor
-// and keep them there until Truncate returns. If it fails, the log stays as it was.
+// and keep them there until Truncate returns. If it fails, the log is unchanged.
 func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error {
 	l := f.log
 	if offset < 0 {
@@ -100,7 +100,7 @@ func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error
 	})
 }
 
-// truncateEpochs is Truncate if no record has to go; otherwise it reports false.
+// truncateEpochs handles a Truncate that removes no record, and reports whether this was one.
 func (f *Follower) truncateEpochs(offset int64) (done bool, err error) {
 	l := f.log
 	l.mu.Lock()
@@ -122,14 +122,14 @@ func (f *Follower) StartOver(offset int64, prepare func(floor int64) error) erro
 	return f.log.changeFiles(f.check, func() error { return f.startOver(offset, prepare) })
 }
 
-// startOver runs inside Log.change.
+// startOver runs inside changeFiles.
 func (f *Follower) startOver(offset int64, prepare func(floor int64) error) error {
 	l := f.log
 	// A crash can leave any number of the old segments, or none.
 	if err := prepare(0); err != nil {
 		return err
 	}
-	// Records below offset are those that the leader has deleted too.
+	// The leader has deleted the records below offset too, so they need no copy.
 	if from := max(offset, l.localStart()); from < l.HighWatermark() {
 		if cut, err := l.cutPoint(from); err == nil {
 			l.saveCommitted(cut)
@@ -142,16 +142,16 @@ func (f *Follower) startOver(offset int64, prepare func(floor int64) error) erro
 // one so wide that the index of a follower's segment cannot span it.
 const wideGap = 1 << 30
 
-// Append writes the leader's batches as they are and returns how many bytes it took. Offsets may have gaps, batches may
-// be empty, of any magic and larger than a segment. A last batch that is cut off is ignored. When Append returns, the
-// batches are written but not durable: see Log.DurableEnd.
+// Append writes the leader's batches unchanged and returns how many bytes it appended. Offsets may have gaps, and
+// batches may be empty, of any magic and larger than a segment. A partial last batch is ignored. On return the batches
+// are written but not yet durable; see Log.DurableEnd.
 //
-// After an error, the bytes taken are whole batches and nothing else is in the log. Errors: batch.ErrCorrupt for a
-// wrong checksum or header, ErrOverlap, ErrNewerEpoch, ErrNotFollower, ErrNoSpace, ErrOffline and ErrClosed.
+// After an error, the log has exactly the returned bytes, which are whole batches. The errors are batch.ErrCorrupt for
+// a wrong checksum or header, ErrOverlap, ErrNewerEpoch, ErrNotFollower, ErrNoSpace, ErrOffline and ErrClosed.
 func (f *Follower) Append(records []byte) (int, error) { return f.append(records, false) }
 
-// AppendDeferred is Append for a caller that has more to append, to any log, and then calls Log.Commit of each, even
-// after an error. The batches may not become durable before that.
+// AppendDeferred is Append for a caller that appends to several logs and then calls Log.Commit on each, even after an
+// error. The batches need not become durable before that.
 func (f *Follower) AppendDeferred(records []byte) (int, error) { return f.append(records, true) }
 
 func (f *Follower) append(records []byte, deferred bool) (int, error) {
@@ -174,7 +174,7 @@ func (f *Follower) append(records []byte, deferred bool) (int, error) {
 
 // verify returns the size of the whole, valid batches at the start of b, and what is wrong with the next one.
 func (f *Follower) verify(b []byte) (valid int, err error) {
-	// certain leaves out a last batch that follows a gap. If the next one overlaps it, its offset is likely damaged.
+	// certain is valid without a last batch that follows a gap. If the next overlaps it, its offset is likely damaged.
 	for last, next, certain := int64(-1), f.log.EndOffset(), 0; ; {
 		e, err := batch.ReadEntry(b[valid:])
 		if err == nil {
@@ -284,7 +284,7 @@ func (f *Follower) accountRun(s *segment, b []byte, now int64, deferred bool) {
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
 		s.addToIndexes(end.pos, &e)
-		// Not beyond this batch: should the log lead before it has caught up, the later offsets get new records.
+		// Stop at this batch: if the replica leads before it has caught up, later offsets get new records.
 		l.producers.ExpireBelow(min(expiredBelow, e.LastOffset+1))
 		if e.Magic == 2 {
 			l.trackReplicated(s, b[at:at+e.Size], now)

@@ -55,7 +55,7 @@ func (f *Follower) Rebuild(start int64) (*Rebuild, error) {
 	return r, nil
 }
 
-// Discard removes the copy, unless it was installed. What it cannot remove goes with the next Rebuild or Open.
+// Discard removes the copy, unless it was installed. The next Rebuild or Open removes anything that is left.
 func (r *Rebuild) Discard() {
 	r.Log.Abandon()
 	l := r.owner.log
@@ -112,7 +112,7 @@ func (r *Rebuild) Install() error {
 	})
 }
 
-// adopt replaces the files and the state of the log with those of a closed copy. It runs inside change.
+// adopt replaces the files and the state of the log with those of a closed copy. It runs inside changeFiles.
 func (l *Log) adopt(from *Log) error {
 	high := max(l.HighWatermark(), from.HighWatermark())
 	for _, s := range slices.Concat(l.discards.segments, *l.list.Load()) {
@@ -178,8 +178,8 @@ func (l *Log) endRebuild(entries []fs.DirEntry) (changed bool, err error) {
 	return changed, nil
 }
 
-// replaceFiles puts the files of a complete copy in the place of the log's. stage is the copy's present directory. Each
-// step is durable before the next begins, and can be repeated.
+// replaceFiles replaces the log's files with those of the complete copy in the subdirectory stage. Each step is durable
+// before the next begins, and can be repeated after a crash.
 func (l *Log) replaceFiles(stage string) error {
 	dir := l.Dir()
 	from := filepath.Join(dir, installedDir)
@@ -236,14 +236,14 @@ func (l *Log) removeLogFiles() error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// rebuildMark is an empty file that says that the log must be rebuilt.
+// rebuildMark is an empty file whose presence means that the log must be rebuilt.
 const rebuildMark = "rebuild-needed"
 
 // NeedsRebuild reports what SetNeedsRebuild or Rebuild.Install has stored last.
 func (l *Log) NeedsRebuild() bool { return l.damage.needsRebuild.Load() }
 
-// SetNeedsRebuild durably notes whether the log may lack records that its leader has, below its end. That is so after a
-// truncation of records in whose favour compaction or a coordinator has removed older ones.
+// SetNeedsRebuild durably records whether the log may lack records below its end that its leader has. That happens when
+// compaction or a coordinator has removed older records, and the records that replaced them are truncated.
 func (f *Follower) SetNeedsRebuild(needed bool) error {
 	l := f.log
 	l.files.Lock()
@@ -257,7 +257,7 @@ func (f *Follower) SetNeedsRebuild(needed bool) error {
 	return l.setNeedsRebuild(needed)
 }
 
-// setNeedsRebuild writes or removes the mark. Log.files must be held.
+// setNeedsRebuild creates or removes rebuildMark. Log.files must be held.
 func (l *Log) setNeedsRebuild(needed bool) (err error) {
 	if l.NeedsRebuild() == needed {
 		return nil

@@ -7,20 +7,20 @@ import (
 	"gregor/internal/logapi/mirrorlog"
 )
 
-// role says who may write to a log. Guarded by Log.mu.
+// role decides who may write to a log. Guarded by Log.mu.
 type role struct {
 	follower *Follower // not nil between Follow and Lead
-	// term is the current leadership, or the last one of a follower. It is nil for Log.firstLeadership, so that the results
-	// of appends to a log that has never followed stay plain values.
+	// leadership is the current one, or a follower's last. nil stands for Log.firstLeadership, so that the results of
+	// appends to a log that has never followed stay plain values.
 	leadership *leadership
 	epoch      int32 // the lowest leader epoch that appends are stamped with
 
 	mirror       bool      // clients cannot append
-	mirrorWriter *Follower // the one that a leading mirror appends with
+	mirrorWriter *Follower // appends to a mirror that leads
 	fork         mirrorlog.Fork
 }
 
-// leadership is one uninterrupted leadership, which may span several leader epochs.
+// leadership is one uninterrupted period as the leader, which may span several leader epochs.
 type leadership struct {
 	high  int64 // the high watermark when it ended; written before ended
 	ended atomic.Bool
@@ -35,11 +35,11 @@ func (l *Log) leadershipOrFirst(t *leadership) *leadership {
 	return t
 }
 
-// Lead makes the log that of a leader, or continues its leadership under a new epoch. The Follower becomes void, epoch
-// begins at the log end, and appends are stamped with at least this epoch. limit is as for LimitHighWatermark.
+// Lead makes the replica the leader, or continues its leadership under a new epoch. It invalidates the Follower, begins
+// epoch at the log end, and stamps appends with at least that epoch. limit is as for LimitHighWatermark.
 //
-// It does no I/O: an epoch without records is not worth keeping, so the first append writes the checkpoint. The error
-// is ErrClosed or ErrOffline.
+// It does no I/O: an epoch without records need not be kept, so the first append writes the checkpoint. The error is
+// ErrClosed or ErrOffline.
 func (l *Log) Lead(epoch int32, limit int64) error {
 	l.mu.Lock()
 	if l.role.follower != nil {
@@ -62,8 +62,8 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	return l.writable()
 }
 
-// Follow makes the log that of a follower under the given leader epoch. It waits for appends in progress; later ones
-// fail with ErrNotLeader. The high watermark stays where it is until the Follower moves it, and all waiters are woken.
+// Follow makes the replica a follower under the given leader epoch. It waits for appends in progress; later ones fail
+// with ErrNotLeader. The high watermark stays where it is until the Follower moves it, and all waiters are woken.
 func (l *Log) Follow(epoch int32) *Follower {
 	f := &Follower{log: l, epoch: epoch}
 	l.mu.Lock()
@@ -82,14 +82,14 @@ func (l *Log) Follow(epoch int32) *Follower {
 	return f
 }
 
-// Committed reports whether the high watermark passed a, as an append returned it, during the leadership that wrote
-// it. If that can no longer happen, the error is ErrNotLeader, ErrOffline or ErrClosed. Comparing offsets is not
-// enough, because the high watermark of a follower passes the same offsets with other records in them.
+// Committed reports whether the high watermark passed the append a during the leadership that wrote it. If that can no
+// longer happen, the error is ErrNotLeader, ErrOffline or ErrClosed. Comparing offsets is not enough, because a
+// follower's high watermark may pass the same offsets with other records in them.
 //
 // It takes no lock. To wait, call Watch first and Committed second, so that a Follow between them is not missed.
 func (l *Log) Committed(a Appended) (bool, error) {
 	err := l.writable()
-	high := l.HighWatermark() // read first: if the term has not ended afterwards, it is a leader's
+	high := l.HighWatermark() // read first: it is the leader's if the leadership has not ended below
 	if t := l.leadershipOrFirst(a.leadership); t.ended.Load() {
 		high, err = t.high, ErrNotLeader
 	}
@@ -99,7 +99,7 @@ func (l *Log) Committed(a Appended) (bool, error) {
 	return false, err
 }
 
-// acceptsAppends is nil while clients may append. Log.mu must be held.
+// acceptsAppends returns an error unless clients may append. Log.mu must be held.
 func (l *Log) acceptsAppends() error {
 	if err := l.writable(); err != nil {
 		return err

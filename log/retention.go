@@ -13,15 +13,15 @@ import (
 	"gregor/log/vfs"
 )
 
-// Retain moves the log start offset past the oldest segments that need not be kept, as Apache Kafka does: first by size, then by time, never above
-// the high watermark. If all are to go, a new segment is begun. due says that DeleteBelowStart has something to delete; the caller writes
-// the log start to its checkpoint before that.
+// Retain moves the log start offset past the oldest segments that exceed r, as Apache Kafka does: first by size, then
+// by time, and never above the high watermark. If every segment exceeds r, it rolls a new one. due reports whether
+// DeleteBelowStart has work to do; the caller checkpoints the log start offset first.
 //
-// The age of a segment is that of its largest timestamp; it is read again from the batches, as far as the time index does not prove it, before a segment goes for it.
-// A segment without any timestamp has the age of its file. A timestamp in the future keeps its segment.
-// A segment with nothing but a million or more skipped offsets goes only with the next record.
+// A segment's age is that of its largest timestamp, so a timestamp in the future keeps it. Before a segment expires,
+// the batches that its time index does not cover are read; ctx cancels that. A segment without timestamps has the age
+// of its file. One that only skips a million or more offsets is deleted together with the next record.
 //
-// It waits for no sync and lets no append wait, but for the time of a roll. ctx ends the reading of batches.
+// Retain waits for no sync, and blocks appends only during a roll.
 func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	if err := l.writable(); err != nil {
 		return false, err
@@ -34,7 +34,7 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	failure := q.findGone(ctx)
 	if failure != nil {
 		failure = fmt.Errorf("retention of %s: %w", l.Dir(), failure)
-		if _, damaged := errors.AsType[*CorruptError](failure); !damaged { // else the segments before it still go
+		if _, damaged := errors.AsType[*CorruptError](failure); !damaged { // older segments are still deleted
 			return below > 0, failure
 		}
 	}
@@ -48,10 +48,10 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	return err == nil, cmp.Or(err, failure)
 }
 
-// Retention is how much of a log is kept (cleanup.policy with delete). -1 is no limit.
+// Retention limits how much of a log is kept when cleanup.policy includes delete. -1 means no limit.
 type Retention struct {
-	Ms    int64 // retention.ms: a segment goes when its newest record is older
-	Bytes int64 // retention.bytes: segments go, the oldest first, while the log without them has as many
+	Ms    int64 // retention.ms: a segment is deleted when its newest record is older
+	Bytes int64 // retention.bytes: the oldest segments are deleted while the rest still has this size
 
 	keepFrom int64
 	keepFor  Verdict // empty unless Keeping was called
@@ -75,14 +75,14 @@ func (r Retention) keeps(f SegmentForecast) bool {
 // Forever keeps everything above the log start offset.
 func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
 
-// undeleted says that a deletion that failed is to be tried again.
+// undeleted reports whether a failed deletion has to be retried.
 func (l *Log) undeleted() bool {
 	l.files.Lock()
 	defer l.files.Unlock()
 	return len(l.discards.segments) > 0
 }
 
-// findGone counts the segments that go: the oldest ones, up to the first that is kept.
+// findGone sets q.gone to the number of segments before the first one that is kept.
 func (q *retentionPass) findGone(ctx context.Context) error {
 	for q.gone = q.below; q.gone < len(*q.list); q.gone++ {
 		s := (*q.list)[q.gone]
@@ -108,8 +108,8 @@ func (q *retentionPass) findGone(ctx context.Context) error {
 	return nil
 }
 
-// start is the log start offset that leaves out the segments that go. If that is all of them, the active one is rolled: unless something was
-// appended since it was looked at, in which case it stays.
+// start returns the log start offset that excludes the first q.gone segments. If that is all of them, it rolls the
+// active segment, or keeps it if it has been appended to since the pass began.
 func (q *retentionPass) start() (int64, error) {
 	l := q.log
 	if q.gone < len(*q.list) {
@@ -132,7 +132,7 @@ func (q *retentionPass) start() (int64, error) {
 	return s.base, nil
 }
 
-// largestTimestamp is the time from which the age of s is counted.
+// largestTimestamp returns the time from which the age of s is counted.
 func (s *segment) largestTimestamp() (int64, error) {
 	if err := s.loadIndexes(); err != nil {
 		return 0, err
@@ -143,8 +143,8 @@ func (s *segment) largestTimestamp() (int64, error) {
 	return s.writtenMs()
 }
 
-// verifyMaxTimestamp reads the batches that come after the one with the largest timestamp, as the time index has it. An index that was cut short by a
-// crash ends with an entry that is right, and says nothing of newer batches.
+// verifyMaxTimestamp scans the batches after the last entry of the time index, and rebuilds the indexes if one is
+// newer. A time index that a crash has shortened ends with a valid entry, so loadIndexes may accept it.
 func (s *segment) verifyMaxTimestamp(ctx context.Context) error {
 	from := s.base
 	newest, err := s.times.floor(math.MaxInt64)
@@ -172,7 +172,6 @@ func (s *segment) verifyMaxTimestamp(ctx context.Context) error {
 	return s.rebuildIndexes()
 }
 
-// warnFutureTimestamp says once that a log has a timestamp that time retention will wait for.
 func (l *Log) warnFutureTimestamp(s *segment, newest int64) {
 	if l.warnedFutureTimestamp.CompareAndSwap(false, true) {
 		l.logger.Warn("segment has a timestamp in the future, and stays until retention.ms after it", "file", s.path(logExt), "timestamp", newest)
@@ -197,24 +196,24 @@ const (
 	KeepBehindOlder Verdict = "older_segment"          // an older segment is kept for longer, and a log has no holes
 )
 
-// Deletes reports whether the segment goes.
+// Deletes reports whether the segment is to be deleted.
 func (v Verdict) Deletes() bool {
 	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired
 }
 
-// retentionPass is one look at the segments of a log, for Retain or Forecast.
+// retentionPass is one evaluation of a log's segments, for Retain or Forecast.
 type retentionPass struct {
 	log    *Log
 	limits Retention
 	now    int64
-	least  int64 // how late it is at least
+	least  int64 // see earliestMs
 	list   *segments
 	end    mark
 	high   int64
 	below  int     // the number of segments below the log start offset
 	newer  []int64 // for each segment, the bytes in those after it; nil without a limit on bytes
 	local  bool    // the limits are those of the local tier
-	gone   int     // the number of segments that go; set by findGone
+	gone   int     // the number of segments to delete; set by findGone
 }
 
 func (l *Log) retentionPass(r Retention) retentionPass {
@@ -230,8 +229,8 @@ func (l *Log) retentionPass(r Retention) retentionPass {
 	return q
 }
 
-// evaluate decides on segment i as if the older ones were gone. Every rule of retention is here, in evaluateAge or in
-// Retention.keeps. It reads the segment's indexes only if the verdict depends on its age.
+// evaluate returns the verdict on segment i as if the older ones were deleted. Every rule of retention is here, in
+// evaluateAge or in Retention.keeps. It reads the segment's indexes only if the verdict depends on its age.
 func (q *retentionPass) evaluate(i int) (SegmentForecast, error) {
 	list := *q.list
 	f := SegmentForecast{
@@ -263,7 +262,6 @@ func (q *retentionPass) evaluate(i int) (SegmentForecast, error) {
 	return f, nil
 }
 
-// evaluateAge completes f by the age of s.
 func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentForecast, err error) {
 	if f.NewestMs, err = s.largestTimestamp(); err != nil {
 		return f, err
@@ -291,8 +289,8 @@ func skipsOffsets(e *batch.Entry) bool {
 	return e.Size == batch.HeaderSize && e.MaxTimestamp == noTime && e.LastOffset-e.BaseOffset+1 >= tierlog.MinSkipped
 }
 
-// spareSkipped returns how many segments go if the limits delete the first n. Those that only skip offsets stay, unless
-// a later one with records goes too.
+// spareSkipped returns how many segments are deleted if the first n exceed the limits. Segments that only skip offsets
+// are kept, unless a later one with records is deleted too.
 func (q *retentionPass) spareSkipped(n int) int {
 	list, gone := *q.list, q.below
 	for i := q.below; i < n; i++ {
@@ -300,7 +298,7 @@ func (q *retentionPass) spareSkipped(n int) int {
 		if i+1 < len(list) {
 			next = list[i+1].base
 		}
-		// Compaction can leave as few bytes of records, but those have timestamps.
+		// A compacted segment can be just as small, but it has timestamps.
 		if !tierlog.OnlySkips(s.size.Load(), next-s.base, gone < i) || s.loadIndexes() != nil || s.maxTime.Load() != noTime {
 			gone = i + 1
 		}

@@ -9,7 +9,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// rollIfDue returns the segment that the batch h, whose base offset is the log end, goes to. Log.mu must be held.
+// rollIfDue returns the segment for batch h, whose base offset is the log end offset. Log.mu must be held.
 func (l *Log) rollIfDue(h *batch.Header, now int64) (*segment, error) {
 	cfg := l.cfg.Load()
 	if int64(h.Size()) > cfg.SegmentBytes {
@@ -31,14 +31,14 @@ func (s *segment) rollDue(e *batch.Entry, now int64) bool {
 	return size > 0 && (s.ended(cfg) || s.writer.exceeds(cfg, size, e, now))
 }
 
-// ended reports whether s, the active segment, takes no further batch of any size or age.
+// ended reports whether the active segment s must roll before any further batch.
 func (s *segment) ended(cfg *Config) bool {
 	return s.writer.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0
 }
 
-// exceeds reports whether e would make a segment of size bytes too large or too old. Age is counted in record time, from
-// the first batch, so that copied data is divided as it was; by the clock if the first batch has no timestamp.
-// Skipped offsets always begin a segment.
+// exceeds reports whether e would make a segment of size bytes too large or too old. Age is measured in record time
+// from the first batch, so that copied data rolls where the original did, or by the clock if that batch has no
+// timestamp. Skipped offsets always begin a segment.
 func (w *segmentWriter) exceeds(cfg *Config, size int64, e *batch.Entry, now int64) bool {
 	if w.firstTime > noTime {
 		now = e.MaxTimestamp
@@ -46,7 +46,7 @@ func (w *segmentWriter) exceeds(cfg *Config, size int64, e *batch.Entry, now int
 	return size > cfg.SegmentBytes-int64(e.Size) || now > w.rollsAfter(cfg) || skipsOffsets(e)
 }
 
-// rollsAfter is the time after which a batch is too late for the segment.
+// rollsAfter returns the time after which a batch rolls the segment.
 func (w *segmentWriter) rollsAfter(cfg *Config) int64 {
 	if w.firstTime > noTime {
 		return later(w.firstTime, cfg.SegmentMs-w.jitter)
@@ -54,8 +54,8 @@ func (w *segmentWriter) rollsAfter(cfg *Config) int64 {
 	return later(w.created, cfg.SegmentMs-w.jitter)
 }
 
-// roll seals the active segment and starts one at the log end. Log.mu must be held. If it fails the old segment stays active
-// and nothing is lost.
+// roll seals the active segment and starts a new one at the log end. If it fails, the old segment stays active. Log.mu
+// must be held.
 func (l *Log) roll(old *segment) (*segment, error) { return l.rollAt(old, l.EndOffset()) }
 
 // rollAt is roll with the base offset of the new segment, which becomes the log end.
@@ -83,7 +83,7 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 		return nil, l.storageFailed(fmt.Errorf("rolling the log: %w", err))
 	}
 	old.appendable.Store(false)
-	// What is synced before the new segment's first byte counts as durable: first the old one's files, then the directory.
+	// The old segment's files and then the directory are synced before records in the new segment count as durable.
 	l.needSync(&segmentSync{old})
 	for _, ext := range old.indexes() {
 		l.needSync(&fileSync{l, old.name(ext)})
@@ -96,15 +96,15 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	l.list.Store(&list)
 	l.end.store(mark{offset: base, segment: s.base})
 	if l.cfg.Load().FlushMessages > 1 {
-		l.markDirty() // the sealed segment holds a descriptor until it is synced, and no append may ask for that
+		l.markDirty() // the sealed segment holds a descriptor until a sync, which no append may request
 	}
 	return s, nil
 }
 
-// sealForRoll writes what goes with a sealed segment: its indexes and the producer state at its end.
+// sealForRoll writes the indexes of s and the producer snapshot at its end.
 func (l *Log) sealForRoll(s *segment, end int64) error {
 	if l.cfg.Load().Preallocate {
-		// Blocks reserved beyond the end go back.
+		// Free the preallocated blocks beyond the end.
 		if err := s.openForWrite(); err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (l *Log) sealForRoll(s *segment, end int64) error {
 	return errors.Join(s.seal(), l.writeSnapshot(end))
 }
 
-// createSegment makes the file of a new segment. The directory is to be synced before bytes in it count as durable.
+// createSegment creates the file of a new segment. Its records are durable only after a sync of the directory.
 func (l *Log) createSegment(base int64) (*segment, error) {
 	s := newSegment(l, base)
 	path := s.path(logExt)

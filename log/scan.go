@@ -11,27 +11,27 @@ import (
 	"gregor/log/vfs"
 )
 
-// scanner walks over the entries of a file. It reads big chunks, and only headers of entries larger than those unless verify
-// asks for every byte.
+// scanner iterates over the entries of a file by their framing: an offset, a size, and that many bytes. It reads a
+// buffer at a time, and only the header of a larger entry unless verify is set.
 type scanner struct {
 	file   io.ReaderAt
 	pos    int64 // of the next entry
-	end    int64 // of what may be read
+	end    int64 // position at which the scan stops
 	verify bool  // check every checksum
 
-	buf  []byte // scratch; how much is read at once
+	buf  []byte // its length is the size of each read
 	from int64  // position of buf[0]
-	have int    // bytes of buf that are read
+	have int    // valid bytes in buf
 
 	// entry is the current one, at bytes [at, at+entry.Size).
 	entry batch.Entry
 	at    int64
 }
 
-// errCutOff is an entry that ends after its file.
+// errCutOff is an entry that extends beyond the end of its file.
 var errCutOff = errors.New("entry is cut off")
 
-// next goes to the next entry. io.EOF is a clean end; any other error is damage, or a read that failed (*readError), at pos.
+// next advances to the next entry, or returns io.EOF. Any other error is a *readError or damage at pos.
 func (s *scanner) next() error {
 	left := s.end - s.pos
 	if left == 0 {
@@ -58,10 +58,10 @@ func (s *scanner) next() error {
 	return nil
 }
 
-// header is the head of the current entry, as long as ReadEntry needs it.
+// header returns the header of the current entry.
 func (s *scanner) header() ([]byte, error) { return s.bytes(s.at, min(s.entry.Size, batch.HeaderSize)) }
 
-// overhead reads size and magic of the entry at pos.
+// overhead reads the size and the magic of the entry at pos.
 func (s *scanner) overhead() (size int, magic int8, err error) {
 	head, err := s.bytes(s.pos, batch.MagicPos+1)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *scanner) nextHeader() (EntryHeader, error) {
 	return h, err
 }
 
-// bytes returns n bytes at pos, n at most len(buf), valid until the next call.
+// bytes returns n bytes at pos, which are valid until the next call. n must not exceed len(buf).
 func (s *scanner) bytes(pos int64, n int) ([]byte, error) {
 	if pos < s.from || pos+int64(n) > s.from+int64(s.have) {
 		b := s.buf[:min(int64(len(s.buf)), s.end-pos)]
@@ -106,14 +106,14 @@ func (s *scanner) bytes(pos int64, n int) ([]byte, error) {
 	return s.buf[at : at+int64(n)], nil
 }
 
-// readError is a failure of the disk, which is no proof of damage.
+// readError is a failed read, which does not prove that the data is damaged.
 type readError struct{ err error }
 
 func (e *readError) Error() string { return e.err.Error() }
 func (e *readError) Unwrap() error { return e.err }
 
-// check verifies the checksum of the entry at pos. One that is larger than the buffer goes through it piece by piece: its size is
-// only a claim as yet, too weak to allocate on.
+// check verifies the checksum of the entry at pos. An entry larger than the buffer is read in pieces, because its size
+// field may be damaged and must not decide an allocation.
 func (s *scanner) check(size int) error {
 	if size <= len(s.buf) {
 		b, err := s.bytes(s.pos, size)
@@ -145,7 +145,7 @@ func (s *scanner) check(size int) error {
 	return nil
 }
 
-// scan calls visit for the entries from the one that holds offset from, below bound, until it has enough.
+// scan calls visit for each entry from the one that holds offset from up to bound, until visit returns false.
 func (s *segment) scan(from int64, bound mark, visit func(*scanner, vfs.File) (more bool, err error)) error {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
@@ -170,7 +170,7 @@ func (s *segment) scan(from int64, bound mark, visit func(*scanner, vfs.File) (m
 	return s.damaged(&scan, err)
 }
 
-// damaged makes an error of the scanner one of the log: io.EOF stays, a failed read is wrapped, anything else is corruption.
+// damaged converts a scanner's error: it passes io.EOF on, wraps a failed read, and reports the rest as corruption.
 func (s *segment) damaged(scan *scanner, err error) error {
 	switch {
 	case err == io.EOF:
@@ -178,18 +178,17 @@ func (s *segment) damaged(scan *scanner, err error) error {
 	case isDamage(err):
 		return s.corrupt(scan.pos, err)
 	case errors.Is(err, io.ErrUnexpectedEOF) || isUnreadable(err):
-		_ = s.corrupt(scan.pos, err) // Scrub tells whether a truncation or a passing failure did that
+		_ = s.corrupt(scan.pos, err) // Scrub decides whether a truncation or a transient failure caused it
 	}
 	return fmt.Errorf("reading %s: %w", s.path(logExt), err)
 }
 
-// isDamage tells what the scanner found to be no entry from the end and from reads that failed.
+// isDamage reports whether a scanner's error means invalid bytes, rather than the end or a failed read.
 func isDamage(err error) bool {
 	var failed *readError
 	return err != nil && err != io.EOF && !errors.As(err, &failed)
 }
 
-// readAt reads n bytes at pos.
 func readAt(file vfs.File, pos int64, n int) ([]byte, error) {
 	b := make([]byte, n)
 	if _, err := file.ReadAt(b, pos); err != nil {
@@ -198,7 +197,7 @@ func readAt(file vfs.File, pos int64, n int) ([]byte, error) {
 	return b, nil
 }
 
-// noEOF turns the end of a file inside of what must be there into an error that says so.
+// noEOF converts io.EOF for a read of bytes that must exist.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

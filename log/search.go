@@ -9,7 +9,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// searchForOffset finds the entry that holds offset, or the first after it, below position end. io.EOF: there is none.
+// searchForOffset returns the first entry below position end whose last offset is at least offset, or io.EOF. Like
+// Kafka, it looks up a nearby position in the sparse offset index, and scans the entry headers from there.
 func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, error) {
 	if s.seekPoints.Load() == nil {
 		if err := s.loadIndexes(); err != nil {
@@ -44,11 +45,11 @@ func (s *segment) searchForOffsetOrEnd(file vfs.File, offset, end int64) (place,
 	return at, err
 }
 
-// startScan reads the first entry for a scan that looks for offset, where the index says. An index whose ends are right may still
-// be wrong in between: what is found there cannot be an entry, or begins after offset. Then the scan starts with the segment.
+// startScan moves scan to the entry that the index gives for offset. Only the ends of an index are validated, so it may
+// point at invalid bytes or at a later offset. The scan then starts at the beginning of the segment.
 func (s *segment) startScan(scan *scanner, offset int64) error {
 	pos, err := s.lookup(offset, scan.end)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // an index that somebody deleted is only slow
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a deleted index only makes the search slow
 		return &readError{err}
 	}
 	scan.pos = pos
@@ -61,7 +62,7 @@ func (s *segment) startScan(scan *scanner, offset int64) error {
 	return scan.next()
 }
 
-// lookup is a position at or before the entry that holds offset.
+// lookup returns a position at or before the entry that holds offset.
 func (s *segment) lookup(offset, end int64) (int64, error) {
 	points := s.seekPoints.Load()
 	intact := min(points.floor(offset).pos, end)
@@ -79,22 +80,22 @@ func (s *segment) lookupInIndex(offset, end int64) (int64, error) {
 	}
 	_, pos := offsetEntry(at.entry[:])
 	if pos >= end {
-		// An entry that a reader may not see yet, or a wrong one: the start is always right.
+		// The index entry is beyond the read limit, or wrong. Position 0 is always safe.
 		return 0, nil
 	}
 	return pos, nil
 }
 
-// lastSearch remembers where the latest read of a segment began. Consumers at the end of a partition all ask for the same
-// offset, and only the first of them has to look into the file for it. An entry never moves: truncation and compaction
-// make new segments.
+// lastSearch caches the latest result of searchForOffset. Consumers at the end of a partition all ask for the same
+// offset, so only the first has to read the file. The result stays valid because entries never move: truncation and
+// compaction create new segments.
 type lastSearch struct {
 	mu     sync.Mutex
 	offset int64
 	found  place // its size is 0 before the first read
 }
 
-// get returns the place of offset, if that is the one remembered and its entry lies below position end.
+// get returns the cached result if it is for offset and lies below position end.
 func (c *lastSearch) get(offset, end int64) (place, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,26 +20,25 @@ import (
 	"gregor/log/vfs"
 )
 
-// segment is one .log with its indexes. What readers use is atomic or immutable; the writer's part is guarded by Log.mu.
+// segment is one .log file with its indexes. The fields that readers use are atomic or immutable.
 type segment struct {
 	log  *Log
 	base int64
-	// suffix goes after the names of the files: the output of compaction has one, and is not shared.
+	// suffix is appended to the file names. Only the output of compaction has one, and readers do not see that.
 	suffix string
 
 	data    sharedFile
 	offsets segmentIndex
 	times   segmentIndex
 	aborted segmentIndex // transactions that a marker in this segment aborted
-	// proven: entries of aborted for markers from this offset on are what the log says; unproven: none are.
+	// proven is the offset from which aborted is known to match the log's markers, or the constant unproven.
 	proven atomic.Int64
-	// firstOpen is what Log.firstOpen was when the segment began; unknownOpen: see openAtBase.
+	// firstOpen is the value of Log.firstOpen at the segment's base, or unknownOpen. Read it through openAtBase.
 	firstOpen atomic.Int64
-	// size is the end of the last whole entry. It is stored after the bytes are written, so that reads below it find them.
+	// size is the end of the last whole entry. It is stored after the write, so every byte below it can be read.
 	size    atomic.Int64
-	maxTime atomic.Int64 // the largest timestamp, noTime if none; of a sealed segment only when loaded
-	// writebackSeen is the size at which writeBehind last looked, and writebackTo how far it has sent the file to the
-	// disk.
+	maxTime atomic.Int64 // the largest timestamp or noTime; of a sealed segment, valid once loaded is set
+	// writebackSeen is the size that writeBehind last saw, and writebackTo is how far it has started writeback.
 	writebackSeen, writebackTo atomic.Int64
 	writebackPhase             int64
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
@@ -49,10 +48,10 @@ type segment struct {
 	inherited int64
 	checked   checkedRange
 
-	// A sealed segment that was found at Open is looked at when it is first needed (ensure).
+	// The indexes of a sealed segment that Open found are loaded on first use, by loadIndexes.
 	loadMu    sync.Mutex
 	loaded    atomic.Bool
-	discarded bool // its files are not its own any more; guarded by loadMu
+	discarded bool // its files were deleted or replaced; guarded by loadMu
 
 	reported atomic.Bool             // see reportUnreadable
 	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
@@ -62,24 +61,24 @@ type segment struct {
 
 	// appendable is set while the segment is the active one, whose writer may take over a reader's handle.
 	appendable atomic.Bool
-	queued     *list.Element // its place among the cache's writers; guarded by writers.mu
+	queued     *list.Element // its element of writers.queue; guarded by writers.mu
 
 	writer segmentWriter
 }
 
-// segmentWriter is what only the writer of an active segment needs. Guarded by Log.mu.
+// segmentWriter is the state that only appends need. Guarded by Log.mu.
 type segmentWriter struct {
 	pinned        bool  // the writer holds the handle: active and not evicted, or sealed and not synced yet
-	written       bool  // since the last try to evict it
+	written       bool  // since the last tryEvict
 	created       int64 // broker clock, milliseconds
-	jitter        int64 // taken off segment.ms
+	jitter        int64 // subtracted from segment.ms
 	firstTime     int64 // max timestamp of the first batch; noTime while there is none
 	maxTimeOffset int64 // last offset of the batch that has maxTime
 	indexedTime   int64 // timestamp of the last entry of the time index; noTime while it is empty
 	sinceIndex    int   // bytes since the batch of the last index entry
 	abortedInFile int   // entries of the transaction index that were written to its file
-	// truncated ends the segment: slices and socket buffers may still refer to the bytes that were cut off, and must
-	// not find other records there.
+	// truncated forces a roll. Slices and socket buffers may still refer to the truncated bytes, and must not find
+	// other records there.
 	truncated bool
 }
 
@@ -93,17 +92,17 @@ const (
 	epochFile   = "leader-epoch-checkpoint"
 )
 
-// noTime is the largest timestamp of a segment without any. Kafka keeps nothing below 0 in a time index either.
+// noTime is the largest timestamp of a segment that has none. Kafka does not index negative timestamps either.
 const noTime = -1
 
-// fileName is Kafka's: the offset in 20 digits, so that names sort.
+// fileName pads the offset to 20 digits, as Kafka does, so that names sort by offset.
 func fileName(offset int64, ext string) string {
 	digits := strconv.FormatInt(offset, 10)
 	const zeros = "00000000000000000000"
 	return zeros[:len(zeros)-len(digits)] + digits + ext
 }
 
-// parseFileName takes a file name apart; ok is false if it is not fileName's.
+// parseFileName reverses fileName. ok is false for any other name.
 func parseFileName(name string) (offset int64, ext string, ok bool) {
 	digits, _, _ := strings.Cut(name, ".")
 	if len(digits) != 20 {
@@ -142,7 +141,7 @@ func (s *segment) reportUnreadable(err error) {
 	}
 }
 
-// open opens a file of s for the handle that all share.
+// open opens the shared handle of a file of s. That of the active segment is writable.
 func (s *segment) open(ext string) (vfs.File, error) {
 	l := s.log
 	if ext == logExt && s.appendable.Load() && l.Err() == nil {
@@ -155,7 +154,7 @@ func (s *segment) open(ext string) (vfs.File, error) {
 	return l.openRead(s.name(ext))
 }
 
-// pin makes s a segment that is written to through f, the handle that readers share.
+// pin makes s the active segment, which is written and read through f.
 func (s *segment) pin(f vfs.File) {
 	s.data.adopt(f)
 	s.appendable.Store(true)
@@ -163,7 +162,7 @@ func (s *segment) pin(f vfs.File) {
 	s.loaded.Store(true)
 }
 
-// unpin gives the writer's use of the handle up.
+// unpin releases the writer's reference to the handle.
 func (s *segment) unpin() {
 	if s.writer.pinned {
 		s.writer.pinned = false
@@ -173,7 +172,7 @@ func (s *segment) unpin() {
 	}
 }
 
-// retire lets the handles go: readers that have one keep it until they release it.
+// retire closes the handles of s. Readers that hold one can use it until they release it.
 func (s *segment) retire() {
 	for _, f := range []*sharedFile{&s.data, &s.offsets.file, &s.times.file, &s.aborted.file} {
 		s.log.handles.drop(f)
@@ -181,7 +180,7 @@ func (s *segment) retire() {
 	s.unpin()
 }
 
-// remove deletes the files. The .log goes last: while it is there the segment is.
+// remove deletes the files of s. The .log is last, because it decides whether the segment exists.
 func (s *segment) remove() error {
 	s.retire()
 	for _, ext := range []string{indexExt, timeExt, txnExt, logExt} {
@@ -192,8 +191,8 @@ func (s *segment) remove() error {
 	return nil
 }
 
-// addToIndexes takes note of an entry at pos: the indexes get one for it when enough bytes lie behind the last. Log.mu must be
-// held, or the segment not be shared yet.
+// addToIndexes records the entry at pos. It is indexed if more than index.interval.bytes have been written since the
+// last index entry. Log.mu must be held, unless the segment is not shared yet.
 func (s *segment) addToIndexes(pos int64, e *batch.Entry) {
 	w := &s.writer
 	if pos == 0 {
@@ -214,7 +213,7 @@ func (s *segment) addToIndexes(pos int64, e *batch.Entry) {
 	w.sinceIndex += e.Size
 }
 
-// addTime appends the largest timestamp so far to the time index, unless it is there.
+// addTime appends the largest timestamp so far to the time index, unless it is already there.
 func (s *segment) addTime() {
 	if s.maxTime.Load() <= s.writer.indexedTime {
 		return
@@ -226,12 +225,11 @@ func (s *segment) addTime() {
 	s.times.add(entry[:])
 }
 
-// seal writes the indexes for good: the last entry of the time index is the segment's largest timestamp. The bytes of the
-// files are not synced.
+// seal writes the complete indexes, without a sync. The time index then ends with the segment's largest timestamp.
 func (s *segment) seal() error {
 	s.addTime()
 	err := errors.Join(s.offsets.seal(), s.times.seal())
-	if s.proven.Load() != unproven { // else nobody has looked at the file yet
+	if s.proven.Load() != unproven { // otherwise the file has not been read yet
 		err = errors.Join(err, s.aborted.seal())
 	}
 	if err != nil {
@@ -240,7 +238,7 @@ func (s *segment) seal() error {
 	return nil
 }
 
-// indexes are the extensions of the index files that s has; there is no transaction index where nothing was aborted.
+// indexes returns the extensions of the index files of s. Without an aborted transaction there is no .txnindex.
 func (s *segment) indexes() []string {
 	if s.aborted.entries() == 0 {
 		return []string{indexExt, timeExt}
@@ -248,20 +246,20 @@ func (s *segment) indexes() []string {
 	return []string{indexExt, timeExt, txnExt}
 }
 
-// indexRoom is how many more entries both indexes can hold. The time index keeps a place for the one that sealing adds.
+// indexRoom returns how many more entries both indexes can hold. The time index reserves one for seal.
 func (s *segment) indexRoom(indexBytes int) int {
 	return min(indexBytes/offsetEntrySize-s.offsets.entries(), indexBytes/timeEntrySize-1-s.times.entries())
 }
 
-// fits says that offset can be written relative to the base.
+// fits reports whether offset, relative to the base, fits the 32 bits of an index entry.
 func (s *segment) fits(offset int64) bool { return offset-s.base <= math.MaxInt32 }
 
-// segments are all of a log, by base offset; never empty, the last is the active one. A list does not change once published.
+// segments lists a log's segments by base offset. It is never empty, and immutable once published.
 type segments []*segment
 
 func (list segments) active() *segment { return list[len(list)-1] }
 
-// find is the place of the segment that holds offset, if any does: the last whose base is not above. -1 if all are above.
+// find returns the index of the last segment whose base is at most offset, or -1.
 func (list segments) find(offset int64) int {
 	// Most reads are of the newest data.
 	if n := len(list) - 1; list[n].base <= offset {
@@ -270,7 +268,7 @@ func (list segments) find(offset int64) int {
 	return sort.Search(len(list), func(i int) bool { return list[i].base > offset }) - 1
 }
 
-// limit returns an offset above all that segment i can have.
+// limit returns an upper bound, exclusive, of the offsets in segment i.
 func (list segments) limit(i int) int64 {
 	if i == len(list)-1 {
 		return math.MaxInt64
@@ -278,14 +276,14 @@ func (list segments) limit(i int) int64 {
 	return list[i+1].base
 }
 
-// SegmentID identifies the contents of a segment for as long as the log is open, and can be compared. Appends keep it.
-// Whatever changes bytes that have been written gives the segment another: compaction, truncation and a move.
+// SegmentID is a comparable identity of a segment's contents while the log is open. Appends keep it. Compaction,
+// truncation and a move between disks rewrite existing bytes, and so give the segment a new one.
 type SegmentID struct{ segment *segment }
 
 // Base returns the offset that names the segment.
 func (id SegmentID) Base() int64 { return id.segment.base }
 
-// Size returns the bytes of its batches.
+// Size returns the size of the segment in bytes.
 func (id SegmentID) Size() int64 { return id.segment.size.Load() }
 
 // SegmentIDs returns the segments, the oldest first. The last is the active one.

@@ -9,24 +9,25 @@ import (
 	"gregor/log/vfs"
 )
 
-// Slice is a range of whole batches of one segment file; the last one may be cut off. File stays open and readable until
-// Release, which is to be called exactly once, whatever happens to the segment. The zero Slice is empty and needs none.
+// Slice is a byte range of one segment file, like Kafka's FileRecords.slice. The broker passes File, Pos and Size to
+// sendfile, so the records are not copied through the process. The range begins at a batch, and may end inside one.
 //
-// A truncation may shorten the file under a slice, so that reading it ends early. It never puts other records there.
+// File stays open until Release, even if the segment is deleted. Call Release exactly once; the zero Slice is empty and
+// needs none. A truncation may shorten the file, so that reading ends early, but never puts other records there.
 type Slice struct {
 	File       vfs.File
 	Pos        int64 // of the first byte in File
 	Size       int   // in bytes; 0: nothing to read
-	Offset     int64 // base offset of the first batch; of magic 0 and 1 its only, or last, offset
-	FirstBatch int   // size of the first batch in bytes; more than Size if it did not fit and minOne was not asked
-	Older      bool  // the limit lies in a later segment: waiting makes the slice no longer
+	Offset     int64 // base offset of the first batch; in magic 0 and 1, the offset of its last message
+	FirstBatch int   // size of the first batch in bytes; above Size if it did not fit and minOne was false
+	Older      bool  // the read limit is in a later segment, so waiting does not lengthen the slice
 
 	handles *HandleCache
 	file    *sharedFile
 	seg     *segment
 }
 
-// Release lets the file go. The slice must not be used afterwards.
+// Release gives up the file. The slice must not be used afterwards.
 func (s *Slice) Release() {
 	if s.releaseFile() {
 		*s = Slice{}
@@ -48,8 +49,8 @@ func (s *Slice) releaseFile() (held bool) {
 	return held
 }
 
-// Detach returns the bytes of the slice and lets its file go, also after an error. File is nil afterwards; the slice
-// still serves for Log.AbortedFor, and needs no Release.
+// Detach reads the slice into memory and gives up its file, even after an error. Afterwards File is nil and Release is
+// not needed, but Log.AbortedFor still accepts the slice.
 func (s *Slice) Detach() ([]byte, error) {
 	if s.File == nil {
 		return nil, nil
@@ -60,7 +61,7 @@ func (s *Slice) Detach() ([]byte, error) {
 	return b, err
 }
 
-// Modified returns when the slice's segment was last written, in Unix milliseconds, if it is local and that is known.
+// Modified returns when the slice's segment was last written, in Unix milliseconds. A remote one's time is unknown.
 func (s *Slice) Modified() (at int64, known bool) {
 	if s.seg == nil {
 		return 0, false
@@ -69,7 +70,6 @@ func (s *Slice) Modified() (at int64, known bool) {
 	return at, err == nil
 }
 
-// fit cuts the slice to maxBytes.
 func (s Slice) fit(maxBytes int, minOne bool) Slice {
 	if minOne {
 		maxBytes = max(maxBytes, s.FirstBatch)
@@ -104,7 +104,8 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 		defer s.putBlock(block)
 		scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size)}
 		for size := s.FirstBatch; ; size = scan.entry.Size {
-			// A block pays only if it holds further headers. Entries tend to be as large as their predecessor.
+			// Reading a whole block helps only if it holds further headers. The previous entry predicts this one's
+			// size.
 			if scan.buf = block.b; size >= len(block.b) {
 				scan.buf, scan.have = block.b[:batch.EntryHeaderSize], 0
 			}
@@ -134,13 +135,13 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 	}
 }
 
-// NewerThan reports if any whole entry of the slice has a magic above magic.
+// NewerThan reports whether any whole entry of the slice has a magic above magic.
 func (s *Slice) NewerThan(magic int8) (bool, error) {
 	buf := s.getBlock()
 	defer s.putBlock(buf)
 	scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size), buf: buf.b}
 	for {
-		// An entry that is cut off at the end may be so small that not even its head is whole.
+		// The slice may end inside the header of its last entry.
 		if scan.end-scan.pos < batch.MinEntrySize {
 			return false, nil
 		}

@@ -5,10 +5,10 @@ import (
 )
 
 // An append is durable as soon as the directory's commit log has it, provided that everything before it is durable too.
-// Whatever the commit log does not have is a gap: a bulk append, a new segment, a new leader epoch. Only a sync of the
-// log's own files closes a gap, and later appends count when both have happened.
+// A change that the commit log does not have is called a gap: a bulk append, a new segment or a new leader epoch. Only
+// a sync of the log's own files closes a gap, so a later append needs both that sync and its commit log write.
 
-// fullSync is the size from which a sync gains too little by waiting for further deferred appends.
+// fullSync is the size in bytes from which a sync starts without waiting for further deferred appends.
 const fullSync = 256 << 10
 
 // gaps numbers the gaps of a log. Guarded by flushState.Mutex.
@@ -16,22 +16,22 @@ type gaps struct {
 	last    uint64
 	syncing uint64 // the last that a sync has begun to close
 	closed  uint64
-	// staleBelow is the first gap after which a receipt still means something.
+	// staleBelow invalidates the receipts that are tagged with an earlier gap.
 	staleBelow uint64
 	// waiting is the newest receipt, if a gap before it is still open.
 	waiting commitlog.Receipt
-	// bytes were appended without the commit log since the last sync began.
+	// bytes counts what was appended without the commit log since the last sync began.
 	bytes int64
-	// deferred says that a sync has been left to Commit.
+	// deferred is set when requesting a sync has been left to Commit.
 	deferred bool
-	// bypass keeps appends out of the commit log until ready is called.
+	// bypass keeps appends out of the commit log until resumeSyncs.
 	bypass bool
 	// inDoubt does the same until a sync includes the active segment. After a kill or a failed sync, a truncation of
 	// that segment may be only in the page cache, and a replay would not overwrite the batches that come back.
 	inDoubt bool
 }
 
-// add notes bytes that the commit log does not have.
+// add records a gap of size bytes.
 func (g *gaps) add(size int) {
 	g.last++
 	g.bytes += int64(size)
@@ -53,13 +53,13 @@ func commitLogOf(committer any) *commitlog.Partition {
 	return nil
 }
 
-// commitOwner is the log as the commit log knows it.
+// commitOwner implements commitlog.Owner for a log.
 type commitOwner struct {
 	*commitlog.Partition
 	log *Log
 }
 
-// attach makes p the log's place in a commit log. It may be nil.
+// attach connects the log to its partition of a commit log. p may be nil.
 func (l *Log) attach(p *commitlog.Partition) {
 	l.detach()
 	if p == nil {
@@ -78,9 +78,9 @@ func (l *Log) detach() {
 	}
 }
 
-// Commit makes the deferred appends durable. It writes the commit log for all logs of the directory. With wait, the
-// caller's goroutine does that if the disk is idle and fast, which saves waking a thread. Either way the high watermark
-// tells the result.
+// Commit makes the deferred appends durable by writing the commit log, for all logs of the directory. With wait, the
+// caller's goroutine writes it if the disk is idle and fast, which saves waking a thread. In either case the high
+// watermark shows the result.
 func (l *Log) Commit(wait bool) {
 	l.flush.Lock()
 	due := l.flush.gaps.deferred
@@ -93,9 +93,9 @@ func (l *Log) Commit(wait bool) {
 	}
 }
 
-// publishEnd makes the bytes b, which end at end in s, a part of the log. Log.mu must be held.
+// publishEnd moves the log end to end, after b was written to s, and offers b to the commit log. Log.mu must be held.
 func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
-	// Readers look for bytes below end only after end is stored, so size goes first.
+	// size is stored first, so that a reader who sees the new log end finds its bytes.
 	s.size.Store(end.pos)
 	f := &l.flush
 	f.Lock()
@@ -117,8 +117,8 @@ func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
 	}
 }
 
-// firstEntry returns how many bytes of the batches b, which end at the offset end, make the next commit log entry,
-// and the offset after them. An entry has whole batches, and at least one.
+// firstEntry returns the size of the next commit log entry, which is one or more whole batches from the start of b, and
+// the offset after it. end is the offset after all of b.
 func firstEntry(b []byte, end int64) (size int, next int64) {
 	if len(b) <= commitlog.MaxAppend {
 		return len(b), end
@@ -169,8 +169,8 @@ func (l *Log) beginClosingGaps() {
 	}
 }
 
-// closeGaps is called when that sync has made the log durable up to end. It returns how far the log is durable with
-// the commit log. flush must be locked.
+// closeGaps is called when that sync has made the log durable up to end. It returns the durable end, which a waiting
+// receipt of the commit log may put beyond end. flush must be locked.
 func (l *Log) closeGaps(end mark) mark {
 	g := &l.flush.gaps
 	g.closed = g.syncing
@@ -217,7 +217,7 @@ func (c *commitOwner) Announce() {
 func (c *commitOwner) SyncSegments() { c.log.requestSync() }
 
 // leaveCommitLog syncs the log and takes its records out of the commit log, so that no replay can bring back what the
-// caller is about to change. It runs between exclude and ready, without Log.mu.
+// caller is about to change. Syncs must be paused, and Log.mu must not be held.
 func (l *Log) leaveCommitLog() error {
 	l.flush.Lock()
 	l.flush.gaps.bypass = true

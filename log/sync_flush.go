@@ -12,7 +12,7 @@ import (
 	"gregor/log/commit"
 )
 
-// Flush syncs everything written before the call. The error is ErrOffline when the sync, or an earlier one, failed.
+// Flush syncs everything written before the call. It returns ErrOffline if this sync or an earlier one failed.
 func (l *Log) Flush() error {
 	if l.closed.Load() {
 		return ErrClosed
@@ -22,53 +22,54 @@ func (l *Log) Flush() error {
 	return l.flushPaused()
 }
 
-// syncRetryDelay is the pause before a sync is tried again that found no free file descriptor.
+// syncRetryDelay is the delay before a sync is retried that found no free file descriptor.
 const syncRetryDelay = 50 * time.Millisecond
 
-// flushState is what a sync needs to know. The lock comes after Log.mu and before waiters.mu, and is never held over I/O.
+// flushState tracks what remains to be synced. Its lock is never held during I/O.
 type flushState struct {
 	sync.Mutex
 	idle sync.Cond // signalled when busy ends
 
-	// busy says that a sync runs, or that something that must not run beside one does (truncation, close, rename). Two syncs at
-	// a time could tell success to one for bytes that the kernel has just told the other it lost.
+	// busy is set during a sync, and between pauseSyncs and resumeSyncs. Syncs must not overlap: the kernel reports a
+	// lost write to only one of them, and the other would acknowledge the lost records.
 	busy bool
-	// refused says that a sync was asked for while busy.
+	// refused is set if the committer called BeginSync while busy was set.
 	refused bool
-	// dirty says that the committer was told and has not asked yet.
-	dirty bool
+	// dirty is set from the call of the committer's Dirty until its BeginSync.
+	dirty  bool
+	source *source // nil without a committer
 
-	// pending are files that must be durable before bytes written after them count as durable, oldest first. A sync that runs
-	// covers the first covered of them.
-	source  *source // nil: whoever uses the log calls Flush
+	// pending are the files that must be durable before later records count as durable, oldest first. The running sync
+	// includes pending[:covered].
 	pending []commit.Syncer
 	covered int
 	dir     bool // the log's directory has new entries, which no sync covers yet
 	parent  bool // the log's directory is a new entry itself
 
-	// seenSynced is the recovery point that the last Tick with unsynced bytes saw, first at seenAt; for flush.ms.
+	// For flush.ms, seenSynced is the recovery point at the last Tick, and seenAt is when a Tick first saw it with
+	// unsynced records above it.
 	seenSynced int64
 	seenAt     time.Time
 
-	files     []commit.Syncer // memory of Target.Files
+	files     []commit.Syncer // reused for Target.Files
 	collected int64           // Log.written when the last sync began
 
 	syncedAt mark // the recovery point with its position, if their offsets are equal
 
 	gaps gaps
-	// highRose says that the commit log has raised the high watermark, and the waiters have not been woken yet.
+	// highRose is set when the commit log has raised the high watermark, until the waiters are woken.
 	highRose bool
 
 	watermarks
 }
 
-// segmentSync syncs a sealed segment by the handle that its bytes were written to, which reports every error since, and then
-// lets it go.
+// segmentSync syncs a sealed segment through the handle that wrote it, because only that one is sure to report a failed
+// write. endSync then unpins the segment.
 type segmentSync struct{ seg *segment }
 
 func (s *segmentSync) Sync() error { return s.seg.data.file.Sync() }
 
-// fileSync syncs a file by name: its handle was closed after it was written.
+// fileSync syncs a file by name, because the handle that wrote it is closed.
 type fileSync struct {
 	log  *Log
 	name string
@@ -77,7 +78,7 @@ type fileSync struct {
 func (s *fileSync) Sync() error {
 	f, err := s.log.openRead(s.name)
 	if errors.Is(err, fs.ErrNotExist) && filepath.Ext(s.name) != logExt && s.name != epochFile {
-		return nil // it went with its segment, after a reader had rebuilt it
+		return nil // a reader rebuilt this index, and then its segment was deleted
 	}
 	if err != nil {
 		return err
@@ -114,7 +115,7 @@ func (l *Log) needDirSync() {
 	l.flush.Unlock()
 }
 
-// markDirty tells the committer that there are bytes to sync, once until it asks for them.
+// markDirty tells the committer that there is something to sync, at most once for each BeginSync.
 func (l *Log) markDirty() {
 	l.flush.Lock()
 	to := l.flush.source
@@ -126,8 +127,8 @@ func (l *Log) markDirty() {
 	}
 }
 
-// source is the log as its committer knows it. A log that was moved to another disk has another, so that the committer of the old disk, which may
-// have been told before, does not take its bytes to be where it syncs.
+// source connects a log to one committer. A move to another disk replaces it, so that a sync still queued at the old
+// disk's committer does not count for the files on the new disk.
 type source struct {
 	log       *Log
 	committer interface{ Dirty(commit.Source) }
@@ -168,9 +169,9 @@ func (l *Log) BeginSync() (commit.Target, bool) {
 	return l.beginSync()
 }
 
-// beginSync does it with flush locked.
+// beginSync is BeginSync with flush locked.
 func (l *Log) beginSync() (commit.Target, bool) {
-	// From here on an append tells the committer again: its bytes may miss this sync.
+	// The next append must notify the committer again, because this sync may miss its bytes.
 	l.flush.dirty = false
 	if l.flush.busy {
 		l.flush.refused = true
@@ -184,8 +185,8 @@ func (l *Log) beginSync() (commit.Target, bool) {
 	return t, ok
 }
 
-// syncTarget says what a sync that starts now covers. flush must be locked. A directory is not asked for twice: if its sync fails,
-// the log is offline.
+// syncTarget returns what a sync that starts now covers. It clears the directory flags, because a failed sync takes the
+// log offline and is not repeated. flush must be locked.
 func (l *Log) syncTarget() (commit.Target, bool) {
 	f := &l.flush
 	end, synced := l.end.load(), l.synced.Load()
@@ -240,7 +241,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 		return false
 	}
 	if err != nil {
-		_ = l.setOffline(err) // logged, kept, and told to the next writer
+		_ = l.setOffline(err) // it logs the error, and the next append returns it
 		return false
 	}
 	end := mark{offset: t.Offset, segment: t.Segment, pos: t.Position}
@@ -251,7 +252,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	f.Lock()
 	done := f.pending[:f.covered]
 	f.Unlock()
-	// While a segment is among the pending nobody else lets its handle go.
+	// A segment's file stays pinned while its sync is pending, so no other goroutine closes it.
 	for _, s := range done {
 		if sealed, ok := s.(*segmentSync); ok {
 			sealed.seg.unpin()
@@ -269,14 +270,13 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	return l.raiseDurable(l.closeGaps(end))
 }
 
-// unsynced says that there is something to sync.
 func (l *Log) unsynced() bool {
 	l.flush.Lock()
 	defer l.flush.Unlock()
 	return l.end.offset.Load() != l.synced.Load() || len(l.flush.pending) > 0 || l.flush.dir || l.flush.parent
 }
 
-// resumeSyncs ends busy.
+// resumeSyncs ends a sync or a pause, and requests the sync that was refused meanwhile, if any.
 func (l *Log) resumeSyncs() {
 	f := &l.flush
 	f.Lock()
@@ -294,7 +294,7 @@ func (l *Log) resumeSyncs() {
 	}
 }
 
-// pauseSyncs waits until no sync runs and keeps others from starting, until ready. Log.mu must not be held.
+// pauseSyncs waits for a running sync, and keeps others from starting until resumeSyncs. Log.mu must not be held.
 func (l *Log) pauseSyncs() {
 	l.flush.Lock()
 	for l.flush.busy {
@@ -304,15 +304,14 @@ func (l *Log) pauseSyncs() {
 	l.flush.Unlock()
 }
 
-// flushPaused syncs on the caller's goroutine, between exclude and ready.
+// flushPaused syncs on the caller's goroutine, which has paused other syncs.
 func (l *Log) flushPaused() error {
 	raised, err := l.flushWithoutWaking()
 	l.durableRaised(raised)
 	return err
 }
 
-// flushWithoutWaking is flushPaused without waking anyone, so Log.mu may be held. It reports whether the high watermark
-// rose.
+// flushWithoutWaking is flushPaused for a caller that may hold Log.mu. It reports whether the high watermark rose.
 func (l *Log) flushWithoutWaking() (raised bool, err error) {
 	l.flush.Lock()
 	t, ok := l.syncTarget()
@@ -325,7 +324,7 @@ func (l *Log) flushWithoutWaking() (raised bool, err error) {
 	return raised, cmp.Or(l.Err(), err)
 }
 
-// syncAll syncs in order up to the first failure: what comes after would leave a hole.
+// syncAll syncs files in order and stops at the first failure, because syncing later ones could leave a hole.
 func syncAll(files []commit.Syncer) error {
 	for _, f := range files {
 		if err := f.Sync(); err != nil {
@@ -335,7 +334,7 @@ func syncAll(files []commit.Syncer) error {
 	return nil
 }
 
-// flushDue says that unsynced bytes were seen by a Tick flush.ms ago. Log.mu must be held.
+// flushDue reports whether flush.ms has passed since a Tick first saw the unsynced records. Log.mu must be held.
 func (l *Log) flushDue(now time.Time) bool {
 	f := &l.flush
 	f.Lock()

@@ -18,8 +18,8 @@ func (l *Log) advanceSyncPoint(end mark) {
 	c.AdvanceSyncPoint(syncpoint.Point{Offset: end.offset, Segment: end.segment, Position: end.pos, LeaderEpoch: epoch})
 }
 
-// firstSyncPoint ends the first sync of the records of a segment. With that point on the disk, a power cut does not
-// hide that the segment has existed.
+// firstSyncPoint is the last step of a segment's first sync. It makes the sync point durable, so that a power cut
+// cannot hide that the segment existed.
 type firstSyncPoint struct {
 	log *Log
 	end mark
@@ -48,8 +48,8 @@ func (l *Log) needsFirstSyncPoint(end mark) bool {
 	return point.Segment != end.segment || point.Position == 0
 }
 
-// withoutSyncPoint runs change, which may cut off or replace synced records, and leaves the log synced. A crash
-// meanwhile does not look like a loss.
+// withoutSyncPoint retracts the sync point while change runs, so that a crash meanwhile does not look like a loss.
+// change may truncate or replace synced records, and must leave the log synced.
 func (l *Log) withoutSyncPoint(change func() error) error {
 	if c := l.commitLog.Load(); c != nil {
 		if err := c.RetractSyncPoint(); err != nil {
@@ -69,14 +69,15 @@ func (l *Log) withoutSyncPoint(change func() error) error {
 type tailEvidence struct {
 	shared    *commitlog.Partition // nil without a commit log
 	syncPoint syncpoint.Point
-	// provenEnd is the offset below which no power cut can have taken a record.
+	// provenEnd is the offset below which a power cut cannot have lost a record.
 	provenEnd int64
 	lastEpoch int32 // of the last batch that was read
 	// indexed has the batches that the offset indexes of damaged segments name.
 	indexed map[indexedBatch]bool
 }
 
-// findProvenEnd follows the commit log from the sync point on. If it has lost frames, those explain its holes.
+// findProvenEnd extends the sync point by the commit log entries that continue it. If the commit log has lost frames,
+// they explain any gap between entries, so every entry counts.
 func (r *recovery) findProvenEnd() {
 	point := r.shared.SyncPoint()
 	// Compaction may have moved the batches below the recovery point.
@@ -92,7 +93,7 @@ func (r *recovery) findProvenEnd() {
 	}
 }
 
-// checkEnd reports what the recovered log lacks at its end, or may lack.
+// checkEnd reports the records that are, or may be, missing at the end of the recovered log.
 func (r *recovery) checkEnd() error {
 	if r.shared == nil {
 		return nil

@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// writebackBytes is how much a bulk writer gathers before it sends it to the disk.
+	// writebackBytes is how many bytes of bulk appends accumulate before their writeback starts.
 	writebackBytes = 256 << 10
-	// writebackAlign keeps the last page back, which the next append changes again.
+	// writebackAlign excludes the last page, which the next append dirties again.
 	writebackAlign = 4 << 10
-	// catchUpBytes is how much of a backlog of dirty data an append sends in addition to its own.
+	// catchUpBytes is how much older dirty data an append writes back in addition to its own.
 	catchUpBytes = 1 << 20
 )
 
@@ -25,7 +25,7 @@ type pacedCommitter interface{ Pacer() *commit.Pacer }
 // StartWriteback implements commit.WritebackStarter for the bytes of an active segment.
 func (s *segment) StartWriteback() { startWriteback(s.data.file, 0, 0) }
 
-// startWriteback reports whether file has taken the request. A write that fails is left to the next sync.
+// startWriteback reports whether writeback has started. The next sync reports a write that fails.
 func startWriteback(file vfs.File, off, length int64) bool {
 	w, ok := file.(vfs.Writeback)
 	return ok && w.StartWriteback(off, length) == nil
@@ -37,11 +37,11 @@ func writebackPhase(dir string) int64 {
 	return int64(crc32.ChecksumIEEE([]byte(filepath.Base(dir))) % writebackBytes)
 }
 
-// writeBehind sends bulk appends to the disk before a sync asks for them. No lock may be held.
+// writeBehind starts the writeback of bulk appends ahead of their sync. No lock may be held.
 //
-// In a log that syncs every append, that keeps the disk busy while the batch waits for its sync. A log that does not
-// would pile up dirty data, which fills the disk's queue when it is written at last. So while
-// clients wait for the syncs of other logs, its appends slow down to the pace of the disk.
+// If the log syncs every append, as synced says, this keeps the disk busy while the batch waits for its sync. Any other
+// log would pile up dirty pages that later fill the disk's queue, so its appends are slowed to the pace of the disk
+// while clients wait for the syncs of other logs.
 func (l *Log) writeBehind(synced bool) {
 	s := l.list.Load().active()
 	end := s.size.Load() &^ (writebackAlign - 1)
@@ -72,7 +72,7 @@ func (l *Log) writeBehind(synced bool) {
 	}
 }
 
-// awaitsSmallSync reports whether the log is about to sync so little that a head start would only split its one write.
+// awaitsSmallSync reports whether the next sync is so small that early writeback would only split its one write.
 func (l *Log) awaitsSmallSync() bool {
 	l.flush.Lock()
 	defer l.flush.Unlock()
@@ -101,8 +101,8 @@ func (s *segment) sendToDisk(off, length int64) bool {
 	return startWriteback(file, off, length)
 }
 
-// awaitWriteback uses a descriptor of its own. On the writer's, it would take the report of a failed write from a
-// concurrent sync, which would then succeed.
+// awaitWriteback opens a descriptor of its own. On the writer's, it could consume the error of a failed write, and a
+// concurrent sync would then succeed.
 func (s *segment) awaitWriteback(off, length int64) {
 	l := s.log
 	if l.closed.Load() {
@@ -118,7 +118,7 @@ func (s *segment) awaitWriteback(off, length int64) {
 	}
 }
 
-// awaitWriteback returns an error that is as final as that of a sync.
+// awaitWriteback waits for a range of file. Its error must be treated like that of a sync.
 func awaitWriteback(file vfs.File, off, length int64) error {
 	if w, ok := file.(vfs.Writeback); ok {
 		if err := w.AwaitWriteback(off, length); !errors.Is(err, vfs.ErrUnsupported) {
@@ -128,11 +128,11 @@ func awaitWriteback(file vfs.File, off, length int64) error {
 	return nil
 }
 
-// trickle sends a file that one goroutine writes in order and syncs at the end to the disk as it grows. At most two
-// pieces are dirty or in the disk's queue, so neither the writes nor that sync hold up the syncs of appends.
+// trickle writes back a file that one goroutine writes sequentially and syncs at the end. At most two pieces are dirty
+// or in the disk's queue, so neither the writes nor the final sync delay the syncs of appends.
 type trickle struct{ awaited, started int64 }
 
-// wrote says that file now ends at end. After an error the file must be given up.
+// wrote is called when file has grown to end. After an error the file must be discarded.
 func (t *trickle) wrote(file vfs.File, end int64) error {
 	end &^= writebackAlign - 1
 	if end-t.started < writebackBytes {

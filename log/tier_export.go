@@ -17,8 +17,8 @@ const (
 	exportBuffer = 1<<20 + 64<<10
 	// exportIndexInterval does not follow index.interval.bytes, which could make the indexes as large as the segment.
 	exportIndexInterval = 4096
-	// exportCached is how much may have been written after a segment for it to be in the page cache still. Older ones
-	// are read around the cache, so that a backlog does not evict what consumers read.
+	// exportCached is how many newer bytes a segment can have behind it and still be presumed in the page cache. Older
+	// segments bypass the cache, so that a backlog does not evict what consumers read.
 	exportCached = 256 << 20
 )
 
@@ -29,8 +29,8 @@ type export struct {
 	result tierlog.Exported
 	err    error
 
-	first, sent, indexed     int64 // positions of the first batch, of the next byte to return and of the last index entry
-	maxTimeOffset, timeEntry int64 // where the largest timestamp is, and the timestamp of the last entry
+	first, sent, indexed     int64 // positions: first batch, next byte to return, last index entry
+	maxTimeOffset, timeEntry int64 // offset of the largest timestamp; the last indexed timestamp
 }
 
 func (t tier) Export(from int64) (tierlog.Export, error) {
@@ -45,7 +45,7 @@ func (t tier) Export(from int64) (tierlog.Export, error) {
 	if err := x.openFile(); err != nil {
 		return nil, fmt.Errorf("offset %d: %w", from, err)
 	}
-	if err := l.CheckComplete(from, x.limit); err != nil { // the copy would stand for the missing offsets too
+	if err := l.CheckComplete(from, x.limit); err != nil { // the copy would hide the missing offsets
 		x.close()
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (t tier) Export(from int64) (tierlog.Export, error) {
 	return x, nil
 }
 
-// openFile opens a handle of its own. Under Log.files, the names are those of the segments in the list.
+// openFile opens a separate handle. Log.files ensures that the file name still belongs to the segment.
 func (x *export) openFile() error {
 	if x.segment == nil {
 		return tierlog.ErrNotClosed

@@ -12,7 +12,6 @@ import (
 // Tier returns the operations that tiered storage needs. Their types are internal, so they are for the broker only.
 func (l *Log) Tier() tierlog.Tier { return tier{l} }
 
-// tier implements tierlog.Tier.
 type tier struct{ log *Log }
 
 func (t tier) LocalStart() int64 { return t.log.localStart() }
@@ -55,7 +54,7 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 	closed := q.list.active().base
 	below, err := q.start()
 	if err != nil {
-		return closed, err // a disk that is too full for a roll needs the others deleted all the more
+		return closed, err // if the disk is too full to roll, the sealed segments must still be deleted
 	}
 	if _, afterMs := l.rollLimits(); roll && q.end.pos > 0 && q.now > afterMs {
 		q.gone = len(*q.list)
@@ -64,8 +63,8 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 	return below, err
 }
 
-// oldEnoughToRoll judges the active segment by the broker's clock. Records with old timestamps would otherwise make a
-// tiny remote segment at every check.
+// oldEnoughToRoll measures the active segment's age by the broker's clock. Records with old timestamps would otherwise
+// make a tiny remote segment at every check.
 func (l *Log) oldEnoughToRoll(localRetentionMs int64) bool {
 	const patience = 5 * time.Minute
 	least := min(patience.Milliseconds(), l.cfg.Load().SegmentMs)
@@ -93,7 +92,7 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 		return 0, 0, err
 	}
 	if err = l.keepHistory(list, base); errors.Is(err, ErrNoSpace) {
-		base = list[1].base // the oldest segment seldom needs a write, and makes room for those of the next call
+		base = list[1].base // deleting only the oldest seldom needs a write, and frees space
 		err = l.keepHistory(list, base)
 	}
 	if err != nil {
@@ -103,11 +102,11 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 	for _, s := range gone {
 		bytes += s.size.Load()
 	}
-	l.sweepAll() // a delay saves nothing that the store does not have, and a small disk cannot afford it
+	l.sweepAll() // the remote store has the records, and a small disk cannot afford the delay
 	return len(gone), bytes, err
 }
 
-// keepHistory makes the epochs and the producers below base durable, which no batch will show afterwards.
+// keepHistory makes the leader epochs and the producer state at base durable, before the batches below are deleted.
 func (l *Log) keepHistory(list segments, base int64) error {
 	if err := l.saveEpochsBelow(base); err != nil {
 		return err

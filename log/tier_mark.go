@@ -16,16 +16,16 @@ import (
 	"gregor/log/vfs"
 )
 
-// The mark of a tiered log is a file in a subdirectory. Frozen: this is on disk.
+// The tier mark is a file in a subdirectory of the log. Frozen: this is on disk.
 const (
 	tierDir      = tierlog.MarkDir
 	tierMarkFile = "start-and-epochs"
 )
 
-// tierMark says that the log may start below its first segment. It repeats some things that are otherwise only hints,
-// because the local segments no longer show them. It is immutable.
+// tierMark allows the log to start below its first segment. It holds a durable copy of the state that recovery can no
+// longer rebuild from the local segments. It is immutable.
 type tierMark struct {
-	start  int64 // the log start is not lower
+	start  int64 // a lower bound of the log start offset
 	epochs epochList
 	open   openTransactions
 }
@@ -99,7 +99,7 @@ func (l *Log) setTierMark(m *tierMark) error {
 	return nil
 }
 
-// saveEpochsBelow makes sure that a durable mark has the epochs below base. Log.files must be held.
+// saveEpochsBelow ensures that the durable tier mark has the leader epochs below base. Log.files must be held.
 func (l *Log) saveEpochsBelow(base int64) error {
 	err := l.updateTierMark()
 	start, m := l.StartOffset(), l.tierMark.Load()
@@ -109,7 +109,7 @@ func (l *Log) saveEpochsBelow(base int64) error {
 	if err != nil {
 		return err
 	}
-	// A mark that Open found may have been written just before a kill.
+	// A tier mark that Open found may be unsynced, if the process was killed just after writing it.
 	if err := syncTierDir(l.fs, l.Dir()); err != nil {
 		return l.storageFailed(err)
 	}
@@ -152,8 +152,8 @@ func (l *Log) removeTierMark() error {
 	return errors.Join(l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)), l.fs.SyncDir(l.Dir()))
 }
 
-// markKafkasTier marks a log of which Apache Kafka has deleted copied segments. Kafka goes by the topic's setting, and
-// keeps the leader epochs of the remote records.
+// markKafkasTier writes a tier mark for a log whose oldest segments Apache Kafka has tiered and deleted. Kafka has no
+// such file: it relies on the topic's setting, and keeps the leader epochs of the remote records.
 func (r *recovery) markKafkasTier(logStart int64) error {
 	if r.tierMark.Load() != nil || !r.cfg.Load().Tiered || len(r.storedEpochs) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (r *recovery) lowestStart() int64 {
 	return r.list[0].base
 }
 
-// withRemoteEpochs puts the epochs of the mark before a list that does not reach back as far.
+// withRemoteEpochs prepends the tier mark's leader epochs to a list that does not reach back as far.
 func (r *recovery) withRemoteEpochs(list epochList) epochList {
 	if !r.hasRemoteOnly() {
 		return list

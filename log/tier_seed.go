@@ -29,9 +29,9 @@ func (t tier) LocalSeed() (tierlog.Seed, error) {
 	return tierlog.Seed{Start: start, Next: next, Snapshot: snapshot, Epochs: l.epochs().between(start, next).encode()}, err
 }
 
-// stateAt returns the producer snapshot at the base of a segment of list, for a replica that will not have the batches
-// before it. So that it recognizes retries, the producers' recent batches come first. Kafka keeps only the last entry
-// of each producer.
+// stateAt returns the producer snapshot at a segment's base, for a replica that will not have the batches before it.
+// The producers' recent batches come first, so that the replica recognizes retries. Kafka reads the same bytes, but
+// keeps only the last entry of each producer.
 func (l *Log) stateAt(list segments, base int64) ([]byte, error) {
 	state, err := l.producersAt(list, base)
 	if err != nil {
@@ -78,8 +78,8 @@ func (l *Log) producersAt(list segments, base int64) (*producer.State, error) {
 	})
 }
 
-// keepStateAt makes sure that there is a durable snapshot at the base of a segment of list. Without it, a marker could
-// not tell that it aborts records in the remote store. Log.files must be held.
+// keepStateAt ensures that there is a durable producer snapshot at a segment's base. Without it, a later abort marker
+// could not be matched with its records in the remote store. Log.files must be held.
 func (l *Log) keepStateAt(list segments, base int64) error {
 	entries, err := l.readSnapshot(base)
 	if err != nil {
@@ -136,8 +136,8 @@ func (t tier) Seed(s tierlog.Seed) error {
 	})
 }
 
-// continueAt replaces the segment of an empty log. The new one comes last, because Open discards the other files of a
-// log that has no segment. It runs inside change.
+// continueAt replaces the segment of an empty log with one at next. That is created last, because Open discards the
+// other files of a log that has no segment. It runs inside changeFiles.
 func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
 	l.lowerOffsets(mark{})
 	if err := l.removeSynced(*l.list.Load()); err != nil {

@@ -15,8 +15,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// openTransactions are those that were open at the base of a segment. The mark of a tiered log repeats them from the
-// producer snapshot, which operators may delete. A local marker could then not abort their remote records.
+// openTransactions lists the transactions that were open at a segment's base. The tier mark copies them from the
+// producer snapshot, which operators may delete. Without either, a marker could not abort their remote records.
 type openTransactions struct {
 	at    int64
 	first map[int64]int64 // the first offset, by producer id
@@ -66,7 +66,7 @@ func decodeOpenTransactions(text string) (open openTransactions, _ error) {
 	return open, nil
 }
 
-// markOpenAt copies the open transactions of the snapshot at base into the mark. Log.files must be held.
+// markOpenAt copies the open transactions of the snapshot at base into the tier mark. Log.files must be held.
 func (l *Log) markOpenAt(base int64) error {
 	entries, err := l.readSnapshot(base)
 	m := *l.tierMark.Load()
@@ -79,8 +79,8 @@ func (l *Log) markOpenAt(base int64) error {
 	return err
 }
 
-// restoreRemoteTransactions stands in for a lost snapshot at the first segment. It opens the transactions that began in
-// the remote store, as far as the mark or the transaction indexes know them.
+// restoreRemoteTransactions substitutes for a lost snapshot at the first segment. It reopens the transactions that
+// began in the remote store, as far as the tier mark or the transaction indexes know them.
 func (l *Log) restoreRemoteTransactions(state *producer.State, now int64) error {
 	mark := l.tierMark.Load()
 	if mark == nil || !l.hasRemoteOnly() {

@@ -9,7 +9,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// SearchTimestamp finds the first record, in offset order from the log start and below limit, with a timestamp of ts or later.
+// SearchTimestamp returns the first record below limit, in offset order, whose timestamp is ts or later.
 func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool, error) {
 	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
 		q := timeQuery{ts: ts, start: l.StartOffset(), bound: l.bound(limit)}
@@ -25,8 +25,8 @@ func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool,
 	})
 }
 
-// MaxTimestamp finds the record with the largest timestamp from the log start and below limit, the first of several. False
-// means that there is no record with a timestamp.
+// MaxTimestamp returns the first of the records below limit that have the largest timestamp. It reports false if no
+// record has a timestamp.
 func (l *Log) MaxTimestamp(limit ReadLimit) (TimestampOffset, bool, error) {
 	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
 		q := timeQuery{ts: noTime, start: l.StartOffset(), bound: l.bound(limit)}
@@ -53,7 +53,8 @@ func (l *Log) MaxTimestamp(limit ReadLimit) (TimestampOffset, bool, error) {
 	})
 }
 
-// newestRecord is MaxTimestamp by the records themselves: the one that a batch has its largest timestamp from may be deleted (DeleteRecords, compaction).
+// newestRecord is the slow path of MaxTimestamp, which reads the records. It is needed if DeleteRecords or compaction
+// has removed the record that gave a batch its max timestamp.
 func newestRecord(list segments, q *timeQuery) (newest TimestampOffset, ok bool, err error) {
 	q.ts = 0
 	for _, s := range list[max(list.find(q.start), 0):] {
@@ -80,7 +81,7 @@ func newestRecord(list segments, q *timeQuery) (newest TimestampOffset, ok bool,
 	return newest, ok, nil
 }
 
-// retryQuery repeats a query that failed because segments went away under it.
+// retryQuery runs query again if it failed because segments were deleted or truncated meanwhile.
 func retryQuery(l *Log, query func(segments) (TimestampOffset, bool, error)) (TimestampOffset, bool, error) {
 	for {
 		if l.closed.Load() {
@@ -94,7 +95,7 @@ func retryQuery(l *Log, query func(segments) (TimestampOffset, bool, error)) (Ti
 	}
 }
 
-// timeQuery asks for records of ts or later with offsets from start on and below bound.
+// timeQuery selects the records with a timestamp of at least ts and an offset in [start, bound).
 type timeQuery struct {
 	ts    int64
 	start int64
@@ -102,12 +103,13 @@ type timeQuery struct {
 	batch batch.Reader
 }
 
-// searchForTimestamp finds the first record of s that answers q.
+// searchForTimestamp returns the first record of s that matches q. The time index gives an offset, the offset index
+// gives its position, and the batch headers are scanned from there.
 func (s *segment) searchForTimestamp(q *timeQuery) (found TimestampOffset, ok bool, err error) {
 	if err := s.loadIndexes(); err != nil || s.maxTime.Load() < q.ts {
 		return found, false, err
 	}
-	// Everything before the batch of the last smaller entry is no newer than that entry.
+	// No batch before the last index entry with a smaller timestamp can match.
 	since, err := s.times.floor(max(q.ts, 0) - 1)
 	if err != nil {
 		return found, false, err
@@ -128,9 +130,9 @@ func (s *segment) searchForTimestamp(q *timeQuery) (found TimestampOffset, ok bo
 	return found, ok, err
 }
 
-// searchBatch looks into the current entry of scan.
+// searchBatch returns the first record that matches q in the current entry of scan.
 func (s *segment) searchBatch(q *timeQuery, scan *scanner, file vfs.File) (TimestampOffset, bool, error) {
-	// The size was checked against the file, so that this is no more than was once written.
+	// The scanner has checked the size against the file, which bounds this allocation.
 	b := make([]byte, scan.entry.Size)
 	if _, err := file.ReadAt(b, scan.at); err != nil {
 		return TimestampOffset{}, false, fmt.Errorf("reading %s: %w", s.path(logExt), noEOF(err))
@@ -145,7 +147,7 @@ func (s *segment) searchBatch(q *timeQuery, scan *scanner, file vfs.File) (Times
 	return TimestampOffset{Timestamp: ts, Offset: offset, LeaderEpoch: scan.entry.LeaderEpoch}, true, nil
 }
 
-// maxTimestampIn is the largest timestamp of the batches of s that q's start and bound leave, noTime if there is none.
+// maxTimestampIn returns the largest timestamp of the batches of s within q's offsets, or noTime.
 func (s *segment) maxTimestampIn(q *timeQuery) (int64, error) {
 	if err := s.loadIndexes(); err != nil {
 		return noTime, err
@@ -172,7 +174,7 @@ func (s *segment) maxTimestampIn(q *timeQuery) (int64, error) {
 	return newest, err
 }
 
-// timeBefore is the last entry of the time index for an offset below end. Few entries are of offsets that are not.
+// timeBefore returns the last time index entry for an offset below end. It searches backwards, as few lie above.
 func (s *segment) timeBefore(end int64) (indexEntry, error) {
 	at, err := s.times.floor(math.MaxInt64)
 	for err == nil && at.number >= 0 {
@@ -185,9 +187,9 @@ func (s *segment) timeBefore(end int64) (indexEntry, error) {
 	return at, err
 }
 
-// OffsetsBefore are the offsets at which segments begin that were last written to at ts (milliseconds) or before, and the log end offset if
-// that is now; at most most of them, the newest first. ListOffsets v0 is about these: it knows no timestamps of records. Files that were
-// copied have the time of the copy.
+// OffsetsBefore answers ListOffsets v0, which goes by file times instead of record timestamps. It returns the base
+// offsets of the segments that were last modified at or before ts, in milliseconds, and the log end offset if ts is not
+// in the past: at most most offsets, the newest first. A copied file has the time of the copy.
 func (l *Log) OffsetsBefore(ts int64, most int) ([]int64, error) {
 	all, err := l.segmentStarts()
 	if err != nil {
@@ -199,12 +201,12 @@ func (l *Log) OffsetsBefore(ts int64, most int) ([]int64, error) {
 	return newestFirst(all, most), nil
 }
 
-// LatestOffsets are the log end offset and the offsets at which segments begin, at most most of them, the newest first.
+// LatestOffsets returns at most most offsets: the log end offset, then the segments' base offsets, the newest first.
 func (l *Log) LatestOffsets(most int) []int64 {
 	return newestFirst(l.starts(*l.list.Load()), most)
 }
 
-// start is where a segment begins, with the time of its last change; the last is the log's end, if the active segment has anything.
+// start is a segment's first offset and modification time. The log end follows an active segment that has records.
 type start struct {
 	offset, time int64
 }
@@ -221,7 +223,7 @@ func (l *Log) starts(list segments) []start {
 	return all
 }
 
-// segmentStarts is starts with times. A segment that is deleted meanwhile is looked for again.
+// segmentStarts is starts with the times filled in. It retries if a segment is deleted meanwhile.
 func (l *Log) segmentStarts() ([]start, error) {
 	for {
 		loaded := l.list.Load()

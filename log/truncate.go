@@ -9,16 +9,16 @@ import (
 	"gregor/internal/files/osfile"
 )
 
-// TruncateTo cuts the log so that its end offset is at most offset; a batch that holds offset goes as a whole. The
-// caller first checkpoints a recovery point that is no higher than the new end, because a crash would otherwise look
-// like a loss. A replica uses Follower.Truncate instead.
+// TruncateTo removes the records from offset on, including the whole batch that holds offset. The caller first
+// checkpoints a recovery point no higher than the new log end, because a crash would otherwise look like a loss. A
+// replica uses Follower.Truncate instead.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.changeFiles(l.writable, func() error {
 		if start := l.localStart(); offset < start {
 			return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, start)
 		}
 		if offset >= l.EndOffset() {
-			// The caller found that nobody else has these epochs, records or not.
+			// No record is removed, but the empty leader epochs at the log end have diverged too.
 			return l.offlineIf(l.setEpochs(l.epochs().truncateEnd(l.EndOffset())))
 		}
 		cut, err := l.cutPoint(offset)
@@ -29,7 +29,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	})
 }
 
-// TruncateFullyAndStartAt deletes everything and goes on at offset. The caller first checkpoints a recovery point of 0.
+// TruncateFullyAndStartAt empties the log and continues at offset. The caller first checkpoints a recovery point of 0.
 func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: starting at %d", ErrOffsetOutOfRange, offset)
@@ -37,7 +37,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	return l.changeFiles(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
 }
 
-// startOver does it with Log.mu held, alone.
+// startOver replaces all segments with an empty one at offset. It runs inside changeFiles.
 func (l *Log) startOver(offset int64) (err error) {
 	defer func() {
 		if err != nil {
@@ -48,7 +48,7 @@ func (l *Log) startOver(offset int64) (err error) {
 	at := mark{offset: offset, segment: offset}
 	l.lowerOffsets(at)
 	if l.tierMark.Load() != nil {
-		// The first segment goes last. If a crash left only later ones, its records would be taken for remote.
+		// Delete the first segment last. If a crash left only later ones, its records would be taken for remote.
 		if err := l.removeSynced(old[1:]); err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func (l *Log) startOver(offset int64) (err error) {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// removeSynced deletes segments before others take the place of their offsets, which must not meet one that came back.
+// removeSynced deletes segments durably, so that a crash cannot bring them back after their offsets are reused.
 func (l *Log) removeSynced(list segments) error {
 	if len(list) == 0 {
 		return nil
@@ -92,9 +92,9 @@ func (l *Log) removeSynced(list segments) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// changeFiles runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no
-// sync or append runs beside it. allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log
-// offline.
+// changeFiles runs f, which rewrites the log's files, while no append or sync can run. It first syncs the log and takes
+// its records out of the commit log. allowed is checked under Log.mu. f must take the log offline if it leaves the
+// files in an unknown state.
 func (l *Log) changeFiles(allowed, f func() error) error {
 	defer l.keepFileLimit()
 	l.files.Lock()
@@ -125,8 +125,8 @@ func (l *Log) changeFiles(allowed, f func() error) error {
 	return l.withoutSyncPoint(f)
 }
 
-// reserveCut writes the index entries that a truncation at cut needs in their files. A full disk then stops the
-// truncation before it has changed anything. It runs inside change.
+// reserveCut writes the buffered index entries of the segment that holds cut, so that a full disk stops a truncation
+// before it has changed anything. It runs inside changeFiles.
 func (l *Log) reserveCut(cut mark) error {
 	list := *l.list.Load()
 	s := list[list.find(cut.segment)]
@@ -140,21 +140,21 @@ func (l *Log) reserveCut(cut mark) error {
 	return nil
 }
 
-// truncate makes cut the end of the log. It runs inside change. What a crash in between leaves is cut less, or has
-// indexes that say less than they could.
+// truncate makes cut the end of the log. A crash midway leaves a log that is truncated less, or whose indexes are
+// incomplete. It runs inside changeFiles.
 func (l *Log) truncate(cut mark) error {
 	list := *l.list.Load()
 	i := list.find(cut.segment)
 	old := list[i]
 	l.lowerOffsets(cut)
-	l.start.Store(min(l.start.Load(), cut.offset)) // the batch that goes may hold the log start
+	l.start.Store(min(l.start.Load(), cut.offset)) // the removed batch may hold the log start offset
 	if err := l.removeSynced(list[i+1:]); err != nil {
 		return err
 	}
 	if err := old.cutIndexes(cut.offset); err != nil {
 		return err
 	}
-	// Another segment of the same name takes the place of the old one, whose indexes readers may be looking at.
+	// Readers may be using the old segment's indexes, so a new segment of the same name replaces it.
 	s := newSegment(l, old.base)
 	if cut.pos == 0 {
 		// A segment without records cannot be rolled, so it gets a new file: see segmentWriter.truncated.
@@ -183,8 +183,8 @@ func (l *Log) truncate(cut mark) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// lowerOffsets moves the recovery point, the durable end and the high watermark down to at before anything is cut, so that
-// nobody reads, reports or checkpoints what goes.
+// lowerOffsets moves the recovery point, the durable end and the high watermark down to at. It precedes a truncation,
+// so that the records that will be truncated are not read, reported or checkpointed.
 func (l *Log) lowerOffsets(at mark) {
 	f := &l.flush
 	f.Lock()
@@ -202,7 +202,7 @@ func (l *Log) lowerOffsets(at mark) {
 	}
 }
 
-// publishSegments publishes a shorter log, which is synced up to its end.
+// publishSegments replaces the segment list after a truncation or a rebuild. The segments must be synced up to end.
 func (l *Log) publishSegments(list segments, end mark) {
 	l.list.Store(&list)
 	l.end.store(end)
@@ -220,8 +220,8 @@ func (l *Log) publishSegments(list segments, end mark) {
 	l.changed = true
 }
 
-// cutPoint returns where a log that is to end at or below offset is cut: after the last batch that lies wholly below
-// it. After compaction that can be well below offset, and it is where recovery would find the end.
+// cutPoint returns the end of the last batch that lies wholly below offset. After compaction that can be well below
+// offset, and it is where recovery would find the log end.
 func (l *Log) cutPoint(offset int64) (mark, error) {
 	list := *l.list.Load()
 	i := max(list.find(offset), 0)
@@ -264,8 +264,8 @@ func (s *segment) cutPoint(offset int64) (mark, error) {
 	return cut, s.damaged(&scan, err)
 }
 
-// cutIndexes leaves the entries for offsets below end in the index files, and syncs them: an entry that outlived its batch could
-// later be taken for one of the batches that come in its place.
+// cutIndexes durably removes the index entries from offset end on. A stale entry could otherwise be taken for one of
+// the batches that are appended next.
 func (s *segment) cutIndexes(end int64) error {
 	last, err := s.offsets.floor(end - s.base - 1)
 	if err != nil {
@@ -278,7 +278,7 @@ func (s *segment) cutIndexes(end int64) error {
 	return errors.Join(s.offsets.cut(last.number+1), s.times.cut(newest.number+1), s.cutAborted(end))
 }
 
-// reopenCut opens the file of s for writing, cuts it at pos and reads what is left, as after a clean stop.
+// reopenCut opens the file of s for writing, truncates it at pos, and loads it as after a clean stop.
 func (l *Log) reopenCut(s *segment, pos int64) error {
 	f, err := l.fs.Open(s.path(logExt))
 	if err != nil {
@@ -296,7 +296,7 @@ func (l *Log) reopenCut(s *segment, pos int64) error {
 	return err
 }
 
-// reloadProducers makes the producer state that of the log's end anew.
+// reloadProducers rebuilds the producer state for the current log end.
 func (l *Log) reloadProducers() error {
 	r := &recovery{Log: l, list: *l.list.Load(), end: l.EndOffset(), inv: &inventory{snapshots: l.snapshots.offsets}}
 	l.snapshots.since = 0

@@ -11,11 +11,11 @@ import (
 	"gregor/log/vfs"
 )
 
-// The transaction indexes of a log. A file is a hint like any other, but one that could be short without looking wrong: so the entries for
-// markers that this process did not write or replay count only after they were compared with the log, once, when they are first needed.
+// A transaction index can lack entries without looking damaged. So the entries that this process has neither written
+// nor replayed are compared with the log once, on first use.
 
-// AbortedIn lists the aborted transactions that have offsets in [from, to), in the order of their markers, from all segments: Kafka's
-// collectAbortedTransactions. Transactions that are not decided yet are not among them; below the last stable offset all are.
+// AbortedIn returns the aborted transactions that overlap [from, to), in the order of their markers, like Kafka's
+// collectAbortedTransactions. The list is complete if to is at most the last stable offset.
 func (l *Log) AbortedIn(from, to int64) ([]AbortedTxn, error) {
 	for {
 		list := l.list.Load()
@@ -49,9 +49,9 @@ func (l *Log) abortedIn(list segments, from, to int64) (out []AbortedTxn, err er
 	return out, nil
 }
 
-// AbortedFor lists the aborted transactions that a reader of slice, who asked for offset from, must know: those that overlap [from, end of slice).
-// The end is taken from the offset index, which may name one somewhat further on, as in Kafka. The slice must not have been read beyond the last
-// stable offset.
+// AbortedFor returns the aborted transactions for a fetch at offset from that returns slice. As in Kafka, the end of
+// the range comes from the offset index, and may lie beyond the slice. The slice must end at or below the last stable
+// offset.
 func (l *Log) AbortedFor(from int64, slice *Slice) ([]AbortedTxn, error) {
 	for {
 		list := l.list.Load()
@@ -71,7 +71,7 @@ func (l *Log) abortedFor(list segments, from int64, slice *Slice) ([]AbortedTxn,
 	if err := l.verifyTxnIndex(list[:i+1], from); err != nil {
 		return nil, err
 	}
-	// Without entries the exact end matters little: there is nothing to leave out.
+	// The exact end is worth a lookup only if the segment has entries that it could exclude.
 	if s.aborted.entries() > 0 && slice.seg == s {
 		upper, err := s.offsetAfter(slice.Pos + int64(slice.Size))
 		if err != nil {
@@ -82,7 +82,7 @@ func (l *Log) abortedFor(list segments, from int64, slice *Slice) ([]AbortedTxn,
 	return l.abortedIn(list, from, end)
 }
 
-// offsetAfter is the offset of the first index entry for a batch at position pos or above, math.MaxInt64 if there is none.
+// offsetAfter returns the offset of the first index entry at or after position pos, or math.MaxInt64.
 func (s *segment) offsetAfter(pos int64) (int64, error) {
 	for x := &s.offsets; ; {
 		t := x.tail.Load()
@@ -125,8 +125,8 @@ func (s *segment) offsetAfterIn(t *indexTail, pos int64) (int64, error) {
 // unknownOpen is segment.firstOpen of a segment that was found at Open.
 const unknownOpen = -1
 
-// openAtBase is an offset that no transaction that was open where s begins starts below; math.MaxInt64: none was open. It comes from the
-// producer snapshot there; without one any may have been.
+// openAtBase returns the first offset of the oldest transaction that was open at the base of s, or math.MaxInt64. It
+// comes from the producer snapshot there. Without a snapshot it is 0, because any transaction may have been open.
 func (s *segment) openAtBase() (int64, error) {
 	if known := s.firstOpen.Load(); known != unknownOpen {
 		return known, nil
@@ -148,7 +148,7 @@ func (s *segment) openAtBase() (int64, error) {
 	return first, nil
 }
 
-// verifyTxnIndex makes sure that the transaction index of the last segment of list is right for markers from offset from on.
+// verifyTxnIndex checks and repairs the transaction index of the last segment of list, for markers from offset from on.
 func (l *Log) verifyTxnIndex(list segments, from int64) error {
 	s := list.active()
 	if max(from, s.base) >= s.proven.Load() {
@@ -176,10 +176,10 @@ func (l *Log) verifyTxnIndex(list segments, from int64) error {
 	return nil
 }
 
-// errReplaced is a segment that was truncated or deleted; whoever asked looks at the new list.
+// errReplaced means that a segment was truncated or deleted. The caller retries with the new list.
 var errReplaced = errors.New("segment was replaced")
 
-// abortedByLog finds what the transaction index of the last segment of list must have for markers below upTo, as encoded entries.
+// abortedByLog replays the log to compute the transaction index of the last segment of list, for markers below upTo.
 func (l *Log) abortedByLog(list segments, upTo int64) (entries []byte, err error) {
 	s, now := list.active(), l.now().UnixMilli()
 	state := producer.New(math.MaxInt64)
@@ -205,7 +205,7 @@ func (l *Log) abortedByLog(list segments, upTo int64) (entries []byte, err error
 	return entries, err
 }
 
-// stateBefore restores the newest usable snapshot at or below the base of the last segment of list, and says where it is.
+// stateBefore restores the newest usable snapshot at or below the base of list's last segment, and returns its offset.
 func (l *Log) stateBefore(state *producer.State, list segments, now int64) (at int64, err error) {
 	base := list.active().base
 	l.mu.Lock()
@@ -227,8 +227,7 @@ func (l *Log) stateBefore(state *producer.State, list segments, now int64) (at i
 	return list[0].base, l.restoreRemoteTransactions(state, now)
 }
 
-// setAborted makes want the entries for markers below upTo, which are the unproven ones. If the file has them nothing changes. Log.mu must be
-// held.
+// setAborted replaces the entries for markers below upTo with want, if they differ. Log.mu must be held.
 func (s *segment) setAborted(want []byte, upTo int64) error {
 	x := &s.aborted
 	exact := true
@@ -255,7 +254,7 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	}
 	s.log.logger.Warn("rebuilding the transaction index of a segment", "file", s.path(txnExt), "entries", len(want)/txnEntrySize, "found", len(have)/txnEntrySize)
 	all := append(want, rest...)
-	// Readers of the old entries notice the new tail before the file changes.
+	// The tail is replaced first, so that readers of the old entries notice that the file may have changed.
 	t := &indexTail{b: all}
 	t.n.Store(int32(len(all) / txnEntrySize))
 	x.tail.Store(t)
@@ -268,7 +267,7 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	return nil
 }
 
-// cutAborted leaves the entries for markers below end, in the file.
+// cutAborted truncates the transaction index to the markers below end.
 func (s *segment) cutAborted(end int64) error {
 	x := &s.aborted
 	last, err := x.floor(end - 1)
@@ -278,8 +277,8 @@ func (s *segment) cutAborted(end int64) error {
 	return x.cut(last.number + 1)
 }
 
-// beginAborted prepares the segments whose transaction index is not known for a replay from offset from on: the entries below are taken from
-// the file until they are proven.
+// beginAborted prepares the unverified transaction indexes for a replay that starts at offset from. The entries below
+// it are read from the files, and verified on first use.
 func (r *recovery) beginAborted(from int64) error {
 	for i, s := range r.list {
 		newest := i == len(r.list)-1
@@ -299,11 +298,11 @@ func (r *recovery) beginAborted(from int64) error {
 	return nil
 }
 
-// proveUnsynced compares the transaction indexes above the recovery point with the log after an unclean stop, so that the files are right for
-// whoever else opens them.
+// proveUnsynced verifies the transaction indexes above the recovery point after an unclean stop, so that the files are
+// correct for any other program that opens them.
 func (r *recovery) proveUnsynced() error {
 	if !r.hadTransactions() {
-		// Most logs: nothing is read for those who only ask if something was aborted.
+		// Most logs have no transactions, and AbortedIn then never has to read them.
 		for _, s := range r.list {
 			s.proven.Store(s.base)
 			s.firstOpen.CompareAndSwap(unknownOpen, math.MaxInt64)
@@ -324,8 +323,8 @@ func (r *recovery) proveUnsynced() error {
 	return nil
 }
 
-// hadTransactions says that there is a transaction index or a producer of transactions. Where all of both are missing nothing was aborted, but for
-// one whose producers were idle for producer.id.expiration.ms before somebody deleted every index.
+// hadTransactions reports whether the log has a transaction index or a transactional producer. Otherwise nothing was
+// aborted, unless all such producers have expired and every transaction index was deleted as well.
 func (r *recovery) hadTransactions() bool {
 	for key := range r.inv.files {
 		if key.ext == txnExt {
@@ -335,7 +334,7 @@ func (r *recovery) hadTransactions() bool {
 	return r.producers.Transactional()
 }
 
-// noteAborted adds a transaction that the replay saw end.
+// noteAborted indexes an aborted transaction that the replay found.
 func (r *recovery) noteAborted(c *producer.Completed) {
 	i := r.list.find(c.LastOffset)
 	if s := r.list[i]; slices.Contains(r.replayed, s) {
@@ -343,7 +342,7 @@ func (r *recovery) noteAborted(c *producer.Completed) {
 	}
 }
 
-// endAborted writes the transaction indexes of the replayed segments where the files are different.
+// endAborted rewrites the transaction indexes of the replayed segments if their files differ.
 func (r *recovery) endAborted() error {
 	for _, s := range r.replayed {
 		t := s.aborted.tail.Load()

@@ -33,7 +33,7 @@ func (l *Log) writeBatches(offset int64) error {
 	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), content)
 }
 
-// idleTimes requires Log.mu.
+// idleTimes must be called with Log.mu held.
 func (l *Log) idleTimes() []producer.Entry {
 	now := l.now().UnixMilli()
 	return l.producers.IdleTimes(l.producerTime(now), now)
@@ -81,8 +81,8 @@ func (l *Log) epochBefore(offset int64) int32 {
 	return list[len(list)-1].Epoch
 }
 
-// backfill searches the log backwards for the batch that b may repeat, and adds the batches of its producer to the
-// producer state. It reads without a lock.
+// backfill searches the log backwards for the batch of which b may be a retry, and adds the batches of its producer to
+// the producer state. It reads without a lock.
 func (l *Log) backfill(b producer.Batch) error {
 	for {
 		l.mu.Lock()

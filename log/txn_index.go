@@ -11,8 +11,8 @@ import (
 	"gregor/log/producer"
 )
 
-// Layout of an entry of a .txnindex file, big-endian (Kafka's AbortedTxn, version 0): version int16, producer id, first offset, last offset
-// (that of the marker) and last stable offset, each int64. Frozen: this is on disk.
+// Layout of a .txnindex entry, Kafka's AbortedTxn version 0, big-endian: an int16 version, then as int64 the producer
+// id, the first offset, the marker's offset and the last stable offset. Frozen: this is on disk.
 const (
 	txnVersion   = 0
 	txnIDPos     = 2
@@ -22,18 +22,17 @@ const (
 	txnEntrySize = 34
 )
 
-// AbortedTxn is a transaction that was aborted, as one partition knows it.
+// AbortedTxn is an aborted transaction in one partition.
 type AbortedTxn struct {
 	ProducerID  int64
 	FirstOffset int64 // of the transaction's first batch
 	LastOffset  int64 // of the marker
-	// LastStableOffset was the last stable offset once the marker was replicated: everything below it was decided.
+	// LastStableOffset is the last stable offset after the marker was replicated. All below it was decided by then.
 	LastStableOffset int64
 }
 
 var errTxnEntry = errors.New("not an aborted transaction")
 
-// decodeAborted reads one entry.
 func decodeAborted(b []byte) (AbortedTxn, error) {
 	if len(b) < txnEntrySize {
 		return AbortedTxn{}, fmt.Errorf("%w: %d bytes, an entry has %d", errTxnEntry, len(b), txnEntrySize)
@@ -61,18 +60,18 @@ func appendAborted(b []byte, a AbortedTxn) []byte {
 	return b
 }
 
-// unproven is segment.proven of a segment whose transaction index nobody has compared with the log.
+// unproven is the value of segment.proven until the transaction index has been compared with the log.
 const unproven = math.MaxInt64
 
-// addAborted adds the transaction that a marker just ended. Log.mu must be held, or the segment not be shared yet.
+// addAborted indexes an aborted transaction. Log.mu must be held, unless the segment is not shared yet.
 func (s *segment) addAborted(c *producer.Completed) {
 	var b [txnEntrySize]byte
 	s.aborted.add(appendAborted(b[:0], AbortedTxn{ProducerID: c.ProducerID, FirstOffset: c.FirstOffset, LastOffset: c.LastOffset,
 		LastStableOffset: c.LastStableOffset}))
 }
 
-// writeAborted brings the file up to date; the entries stay in memory too. What cannot be written is tried again with the next entry and
-// when the segment is sealed. Log.mu must be held.
+// writeAborted writes the new entries to the file, and keeps them in memory too. A failed write is retried with the
+// next entry and when the segment is sealed. Log.mu must be held.
 func (s *segment) writeAborted() {
 	x, w := &s.aborted, &s.writer
 	t := x.tail.Load()
@@ -83,8 +82,8 @@ func (s *segment) writeAborted() {
 	}
 }
 
-// readAborted takes the entries at the start of the file that can be right and end below offset below. exact says that the file has nothing
-// else.
+// readAborted loads the file's leading valid entries for markers below the given offset. exact reports whether the file
+// holds nothing else.
 func (s *segment) readAborted(below int64) (exact bool, err error) {
 	last := int64(-1)
 	err = s.aborted.readFile(false, false, func(b []byte, _ bool) bool {
@@ -106,14 +105,14 @@ func (s *segment) readAborted(below int64) (exact bool, err error) {
 	return info.Size() == int64(s.aborted.entries()*txnEntrySize), nil
 }
 
-// abortedBetween appends the entries of transactions that overlap [from, to), in the order of their markers. done says that no later marker
-// ends one.
+// abortedBetween appends to out the transactions that overlap [from, to), in the order of their markers. done reports
+// that no later marker can end such a transaction.
 func (s *segment) abortedBetween(from, to int64, out []AbortedTxn) (_ []AbortedTxn, done bool, err error) {
 	x, n := &s.aborted, len(out)
 	for {
 		t := x.tail.Load()
 		out, done, err = x.between(t, from, to, out[:n])
-		// Another tail may mean that the file was changed while it was read.
+		// If the tail was replaced, the file may have changed during the read.
 		if x.tail.Load() == t {
 			return out, done, err
 		}
@@ -143,7 +142,7 @@ func (x *segmentIndex) between(t *indexTail, from, to int64, out []AbortedTxn) (
 	return out, done, err
 }
 
-// visit calls f for the entries of t from number from on, until it says false.
+// visit calls f for the entries of t from number from on, until f returns false.
 func (x *segmentIndex) visit(t *indexTail, from int, f func(entry []byte) bool) error {
 	n := int(t.n.Load())
 	if from < t.before {
@@ -170,7 +169,7 @@ func (x *segmentIndex) visit(t *indexTail, from int, f func(entry []byte) bool) 
 	return nil
 }
 
-// sameAborted says that the file holds b from entry number at on, and nothing after.
+// sameAborted reports whether the file holds exactly b from entry number at on.
 func (s *segment) sameAborted(at int, b []byte) (bool, error) {
 	f, err := s.log.openRead(s.name(txnExt))
 	if err != nil {

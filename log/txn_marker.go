@@ -10,12 +10,12 @@ import (
 	"gregor/log/vfs"
 )
 
-// AppendMarker writes the marker that ends m's transaction in this partition: a control batch of one record, in Kafka's bytes. Its timestamp is
-// the log's clock, m.Timestamp is not used. When it returns the marker is written, not durable: the last stable offset moves, and consumers see
-// the marker, when the high watermark passes it. A producer without an open transaction gets its marker too: it changes nothing but the epochs.
+// AppendMarker writes the control batch that ends m's transaction in this partition, with the log's clock in place of
+// m.Timestamp. On return it is written but not yet durable, and the last stable offset moves when the high watermark
+// passes it. For a producer without an open transaction, the marker only updates the epochs.
 //
-// Errors: producer.ErrFenced and producer.ErrCoordinatorFenced (wrapped), ErrNotLeader, ErrNoSpace, ErrOffline,
-// ErrClosed. After one nothing is in the log.
+// The errors are producer.ErrFenced and producer.ErrCoordinatorFenced (wrapped), ErrNotLeader, ErrNoSpace, ErrOffline
+// and ErrClosed. After an error, the marker is not in the log.
 func (l *Log) AppendMarker(m producer.Marker, leaderEpoch int32) (Appended, error) {
 	l.mu.Lock()
 	out, err := l.appendMarker(m, leaderEpoch)
@@ -27,7 +27,7 @@ func (l *Log) AppendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	return out, err
 }
 
-// appendMarker does the work under Log.mu.
+// appendMarker is AppendMarker with Log.mu held.
 func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, error) {
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
@@ -56,7 +56,7 @@ func (l *Log) CoordinatorEpoch(producerID int64) int32 {
 	return l.localProducers().CoordinatorEpoch(producerID)
 }
 
-// trackMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.
+// trackMarker updates the producer state and the transaction index of s with a marker. Log.mu must be held.
 func (l *Log) trackMarker(s *segment, m producer.Marker, offset, now int64) {
 	done, ended := l.producers.AppendMarker(m, offset, l.producerTime(now))
 	l.publishProducers()
@@ -70,14 +70,13 @@ func (l *Log) trackMarker(s *segment, m producer.Marker, offset, now int64) {
 	}
 }
 
-// controlTypes of markers in the key of a control record (KIP-98).
+// The types of markers, in the key of a control record (KIP-98).
 const (
 	controlAbort  = 0
 	controlCommit = 1
 )
 
-// replay brings a producer state up to date with the current entry of scan. It returns the transaction that the entry ended with an abort, nil
-// if there is none.
+// replay applies the current entry of scan to state. It returns the transaction that the entry aborts, or nil.
 func (l *Log) replay(state *producer.State, scan *scanner, file vfs.File, now int64) (*producer.Completed, error) {
 	b, err := l.headerOrMarker(scan)
 	if err != nil {
@@ -116,7 +115,7 @@ func (l *Log) markerIn(b []byte, h *batch.Header) (producer.Marker, bool) {
 	return marker, err == nil && marker.ProducerID >= 0
 }
 
-// readMarker reads the record of a control batch. A control batch of another kind has producer id -1.
+// readMarker decodes a control batch. The producer id of the result is -1 if the batch is not a transaction marker.
 func readMarker(b []byte, h *batch.Header) (producer.Marker, error) {
 	var reader batch.Reader
 	var record batch.Record

@@ -10,7 +10,7 @@ import (
 	"gregor/log/producer"
 )
 
-// ProducerInfo is what DescribeProducers tells of one producer.
+// ProducerInfo is one producer in a DescribeProducers response.
 type ProducerInfo struct {
 	ProducerID       int64
 	Epoch            int16
@@ -43,7 +43,7 @@ func (l *Log) Producers() []ProducerInfo {
 
 func byProducerID(a, b ProducerInfo) int { return cmp.Compare(a.ProducerID, b.ProducerID) }
 
-// Producer returns one of Producers.
+// Producer returns the state of one producer.
 func (l *Log) Producer(id int64) (ProducerInfo, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -51,7 +51,7 @@ func (l *Log) Producer(id int64) (ProducerInfo, bool) {
 	return producerInfo(e), ok && id != mirrorlog.ResetProducerID
 }
 
-// OpenTransactions lists those of Producers that have an open transaction.
+// OpenTransactions lists the producers that have an open transaction, by id.
 func (l *Log) OpenTransactions() (list []ProducerInfo) {
 	l.mu.Lock()
 	for e := range l.localProducers().Open {
@@ -69,7 +69,7 @@ func (l *Log) ProducerCount() int64 { return l.producerCount.Load() }
 // Follower.ExpireProducersBelow. It takes no lock.
 func (l *Log) ProducersExpiredBelow() int64 { return l.expiredBelow.Load() }
 
-// publishProducers follows each change of the producer state. Log.mu must be held.
+// publishProducers must be called after each change of the producer state. Log.mu must be held.
 func (l *Log) publishProducers() {
 	if n := int64(l.producers.Len()); n != l.producerCount.Load() {
 		l.producerCount.Store(n)
@@ -79,14 +79,14 @@ func (l *Log) publishProducers() {
 	}
 }
 
-// HasOpenTxn says if a producer has an open transaction under an epoch.
+// HasOpenTxn reports whether a producer has an open transaction under the given epoch.
 func (l *Log) HasOpenTxn(id int64, epoch int16) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.producers.HasOpenTxn(id, epoch)
 }
 
-// trackProducer notes a batch of a producer that is in the log. Log.mu must be held.
+// trackProducer updates the producer state with an appended batch. Log.mu must be held.
 func (l *Log) trackProducer(h *batch.Header, now int64) {
 	l.producers.Append(producerBatch(h), h.BaseOffset, l.producerTime(now))
 	l.publishProducers()
@@ -103,7 +103,7 @@ func (l *Log) publishFirstOpen() {
 	l.firstOpen.Store(first)
 }
 
-// advanceLastStable lets go of transactions whose marker the high watermark passed.
+// advanceLastStable completes the transactions whose markers the high watermark has passed.
 func (l *Log) advanceLastStable() {
 	if l.firstOpen.Load() == math.MaxInt64 {
 		return

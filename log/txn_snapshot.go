@@ -10,29 +10,28 @@ import (
 	"gregor/log/vfs"
 )
 
-// snapshotEvery is after how many bytes of new batches Tick writes a producer snapshot: recovery reads no more headers than
-// those above the newest one.
+// snapshotEvery is how many appended bytes make Tick write a producer snapshot. It bounds what recovery replays.
 const snapshotEvery = 16 << 20
 
 // bytesPerSnapshotProducer spaces the snapshots of very many producers further apart, so that they do not outweigh
 // the records.
 const bytesPerSnapshotProducer = 256
 
-// The idle times in the newest snapshot may fall behind by these fractions of the expiry. Producers live that much
-// longer after a crash and after a clean stop.
+// The idle times in the newest snapshot may lag by 1/staleAtTick of producer.id.expiration.ms after a crash, and by
+// 1/staleAtClose after a clean stop. Producers then expire that much later.
 const (
 	staleAtTick  = 8
 	staleAtClose = 100
 )
 
-// maxSnapshotFile bounds what is read of a snapshot, in bytes: millions of producers.
+// maxSnapshotFile limits a snapshot in bytes. It allows millions of producers.
 const maxSnapshotFile = 256 << 20
 
-// snapshotList are the snapshot files that exist. Guarded by Log.mu.
+// snapshotList tracks the log's producer snapshot files. Guarded by Log.mu.
 type snapshotList struct {
 	offsets []int64 // ascending
 	since   int64   // bytes appended after the newest
-	// producers is their number in the newest, and at is the producerTime when that was written or loaded.
+	// producers is the number in the newest snapshot, and at is the producerTime when that was written or loaded.
 	producers int
 	at        int64
 }
@@ -44,7 +43,7 @@ func (s *snapshotList) newest() (int64, bool) {
 	return s.offsets[len(s.offsets)-1], true
 }
 
-// writeSnapshot writes the producer state at offset, unless it is there. Log.mu must be held.
+// writeSnapshot writes the producer snapshot at offset, unless it exists. Log.mu must be held.
 func (l *Log) writeSnapshot(offset int64) error {
 	if newest, ok := l.snapshots.newest(); ok && newest == offset {
 		return nil
@@ -63,7 +62,7 @@ func (l *Log) writeSnapshot(offset int64) error {
 	return nil
 }
 
-// readSnapshot reads the producer snapshot at offset; nil if there is none that can be used.
+// readSnapshot returns the producer snapshot at offset, or nil if it is missing or invalid.
 func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
 	b, err := vfs.ReadFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), maxSnapshotFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -79,7 +78,7 @@ func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
 	return entries, nil
 }
 
-// snapshotIfDue writes a snapshot between segment bases, with Log.mu held. It is a hint, so a failure is only told.
+// snapshotIfDue writes a snapshot inside a segment. That is a hint, so a failure is only logged. Log.mu must be held.
 func (l *Log) snapshotIfDue() {
 	grown := l.snapshots.since >= max(snapshotEvery, int64(l.producers.Len())*bytesPerSnapshotProducer)
 	if !grown && !l.snapshotIsStale(staleAtTick) || l.EndOffset() == l.list.Load().active().base {
@@ -91,19 +90,19 @@ func (l *Log) snapshotIfDue() {
 	}
 }
 
-// snapshotIsStale reports whether a start would renew producers by more than a fraction of the expiry. Log.mu must be
-// held.
+// snapshotIsStale reports whether a restart would delay the expiry of producers by more than 1/fraction of
+// producer.id.expiration.ms. Log.mu must be held.
 func (l *Log) snapshotIsStale(fraction int64) bool {
 	age := l.producerTime(l.now().UnixMilli()) - l.snapshots.at
 	return l.snapshots.producers+l.producers.Len() > 0 && age > l.cfg.Load().ProducerExpiryMs/fraction
 }
 
-// refreshSnapshot writes the snapshot at the log end, even if it is there. That must not be the base of a segment,
-// whose snapshot may be the only trace of deleted batches and so must not be torn. Log.mu must be held.
+// refreshSnapshot writes or rewrites the snapshot at the log end. That must not be a segment's base: the snapshot there
+// may be the only record of deleted batches, so it must never be torn. Log.mu must be held.
 func (l *Log) refreshSnapshot() error {
 	end := l.EndOffset()
 	if newest, ok := l.snapshots.newest(); ok && newest == end {
-		// The old one goes first, so that the list matches the files even if the write fails.
+		// The old one is removed first, so that the list matches the files even if the write fails.
 		l.snapshots.offsets = l.snapshots.offsets[:len(l.snapshots.offsets)-1]
 		l.removeSnapshot(end, nil)
 	}
@@ -114,7 +113,7 @@ func (l *Log) refreshSnapshot() error {
 	return nil
 }
 
-// keepIdleTimes lets the next start go on with the expiry of producers where this run ends. Log.mu must be held.
+// keepIdleTimes stores the producers' idle times, so that their expiry continues after a restart. Log.mu must be held.
 func (l *Log) keepIdleTimes() error {
 	if !l.snapshotIsStale(staleAtClose) && l.producers.Len() >= l.snapshots.producers {
 		return nil
@@ -126,9 +125,9 @@ func (l *Log) keepIdleTimes() error {
 	return l.writeState(l.localProducers(), l.idleTimes(), end)
 }
 
-// idleSince returns the latest time at which the snapshot at offset can have been written, so that the time since then
-// counts as idle. Timestamps alone do not tell, as clients choose them; they only guard against a file time that is too
-// old. In a cluster neither is trusted: the clock may have been wrong when they were written, or be wrong now.
+// idleSince returns the latest time at which the snapshot at offset can have been written; its producers count as idle
+// since then. That is the file's time, or a later record timestamp, which clients choose and so cannot be used alone.
+// In a cluster it is now, because the clock may have been wrong then, or be wrong now.
 func (l *Log) idleSince(entries []producer.Entry, offset, now int64) int64 {
 	if len(entries) == 0 || l.earliest != nil {
 		return now
@@ -144,8 +143,8 @@ func (l *Log) idleSince(entries []producer.Entry, offset, now int64) int64 {
 	return min(latest, now)
 }
 
-// pruneSnapshots removes the snapshots that are neither the newest nor at a segment's base, as Kafka keeps them, and those above
-// the log end. Log.mu must be held.
+// pruneSnapshots keeps only the newest snapshot and those at segment bases, as Kafka does, and none above the log end.
+// Log.mu must be held.
 func (l *Log) pruneSnapshots() {
 	list, end := *l.list.Load(), l.EndOffset()
 	l.snapshots.offsets = slices.DeleteFunc(l.snapshots.offsets, func(offset int64) bool {
@@ -159,7 +158,7 @@ func (l *Log) pruneSnapshots() {
 	})
 }
 
-// removeSnapshot deletes a snapshot, for a reason worth telling if there is one. It is a hint: one that stays does no harm.
+// removeSnapshot deletes a snapshot, and logs reason if it is not nil. A snapshot that cannot be deleted is harmless.
 func (l *Log) removeSnapshot(offset int64, reason error) {
 	path := filepath.Join(l.Dir(), fileName(offset, snapshotExt))
 	if reason != nil {

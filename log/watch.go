@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// Watch registers w for one Wake when the offset that limit stands for reaches offset, or the log goes offline, is closed or
-// deleted, or its end moves back, or WakeAll is called. True means that this is so already, and w is not registered. A waiter is registered once per
-// log: watching again replaces.
+// Watch registers w for one Wake when Readable(limit) reaches offset. w is also woken by WakeAll, by a truncation, and
+// when the log goes offline or is closed. Watch returns true, without registering w, if the offset is reached already
+// or the log is offline or closed. Watching again replaces w's earlier registration with this log.
 func (l *Log) Watch(w Waiter, offset int64, limit ReadLimit) bool {
 	if !l.reached(offset, limit) {
 		l.waiters.add(w, offset, limit)
-		// What happened before add did not see w, what happens after does: so this look decides.
+		// A change just before add did not wake w, so check again.
 		if !l.reached(offset, limit) {
 			return false
 		}
@@ -21,8 +21,8 @@ func (l *Log) Watch(w Waiter, offset int64, limit ReadLimit) bool {
 	return true
 }
 
-// Waiter is told once when what it watches for happened. Wake must not block. It may still come after Unwatch returned, or Watch
-// returned true, when the two cross: whoever is woken looks again. Implementations are comparable.
+// Waiter is woken once for each Watch. Wake must not block. A Wake may race with Unwatch or with a Watch that returns
+// true, so the waiter must check its condition again. Implementations must be comparable.
 type Waiter interface{ Wake() }
 
 // Signal is a Waiter for a goroutine that blocks. It needs a capacity of one.
@@ -36,10 +36,10 @@ func (s Signal) Wake() {
 	}
 }
 
-// Unwatch forgets w.
+// Unwatch cancels the registration of w.
 func (l *Log) Unwatch(w Waiter) { l.waiters.remove(w) }
 
-// WakeAll wakes all who watch: something that Watch cannot wait for has changed, such as the log start or the leader.
+// WakeAll wakes every waiter after a change that Watch cannot wait for, such as a new log start offset or leader.
 func (l *Log) WakeAll() { l.waiters.wakeAll() }
 
 func (l *Log) reached(offset int64, limit ReadLimit) bool {
@@ -69,17 +69,17 @@ const (
 	queues    = 4
 )
 
-// waiters are those of a log, in a heap by offset for each limit, so that a step forward costs what it wakes. Its lock is a leaf, and no
-// Wake is called under it.
+// waiters keeps a log's waiters in one min-heap by offset for each ReadLimit, so that an advance costs only as much as
+// the waiters that it wakes. Its lock is a leaf, and Wake is never called under it.
 type waiters struct {
-	// least is the smallest offset that somebody waits for, MaxInt64 if nobody does: most steps look at nothing else.
+	// least is the smallest awaited offset, or MaxInt64. It lets most advances return without taking the lock.
 	least [queues]atomic.Int64
 
 	mu    sync.Mutex
 	heaps [queues][]*waiting
 	by    map[Waiter]*waiting
-	spare *waiting // memory of removed ones, by next
-	woken []Waiter // memory of wake; nil while in use
+	spare *waiting // free list, linked by next
+	woken []Waiter // reused by wake; nil while in use
 }
 
 // waiting is a registered waiter.
@@ -127,7 +127,7 @@ func (ws *waiters) remove(w Waiter) {
 	}
 }
 
-// wake wakes all of a queue that wait for offset or less.
+// wake wakes the waiters of a queue whose offset is at most offset.
 func (ws *waiters) wake(queue int, offset int64) {
 	if ws.least[queue].Load() > offset {
 		return
@@ -143,14 +143,13 @@ func (ws *waiters) wake(queue int, offset int64) {
 	ws.call(woken)
 }
 
-// wakeAll wakes everybody: there may be nothing more to wait for.
 func (ws *waiters) wakeAll() {
 	for q := range queues {
 		ws.wake(q, math.MaxInt64)
 	}
 }
 
-// call wakes without the lock, then gives the memory of the list back.
+// call wakes the waiters without the lock, and keeps the slice for reuse.
 func (ws *waiters) call(woken []Waiter) {
 	for _, w := range woken {
 		w.Wake()

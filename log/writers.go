@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// writers are the segments of a HandleCache that are open for writing: active ones, and sealed ones until they are
+// writers tracks the segments of a HandleCache that are open for writing: active ones, and sealed ones until they are
 // synced. Above the limit they are evicted by the clock algorithm, so that an append to an open file only sets a flag
 // under its own log's lock.
 //
@@ -31,7 +31,7 @@ const (
 	// maxEvictionWait is how long one writer waits for syncs to free a file. After that it stays above the limit, so
 	// that a stuck disk does not stop the logs on the others.
 	maxEvictionWait = time.Second
-	// evictionRetry is the pause after which a writer looks again, although no sync has reported a clean log.
+	// evictionRetry is how soon a waiting writer tries again if no sync wakes it.
 	evictionRetry = 50 * time.Millisecond
 )
 
@@ -71,8 +71,8 @@ func (w *writers) advance(keep int) *segment {
 	return front.Value.(*segment)
 }
 
-// sweep evicts segments until keep are left. It passes over those with unsynced writes and hands their logs to
-// unsynced. It reports whether it got down to keep, and never waits for a log.
+// sweep evicts segments until keep are left, and reports whether it succeeded. It skips segments with unsynced writes
+// and passes their logs to unsynced. It never waits for a log.
 func (w *writers) sweep(keep int, unsynced func(*Log)) bool {
 	for range 2 * w.count() { // the first lap may do nothing but clear flags
 		s := w.advance(keep)
@@ -86,8 +86,7 @@ func (w *writers) sweep(keep int, unsynced func(*Log)) bool {
 	return w.count() <= keep
 }
 
-// shrink brings the number of open files back to the limit, and waits for syncs if that takes any. The caller holds no
-// lock of any log.
+// shrink evicts segments down to the limit, and waits for syncs if necessary. The caller holds no lock of any log.
 func (w *writers) shrink() {
 	if w.count() <= w.limit {
 		return
@@ -136,8 +135,8 @@ func (w *writers) noteClean() {
 	}
 }
 
-// tryEvict gives up the writer's handle of s, unless s is in use or was written to since the last try. It reports
-// whether a sync has to come first.
+// tryEvict releases the writer's handle of s, unless s is in use or was written since the last try. It reports whether
+// s has to be synced first.
 func (s *segment) tryEvict() (needsSync bool) {
 	l := s.log
 	if !l.recovered.Load() || !l.mu.TryLock() {
@@ -149,7 +148,7 @@ func (s *segment) tryEvict() (needsSync bool) {
 		s.writer.written = false
 		return false
 	}
-	// With Log.mu held the end stays where it is, so a sync that starts after this look does not use the file.
+	// Log.mu keeps the log end fixed, so a sync that starts after this check does not use the file.
 	l.flush.Lock()
 	offline := l.Err() != nil // nothing of it will be synced
 	free := !l.flush.busy && (offline || active && l.EndOffset() == l.synced.Load())
@@ -160,10 +159,10 @@ func (s *segment) tryEvict() (needsSync bool) {
 	return !free
 }
 
-// urgentCommitter is a committer that may hold back what it is told, until Hurry is called.
+// urgentCommitter is a committer that may delay syncs until Hurry is called.
 type urgentCommitter interface{ Hurry() }
 
-// requestSync asks for a sync whatever the log's flush settings are. It reports false if there is nobody to ask.
+// requestSync asks for a sync regardless of the flush settings. It reports false if the log has no committer.
 func (l *Log) requestSync() bool {
 	l.flush.Lock()
 	to := l.flush.source
@@ -178,19 +177,19 @@ func (l *Log) requestSync() bool {
 	return true
 }
 
-// keepFileLimit is called, with no lock held, after anything that may have opened a segment for writing. Whoever has
-// opened one pays for closing another, which slows down a writer that gets ahead of the syncs.
+// keepFileLimit must follow, with no lock held, anything that may open a segment for writing. The goroutine that opened
+// a file closes another, which slows down a writer that gets ahead of the syncs.
 func (l *Log) keepFileLimit() {
 	if l.openedFile.Load() && l.openedFile.Swap(false) {
 		l.handles.writers.shrink()
 	}
 }
 
-// openForWrite makes s.data.file of the active segment usable until Log.mu, which must be held, is released, and for as
-// long as it has unsynced writes. If the process is out of descriptors, it fails and the log stays online.
+// openForWrite opens the active segment's file. It stays open while Log.mu, which must be held, is locked, and while it
+// has unsynced writes. If the process is out of descriptors, it fails and the log stays online.
 func (s *segment) openForWrite() error {
 	if s.writer.pinned {
-		// The write that opens a file does not count, or one request to all partitions would evict the busy ones.
+		// Only a second write marks the file as busy, or one request to all partitions would evict the busy ones.
 		s.writer.written = true
 		return s.checkFileIfDue()
 	}
@@ -218,7 +217,7 @@ func (s *segment) reopen() error {
 	return nil
 }
 
-// hold turns one use of the handle into the writer's.
+// hold turns the caller's reference to the handle into the writer's.
 func (s *segment) hold() {
 	s.writer.pinned = true
 	s.log.handles.setWriter(&s.data, true)
