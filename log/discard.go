@@ -213,7 +213,7 @@ func (l *Log) discard(list []*segment) error {
 	}
 	l.discards.segments = nil
 	if l.cfg.Load().FileDeleteDelayMs == 0 {
-		l.sweep()
+		l.sweepAt(l.now())
 	}
 	return nil
 }
@@ -243,7 +243,7 @@ func (l *Log) markDeleted(s *segment) error {
 func (l *Log) Sweep() (next time.Time) {
 	l.files.Lock()
 	defer l.files.Unlock()
-	return l.sweep()
+	return l.sweepAt(l.now())
 }
 
 // SweepError returns why a file of a deleted segment could not be removed, or nil. Sweep tries it again.
@@ -257,9 +257,6 @@ func (l *Log) SweepError() error {
 	}
 	return nil
 }
-
-// sweep is Sweep with Log.files held.
-func (l *Log) sweep() (next time.Time) { return l.sweepAt(l.now()) }
 
 // sweepAll does not wait for file.delete.delay.ms.
 func (l *Log) sweepAll() { l.sweepAt(l.now().Add(milliseconds(l.cfg.Load().FileDeleteDelayMs))) }

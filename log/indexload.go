@@ -261,11 +261,9 @@ func (x *segmentIndex) readFile(cheap, whole bool, next func(b []byte, first boo
 	f, err := x.seg.log.openRead(x.seg.name(x.ext))
 	if errors.Is(err, fs.ErrNotExist) {
 		if whole {
-			err = fmt.Errorf("%w: %s is missing", errIndex, x.seg.name(x.ext))
-		} else {
-			err = nil
+			return fmt.Errorf("%w: %s is missing", errIndex, x.seg.name(x.ext))
 		}
-		return err
+		return nil
 	}
 	if err != nil {
 		return err

@@ -93,7 +93,8 @@ func (e *offlineError) Unwrap() error        { return e.err }
 func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
-	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline, role: newRole()}
+	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline}
+	l.role.epoch = math.MinInt32
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)

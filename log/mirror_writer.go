@@ -75,11 +75,7 @@ func (w mirrorWriter) BatchAt(offset int64) ([]byte, error) {
 	return b, nil
 }
 
-func (w mirrorWriter) Err() error {
-	w.log.mu.Lock()
-	defer w.log.mu.Unlock()
-	return w.follower.check()
-}
+func (w mirrorWriter) Err() error { return w.follower.lockAndCheck() }
 
 func (w mirrorWriter) Close() {
 	w.log.mu.Lock()

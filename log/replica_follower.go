@@ -34,6 +34,12 @@ func (f *Follower) check() error {
 	return f.log.writable()
 }
 
+func (f *Follower) lockAndCheck() error {
+	f.log.mu.Lock()
+	defer f.log.mu.Unlock()
+	return f.check()
+}
+
 // SetHighWatermark lets the high watermark rise to the leader's, as far as the log is durable. Call it only for a
 // response that showed no divergence, after appending its records.
 func (f *Follower) SetHighWatermark(leaders int64) error {

@@ -33,9 +33,7 @@ func (f *Follower) Rebuild(start int64) (*Rebuild, error) {
 	l := f.log
 	l.files.Lock()
 	defer l.files.Unlock()
-	l.mu.Lock()
-	err := f.check()
-	l.mu.Unlock()
+	err := f.lockAndCheck()
 	if err == nil {
 		err = l.discardRebuild()
 	}
@@ -248,10 +246,7 @@ func (f *Follower) SetNeedsRebuild(needed bool) error {
 	l := f.log
 	l.files.Lock()
 	defer l.files.Unlock()
-	l.mu.Lock()
-	err := f.check()
-	l.mu.Unlock()
-	if err != nil {
+	if err := f.lockAndCheck(); err != nil {
 		return err
 	}
 	return l.setNeedsRebuild(needed)

@@ -1,7 +1,6 @@
 package log
 
 import (
-	"math"
 	"sync/atomic"
 
 	"gregor/internal/logapi/mirrorlog"
@@ -25,8 +24,6 @@ type leadership struct {
 	high  int64 // the high watermark when it ended; written before ended
 	ended atomic.Bool
 }
-
-func newRole() role { return role{epoch: math.MinInt32} }
 
 func (l *Log) leadershipOrFirst(t *leadership) *leadership {
 	if t == nil {

@@ -133,9 +133,9 @@ func (s *segment) searchForTimestamp(q *timeQuery) (found TimestampOffset, ok bo
 // searchBatch returns the first record that matches q in the current entry of scan.
 func (s *segment) searchBatch(q *timeQuery, scan *scanner, file vfs.File) (TimestampOffset, bool, error) {
 	// The scanner has checked the size against the file, which bounds this allocation.
-	b := make([]byte, scan.entry.Size)
-	if _, err := file.ReadAt(b, scan.at); err != nil {
-		return TimestampOffset{}, false, fmt.Errorf("reading %s: %w", s.path(logExt), noEOF(err))
+	b, err := readAt(file, scan.at, scan.entry.Size)
+	if err != nil {
+		return TimestampOffset{}, false, fmt.Errorf("reading %s: %w", s.path(logExt), err)
 	}
 	offset, ts, ok, err := q.batch.Search(b, q.ts, q.start)
 	if err != nil {

@@ -197,8 +197,7 @@ func (l *Log) abortedByLog(list segments, upTo int64) (entries []byte, err error
 		}
 		done, err := l.replay(state, scan, file, now)
 		if done != nil && done.LastOffset >= s.base {
-			entries = appendAborted(entries, AbortedTxn{ProducerID: done.ProducerID, FirstOffset: done.FirstOffset, LastOffset: done.LastOffset,
-				LastStableOffset: done.LastStableOffset})
+			entries = appendAborted(entries, abortedTxn(done))
 		}
 		return err == nil, err
 	})

@@ -60,14 +60,17 @@ func appendAborted(b []byte, a AbortedTxn) []byte {
 	return b
 }
 
+func abortedTxn(c *producer.Completed) AbortedTxn {
+	return AbortedTxn{c.ProducerID, c.FirstOffset, c.LastOffset, c.LastStableOffset}
+}
+
 // unproven is the value of segment.proven until the transaction index has been compared with the log.
 const unproven = math.MaxInt64
 
 // addAborted indexes an aborted transaction. Log.mu must be held, unless the segment is not shared yet.
 func (s *segment) addAborted(c *producer.Completed) {
 	var b [txnEntrySize]byte
-	s.aborted.add(appendAborted(b[:0], AbortedTxn{ProducerID: c.ProducerID, FirstOffset: c.FirstOffset, LastOffset: c.LastOffset,
-		LastStableOffset: c.LastStableOffset}))
+	s.aborted.add(appendAborted(b[:0], abortedTxn(c)))
 }
 
 // writeAborted writes the new entries to the file, and keeps them in memory too. A failed write is retried with the
@@ -151,12 +154,8 @@ func (x *segmentIndex) visit(t *indexTail, from int, f func(entry []byte) bool) 
 			return err
 		}
 		defer x.seg.log.handles.release(&x.file)
-		stopped := false
-		seen, err := x.count(file, from, t.before, func(b []byte, _ bool) bool {
-			stopped = !f(b)
-			return !stopped
-		})
-		if err != nil || seen < t.before || stopped {
+		seen, err := x.count(file, from, t.before, func(b []byte, _ bool) bool { return f(b) })
+		if err != nil || seen < t.before {
 			return err
 		}
 		from = t.before
