@@ -8,10 +8,13 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/osfile"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
@@ -398,3 +401,41 @@ func (d *Dir) begin() error {
 func (d *Dir) end() { d.mu.calls.Done() }
 
 var _ interface{ Flush(context.Context) error } = (*commit.Committer)(nil)
+
+// syncAtStart makes the files that Open has found durable. A directory that was just unpacked or copied may be only in
+// the page cache, although its checkpoints call it synced, and no later sync would cover its old segments. Nothing in
+// the files tells a copy from the original, so this syncfs is made whatever it costs.
+func (d *Dir) syncAtStart() {
+	if len(d.mu.partitions) == 0 {
+		return
+	}
+	err := d.opts.FS.SyncAll(d.opts.Dir)
+	if err == nil || errors.Is(err, vfs.ErrUnsupported) {
+		return
+	}
+	d.opts.Logger.Warn("the file system reports a failed write; check the disk, and if this directory was just copied, "+
+		"copy it again", "dir", d.opts.Dir, "error", err)
+}
+
+// advise adds to an error of taking the directory what its operator can do about it.
+func advise(err error) error {
+	advice := ""
+	switch {
+	case errors.Is(err, syscall.ENOTDIR):
+		advice = "a part of the path is a file: name another directory (log.dirs, --data-dir)"
+	case errors.Is(err, syscall.EROFS):
+		advice = "the file system is read-only: mount it writable, or name another directory (log.dirs, --data-dir)"
+	case errors.Is(err, fs.ErrPermission):
+		advice = "this user may not: change the owner or mode of the directory or of the one above it, or name another (log.dirs, --data-dir)"
+	case errors.Is(err, syscall.EMFILE):
+		advice = "too many open files: raise the limit (ulimit -n, LimitNOFILE=)"
+	case errors.Is(err, osfile.ErrNoInodes):
+		advice = "remove files (see df -i), or enlarge the file system"
+	case osfile.NoSpace(err):
+		advice = "the disk is full: make room, or name another directory (log.dirs, --data-dir)"
+	}
+	if advice == "" || strings.Contains(err.Error(), advice) { // a caller may have been told already
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, advice)
+}

@@ -5,13 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/files/osfile"
 	"gregor/log"
 	"gregor/log/commit"
+	"gregor/log/vfs"
 )
 
 // Set is the log directories of one broker (log.dirs). One that cannot be used takes only its own partitions away;
@@ -359,4 +362,70 @@ func (s *Set) Delete(tps ...TopicPartition) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Status is what there is to say of one directory.
+type Status struct {
+	Path string
+	// Err says why it is not in use, nil if it is. The rest is there only then.
+	Err        error
+	Usage      vfs.Usage
+	Partitions []*Partition
+	Futures    []Future
+}
+
+// Status describes all directories, in the order of log.dirs.
+func (s *Set) Status() []Status {
+	all := make([]Status, len(s.opts.Dirs))
+	for i, m := range s.all()[:len(all)] {
+		st := &all[i]
+		st.Path, st.Err = m.path, m.err
+		if m.dir == nil {
+			continue
+		}
+		if st.Usage, st.Err = s.opts.FS.Usage(m.path); st.Err != nil {
+			continue
+		}
+		st.Partitions, st.Futures = m.dir.Partitions(), s.futuresIn(m.dir)
+	}
+	return all
+}
+
+// Usable returns the paths of the directories for which Status has no error, without visiting their partitions.
+func (s *Set) Usable() (paths []string) {
+	for _, m := range s.all()[:len(s.opts.Dirs)] {
+		err := m.err
+		if m.dir != nil {
+			_, err = s.opts.FS.Usage(m.path)
+		}
+		if err == nil {
+			paths = append(paths, m.path)
+		}
+	}
+	return paths
+}
+
+// CheckDir returns an error if the directory that was opened at path has been removed, emptied, replaced or unmounted.
+// If only its commit log is gone, the segments are synced and a new one is created. The cost does not depend on the
+// number of partitions, for which there is [gregor/log.Log.CheckFiles].
+func (s *Set) CheckDir(path string) error {
+	for _, m := range s.all() {
+		if m.path == path && m.dir != nil {
+			return m.dir.checkFiles()
+		}
+	}
+	return nil
+}
+
+func (d *Dir) checkFiles() error {
+	// The lock file stands for the directory, because it is always open.
+	if err := osfile.CheckInPlace(d.opts.FS.Stat, filepath.Join(d.Path(), lockFile), osfile.Describe(d.lock)); err != nil {
+		return err
+	}
+	// rm DIR/* leaves the lock file.
+	if err := osfile.CheckInPlace(d.opts.FS.Stat, filepath.Join(d.Path(), metaFile), nil); err != nil {
+		return err
+	}
+	d.commitLog.CheckFile()
+	return nil
 }
