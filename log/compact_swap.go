@@ -117,9 +117,7 @@ func (c *cleaner) renameToSwap(out *output) error {
 	undo := out.file.Close()
 	for _, suffix := range []string{swapExt, cleanedExt} { // while there is a .cleaned, a .swap does not count
 		for _, ext := range segmentExts() {
-			if e := c.fs.Remove(filepath.Join(dir, fileName(out.base, ext)+suffix)); e != nil && !errors.Is(e, fs.ErrNotExist) {
-				undo = errors.Join(undo, e)
-			}
+			undo = errors.Join(undo, c.removeIfExists(filepath.Join(dir, fileName(out.base, ext)+suffix)))
 		}
 		undo = errors.Join(undo, c.fs.SyncDir(dir))
 	}

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,7 +34,7 @@ func (c *cleaner) newOutput(base int64) (*output, error) {
 	s := newSegment(c.Log, base)
 	s.suffix = cleanedExt
 	for _, ext := range segmentExts() {
-		if err := c.fs.Remove(s.path(ext)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := c.removeIfExists(s.path(ext)); err != nil {
 			return nil, err
 		}
 	}
@@ -89,14 +90,9 @@ func (c *cleaner) writeError(err error) error {
 func (c *cleaner) discardOutput(out *output, cause error) error {
 	err := out.file.Close()
 	for _, ext := range segmentExts() {
-		if e := c.fs.Remove(out.path(ext)); e != nil && !errors.Is(e, fs.ErrNotExist) {
-			err = errors.Join(err, e)
-		}
+		err = errors.Join(err, c.removeIfExists(out.path(ext)))
 	}
-	if cause != nil {
-		return cause // the next clean or Open removes any file that is left
-	}
-	return err
+	return cmp.Or(cause, err) // the next clean or Open removes any file that is left
 }
 
 // cleanInto passes the segments through the filter into out.

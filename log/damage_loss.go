@@ -2,10 +2,8 @@ package log
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
@@ -156,8 +154,8 @@ func (l *Log) storeLosses(all []Loss) (err error) {
 	path := filepath.Join(l.Dir(), LossFile)
 	if len(all) > 0 {
 		err = atomicfile.Replace(l.fs, path, encodeLosses(all))
-	} else if err = l.fs.Remove(path); errors.Is(err, fs.ErrNotExist) {
-		err = nil
+	} else {
+		err = l.removeIfExists(path)
 	}
 	if err == nil {
 		err = l.fs.SyncDir(l.Dir())

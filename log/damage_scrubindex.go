@@ -159,12 +159,7 @@ func (l *Log) reindex(old *segment) error {
 	old.loadMu.Lock()
 	old.discarded = true
 	old.loadMu.Unlock()
-	var err error
-	for _, ext := range []string{indexExt, timeExt} {
-		if failed := l.fs.Remove(old.path(ext)); !errors.Is(failed, fs.ErrNotExist) {
-			err = errors.Join(err, failed)
-		}
-	}
+	err := errors.Join(l.removeIfExists(old.path(indexExt)), l.removeIfExists(old.path(timeExt)))
 	l.mu.Lock()
 	list := slices.Clone(*l.list.Load())
 	list[slices.Index(list, old)] = fresh

@@ -167,6 +167,13 @@ func removeAll(list []*segment) error {
 	return nil
 }
 
+func (l *Log) removeIfExists(path string) error {
+	if err := l.fs.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 // hasIndexes reports whether the offset index and the time index of a segment exist.
 func (inv *inventory) hasIndexes(base int64) bool {
 	_, index := inv.files[fileKey{base, indexExt}]

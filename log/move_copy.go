@@ -151,11 +151,7 @@ func (m *Move) removeStale(list segments) error {
 
 func (m *Move) remove(name string) error {
 	delete(m.files, name)
-	err := m.log.fs.Remove(filepath.Join(m.dir, name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return m.log.removeIfExists(filepath.Join(m.dir, name))
 }
 
 // copySegment copies and syncs the new bytes of s, and the indexes and snapshot of a sealed segment.

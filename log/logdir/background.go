@@ -246,11 +246,9 @@ func (d *Dir) runRemovals() {
 				return
 			}
 		default:
-			timer := time.NewTimer(wait)
 			select {
-			case <-timer.C:
+			case <-time.After(wait):
 			case <-d.stop:
-				timer.Stop()
 				return
 			}
 		}

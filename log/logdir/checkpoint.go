@@ -84,21 +84,12 @@ func nextLine(b []byte) (string, []byte) {
 }
 
 func parseEntry(line string) (tp TopicPartition, offset int64, ok bool) {
-	topic, rest, ok1 := cutByte(line, ' ')
-	partition, off, ok2 := cutByte(rest, ' ')
+	topic, rest, ok1 := strings.Cut(line, " ")
+	partition, off, ok2 := strings.Cut(rest, " ")
 	n, err1 := strconv.ParseInt(partition, 10, 32)
 	offset, err2 := strconv.ParseInt(off, 10, 64)
 	tp = TopicPartition{Topic: topic, Partition: int32(n)}
 	return tp, offset, ok1 && ok2 && err1 == nil && err2 == nil && offset >= 0 && tp.valid()
-}
-
-func cutByte(s string, sep byte) (before, after string, ok bool) {
-	for i := range len(s) {
-		if s[i] == sep {
-			return s[:i], s[i+1:], true
-		}
-	}
-	return s, "", false
 }
 
 // equal takes no time for a map that is compared with itself, as most are when a partition is created or truncated.

@@ -33,10 +33,9 @@ func (d *Dir) Close() error {
 
 // Abandon lets go of everything without writing, as a killed process would.
 func (d *Dir) Abandon() {
-	if !d.halt() {
-		return
+	if d.halt() {
+		d.release()
 	}
-	d.release()
 }
 
 // halt ends changes and the goroutines; false if that was done before.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -378,10 +379,7 @@ func (d *Dir) Get(tp TopicPartition) (*Partition, bool) {
 // Partitions returns all partitions, sorted by topic and number.
 func (d *Dir) Partitions() []*Partition {
 	d.mu.RLock()
-	all := make([]*Partition, 0, len(d.mu.partitions))
-	for _, p := range d.mu.partitions {
-		all = append(all, p)
-	}
+	all := slices.AppendSeq(make([]*Partition, 0, len(d.mu.partitions)), maps.Values(d.mu.partitions))
 	d.mu.RUnlock()
 	slices.SortFunc(all, func(a, b *Partition) int { return compareNames(a.id, b.id) })
 	return all

@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -112,12 +113,9 @@ func identify(fsys vfs.FS, dir string, want identity) (id identity, changed bool
 		return identity{}, false, fmt.Errorf("%w: %s says cluster %s, this is cluster %s; use another directory, or remove the file if the data is to join this cluster",
 			ErrIdentity, name, have.ClusterID, want.ClusterID)
 	}
-	id = have
+	id = identity{BrokerID: have.BrokerID, ClusterID: cmp.Or(have.ClusterID, want.ClusterID)}
 	if id.BrokerID < 0 {
 		id.BrokerID = max(want.BrokerID, 0)
-	}
-	if id.ClusterID == "" {
-		id.ClusterID = want.ClusterID
 	}
 	if id.ClusterID == "" {
 		id.ClusterID = newClusterID()

@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"runtime"
@@ -134,18 +135,14 @@ func (o Options) withDefaults() Options {
 	if o.Config == nil {
 		o.Config = func(string) log.Config { return log.Config{} }
 	}
-	if o.FileDeleteDelay == 0 {
-		o.FileDeleteDelay = DefaultFileDeleteDelay
-	}
+	o.FileDeleteDelay = cmp.Or(o.FileDeleteDelay, DefaultFileDeleteDelay)
 	if o.CheckpointInterval <= 0 {
 		o.CheckpointInterval = DefaultCheckpointInterval
 	}
 	if o.HighWatermarkInterval <= 0 {
 		o.HighWatermarkInterval = DefaultHighWatermarkInterval
 	}
-	if o.CommitLogBytes == 0 {
-		o.CommitLogBytes = defaultCommitLogBytes
-	}
+	o.CommitLogBytes = cmp.Or(o.CommitLogBytes, defaultCommitLogBytes)
 	if o.open == nil {
 		o.open = openLog
 	}
