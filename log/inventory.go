@@ -39,8 +39,8 @@ func (l *Log) takeInventory(contents string) (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	endSwaps := func(entries []fs.DirEntry) (bool, error) { return l.recoverSwaps(entries, contents) }
-	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, endSwaps} {
+	recoverSwaps := func(entries []fs.DirEntry) (bool, error) { return l.recoverSwaps(entries, contents) }
+	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, recoverSwaps} {
 		changed, err := finish(entries)
 		if err == nil && changed {
 			entries, err = l.fs.List(dir)

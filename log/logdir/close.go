@@ -23,7 +23,7 @@ func (d *Dir) Close() error {
 		empty, err = d.commitLog.Close()
 	}
 	if empty && !d.anyOffline() {
-		err = writeMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch)
+		err = WriteMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch)
 	}
 	if err != nil {
 		err = fmt.Errorf("closing log directory %s: %w", d.opts.Dir, err)

@@ -43,8 +43,9 @@ func (d *Dir) takeMarker() error {
 	return fsys.SyncDir(d.opts.Dir)
 }
 
-// writeMarker is the last thing that a clean stop writes; it syncs dir.
-func writeMarker(fsys vfs.FS, dir string, brokerEpoch int64) error {
+// WriteMarker durably marks a directory as stopped cleanly by a broker that was registered with that epoch. That must
+// be true: the caller holds the lock, and has closed all logs or found a marker.
+func WriteMarker(fsys vfs.FS, dir string, brokerEpoch int64) error {
 	b, err := json.Marshal(marker{BrokerEpoch: brokerEpoch})
 	if err != nil {
 		return err

@@ -33,15 +33,6 @@ type identity struct {
 // javaDate is the form of the date that Java's Properties.store writes.
 const javaDate = "Mon Jan 02 15:04:05 UTC 2006"
 
-// parseMeta reads who a directory belongs to.
-func parseMeta(b []byte) (identity, error) {
-	id, err := parseIdentity(b)
-	if err != nil {
-		return identity{}, err
-	}
-	return identity{BrokerID: id.BrokerID, ClusterID: id.ClusterID}, nil
-}
-
 // parseIdentity reads a file in the format of Java properties.
 func parseIdentity(b []byte) (Identity, error) {
 	props := make(map[string]string)
@@ -94,17 +85,11 @@ func newClusterID() string {
 
 // identify compares the directory's identity with what is wanted. changed says that the file is to be written.
 func identify(fsys vfs.FS, dir string, want identity) (id identity, changed bool, err error) {
-	name := filepath.Join(dir, metaFile)
-	b, ok, err := readIfThere(fsys, name, maxMetaSize)
+	found, err := IdentityOf(fsys, dir)
 	if err != nil {
-		return identity{}, false, fmt.Errorf("reading the identity of the log directory: %w", err)
+		return identity{}, false, err
 	}
-	have := identity{BrokerID: -1}
-	if ok {
-		if have, err = parseMeta(b); err != nil {
-			return identity{}, false, fmt.Errorf("%s is not valid: %w; restore it, or remove it to have it written anew", name, err)
-		}
-	}
+	name, have := filepath.Join(dir, metaFile), identity{BrokerID: found.BrokerID, ClusterID: found.ClusterID}
 	switch {
 	case want.BrokerID >= 0 && have.BrokerID >= 0 && want.BrokerID != have.BrokerID:
 		return identity{}, false, fmt.Errorf("%w: %s says broker %d, configured is broker.id=%d; set broker.id=%d, or use another directory",

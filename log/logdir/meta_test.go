@@ -123,3 +123,12 @@ func TestNewClusterID(t *testing.T) {
 	}
 	must(t, d.Close())
 }
+
+// parseMeta reads who a directory belongs to.
+func parseMeta(b []byte) (identity, error) {
+	id, err := parseIdentity(b)
+	if err != nil {
+		return identity{}, err
+	}
+	return identity{BrokerID: id.BrokerID, ClusterID: id.ClusterID}, nil
+}

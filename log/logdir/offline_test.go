@@ -121,7 +121,7 @@ func TestMovedPartitionOfAnotherTopicGetsNoRecords(t *testing.T) {
 func TestMarkerBesideACommitLogIsNotClean(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, _ := crashedDisks(t)
-		must(t, writeMarker(disk, "/d1", 0))
+		must(t, WriteMarker(disk, "/d1", 0))
 		for _, want := range []bool{false, true} {
 			if survey, err := Look(disk, "/d1"); err != nil || survey.Clean != want {
 				t.Errorf("got %+v and %v, want clean %v", survey, err, want)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -125,10 +126,7 @@ func (s *Set) Unsorted() (all []*Partition) {
 	defer s.moves.handover.RUnlock()
 	for _, d := range s.live() {
 		d.mu.RLock()
-		all = slices.Grow(all, len(d.mu.partitions))
-		for _, p := range d.mu.partitions {
-			all = append(all, p)
-		}
+		all = slices.AppendSeq(slices.Grow(all, len(d.mu.partitions)), maps.Values(d.mu.partitions))
 		d.mu.RUnlock()
 	}
 	return all

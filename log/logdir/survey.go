@@ -179,9 +179,3 @@ func WriteIdentity(fsys vfs.FS, dir string, id Identity, now time.Time) error {
 	}
 	return fsys.SyncDir(dir)
 }
-
-// WriteMarker marks a directory as stopped cleanly by a broker that was registered with that epoch. It must have been so: the caller holds the lock and
-// found a marker.
-func WriteMarker(fsys vfs.FS, dir string, brokerEpoch int64) error {
-	return writeMarker(fsys, dir, brokerEpoch)
-}
