@@ -37,7 +37,7 @@ func (l *Log) cutName(path string) string {
 }
 
 // saveCommitted copies what a truncation at cut removes, if consumers may have read any of it, as after an unclean
-// election. A failure does not stop the truncation, or the replica could never catch up. It runs inside Log.change.
+// election. A failure does not stop the truncation, or the replica could never catch up. It runs inside changeFiles.
 func (l *Log) saveCommitted(cut mark) {
 	high := l.HighWatermark()
 	if cut.offset >= high {
