@@ -115,7 +115,7 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	case h.ProducerID >= 0:
 		l.trackProducer(h, now)
 	}
-	end := mark{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))}
+	end := logPosition{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))}
 	l.noteBatchEnd(end)
 	l.publishEnd(s, end, b, deferred)
 	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp,

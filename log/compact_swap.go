@@ -168,7 +168,7 @@ func (c *cleaner) moveHighWatermark(old segments, next int64) {
 	defer c.flush.Unlock()
 	high := c.high.load()
 	if high.segment >= old[0].base && high.segment < next {
-		c.high.store(mark{offset: max(high.offset, next), segment: next})
+		c.high.store(logPosition{offset: max(high.offset, next), segment: next})
 	}
 }
 

@@ -80,13 +80,13 @@ func (l *Log) Contents() string {
 }
 
 // syncedEnd returns the recovery point. Its position is 0 if that is not known, as before the first sync after a crash.
-func (l *Log) syncedEnd() mark {
+func (l *Log) syncedEnd() logPosition {
 	l.flush.Lock()
 	defer l.flush.Unlock()
 	if at := l.flush.syncedAt; at.offset == l.synced.Load() {
 		return at
 	}
-	return mark{offset: l.synced.Load()}
+	return logPosition{offset: l.synced.Load()}
 }
 
 func (list epochList) checksum() uint32 { return crc32.ChecksumIEEE(list.encode()) }

@@ -38,7 +38,7 @@ func (l *Log) cutName(path string) string {
 
 // saveCommitted copies what a truncation at cut removes, if consumers may have read any of it, as after an unclean
 // election. A failure does not stop the truncation, or the replica could never catch up. It runs inside changeFiles.
-func (l *Log) saveCommitted(cut mark) {
+func (l *Log) saveCommitted(cut logPosition) {
 	high := l.HighWatermark()
 	if cut.offset >= high {
 		return
@@ -56,8 +56,8 @@ func (l *Log) saveCommitted(cut mark) {
 		"gregor repair prints or deletes their copy", "copy", path, "bytes", saved, "complete", whole)
 }
 
-// copyFrom durably copies up to maxSavedBytes of the log, from the given mark on, into a new file.
-func (l *Log) copyFrom(from mark, path string) (saved int64, whole bool, err error) {
+// copyFrom durably copies up to maxSavedBytes of the log, from the given position on, into a new file.
+func (l *Log) copyFrom(from logPosition, path string) (saved int64, whole bool, err error) {
 	out, err := l.fs.Create(path)
 	if err != nil {
 		return 0, false, err

@@ -43,7 +43,7 @@ func (r *recovery) uncovered(m Loss) (parts []Loss, err error) {
 }
 
 // cachedFileEnd is fileEnd with the last result cached, because adjacent missing segments ask about the same file.
-func (r *recovery) cachedFileEnd(base int64) (_ mark, err error) {
+func (r *recovery) cachedFileEnd(base int64) (_ logPosition, err error) {
 	if r.lastFileEnd.segment != base || r.lastFileEnd.pos == 0 {
 		r.lastFileEnd, err = r.fileEnd(base)
 	}

@@ -52,7 +52,7 @@ func (l *Log) Patch(d Damage, batches []byte) error {
 	if _, err = file.WriteAt(batches, d.Pos); err == nil {
 		err = file.Sync()
 	}
-	s.lastSearch.set(0, place{})
+	s.lastSearch.set(0, entryPosition{})
 	s.patches.Add(1)
 	if setter, ok := l.fs.(vfs.ModTimeSetter); ok && err == nil && s != list.active() {
 		_ = setter.SetModTime(path, info.ModTime()) // a failure only delays the retention of records without timestamps

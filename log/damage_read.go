@@ -47,7 +47,7 @@ type readCheck struct {
 
 // run returns the position at which a read from first must stop because of damage. It fails if first may be the wrong
 // batch.
-func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
+func (c readCheck) run(file vfs.File, first entryPosition) (end int64, err error) {
 	s := c.segment
 	size := s.size.Load()
 	to := min(first.pos+max(min(int64(c.bytes), size), 1), s.inherited)
@@ -61,7 +61,7 @@ func (c readCheck) run(file vfs.File, first place) (end int64, err error) {
 }
 
 // scan reports and returns the first damage between first and position to. If there is none, end is math.MaxInt64.
-func (c readCheck) scan(file vfs.File, first place, to, size int64) (end int64, err error) {
+func (c readCheck) scan(file vfs.File, first entryPosition, to, size int64) (end int64, err error) {
 	s := c.segment
 	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
 	from = max(from, s.seekPoints.Load().floor(c.offset).pos)
@@ -181,7 +181,7 @@ func (l *Log) checkOffsets(list segments, from, to int64) error {
 }
 
 // checkOffsets is CheckOffsets for a segment that ends at the offset and the position of limit.
-func (s *segment) checkOffsets(from, to int64, limit mark) error {
+func (s *segment) checkOffsets(from, to int64, limit logPosition) error {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {

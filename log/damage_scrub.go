@@ -303,23 +303,23 @@ const seekPointInterval = 64 << 10
 
 // seekPoints are intact batches that Scrub has found in a damaged segment, including the first after each damage. Reads
 // start from these, because no scan can pass a damaged header, not even the one that rebuilds the indexes.
-type seekPoints []place
+type seekPoints []entryPosition
 
 // floor returns the last point at or before offset, or the zero place. p may be nil.
-func (p *seekPoints) floor(offset int64) place {
+func (p *seekPoints) floor(offset int64) entryPosition {
 	if p == nil {
-		return place{}
+		return entryPosition{}
 	}
 	above := sort.Search(len(*p), func(i int) bool { return (*p)[i].offset > offset })
 	if above == 0 {
-		return place{}
+		return entryPosition{}
 	}
 	return (*p)[above-1]
 }
 
 func (c *segmentCheck) addSeekPoint(b *verifiedBatch) {
 	if c.last.Size == 0 || b.pos-c.points[len(c.points)-1].pos >= seekPointInterval {
-		c.points = append(c.points, place{pos: b.pos, size: b.Size, offset: b.BaseOffset})
+		c.points = append(c.points, entryPosition{pos: b.pos, size: b.Size, offset: b.BaseOffset})
 	}
 }
 
@@ -329,11 +329,11 @@ func (c *segmentCheck) publishSeekPoints() {
 		c.segment.seekPoints.Store(nil)
 		return
 	}
-	points := slices.DeleteFunc(c.points, func(p place) bool { // a wrong offset shows only in the next batch
+	points := slices.DeleteFunc(c.points, func(p entryPosition) bool { // a wrong offset shows only in the next batch
 		return slices.ContainsFunc(c.found, func(d Damage) bool { return d.Pos <= p.pos && p.pos < d.End })
 	})
 	c.segment.seekPoints.Store(&points)
-	c.segment.lastSearch.set(0, place{})
+	c.segment.lastSearch.set(0, entryPosition{})
 }
 
 // markBadHeaders sets Damage.BadHeader.

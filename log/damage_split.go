@@ -60,7 +60,7 @@ func (r *recovery) salvage(i int, damage error) (done bool, err error) {
 		return false, t.err
 	}
 	if !found {
-		next = place{pos: t.scan.end, offset: limit}
+		next = entryPosition{pos: t.scan.end, offset: limit}
 		if durable {
 			next.offset = min(r.provenEnd, limit)
 		}
@@ -95,7 +95,7 @@ func (r *recovery) reportUpTo(end int64, reason string) error {
 }
 
 // split truncates segment i before its tail t. It sets the damaged bytes aside, and makes a new segment from next on.
-func (r *recovery) split(i int, t *segmentTail, next place) error {
+func (r *recovery) split(i int, t *segmentTail, next entryPosition) error {
 	s := r.list[i]
 	if next.pos < t.scan.end {
 		rest := newSegment(r.Log, next.offset)
@@ -172,7 +172,7 @@ func isZeros(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 
 // nextIntact finds the first intact batch after the damage, with offsets below limit. It tries every byte, because the
 // length in a damaged header cannot be trusted.
-func (t *segmentTail) nextIntact(limit int64) (place, bool) {
+func (t *segmentTail) nextIntact(limit int64) (entryPosition, bool) {
 	from, claimed := t.start+1, int64(-1)
 	if e, ok := t.batchAt(t.start, false); ok {
 		claimed = t.start + int64(e.Size)
@@ -192,11 +192,11 @@ func (t *segmentTail) nextIntact(limit int64) (place, bool) {
 		// A record's value may itself contain batches, but those do not lead to a known batch boundary of this log.
 		end, known := t.follow(pos)
 		if known || pos == claimed {
-			return place{pos: pos, offset: offset}, true
+			return entryPosition{pos: pos, offset: offset}, true
 		}
 		pos = end
 	}
-	return place{}, false
+	return entryPosition{}, false
 }
 
 // skipOverlap returns where to search after a first batch that ends at pos and has only a doubtful offset. If the

@@ -15,12 +15,12 @@ const maxBatchEnds = 512
 // watermarks holds the inputs of the high watermark, which is the smaller of limit and durable. Only truncation lowers
 // it. Guarded by flushState.Mutex.
 type watermarks struct {
-	durable mark
+	durable logPosition
 	limit   int64
 	leading bool // Lead was called, and Follow has not been since
 	// ends are the ends of the newest batches above the high watermark, ascending. Replicas report offsets, but readers
 	// need a file position, and looking it up would cost a read. It stays empty while there is no limit.
-	ends []mark
+	ends []logPosition
 }
 
 // DurableEnd returns the offset below which records survive a power cut. FlushMessages above 1 gives up that promise,
@@ -46,13 +46,13 @@ func (l *Log) setLimit(offset int64) bool {
 }
 
 // setDurable stores the durable end. flush must be locked.
-func (l *Log) setDurable(m mark) {
+func (l *Log) setDurable(m logPosition) {
 	l.flush.durable = m
 	l.durableEnd.Store(m.offset)
 }
 
 // raiseDurable moves the durable end forward to m and reports whether the high watermark rose. flush must be locked.
-func (l *Log) raiseDurable(m mark) bool {
+func (l *Log) raiseDurable(m logPosition) bool {
 	if m.offset <= l.flush.durable.offset {
 		return false
 	}
@@ -82,7 +82,7 @@ func (l *Log) raiseHigh() bool {
 	case passed > 0 && f.ends[passed-1].offset == f.limit:
 		m = f.ends[passed-1]
 	default:
-		m = l.list.Load().unplaced(f.limit)
+		m = l.list.Load().unresolvedPosition(f.limit)
 	}
 	f.ends = slices.Delete(f.ends, 0, passed)
 	l.high.store(m)
@@ -98,7 +98,7 @@ func (w *watermarks) endsThrough(offset int64) int {
 }
 
 // noteBatchEnd remembers where a batch ends, if the high watermark may stop there. Log.mu must be held.
-func (l *Log) noteBatchEnd(m mark) {
+func (l *Log) noteBatchEnd(m logPosition) {
 	if !l.limited.Load() {
 		return
 	}

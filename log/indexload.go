@@ -141,13 +141,13 @@ func (s *segment) rebuildIndexes() error {
 
 // resume returns where recovery may begin to scan s, the future active segment, and keeps the indexes up to there. That
 // is the last durable index entry at or before the batch with the largest timestamp, or else the start of s.
-func (r *recovery) resume(s *segment, size int64) (place, error) {
+func (r *recovery) resume(s *segment, size int64) (entryPosition, error) {
 	below := int64(math.MaxInt64) // relative offsets that count
 	if !r.headersOnly {
 		below = r.recoveryPoint - s.base
 	}
 	if size <= smallSegment || below <= 0 {
-		return place{}, nil
+		return entryPosition{}, nil
 	}
 	at, err := s.resumeAt(size, below, r.headersOnly)
 	if errors.Is(err, errIndex) {
@@ -155,46 +155,46 @@ func (r *recovery) resume(s *segment, size int64) (place, error) {
 		s.offsets.reset(0)
 		s.times.reset(0)
 		r.changed = true
-		return place{}, nil
+		return entryPosition{}, nil
 	}
 	return at, err
 }
 
-func (s *segment) resumeAt(size, below int64, cheap bool) (place, error) {
+func (s *segment) resumeAt(size, below int64, cheap bool) (entryPosition, error) {
 	if err := s.readIndexes(size, below, cheap); err != nil {
-		return place{}, err
+		return entryPosition{}, err
 	}
 	newest, err := s.times.floor(math.MaxInt64)
 	if err != nil {
-		return place{}, err
+		return entryPosition{}, err
 	}
 	ts, relative := timeEntry(newest.entry[:])
 	entry, err := s.offsets.floor(relative)
 	if newest.number < 0 || entry.number < 0 || err != nil {
 		s.offsets.reset(0)
 		s.times.reset(0)
-		return place{}, err
+		return entryPosition{}, err
 	}
 	indexed, pos := offsetEntry(entry.entry[:])
 	s.size.Store(size)
 	if err := s.checkNewest(s.data.file, ts, relative); err != nil {
-		return place{}, err
+		return entryPosition{}, err
 	}
 	first, err := s.entryAt(s.data.file, 0)
 	if err != nil {
-		return place{}, err
+		return entryPosition{}, err
 	}
 	e, err := s.entryAt(s.data.file, pos)
 	if err != nil {
-		return place{}, err
+		return entryPosition{}, err
 	}
 	if e.Magic >= 2 && e.LastOffset > s.base+indexed { // only a full scan can tell which is wrong
-		return place{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
+		return entryPosition{}, fmt.Errorf("%w: offset %d is not at byte %d", errIndex, s.base+indexed, pos)
 	}
 	s.offsets.reset(entry.number + 1)
 	s.maxTime.Store(ts)
 	s.writer.firstTime, s.writer.indexedTime, s.writer.maxTimeOffset = first.MaxTimestamp, ts, s.base+relative
-	return place{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
+	return entryPosition{pos: pos, size: e.Size, offset: e.BaseOffset}, nil
 }
 
 // checkNewest verifies the last entry of the time index: the batch at the relative offset must have timestamp ts.

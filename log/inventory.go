@@ -208,8 +208,8 @@ func (r *recovery) fileSize(base int64) (int64, error) {
 }
 
 // fileEnd reads the headers of the segment at base, and returns the end of its last whole batch.
-func (r *recovery) fileEnd(base int64) (mark, error) {
-	end := mark{offset: base, segment: base}
+func (r *recovery) fileEnd(base int64) (logPosition, error) {
+	end := logPosition{offset: base, segment: base}
 	file, err := r.openRead(fileName(base, logExt))
 	if err != nil {
 		return end, err

@@ -35,8 +35,8 @@ type Log struct {
 	recovered, openedFile atomic.Bool
 	warnedFutureTimestamp atomic.Bool
 
-	end   markBox // log end offset; stored under mu
-	high  markBox // high watermark; stored under flush.Mutex
+	end   atomicPosition // log end offset; stored under mu
+	high  atomicPosition // high watermark; stored under flush.Mutex
 	start atomic.Int64
 	// tierMark is set while start may lie below the first segment. Stored under files.
 	tierMark atomic.Pointer[tierMark]

@@ -179,7 +179,7 @@ func TestRoll(t *testing.T) {
 		{"young by the clock", func() { c.advance(time.Minute); add(-1) }, 4},
 		{"old by the clock", func() { c.advance(time.Second); add(-1) }, 5},
 		{"too far for the index", func() {
-			l.end.store(mark{offset: l.list.Load().active().base + 1<<31, segment: l.end.load().segment, pos: l.end.load().pos})
+			l.end.store(logPosition{offset: l.list.Load().active().base + 1<<31, segment: l.end.load().segment, pos: l.end.load().pos})
 			add(-1)
 		}, 6},
 	} {

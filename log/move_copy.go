@@ -413,7 +413,7 @@ func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(
 	f.Unlock()
 	l.attach(commitLogOf(committer))
 	l.list.Store(&list)
-	l.end.store(mark{offset: l.end.load().offset, segment: list.active().base})
+	l.end.store(logPosition{offset: l.end.load().offset, segment: list.active().base})
 	for _, s := range old {
 		s.retire()
 	}

@@ -78,15 +78,15 @@ type recovery struct {
 
 	inv         *inventory
 	sizes       map[int64]int64 // the cache of fileSize
-	lastFileEnd mark            // the cache of cachedFileEnd
+	lastFileEnd logPosition     // the cache of cachedFileEnd
 
 	list        segments
-	end         int64      // the log end offset so far
-	visible     int64      // the high watermark had reached this: the recovery point, or a higher log start
-	high        mark       // the first batch boundary at or above visible, or else the log end
-	cut         bool       // a segment was truncated or removed, so the directory needs a sync
-	foundEpochs epochList  // storedEpochs, and those of the batches that were read
-	replayed    []*segment // their transaction indexes are built from their batches
+	end         int64       // the log end offset so far
+	visible     int64       // the high watermark had reached this: the recovery point, or a higher log start
+	high        logPosition // the first batch boundary at or above visible, or else the log end
+	cut         bool        // a segment was truncated or removed, so the directory needs a sync
+	foundEpochs epochList   // storedEpochs, and those of the batches that were read
+	replayed    []*segment  // their transaction indexes are built from their batches
 
 	redo   *commitlog.Replay // the appends in the commit log above the recovery point
 	redone int               // how many of its entries are in the segments
@@ -183,7 +183,7 @@ func (r *recovery) publish(start int64) {
 	s := r.list.active()
 	list := r.list // a pointer into r would keep it and its inventory for the life of the log
 	r.Log.list.Store(&list)
-	end := mark{offset: r.end, segment: s.base, pos: s.size.Load()}
+	end := logPosition{offset: r.end, segment: s.base, pos: s.size.Load()}
 	r.Log.end.store(end)
 	r.start.Store(start)
 	r.flush.syncedAt = end
@@ -196,20 +196,20 @@ func (r *recovery) publish(start int64) {
 }
 
 // publishWatermarks sets the durable end and the high watermark of a log that ends at end.
-func (r *recovery) publishWatermarks(end mark) {
+func (r *recovery) publishWatermarks(end logPosition) {
 	durable, start := r.high, r.localStart()
 	switch {
 	case r.cleanStop || r.cfg.Load().FlushMessages > 1:
 		durable = end
 	case r.replicated && r.fastBoot:
-		durable = r.list.unplaced(max(r.synced.Load(), start)) // a fast boot has not read the batches there
+		durable = r.list.unresolvedPosition(max(r.synced.Load(), start)) // a fast boot has not read the batches there
 	}
 	high := durable
 	if r.replicated {
 		r.flush.limit = max(min(r.committed, end.offset), start)
 		r.limited.Store(true)
 		if r.flush.limit < durable.offset {
-			high = r.list.unplaced(r.flush.limit)
+			high = r.list.unresolvedPosition(r.flush.limit)
 		}
 	}
 	r.setDurable(durable)

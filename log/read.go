@@ -68,7 +68,7 @@ func (l *Log) read(list segments, offset int64, checkBytes int, limit ReadLimit)
 }
 
 // bound returns where a read up to limit ends. For ToLastStable that is the oldest open transaction's first batch.
-func (l *Log) bound(limit ReadLimit) mark {
+func (l *Log) bound(limit ReadLimit) logPosition {
 	switch limit {
 	case ToLogEnd:
 		return l.end.load()
@@ -79,13 +79,13 @@ func (l *Log) bound(limit ReadLimit) mark {
 	}
 	high := l.high.load()
 	if open := l.firstUnstable(); limit == ToLastStable && open < high.offset {
-		return l.list.Load().unplaced(open)
+		return l.list.Load().unresolvedPosition(open)
 	}
 	return high
 }
 
 // endBelow returns the file position in s at which a read up to bound ends.
-func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
+func (s *segment) endBelow(bound logPosition, file vfs.File) (int64, error) {
 	end := s.size.Load()
 	switch {
 	case bound.segment != s.base:
@@ -101,7 +101,7 @@ func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 }
 
 // slice returns the part of s from the batch that holds check.offset up to bound, or an empty slice.
-func (s *segment) slice(check readCheck, bound mark) (Slice, error) {
+func (s *segment) slice(check readCheck, bound logPosition) (Slice, error) {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {
@@ -118,12 +118,12 @@ func (s *segment) slice(check readCheck, bound mark) (Slice, error) {
 }
 
 // locate returns the first batch of a slice, whose size is 0 if there is none, and the position of the slice's end.
-func (s *segment) locate(file vfs.File, check readCheck, bound mark) (first place, end int64, err error) {
+func (s *segment) locate(file vfs.File, check readCheck, bound logPosition) (first entryPosition, end int64, err error) {
 	if end, err = s.endBelow(bound, file); err != nil {
-		return place{}, 0, err
+		return entryPosition{}, 0, err
 	}
 	if first, err = s.searchForOffsetOrEnd(file, check.offset, end); err != nil {
-		return place{}, 0, err
+		return entryPosition{}, 0, err
 	}
 	intact, err := check.run(file, first)
 	return first, min(end, intact), err

@@ -28,7 +28,7 @@ func (r *recovery) loadAll(logStart int64) error {
 		for _, s := range r.list {
 			s.retire()
 		}
-		r.list, r.high, r.cleanStop, r.headersOnly, r.foundEpochs = nil, mark{}, false, false, r.storedEpochs
+		r.list, r.high, r.cleanStop, r.headersOnly, r.foundEpochs = nil, logPosition{}, false, false, r.storedEpochs
 		err = r.readSegments()
 	}
 	if r.lostUpTo(r.recoveryPoint) && r.salvagesCheckpointed() {
@@ -118,7 +118,7 @@ func (r *recovery) recoverSegment(i int) (damage, err error) {
 	if damage, err = r.load(s); err == nil && len(r.redo.Entries) > 0 {
 		var extended bool
 		if extended, err = r.replayCommitLog(s); extended {
-			damage, err = r.loadFrom(s, place{pos: s.size.Load(), offset: r.end})
+			damage, err = r.loadFrom(s, entryPosition{pos: s.size.Load(), offset: r.end})
 		}
 	}
 	if err == nil && r.headersOnly && !r.fastBoot {
@@ -147,7 +147,7 @@ func (r *recovery) load(s *segment) (damage, err error) {
 	return r.loadFrom(s, from)
 }
 
-func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
+func (r *recovery) loadFrom(s *segment, from entryPosition) (damage, err error) {
 	size, err := s.data.file.Size()
 	if err != nil {
 		return nil, err
@@ -203,8 +203,8 @@ func (r *recovery) addBatch(s *segment, scan *scanner) error {
 
 // noteHighWatermark advances r.high to the current end of s, until it has reached r.visible.
 func (r *recovery) noteHighWatermark(s *segment) {
-	if r.high.offset < r.visible || r.high == (mark{}) {
-		r.high = mark{offset: r.end, segment: s.base, pos: s.size.Load()}
+	if r.high.offset < r.visible || r.high == (logPosition{}) {
+		r.high = logPosition{offset: r.end, segment: s.base, pos: s.size.Load()}
 	}
 }
 
@@ -355,7 +355,7 @@ func (r *recovery) startEmpty(base int64) error {
 		return err
 	}
 	r.flush.parent = r.inv.made
-	r.list, r.end, r.high = segments{s}, base, mark{offset: base, segment: base}
+	r.list, r.end, r.high = segments{s}, base, logPosition{offset: base, segment: base}
 	return nil
 }
 

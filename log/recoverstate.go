@@ -65,7 +65,7 @@ func (r *recovery) lacksFirstEpoch() (lacks bool) {
 
 // entries visits the entries from offset from to the log end.
 func (r *recovery) entries(from int64, visit func(*scanner, vfs.File) (bool, error)) error {
-	bound := mark{offset: math.MaxInt64}
+	bound := logPosition{offset: math.MaxInt64}
 	for _, s := range r.list[max(r.list.find(from), 0):] {
 		if err := s.loadIndexes(); err != nil {
 			return err

@@ -286,7 +286,7 @@ func (s *segment) planRun(b []byte, epochs epochList, now int64) (size int, _ ep
 // publishes the new end. Log.mu must be held.
 func (f *Follower) accountRun(s *segment, b []byte, now int64, deferred bool) {
 	l, expiredBelow := f.log, f.expiredBelow.Load()
-	end := mark{segment: s.base, pos: s.size.Load()}
+	end := logPosition{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
 		s.addToIndexes(end.pos, &e)

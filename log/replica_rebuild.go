@@ -139,9 +139,9 @@ func (l *Log) adopt(from *Log) error {
 	l.damage.unproven.Store(nil)
 	l.tierMark.Store(from.tierMark.Load())
 	l.flush.limit = high
-	l.high.store(list.unplaced(high))
+	l.high.store(list.unresolvedPosition(high))
 	l.flush.Unlock()
-	l.publishSegments(list, mark{offset: from.EndOffset(), segment: active.base, pos: active.size.Load()})
+	l.publishSegments(list, logPosition{offset: from.EndOffset(), segment: active.base, pos: active.size.Load()})
 	l.purges.add(from.EndOffset(), nil)
 	l.setEpochsInMemory(from.epochs())
 	l.snapshots = snapshotList{offsets: from.snapshots.offsets}

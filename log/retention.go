@@ -156,7 +156,7 @@ func (s *segment) verifyMaxTimestamp(ctx context.Context) error {
 		from += relative
 	}
 	wrong := false
-	err = s.scan(from, mark{offset: math.MaxInt64}, func(scan *scanner, _ vfs.File) (bool, error) {
+	err = s.scan(from, logPosition{offset: math.MaxInt64}, func(scan *scanner, _ vfs.File) (bool, error) {
 		wrong = scan.entry.MaxTimestamp > s.maxTime.Load()
 		return !wrong, ctx.Err()
 	})
@@ -208,7 +208,7 @@ type retentionPass struct {
 	now    int64
 	least  int64 // see earliestMs
 	list   *segments
-	end    mark
+	end    logPosition
 	high   int64
 	below  int     // the number of segments below the log start offset
 	newer  []int64 // for each segment, the bytes in those after it; nil without a limit on bytes

@@ -94,7 +94,7 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	}
 	list := append(slices.Clip(*l.list.Load()), s)
 	l.list.Store(&list)
-	l.end.store(mark{offset: base, segment: s.base})
+	l.end.store(logPosition{offset: base, segment: s.base})
 	if l.cfg.Load().FlushMessages > 1 {
 		l.markDirty() // the sealed segment holds a descriptor until a sync, which no append may request
 	}

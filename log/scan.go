@@ -146,7 +146,7 @@ func (s *scanner) check(size int) error {
 }
 
 // scan calls visit for each entry from the one that holds offset from up to bound, until visit returns false.
-func (s *segment) scan(from int64, bound mark, visit func(*scanner, vfs.File) (more bool, err error)) error {
+func (s *segment) scan(from int64, bound logPosition, visit func(*scanner, vfs.File) (more bool, err error)) error {
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 
 // searchForOffset returns the first entry below position end whose last offset is at least offset, or io.EOF. Like
 // Kafka, it looks up a nearby position in the sparse offset index, and scans the entry headers from there.
-func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, error) {
+func (s *segment) searchForOffset(file vfs.File, offset, end int64) (entryPosition, error) {
 	if s.seekPoints.Load() == nil {
 		if err := s.loadIndexes(); err != nil {
-			return place{}, err
+			return entryPosition{}, err
 		}
 	}
 	if at, ok := s.lastSearch.get(offset, end); ok {
@@ -29,18 +29,18 @@ func (s *segment) searchForOffset(file vfs.File, offset, end int64) (place, erro
 		err = scan.next()
 	}
 	if err != nil {
-		return place{}, s.damaged(&scan, err)
+		return entryPosition{}, s.damaged(&scan, err)
 	}
-	at := place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
+	at := entryPosition{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
 	s.lastSearch.set(offset, at)
 	return at, nil
 }
 
 // searchForOffsetOrEnd is searchForOffset, but returns an empty place at end instead of io.EOF.
-func (s *segment) searchForOffsetOrEnd(file vfs.File, offset, end int64) (place, error) {
+func (s *segment) searchForOffsetOrEnd(file vfs.File, offset, end int64) (entryPosition, error) {
 	at, err := s.searchForOffset(file, offset, end)
 	if err == io.EOF {
-		return place{pos: end}, nil
+		return entryPosition{pos: end}, nil
 	}
 	return at, err
 }
@@ -92,17 +92,17 @@ func (s *segment) lookupInIndex(offset, end int64) (int64, error) {
 type lastSearch struct {
 	mu     sync.Mutex
 	offset int64
-	found  place // its size is 0 before the first read
+	found  entryPosition // its size is 0 before the first read
 }
 
 // get returns the cached result if it is for offset and lies below position end.
-func (c *lastSearch) get(offset, end int64) (place, bool) {
+func (c *lastSearch) get(offset, end int64) (entryPosition, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.found, c.offset == offset && c.found.size > 0 && c.found.pos+int64(c.found.size) <= end
 }
 
-func (c *lastSearch) set(offset int64, found place) {
+func (c *lastSearch) set(offset int64, found entryPosition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.offset, c.found = offset, found

@@ -127,7 +127,7 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 			}
 			if !yield(h, nil) {
 				if s.seg != nil && h.Pos > s.Pos && h.BaseOffset == next {
-					s.seg.lastSearch.set(next, place{pos: h.Pos, size: h.Size, offset: next})
+					s.seg.lastSearch.set(next, entryPosition{pos: h.Pos, size: h.Size, offset: next})
 				}
 				return
 			}

@@ -94,7 +94,7 @@ func (l *Log) Commit(wait bool) {
 }
 
 // publishEnd moves the log end to end, after b was written to s, and offers b to the commit log. Log.mu must be held.
-func (l *Log) publishEnd(s *segment, end mark, b []byte, deferred bool) {
+func (l *Log) publishEnd(s *segment, end logPosition, b []byte, deferred bool) {
 	// size is stored first, so that a reader who sees the new log end finds its bytes.
 	s.size.Store(end.pos)
 	f := &l.flush
@@ -134,7 +134,7 @@ func firstEntry(b []byte, end int64) (size int, next int64) {
 }
 
 // backlog returns how many bytes of the active segment, which ends at end, are not durable. f must be locked.
-func (f *flushState) backlog(end mark) int64 {
+func (f *flushState) backlog(end logPosition) int64 {
 	if f.durable.segment != end.segment {
 		return end.pos
 	}
@@ -171,7 +171,7 @@ func (l *Log) beginClosingGaps() {
 
 // closeGaps is called when that sync has made the log durable up to end. It returns the durable end, which a waiting
 // receipt of the commit log may put beyond end. flush must be locked.
-func (l *Log) closeGaps(end mark) mark {
+func (l *Log) closeGaps(end logPosition) logPosition {
 	g := &l.flush.gaps
 	g.closed = g.syncing
 	if c := l.commitLog.Load(); c != nil {
@@ -179,7 +179,7 @@ func (l *Log) closeGaps(end mark) mark {
 	}
 	if r := g.waiting; r.Tag <= g.closed {
 		if g.waiting = (commitlog.Receipt{}); r.Offset > end.offset {
-			return mark{offset: r.Offset, segment: r.Segment, pos: r.Position}
+			return logPosition{offset: r.Offset, segment: r.Segment, pos: r.Position}
 		}
 	}
 	return end
@@ -198,7 +198,7 @@ func (c *commitOwner) Committed(r commitlog.Receipt, durable bool) {
 	case r.Tag > f.gaps.closed:
 		f.gaps.waiting = r
 	default:
-		f.highRose = l.raiseDurable(mark{offset: r.Offset, segment: r.Segment, pos: r.Position}) || f.highRose
+		f.highRose = l.raiseDurable(logPosition{offset: r.Offset, segment: r.Segment, pos: r.Position}) || f.highRose
 	}
 	f.Unlock()
 }

@@ -54,7 +54,7 @@ type flushState struct {
 	files     []commit.Syncer // reused for Target.Files
 	collected int64           // Log.written when the last sync began
 
-	syncedAt mark // the recovery point with its position, if their offsets are equal
+	syncedAt logPosition // the recovery point with its position, if their offsets are equal
 
 	gaps gaps
 	// highRose is set when the commit log has raised the high watermark, until the waiters are woken.
@@ -244,7 +244,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 		_ = l.setOffline(err) // it logs the error, and the next append returns it
 		return false
 	}
-	end := mark{offset: t.Offset, segment: t.Segment, pos: t.Position}
+	end := logPosition{offset: t.Offset, segment: t.Segment, pos: t.Position}
 	if end.offset > l.synced.Load() {
 		l.advanceSyncPoint(end)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // advanceSyncPoint records that the segments are synced up to end. It runs while no other sync can.
-func (l *Log) advanceSyncPoint(end mark) {
+func (l *Log) advanceSyncPoint(end logPosition) {
 	c := l.commitLog.Load()
 	if c == nil || end.offset == 0 {
 		return
@@ -22,7 +22,7 @@ func (l *Log) advanceSyncPoint(end mark) {
 // cannot hide that the segment existed.
 type firstSyncPoint struct {
 	log *Log
-	end mark
+	end logPosition
 }
 
 func (s *firstSyncPoint) Sync() error {
@@ -30,7 +30,7 @@ func (s *firstSyncPoint) Sync() error {
 	return nil
 }
 
-func (l *Log) advanceSyncPointDurably(end mark) {
+func (l *Log) advanceSyncPointDurably(end logPosition) {
 	l.advanceSyncPoint(end)
 	if c := l.commitLog.Load(); c != nil {
 		c.FlushSyncPoint()
@@ -39,7 +39,7 @@ func (l *Log) advanceSyncPointDurably(end mark) {
 
 // needsFirstSyncPoint reports whether a sync up to end is the first with records of its segment, or of the one that a
 // roll has just sealed. flush must be locked.
-func (l *Log) needsFirstSyncPoint(end mark) bool {
+func (l *Log) needsFirstSyncPoint(end logPosition) bool {
 	c, last := l.commitLog.Load(), l.flush.syncedAt
 	if c == nil || last.segment == end.segment && last.pos > 0 && last.offset == l.synced.Load() {
 		return false

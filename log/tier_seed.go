@@ -139,7 +139,7 @@ func (t tier) Seed(s tierlog.Seed) error {
 // continueAt replaces the segment of an empty log with one at next. That is created last, because Open discards the
 // other files of a log that has no segment. It runs inside changeFiles.
 func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
-	l.lowerOffsets(mark{})
+	l.lowerOffsets(logPosition{})
 	if err := l.removeSynced(*l.list.Load()); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
 	l.firstOpen.Store(m.start) // until the open transactions are loaded, none of the records count as stable
 	l.tierMark.Store(m)
 	l.start.Store(m.start)
-	l.publishSegments(segments{s}, mark{offset: next, segment: next})
+	l.publishSegments(segments{s}, logPosition{offset: next, segment: next})
 	l.snapshots = snapshotList{offsets: []int64{next}}
 	return l.reloadProducers()
 }

@@ -99,7 +99,7 @@ func retryQuery(l *Log, query func(segments) (TimestampOffset, bool, error)) (Ti
 type timeQuery struct {
 	ts    int64
 	start int64
-	bound mark
+	bound logPosition
 	batch batch.Reader
 }
 

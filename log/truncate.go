@@ -41,11 +41,11 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 func (l *Log) startOver(offset int64) (err error) {
 	defer func() {
 		if err != nil {
-			l.lowerOffsets(mark{}) // any segment may be gone, so the checkpoints must promise nothing
+			l.lowerOffsets(logPosition{}) // any segment may be gone, so the checkpoints must promise nothing
 		}
 	}()
 	old := *l.list.Load()
-	at := mark{offset: offset, segment: offset}
+	at := logPosition{offset: offset, segment: offset}
 	l.lowerOffsets(at)
 	if l.tierMark.Load() != nil {
 		// Delete the first segment last. If a crash left only later ones, its records would be taken for remote.
@@ -127,7 +127,7 @@ func (l *Log) changeFiles(allowed, f func() error) error {
 
 // reserveCut writes the buffered index entries of the segment that holds cut, so that a full disk stops a truncation
 // before it has changed anything. It runs inside changeFiles.
-func (l *Log) reserveCut(cut mark) error {
+func (l *Log) reserveCut(cut logPosition) error {
 	list := *l.list.Load()
 	s := list[list.find(cut.segment)]
 	err := errors.Join(s.offsets.seal(), s.times.seal())
@@ -142,7 +142,7 @@ func (l *Log) reserveCut(cut mark) error {
 
 // truncate makes cut the end of the log. A crash midway leaves a log that is truncated less, or whose indexes are
 // incomplete. It runs inside changeFiles.
-func (l *Log) truncate(cut mark) error {
+func (l *Log) truncate(cut logPosition) error {
 	list := *l.list.Load()
 	i := list.find(cut.segment)
 	old := list[i]
@@ -185,7 +185,7 @@ func (l *Log) truncate(cut mark) error {
 
 // lowerOffsets moves the recovery point, the durable end and the high watermark down to at. It precedes a truncation,
 // so that the records that will be truncated are not read, reported or checkpointed.
-func (l *Log) lowerOffsets(at mark) {
+func (l *Log) lowerOffsets(at logPosition) {
 	f := &l.flush
 	f.Lock()
 	defer f.Unlock()
@@ -203,7 +203,7 @@ func (l *Log) lowerOffsets(at mark) {
 }
 
 // publishSegments replaces the segment list after a truncation or a rebuild. The segments must be synced up to end.
-func (l *Log) publishSegments(list segments, end mark) {
+func (l *Log) publishSegments(list segments, end logPosition) {
 	l.list.Store(&list)
 	l.end.store(end)
 	f := &l.flush
@@ -222,7 +222,7 @@ func (l *Log) publishSegments(list segments, end mark) {
 
 // cutPoint returns the end of the last batch that lies wholly below offset. After compaction that can be well below
 // offset, and it is where recovery would find the log end.
-func (l *Log) cutPoint(offset int64) (mark, error) {
+func (l *Log) cutPoint(offset int64) (logPosition, error) {
 	list := *l.list.Load()
 	i := max(list.find(offset), 0)
 	cut, err := list[i].cutPoint(offset)
@@ -238,8 +238,8 @@ func (l *Log) cutPoint(offset int64) (mark, error) {
 }
 
 // cutPoint returns the end of the last batch of s that lies wholly below offset, or the start of s.
-func (s *segment) cutPoint(offset int64) (mark, error) {
-	l, cut := s.log, mark{offset: s.base, segment: s.base}
+func (s *segment) cutPoint(offset int64) (logPosition, error) {
+	l, cut := s.log, logPosition{offset: s.base, segment: s.base}
 	if err := s.loadIndexes(); err != nil {
 		return cut, err
 	}

@@ -145,7 +145,7 @@ func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err e
 		if err := s.loadIndexes(); err != nil {
 			return nil, err
 		}
-		if err := s.scan(from, mark{offset: below}, visit); err != nil {
+		if err := s.scan(from, logPosition{offset: below}, visit); err != nil {
 			return nil, err
 		}
 		below = from
