@@ -2,6 +2,7 @@ package log
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -83,6 +84,24 @@ func TestTxnIndexIsNotTrusted(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A list that ended at the damage would let read_committed consumers see aborted records.
+func TestTxnIndexDamagedAfterItsCheck(t *testing.T) {
+	o, m := txnLog(t, true)
+	l := mustOpen(t, o)
+	m.checkTransactions(l)
+	harmFiles(t, o, txnExt, func(t *testing.T, f vfs.File, size int64, _ []byte) {
+		_, err := f.WriteAt([]byte{0xff}, size-txnEntrySize)
+		must(t, err)
+	})
+	if aborted, err := l.AbortedIn(l.StartOffset(), l.EndOffset()); !errors.Is(err, errTxnEntry) {
+		t.Errorf("%d aborted transactions, error %v", len(aborted), err)
+	}
+	must(t, l.Close())
+	l = mustOpen(t, reopened(o, l, true))
+	m.checkTransactions(l)
+	must(t, l.Close())
 }
 
 func checkTxnHints(t *testing.T, o Options, m *crashModel, before map[string][]byte) {

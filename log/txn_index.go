@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -130,10 +131,11 @@ func (x *segmentIndex) between(t *indexTail, from, to int64, out []AbortedTxn) (
 	if err != nil {
 		return out, false, err
 	}
+	var damaged error
 	err = x.visit(t, at.number+1, func(b []byte) bool {
-		a, decodeErr := decodeAborted(b)
-		if decodeErr != nil {
-			err, done = fmt.Errorf("%s: %w", x.seg.path(x.ext), decodeErr), true
+		a, err := decodeAborted(b)
+		if err != nil {
+			damaged = fmt.Errorf("%s: %w; restart the broker, which rebuilds the file", x.seg.path(x.ext), err)
 			return false
 		}
 		if a.FirstOffset < to {
@@ -142,7 +144,7 @@ func (x *segmentIndex) between(t *indexTail, from, to int64, out []AbortedTxn) (
 		done = a.LastStableOffset >= to
 		return !done
 	})
-	return out, done, err
+	return out, done, cmp.Or(err, damaged)
 }
 
 // visit calls f for the entries of t from number from on, until f returns false.
