@@ -55,8 +55,6 @@ type Other struct {
 	Kind string
 }
 
-const cleanerCheckpoint = "cleaner-offset-checkpoint"
-
 // IdentityOf reads meta.properties in dir. One that is not there has no ids and the version -1.
 func IdentityOf(fsys vfs.FS, dir string) (Identity, error) {
 	name := filepath.Join(dir, metaFile)
@@ -88,17 +86,7 @@ func Look(fsys vfs.FS, dir string) (*Survey, error) {
 		return nil, err
 	}
 	s.RecoveryPoints, s.HighWatermarks, s.LogStarts = set[recoveryPoints], set[highWatermarks], set[logStarts]
-	b, ok, err := readIfThere(fsys, filepath.Join(dir, cleanerCheckpoint), maxCheckpointSize)
-	if err == nil && ok && len(b) > 0 { // Kafka 2.8 makes it empty
-		cleaned, bad := parseCheckpoint(b)
-		if bad != nil {
-			ignore(filepath.Join(dir, cleanerCheckpoint), bad)
-		}
-		s.Cleaned = cleaned
-	}
-	if err != nil {
-		return nil, fmt.Errorf("reading a checkpoint: %w", err)
-	}
+	s.Cleaned = set[cleanOffsets]
 	return s, s.lookAtDirectories(fsys)
 }
 
