@@ -61,11 +61,9 @@ type Config struct {
 type Broker struct {
 	// From Config.
 	conf     *config.Server // the static settings as they were at the start; settings has those in effect
-	version  string
+	options  Config
 	fs       *diskwatch.FS
 	now      func() time.Time // this machine's clock, for logins, logs and durations
-	listener net.Listener
-	progress func(step string)
 	testHook testhook.Hook
 
 	// Built by New. The parts that only requests and other parts need are built by Start, and are in services.
@@ -105,11 +103,9 @@ func New(c Config) (*Broker, error) {
 	}
 	b := &Broker{
 		conf:     conf,
-		version:  c.Version,
+		options:  c,
 		fs:       diskwatch.New(cmp.Or(c.FS, vfs.OS()), conf.LogDirs, conf.Disk.StallTimeout),
 		now:      c.Now,
-		listener: c.Listener,
-		progress: c.Progress,
 		testHook: c.TestHook,
 		life:     newLifecycle(),
 	}

@@ -35,7 +35,7 @@ type Override struct {
 //
 // Reload also takes changed files with secrets at once, which otherwise takes about two seconds.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
-	layers = append(slices.Clip(layers), listenerLayer(b.listener))
+	layers = append(slices.Clip(layers), listenerLayer(b.options.Listener))
 	if b.quorum != nil {
 		layers = slices.Insert(layers, 0, b.quorum.Settings())
 	}

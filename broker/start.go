@@ -148,7 +148,7 @@ func (b *Broker) reportProgress(activity string) {
 	if b.monitor != nil {
 		b.monitor.Starting(activity)
 	}
-	if b.progress != nil {
-		b.progress(activity)
+	if b.options.Progress != nil {
+		b.options.Progress(activity)
 	}
 }

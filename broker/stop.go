@@ -166,8 +166,8 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.server != nil {
 		keep("closing connections", b.server.Shutdown(ctx))
 	}
-	if b.listener != nil {
-		_ = b.listener.Close() // the server has closed it, unless it was never used
+	if b.options.Listener != nil {
+		_ = b.options.Listener.Close() // the server has closed it, unless it was never used
 	}
 	if !b.conf.InCluster() {
 		keep("storing the last moment", b.life.backups.Flush(ctx)) // after the last response

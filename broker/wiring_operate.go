@@ -38,7 +38,7 @@ func (b *Broker) monitorConfig() monitoring.Config {
 	return monitoring.Config{
 		Address:   b.conf.MetricsListener,
 		MaxSeries: int(b.conf.MetricsMaxSeries),
-		Version:   b.version,
+		Version:   b.options.Version,
 		Logger:    b.logger,
 		Now:       b.clock.Now,
 	}
@@ -66,7 +66,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	recorder, reporter := inspect.Register(questions, inspect.Parts{
 		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),
-		Version:       b.version,
+		Version:       b.options.Version,
 		Settings:      b.settings.Current,
 		Now:           b.clock.Now,
 		MachineNow:    b.now,

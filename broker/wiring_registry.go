@@ -19,7 +19,7 @@ func (b *Broker) startRegistry(_ context.Context, s *services) error {
 	b.onStop(schemas.Stop)
 	s.registry = registry.New(registry.Config{
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
-		ClusterID: b.ClusterID(), Version: b.version,
+		ClusterID: b.ClusterID(), Version: b.options.Version,
 	})
 	ambiguities := registry.NewAmbiguities(s.registry, b.logger)
 	b.checks.Add(ambiguities.Problems)

@@ -226,8 +226,8 @@ func listenerLayer(l net.Listener) config.Layer {
 
 // bind returns Config.Listener for its address, and binds any other.
 func (b *Broker) bind(address string) (net.Listener, error) {
-	if b.listener != nil && b.listener.Addr().String() == address {
-		return b.listener, nil
+	if b.options.Listener != nil && b.options.Listener.Addr().String() == address {
+		return b.options.Listener, nil
 	}
 	return b.listeners.Hosts().Listen(context.Background(), "tcp", address)
 }

@@ -23,7 +23,7 @@ func (b *Broker) startBackup(_ context.Context, s *services) error {
 		Transactions: s.coordinators.txns, Settings: b.conf, Current: b.settings.Current, ClusterID: b.ClusterID(),
 		Questions: s.inspection.questions, Asking: b.newRelay(), Now: b.clock.Now,
 		Earliest: s.controlPlane.compared.BackupTime, Retention: s.controlPlane.compared.BackupRetention,
-		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket, Progress: b.progress,
+		Jobs: b.jobs, Logger: b.logger, Bucket: s.tiered.bucket, Progress: b.options.Progress,
 		RefuseWrites: s.server.turnAway.RefuseWrites, CloseHTTP: b.http.Shutdown,
 	}
 	if b.quorum != nil {
