@@ -27,11 +27,13 @@ build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
 # use crashfs, or are in compat. An empty value selects the usual temporary directory.
 TEST_TMPDIR ?= $(shell test -w /dev/shm && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 2 * 1024 * 1024 { print "/dev/shm" }')
-# These packages hold only tests and their support. Inlining would take a third of the time to compile them.
-NO_INLINING = $(foreach pattern,.../integration testkit/...,'-gcflags=./broker/internal/$(pattern)=-dwarf=false -l')
+# These packages hold only tests and their support. Optimizing them would take half of the time to compile them.
+ONLY_TESTS = cmd/gregor/internal/command $(addprefix broker/internal/,.../integration testkit/conformance testkit/filefaults)
+UNOPTIMIZED = '-gcflags=./broker/internal/testkit/...=-dwarf=false -l' \
+	$(foreach pattern,$(ONLY_TESTS),'-gcflags=./$(pattern)=-dwarf=false -N -l')
 # To cache a result, go test resolves every path that the tests have opened, which can cost as much as running them.
 # -count=1 prevents that. Many tests wait for timers, so more packages run at once than there are cores.
-TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(NO_INLINING) \
+TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) \
 	$(if $(TEST_TMPDIR),-exec 'env TMPDIR=$(TEST_TMPDIR)')
 
 run: build ## Run the broker on 127.0.0.1:9092, with its console on 9308, its registry on 8081 and its data in ./gregor-data
@@ -91,7 +93,7 @@ race-core: race ## The same as race
 
 # Compiles what race links.
 race-build:
-	@go list -race -test -export -deps $(NO_INLINING) $(RACE) >/dev/null
+	@go list -race -test -export -deps $(UNOPTIMIZED) $(RACE) >/dev/null
 
 # Nobody runs this binary, so the compiler need not optimize it.
 cross: ## Check that gregor builds for macOS

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/problem/advice"
 )
@@ -30,7 +31,7 @@ func TestLoggedCommandsReachThisBroker(t *testing.T) {
 }
 
 func TestCommandsInErrorsRepeatTheConnection(t *testing.T) {
-	b, sh, file := clitest.StartBroker(t), shell{T: t}, t.TempDir()+"/client.properties"
+	b, sh, file := embedtest.StartBroker(t), shell{T: t}, t.TempDir()+"/client.properties"
 	sh.write(file, "client.id=a\n")
 	flags := " -b " + b.Addr() + " -F " + file
 	sh.expect(1, "group describe nobody"+flags, "(gregor group list"+flags+" shows")

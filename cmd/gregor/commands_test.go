@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
@@ -107,7 +108,7 @@ func TestNounsShareTheirVerbs(t *testing.T) {
 }
 
 func TestCommandsBelowTheirNouns(t *testing.T) {
-	b, sh := clitest.StartBroker(t), shell{T: t}
+	b, sh := embedtest.StartBroker(t), shell{T: t}
 	to := " -b " + b.Addr()
 	file := t.TempDir() + "/records"
 	sh.write(file, "k:hello\n")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 )
 
 func checkPrivate(t *testing.T, path string) {
@@ -47,7 +47,7 @@ func TestUserAddWritesAClientFile(t *testing.T) {
 }
 
 func TestProfiles(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	home := t.TempDir()
 	expect := func(variable string, code int, line, want string) {
 		t.Helper()

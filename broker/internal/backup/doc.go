@@ -7,6 +7,8 @@
 //	refill     brings back records that no replica of a running cluster has
 //	backupapi  answers gregor backup, and reads one topic of a moment
 //
+// Package offline tests all of these in running brokers.
+//
 // A backup is an index and the objects that it names. These never change, and later backups share them. The controller
 // makes the backups, and each leader uploads from its own logs.
 //

@@ -36,5 +36,5 @@
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
 //
-// Package integration tests all of these in running brokers.
+// Package server/integration tests all of these in running brokers.
 package core

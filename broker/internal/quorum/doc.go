@@ -13,7 +13,7 @@
 //
 // Beside them, admin serves Kafka's requests about the quorum, recovery restarts a cluster that has lost its majority,
 // and export moves the metadata to ZooKeeper. For tests, quorumtest runs nodes on a simulated network, and
-// integration tests clusters of whole brokers.
+// controlplane/integration tests clusters of whole brokers.
 //
 // The quorum needs the inter-broker listener, and the broker needs the quorum, so a [Node] starts before the rest of
 // the broker and stops after it. Clients are kept out in between.

@@ -8,7 +8,7 @@
 //	compare      parses stored schemas, and finds equal and incompatible ones
 //	rest         the routes, with their rights
 //	validation   checks the schema ids of produced records
-//	integration  tests all of these in running brokers
+//	Package records/integration tests all of these in running brokers.
 //
 // The formats are in internal/schema, and the HTTP listener is in operate/console.
 //

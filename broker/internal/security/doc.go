@@ -26,5 +26,5 @@
 // Beside these, passwordencoder encrypts the secrets that are set at run time, and javaregexp reads the patterns in
 // the rules for user names.
 //
-// Package integration tests all of these in running brokers.
+// Package server/integration tests all of these in running brokers.
 package security

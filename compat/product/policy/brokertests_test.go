@@ -12,16 +12,17 @@ import (
 // command compiles and analyzes every package between it and the broker once more.
 func TestTestsThatStartABrokerShareAPackage(t *testing.T) {
 	isBrokertest := func(imp *ast.ImportSpec) bool {
-		return importPath(imp) == "gregor/"+brokerAreas+"/testkit/brokertest"
+		return importPath(imp) == "gregor/"+brokerAreas+"/testkit/brokertest" ||
+			importPath(imp) == "gregor/"+commandAreas+"/clitest/embedtest"
 	}
 	starts, inside := map[string]string{}, map[string]string{} // a file for each folder
 	for _, f := range scan(t) {
 		switch dir := path.Dir(f.name); {
-		case !f.test || !within(dir, "broker/") || isTestSupport(dir):
-		case !strings.HasSuffix(f.syntax.Name.Name, "_test"):
-			inside[dir] = f.name
+		case !f.test || !withinAny(dir, "broker/", commandAreas) || isTestSupport(dir):
 		case slices.ContainsFunc(f.syntax.Imports, isBrokertest):
 			starts[dir] = f.name
+		case !strings.HasSuffix(f.syntax.Name.Name, "_test"):
+			inside[dir] = f.name
 		}
 	}
 	if len(starts) == 0 {

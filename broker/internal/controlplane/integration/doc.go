@@ -1,2 +1,3 @@
-// Package integration tests the controller, membership and changes of topics in running brokers. It has only tests.
+// Package integration tests the controller, membership, changes of topics and the built-in quorum in running brokers.
+// It has only tests. Several areas share it, because each such package links the whole broker.
 package integration

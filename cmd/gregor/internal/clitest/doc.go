@@ -1,2 +1,2 @@
-// Package clitest runs commands against an embedded broker. Only tests import it.
+// Package clitest runs commands in the process of a test, and embedtest gives them a broker. Only tests import them.
 package clitest

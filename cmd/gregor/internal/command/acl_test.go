@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/acl"
 )
 
@@ -13,7 +13,7 @@ const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.S
 func words(line string) []string { return strings.Fields(line) }
 
 func TestACLAddListDelete(t *testing.T) {
-	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
+	c := embedtest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
 	c.Prints("Dry run", words("add --user eve --operation all --cluster --dry-run")...)
 	c.Prints("Added 5 ACLs", words("add --user alice --producer --topic orders --transactional-id tx")...)
 	c.Prints("Added 3 ACLs", words("add --user User:CN=bob,O=Acme --consumer --topic ord --group b --prefix")...)
@@ -41,7 +41,7 @@ func TestACLAddListDelete(t *testing.T) {
 }
 
 func TestACLMistakes(t *testing.T) {
-	c := clitest.StartBroker(t).Command(acl.Command)
+	c := embedtest.StartBroker(t).Command(acl.Command)
 	for line, want := range map[string]string{
 		"list":                                             "has no authorizer",
 		"denied":                                           "has no authorizer",
@@ -67,7 +67,7 @@ func TestACLMistakes(t *testing.T) {
 }
 
 func TestACLWithAHostName(t *testing.T) {
-	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
+	c := embedtest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
 	for _, line := range []string{"add --user a --deny --operation read,write --topic t --host db1", "list"} {
 		stdout, stderr, err := c.Run(words(line)...)
 		if err != nil || strings.Count(stdout, "db1") != 2 || strings.Count(stderr, "keep nobody out") != 1 {
@@ -78,7 +78,7 @@ func TestACLWithAHostName(t *testing.T) {
 }
 
 func TestACLExplain(t *testing.T) {
-	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
+	c := embedtest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
 	c.Output(words("add --user alice --operation write --topic orders")...)
 	c.Output(words("add --user alice --deny --operation all --topic ord --prefix --host 10.0.0.7")...)
 	const alice = "explain --user alice --topic orders --operation "
@@ -99,7 +99,7 @@ func TestACLExplain(t *testing.T) {
 }
 
 func TestACLDeniedNeedsTheRightToDescribe(t *testing.T) {
-	b := clitest.StartBroker(t, authorizer, "allow.everyone.if.no.acl.found=true")
+	b := embedtest.StartBroker(t, authorizer, "allow.everyone.if.no.acl.found=true")
 	c := b.Command(acl.Command)
 	c.Output(words("add --user alice --operation read --group billing\x1b")...)
 	for range 2 {

@@ -15,6 +15,7 @@ import (
 	oldyaml "go.yaml.in/yaml/v2"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/internal/admin/inventory"
@@ -23,7 +24,7 @@ import (
 
 // randomCluster is built and read through Kafka's and the registry's clients, so that it owes nothing to apply.
 type randomCluster struct {
-	*clitest.Broker
+	*embedtest.Broker
 	t        *testing.T
 	random   *rand.Rand
 	registry *sr.Client
@@ -31,7 +32,7 @@ type randomCluster struct {
 }
 
 func startRandomCluster(t *testing.T, seed uint64) *randomCluster {
-	b := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS;User:admin",
+	b := embedtest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS;User:admin",
 		"gregor.registry.listener=127.0.0.1:0", "gregor.http.behind.tls.proxy=true")
 	admin := kadm.UpsertSCRAM{User: "admin", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}
 	_, err := b.Admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{admin})
@@ -331,7 +332,7 @@ func withPasswords(t *testing.T, file string) string {
 
 func TestExportNamesWhatItsUserMayNotSee(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t, authorizer, "allow.everyone.if.no.acl.found=true",
+	b := embedtest.StartBroker(t, authorizer, "allow.everyone.if.no.acl.found=true",
 		"gregor.registry.listener=127.0.0.1:0", "gregor.http.behind.tls.proxy=true")
 	c := b.Command(apply.Command)
 	c.Stdin = `{topics: [{name: open}, {name: secret}], schemas: [{subject: secret-value, schema: '"int"'}],

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/cmd/gregor/internal/command/schemas"
@@ -40,7 +41,7 @@ quotas:
 `
 
 func startForApply(t *testing.T, state string) clitest.Command {
-	b := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS",
+	b := embedtest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS",
 		"gregor.registry.listener=127.0.0.1:0", "gregor.http.behind.tls.proxy=true")
 	c := b.Command(apply.Command)
 	c.Flags, c.Stdin = append(c.Flags, "--timeout", "2m"), state
@@ -161,7 +162,7 @@ func TestApplyChangesOnlyPasswordsThatDiffer(t *testing.T) {
 
 func TestApplyLeavesMirrorsAlone(t *testing.T) {
 	t.Parallel()
-	source, local := startWithOrders(t, "a"), clitest.StartBroker(t)
+	source, local := startWithOrders(t, "a"), embedtest.StartBroker(t)
 	link := local.Command(mirror.Command)
 	link.Output("create", "old", sourceFlag(t, "bootstrap.servers="+source.Addr()), "--topics", "orders", "--timeout=1m")
 	link.Output("status", "--wait", "1m")
@@ -177,7 +178,7 @@ func TestApplyLeavesMirrorsAlone(t *testing.T) {
 func TestApplyDoesNotMakeADeletedSchemaTheLatest(t *testing.T) {
 	t.Parallel()
 	const first, second = `{subject: s, schema: '"int"', compatibility: none}`, `{subject: s, schema: '"long"'}`
-	b := clitest.StartBroker(t, "gregor.registry.listener=127.0.0.1:0")
+	b := embedtest.StartBroker(t, "gregor.registry.listener=127.0.0.1:0")
 	c, registry := b.Command(apply.Command), b.Command(schemas.Command)
 	applies := func(want string, entries ...string) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/cluster"
 )
 
@@ -23,5 +24,5 @@ func TestMaintenanceAndPause(t *testing.T) {
 	command.Prints("not paused any more", "resume")
 	command.Prints(`"paused":false`, "status", "--format", "json")
 
-	clitest.StartBroker(t).Command(cluster.Command).Fails("this is a single broker", "pause")
+	embedtest.StartBroker(t).Command(cluster.Command).Fails("this is a single broker", "pause")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/command/consume"
@@ -33,7 +34,7 @@ func restoreTopic(s terminal.Streams) *cobra.Command {
 }
 
 // awaitMoment returns a time for --at, by which the backup has all changes so far.
-func awaitMoment(t *testing.T, b *clitest.TieredBroker) string {
+func awaitMoment(t *testing.T, b *embedtest.TieredBroker) string {
 	t.Helper()
 	began := time.Now()
 	for now := range time.Tick(50 * time.Millisecond) {
@@ -49,7 +50,7 @@ func awaitMoment(t *testing.T, b *clitest.TieredBroker) string {
 	return time.Now().Format(time.RFC3339Nano)
 }
 
-func wantRestored(t *testing.T, b *clitest.TieredBroker, topic, want string) {
+func wantRestored(t *testing.T, b *embedtest.TieredBroker, topic, want string) {
 	t.Helper()
 	var got []string
 	for line := range strings.Lines(b.Command(consume.Command).Output(topic, "--to", "end", "--format", "json")) {
@@ -68,7 +69,7 @@ func wantRestored(t *testing.T, b *clitest.TieredBroker, topic, want string) {
 func order(value string) *kgo.Record { return &kgo.Record{Topic: "orders", Value: []byte(value)} }
 
 func TestRestoreOneTopic(t *testing.T) {
-	b, ctx := clitest.StartTieredBroker(t, quickBackups), t.Context()
+	b, ctx := embedtest.StartTieredBroker(t, quickBackups), t.Context()
 	b.CreateTopic("orders", 1)
 	b.Produce(order("trimmed"), order("a"))
 	txn := b.Client(kgo.TransactionalID("x"))
@@ -111,7 +112,7 @@ func TestRestoreOneTopic(t *testing.T) {
 }
 
 func TestRestoreOneTopicNeedsRights(t *testing.T) {
-	b := clitest.StartTieredBroker(t, quickBackups, authorizer, "allow.everyone.if.no.acl.found=true")
+	b := embedtest.StartTieredBroker(t, quickBackups, authorizer, "allow.everyone.if.no.acl.found=true")
 	b.CreateTopic("orders", 2)
 	b.Produce(order("a"))
 	awaitMoment(t, b)
@@ -131,7 +132,7 @@ func TestRestoreOneTopicNeedsRights(t *testing.T) {
 }
 
 func TestBackupStatusAndVerify(t *testing.T) {
-	b := clitest.StartTieredBroker(t, quickBackups)
+	b := embedtest.StartTieredBroker(t, quickBackups)
 	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.backup.enable": new("false")}, "logs")
 	clitest.Check(t, err)
 	for _, topic := range []string{"orders", "tiered"} {
@@ -167,7 +168,7 @@ func TestBackupStatusAndVerify(t *testing.T) {
 }
 
 func TestWhatVerifyMissesIsStoredAgain(t *testing.T) {
-	b := clitest.StartTieredBroker(t, quickBackups)
+	b := embedtest.StartTieredBroker(t, quickBackups)
 	b.CreateTopic("orders", 1)
 	b.Produce(order("a"))
 	for _, pattern := range []string{"records/*", "*.index"} {
@@ -191,7 +192,7 @@ func TestWhatVerifyMissesIsStoredAgain(t *testing.T) {
 }
 
 func TestTopicIsRestoredAroundADamagedPackThatIsThenStoredAgain(t *testing.T) {
-	b := clitest.StartTieredBroker(t, quickBackups)
+	b := embedtest.StartTieredBroker(t, quickBackups)
 	b.CreateTopic("orders", 1)
 	var at string
 	for _, value := range []string{"first", "second", "third"} {
@@ -222,11 +223,11 @@ func TestTopicIsRestoredAroundADamagedPackThatIsThenStoredAgain(t *testing.T) {
 }
 
 func TestBackupThatIsOffOrNotContinuous(t *testing.T) {
-	off := clitest.StartBroker(t).Command(backup.Command)
+	off := embedtest.StartBroker(t).Command(backup.Command)
 	off.Fails("--backup URL", "status")
 	off.Fails("--backup URL", "verify")
 
-	b := clitest.StartTieredBroker(t, quickBackups, "gregor.backup.scope=tiered")
+	b := embedtest.StartTieredBroker(t, quickBackups, "gregor.backup.scope=tiered")
 	b.CreateTopic("orders", 1)
 	b.Produce(order("a"))
 	b.Offload("orders")
@@ -237,7 +238,7 @@ func TestBackupThatIsOffOrNotContinuous(t *testing.T) {
 }
 
 func TestScrubChecksTheBackup(t *testing.T) {
-	b := clitest.StartTieredBroker(t, quickBackups)
+	b := embedtest.StartTieredBroker(t, quickBackups)
 	b.CreateTopic("orders", 1)
 	b.Produce(&kgo.Record{Topic: "orders", Value: []byte("a")})
 	awaitMoment(t, b)

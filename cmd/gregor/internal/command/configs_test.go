@@ -3,12 +3,12 @@ package command_test
 import (
 	"testing"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/configs"
 )
 
 func TestConfigsSetAndShow(t *testing.T) {
-	b := clitest.StartBroker(t, "log.retention.ms=1000000")
+	b := embedtest.StartBroker(t, "log.retention.ms=1000000")
 	b.CreateTopic("orders", 1)
 	command := b.Command(configs.Command)
 	command.Previews("set", "log.retention.ms=2000000")
@@ -35,7 +35,7 @@ func TestConfigsSetAndShow(t *testing.T) {
 
 func TestConfigsGroup(t *testing.T) {
 	const limit = "share.delivery.count.limit"
-	command := clitest.StartBroker(t).Command(configs.Command)
+	command := embedtest.StartBroker(t).Command(configs.Command)
 	command.Prints(limit+" 5 3\nChanged 1 setting of group \"workers\"", "set", "-g", "workers", limit+"=3")
 	command.Prints("VALUE\n"+limit+" group 3\n", "show", "-g", "workers")
 	command.Fails("range 2 to 10", "set", "-g", "workers", limit+"=11")

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/apply"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/health"
@@ -53,7 +54,7 @@ func dangerousValues() map[string][]string {
 }
 
 func TestCommandsAndConsoleAgreeOnDangerousSettings(t *testing.T) {
-	b := clitest.StartBroker(t, "gregor.http.listener=127.0.0.1:0", "gregor.remote.url=file://"+t.TempDir(),
+	b := embedtest.StartBroker(t, "gregor.http.listener=127.0.0.1:0", "gregor.remote.url=file://"+t.TempDir(),
 		"gregor.archive.dir="+t.TempDir())
 	b.CreateTopic("target", 1)
 	command := b.Command(configs.Command)
@@ -109,7 +110,7 @@ func postForm(t *testing.T, address string, form url.Values) string {
 
 func TestUnsyncedTopicsAreReported(t *testing.T) {
 	const setting, warning = "flush.messages=9223372036854775807", "before they are synced"
-	b := clitest.StartBroker(t, "gregor.http.listener=127.0.0.1:0")
+	b := embedtest.StartBroker(t, "gregor.http.listener=127.0.0.1:0")
 	topics, check := b.Command(topic.Command), b.Command(health.Command)
 	_, stderr, err := topics.Run("create", "a", "b", "-c", setting)
 	if err != nil || !strings.Contains(stderr, warning) {
@@ -119,7 +120,7 @@ func TestUnsyncedTopicsAreReported(t *testing.T) {
 	if !strings.Contains(shown, warning) {
 		t.Errorf("the console does not ask: %s", shown)
 	}
-	link := clitest.StartBroker(t).Command(mirror.Command)
+	link := embedtest.StartBroker(t).Command(mirror.Command)
 	out, stderr, err := link.Run("create", "old", sourceFlag(t, "bootstrap.servers="+b.Addr()), "--topics", "a",
 		"--include-settings", "flush.messages", "--timeout=1m")
 	if err != nil || !strings.Contains(out+stderr, warning) {

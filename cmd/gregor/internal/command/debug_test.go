@@ -22,6 +22,7 @@ import (
 	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/debug"
 	"gregor/cmd/gregor/internal/command/mirror"
@@ -141,7 +142,7 @@ func plainLogin(user string) string {
 }
 
 func TestBundleMistakes(t *testing.T) {
-	addr := clitest.StartBroker(t).Addr()
+	addr := embedtest.StartBroker(t).Addr()
 	debugCommand(t, "-b", addr).Fails("exists", "bundle", clitest.WriteFile(t, "precious"))
 	debugCommand(t, "-b", addr).Fails("cannot write", "bundle", filepath.Join(t.TempDir(), "absent", "bundle.zip"))
 	debugCommand(t, "-b", addr, "--cpu=2m").Fails("must be from 0 to 1m", "bundle")
@@ -169,7 +170,7 @@ func TestBundleWithoutAMajority(t *testing.T) {
 
 // olderBroker is a broker that lacks the questions of a bundle or, like Apache Kafka, all questions.
 type olderBroker struct {
-	*clitest.Broker
+	*embedtest.Broker
 	kafka bool
 }
 
@@ -189,7 +190,7 @@ func (b olderBroker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
 }
 
 func TestBundleOfOlderBrokers(t *testing.T) {
-	b := clitest.StartBroker(t, "node.id=1")
+	b := embedtest.StartBroker(t, "node.id=1")
 	for kafka, version := range map[bool]string{false: `"version"`, true: `"protocol_version"`} {
 		server, err := wire.New(wire.Config{
 			Handler: olderBroker{b, kafka}, NewBody: peers.NewBody,

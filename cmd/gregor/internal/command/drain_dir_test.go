@@ -10,6 +10,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/cluster"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/health"
@@ -19,7 +20,7 @@ import (
 
 func TestDrainLogDir(t *testing.T) {
 	old, other, spare := t.TempDir(), t.TempDir(), t.TempDir()
-	b := clitest.StartBroker(t, "log.dirs="+old+","+other+","+spare)
+	b := embedtest.StartBroker(t, "log.dirs="+old+","+other+","+spare)
 	c, transport := b.Command(cluster.Command), admin.Transport{Client: b.Client()}
 	c.Prints("0 partitions", "drain", "0", "--log-dir", spare)
 	b.CreateTopic("t", 4)
@@ -48,7 +49,7 @@ func TestDrainLogDir(t *testing.T) {
 	clitest.Check(t, b.Shutdown(t.Context()))
 	clitest.Check(t, os.Rename(filepath.Join(old, "gregor-meta.db"), filepath.Join(other, "gregor-meta.db")))
 	clitest.Check(t, os.RemoveAll(old))
-	b = clitest.StartBroker(t, "log.dirs="+other+","+spare)
+	b = embedtest.StartBroker(t, "log.dirs="+other+","+spare)
 	settings := b.Command(configs.Command)
 	if out := settings.Output("show", "--broker", "0"); !strings.Contains(out, "12345") || strings.Contains(out, changes.DirMoveRateKey) {
 		t.Errorf("want the broker's own setting and no throttle:\n%s", out)
@@ -65,13 +66,13 @@ func TestDrainLogDir(t *testing.T) {
 
 	// A new disk at the same path is not cordoned.
 	clitest.Check(t, b.Shutdown(t.Context()))
-	b = clitest.StartBroker(t, "log.dirs="+other+","+old)
+	b = embedtest.StartBroker(t, "log.dirs="+other+","+old)
 	b.Command(cluster.Command).Prints("5 partitions", "drain", "0", "--log-dir", other)
 }
 
 func TestDrainLogDirWithAnOfflinePartition(t *testing.T) {
 	dir := t.TempDir()
 	leaveUnopenable(t, dir, os.Remove)
-	b := clitest.StartBroker(t, "log.dirs="+dir+","+t.TempDir())
+	b := embedtest.StartBroker(t, "log.dirs="+dir+","+t.TempDir())
 	b.Command(cluster.Command).Fails("may still be in "+dir, "drain", "0", "--log-dir", dir)
 }

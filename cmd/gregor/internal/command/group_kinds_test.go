@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/group"
 )
 
@@ -84,7 +85,7 @@ func TestShareGroup(t *testing.T) {
 
 func TestStreamsGroup(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t, "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0")
+	b := embedtest.StartBroker(t, "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0")
 	command, client := b.Command(group.Command), b.Client()
 	b.CreateTopic("orders", 2)
 	b.CreateTopic("keyed", 1)

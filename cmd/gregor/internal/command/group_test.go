@@ -9,12 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/group"
 )
 
 // startWithGroup returns a broker with three records in orders-0, of which group billing has read one, and none in orders-1.
-func startWithGroup(t *testing.T) (*clitest.Broker, clitest.Command) {
-	b := clitest.StartBroker(t)
+func startWithGroup(t *testing.T) (*embedtest.Broker, clitest.Command) {
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 2)
 	aged := func(hours time.Duration) *kgo.Record {
 		return &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-hours * time.Hour)}

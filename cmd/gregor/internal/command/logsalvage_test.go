@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/logfiles"
 )
@@ -15,7 +16,7 @@ import (
 // leaveUnopenable leaves the partition t-0 in dir with two records, and has damage change its segment. Only without the
 // manifest does that keep a partition with one replica from opening.
 func leaveUnopenable(t *testing.T, dir string, damage func(segment string) error) {
-	b := clitest.StartBroker(t, "log.dirs="+dir)
+	b := embedtest.StartBroker(t, "log.dirs="+dir)
 	b.CreateTopic("t", 1)
 	for _, value := range []string{"first", "second"} {
 		b.Produce(&kgo.Record{Topic: "t", Value: []byte(value)})
@@ -38,7 +39,7 @@ func TestLogSalvage(t *testing.T) {
 			c.Fails("no such file", "salvage", filepath.Join(dir, "t-1"))
 			c.Previews("salvage", partition)
 			startWithProblem := func(want ...string) {
-				b := clitest.StartBroker(t, "log.dirs="+dir)
+				b := embedtest.StartBroker(t, "log.dirs="+dir)
 				out, warnings, _ := b.Command(health.Command).Run()
 				contains(t, out+warnings, want...)
 				c.Fails("stop that process", "salvage", partition)
@@ -55,7 +56,7 @@ func TestLogSalvage(t *testing.T) {
 			c.Prints(lost, "salvage", dir, "--accept-loss")
 			c.Prints("Nothing to change", "salvage", partition, "--accept-loss")
 			next := &kgo.Record{Topic: "t"}
-			clitest.StartBroker(t, "log.dirs="+dir).Produce(next)
+			embedtest.StartBroker(t, "log.dirs="+dir).Produce(next)
 			if next.Offset != 2 {
 				t.Errorf("the next record has offset %d, want 2", next.Offset)
 			}
@@ -65,7 +66,7 @@ func TestLogSalvage(t *testing.T) {
 
 func TestAcceptingALostMarkerNeedsForce(t *testing.T) {
 	dir := t.TempDir()
-	b := clitest.StartBroker(t, "log.dirs="+dir, "transaction.state.log.num.partitions=1")
+	b := embedtest.StartBroker(t, "log.dirs="+dir, "transaction.state.log.num.partitions=1")
 	b.CreateTopic("marker", 1)
 	b.CreateTopic("plain", 1)
 	client := b.Client(kgo.TransactionalID("id"))
@@ -82,7 +83,7 @@ func TestAcceptingALostMarkerNeedsForce(t *testing.T) {
 		clitest.Check(t, err)
 		clitest.Check(t, os.Truncate(segment, info.Size()-1))
 	}
-	clitest.Check(t, clitest.StartBroker(t, "log.dirs="+dir).Shutdown(t.Context()))
+	clitest.Check(t, embedtest.StartBroker(t, "log.dirs="+dir).Shutdown(t.Context()))
 
 	c := clitest.Command{T: t, Build: logfiles.Command}
 	c.Fails("a transaction of marker-0", "salvage", dir, "--accept-loss", "--yes")

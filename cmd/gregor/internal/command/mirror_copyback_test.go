@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/mirror"
 )
 
@@ -23,7 +24,7 @@ func TestCopyBackWithATransactionThatWasOpen(t *testing.T) {
 		{end: kgo.TryCommit, says: "but the source has committed it", want: "a open b c", group: 4},
 		{uncopied: true, end: kgo.TryCommit, says: "that this cluster lacks", want: "a open open"},
 	} {
-		source, local := startWithOrders(t, "a"), clitest.StartBroker(t)
+		source, local := startWithOrders(t, "a"), embedtest.StartBroker(t)
 		c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
 		c.Flags = append(c.Flags, "--timeout=1m")
 		open := source.Client(kgo.TransactionalID("open"))
@@ -59,7 +60,7 @@ func TestCopyBackWithATransactionThatWasOpen(t *testing.T) {
 }
 
 func TestMirrorVerifyAcceptsAnOldPrimarysMarker(t *testing.T) {
-	primary, standby := startWithOrders(t, "a"), clitest.StartBroker(t)
+	primary, standby := startWithOrders(t, "a"), embedtest.StartBroker(t)
 	open := primary.Client(kgo.TransactionalID("open"))
 	clitest.Check(t, open.BeginTransaction())
 	clitest.Check(t, open.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())

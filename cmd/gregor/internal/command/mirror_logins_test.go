@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/internal/login/oauthclient"
 	"gregor/internal/testkit/certtest"
@@ -32,11 +33,11 @@ import (
 const rightSecret, wrongSecret = "right-hush", "wrong-hush"
 
 // expectLogin checks that create finds a wrong secret, and that records are copied with the right one.
-func expectLogin(t *testing.T, source *clitest.Broker, settings string) {
+func expectLogin(t *testing.T, source *embedtest.Broker, settings string) {
 	t.Helper()
 	source.CreateTopic("orders", 1)
 	writeOrders(t, source, "a")
-	c := clitest.StartBroker(t, "password.encoder.secret=encoder").Command(mirror.Command)
+	c := embedtest.StartBroker(t, "password.encoder.secret=encoder").Command(mirror.Command)
 	c.Flags = append(c.Flags, "--timeout=1m")
 	_, _, err := c.Run("create", "old", sourceFlag(t, strings.ReplaceAll(settings, rightSecret, wrongSecret)), "--topics=.*")
 	if t.Log(err); err == nil || strings.Contains(err.Error(), "hush") {
@@ -50,12 +51,12 @@ func expectLogin(t *testing.T, source *clitest.Broker, settings string) {
 }
 
 // startWithOuterListener returns a broker with a second listener, and the address of that. It may advertise another.
-func startWithOuterListener(t *testing.T, protocol, advertised string, settings ...string) (*clitest.Broker, string) {
+func startWithOuterListener(t *testing.T, protocol, advertised string, settings ...string) (*embedtest.Broker, string) {
 	inner, outer := clitest.Listen(t), clitest.Listen(t)
 	inner.Close()
 	outer.Close()
 	listeners, addr := fmt.Sprintf("listeners=PLAINTEXT://%s,OUTER://", inner.Addr()), outer.Addr().String()
-	return clitest.StartBroker(t, append(settings, listeners+addr, "advertised."+listeners+cmp.Or(advertised, addr),
+	return embedtest.StartBroker(t, append(settings, listeners+addr, "advertised."+listeners+cmp.Or(advertised, addr),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTER:"+protocol, "log.retention.ms=-1")...), addr
 }
 
@@ -97,7 +98,7 @@ func TestMirrorLogins(t *testing.T) {
 
 // mockMSK checks the signature of a login, and passes all other requests to a broker.
 type mockMSK struct {
-	*clitest.Broker
+	*embedtest.Broker
 	file string // a client's settings, up to the options of the login module
 
 	mu     sync.Mutex
@@ -146,11 +147,11 @@ func TestMirrorRenewsTheBrokersKeys(t *testing.T) {
 	msk, path := startMSK(t), clitest.WriteFile(t, keys+rightSecret)
 	msk.CreateTopic("orders", 1)
 	create := []string{"create", "old", sourceFlag(t, msk.file+`awsBrokerCredentials="true";`), "--topics=.*", "--timeout=1m"}
-	_, _, err := clitest.StartBroker(t).Command(mirror.Command).Run(create...)
+	_, _, err := embedtest.StartBroker(t).Command(mirror.Command).Run(create...)
 	if !strings.Contains(fmt.Sprint(err), "start every broker with gregor.mirror.aws.credentials") {
 		t.Fatalf("without the operator's consent: %v", err)
 	}
-	c := clitest.StartBroker(t, "gregor.mirror.aws.credentials="+path).Command(mirror.Command)
+	c := embedtest.StartBroker(t, "gregor.mirror.aws.credentials="+path).Command(mirror.Command)
 	c.Output(create...)
 	clitest.Check(t, os.WriteFile(path, []byte(keys+"next"), 0o600))
 	msk.rotate("next")

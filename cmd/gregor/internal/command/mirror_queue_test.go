@@ -7,12 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/cmd/gregor/internal/command/queue"
 )
 
-func moveAll(t *testing.T, from, to *clitest.Broker, flags ...string) {
+func moveAll(t *testing.T, from, to *embedtest.Broker, flags ...string) {
 	t.Helper()
 	c, file := to.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+from.Addr())
 	c.Output(append([]string{"create", "old", file, "--topics=.*", "--timeout=1m"}, flags...)...)
@@ -21,7 +22,7 @@ func moveAll(t *testing.T, from, to *clitest.Broker, flags ...string) {
 
 func TestReplaysGoOnAfterMoves(t *testing.T) {
 	t.Parallel()
-	first, second := clitest.StartBroker(t), clitest.StartBroker(t)
+	first, second := embedtest.StartBroker(t), embedtest.StartBroker(t)
 	first.Command(queue.Command).Output("create", "jobs", "-p2")
 	first.Produce(&kgo.Record{Topic: "jobs", Partition: 1, Value: []byte("original")}, deadLetter("jobs", 7, "a"))
 	first.Command(queue.Command).Prints("Replayed 1 job ", "replay", "jobs")
@@ -46,7 +47,7 @@ func TestReplaysGoOnAfterMoves(t *testing.T) {
 
 func TestAQueueThatMovesWithoutItsGroupSkipsNoJob(t *testing.T) {
 	t.Parallel()
-	source, local := clitest.StartBroker(t), clitest.StartBroker(t)
+	source, local := embedtest.StartBroker(t), embedtest.StartBroker(t)
 	source.Command(queue.Command).Output("create", "jobs", "-p1")
 	source.CreateTopic("older", 1)
 	source.CreateTopic("dlq.older", 1)

@@ -15,12 +15,13 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/mirror/records"
 )
 
 // writeOrders writes records that differ only in their values, and returns them with their offsets.
-func writeOrders(t *testing.T, b *clitest.Broker, values ...string) []*kgo.Record {
+func writeOrders(t *testing.T, b *embedtest.Broker, values ...string) []*kgo.Record {
 	var orders []*kgo.Record
 	for _, value := range values {
 		orders = append(orders, &kgo.Record{
@@ -34,23 +35,23 @@ func writeOrders(t *testing.T, b *clitest.Broker, values ...string) []*kgo.Recor
 	return orders
 }
 
-func startWithOrders(t *testing.T, values ...string) *clitest.Broker {
-	b := clitest.StartBroker(t, "log.retention.ms=-1", "message.max.bytes=200000")
+func startWithOrders(t *testing.T, values ...string) *embedtest.Broker {
+	b := embedtest.StartBroker(t, "log.retention.ms=-1", "message.max.bytes=200000")
 	b.CreateTopic("orders", 1)
 	writeOrders(t, b, values...)
 	return b
 }
 
-func readOrders(b *clitest.Broker) []string {
+func readOrders(b *embedtest.Broker) []string {
 	return strings.Fields(b.Command(consume.Command).Output("orders", "--to", "end"))
 }
 
-func trimOrders(t *testing.T, b *clitest.Broker, before int64) {
+func trimOrders(t *testing.T, b *embedtest.Broker, before int64) {
 	_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "orders", At: before}}.Offsets())
 	clitest.Check(t, err)
 }
 
-func ordersIn(t *testing.T, b *clitest.Broker) []*records.Partition {
+func ordersIn(t *testing.T, b *embedtest.Broker) []*records.Partition {
 	var options connect.Options
 	options.AddFlags(new(cobra.Command))
 	options.Servers, options.Timeout = []string{b.Addr()}, time.Minute
@@ -61,7 +62,7 @@ func ordersIn(t *testing.T, b *clitest.Broker) []*records.Partition {
 }
 
 // newCopy returns a copy of orders-0, whose fork is 1.
-func newCopy(t *testing.T, local, source *clitest.Broker) *records.Copy {
+func newCopy(t *testing.T, local, source *embedtest.Broker) *records.Copy {
 	return records.NewCopies(ordersIn(t, local), ordersIn(t, source), []int64{1})[0]
 }
 

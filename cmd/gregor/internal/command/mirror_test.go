@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/mirror"
 )
 
@@ -16,7 +17,7 @@ func sourceFlag(t *testing.T, lines ...string) string {
 }
 
 func TestMirrorMistakes(t *testing.T) {
-	c, down := clitest.StartBroker(t).Command(mirror.Command), clitest.Listen(t)
+	c, down := embedtest.StartBroker(t).Command(mirror.Command), clitest.Listen(t)
 	down.Close()
 	file := sourceFlag(t, "bootstrap.servers="+down.Addr().String())
 	c.Fails("needs --source FILE and --topics", "create", "old", file)
@@ -44,7 +45,7 @@ func TestMirrorVerifyComparesStarts(t *testing.T) {
 }
 
 func TestMirrorStatusWaitsForADeletedTopic(t *testing.T) {
-	source, local := startWithOrders(t, "a", "b"), clitest.StartBroker(t)
+	source, local := startWithOrders(t, "a", "b"), embedtest.StartBroker(t)
 	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
 	c.Output("create", "old", file, "--topics", "orders", "--timeout=1m")
 	c.Output("status", "--wait", "1m")
@@ -54,7 +55,7 @@ func TestMirrorStatusWaitsForADeletedTopic(t *testing.T) {
 }
 
 func TestMirrorCommandsNameWhatIsLacking(t *testing.T) {
-	source, local := startWithOrders(t, "a"), clitest.StartBroker(t)
+	source, local := startWithOrders(t, "a"), embedtest.StartBroker(t)
 	for _, admin := range []*kadm.Client{source.Admin, local.Admin} {
 		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "_schemas")
 		clitest.Check(t, err)
@@ -78,7 +79,7 @@ func TestMirrorCommandsNameWhatIsLacking(t *testing.T) {
 }
 
 func TestMirrorThereAndBack(t *testing.T) {
-	source, local := startWithOrders(t, "a", "b"), clitest.StartBroker(t)
+	source, local := startWithOrders(t, "a", "b"), embedtest.StartBroker(t)
 	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
 	c.Flags = append(c.Flags, "--timeout=1m")
 	create := []string{"create", "old", file, "--topics", "orders", "--topics", "other", "--groups", ".*"}

@@ -11,23 +11,24 @@ import (
 	"time"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-func piped(b *clitest.Broker, stdin string) clitest.Command {
+func piped(b *embedtest.Broker, stdin string) clitest.Command {
 	c := b.Command(produce.Command)
 	c.Stdin = stdin
 	return c
 }
 
-func read(b *clitest.Broker, args ...string) string {
+func read(b *embedtest.Broker, args ...string) string {
 	return b.Command(consume.Command).Output(append(args, "--to=end")...)
 }
 
 func TestProduceFlagsShapeRecords(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	for i, tc := range []struct{ flags, line, want string }{
 		{"", "hello\n", `"key":null,"value":"hello","headers":[]`},
 		{"--key= --acks=1", "\n", `"key":"","value":""`},
@@ -45,7 +46,7 @@ func TestProduceFlagsShapeRecords(t *testing.T) {
 }
 
 func TestProduceSplitsItsInput(t *testing.T) {
-	b := clitest.StartBroker(t, "message.max.bytes=1000")
+	b := embedtest.StartBroker(t, "message.max.bytes=1000")
 	const binary = "\xff\xfe\r\n\x00"
 	file := clitest.WriteFile(t, binary)
 	const dump = `{"topic":"x","partition":0,"offset":0,"headers":["h",null],"key":"k","payload":"` + "\xff\"}"
@@ -75,7 +76,7 @@ func TestProduceSplitsItsInput(t *testing.T) {
 }
 
 func TestProduceJSONKeepsEverything(t *testing.T) {
-	b := clitest.StartBroker(t, "num.partitions=3")
+	b := embedtest.StartBroker(t, "num.partitions=3")
 	var lines string
 	for i, rest := range []string{
 		`"key_base64":"/wA=","value_base64":"gAo=","headers":[]`,
@@ -91,7 +92,7 @@ func TestProduceJSONKeepsEverything(t *testing.T) {
 }
 
 func TestProduceWarnsOfExpiredTimestamps(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	now := time.Now()
 	seconds, lastMonth := now.Unix(), now.AddDate(0, -1, 0).UnixMilli()
 	for i, tc := range []struct {
@@ -121,7 +122,7 @@ func TestProduceWarnsOfExpiredTimestamps(t *testing.T) {
 }
 
 func TestProduceInputLargerThanTheBuffers(t *testing.T) {
-	b := clitest.StartBroker(t, "message.max.bytes=3000000")
+	b := embedtest.StartBroker(t, "message.max.bytes=3000000")
 	var text strings.Builder
 	for i := range 100_000 {
 		fmt.Fprintln(&text, i)
@@ -136,7 +137,7 @@ func TestProduceInputLargerThanTheBuffers(t *testing.T) {
 }
 
 func TestProduceStopsAtTheFirstBadLine(t *testing.T) {
-	b := clitest.StartBroker(t, "message.max.bytes=1000")
+	b := embedtest.StartBroker(t, "message.max.bytes=1000")
 	piped(b, "k:1\nbad\nk:2\n").Fails(`line 2: the key separator ":" is missing (1 record acknowledged)`, "t", "-K:")
 	piped(b, "2\n"+strings.Repeat("x", 990)+"\n3\n").Fails("raise max.message.bytes", "t")
 	piped(b, "4").Fails("no partition 1", "t", "-p1")
@@ -149,7 +150,7 @@ func TestProduceStopsAtTheFirstBadLine(t *testing.T) {
 
 func TestProduceBrokerRejects(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
+	b := embedtest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
 	b.CreateTopic("orders", 1)
 	piped(b, "no key").Fails("without key (INVALID_RECORD) (0 records acknowledged)", "orders")
 	later := map[string]*string{
@@ -164,7 +165,7 @@ func TestProduceBrokerRejects(t *testing.T) {
 
 func TestProduceOldMessageFormats(t *testing.T) {
 	for _, version := range []string{"0.8.2", "0.9.0", "0.10.2-IV0"} {
-		b := clitest.StartBroker(t, "log.message.format.version="+version)
+		b := embedtest.StartBroker(t, "log.message.format.version="+version)
 		piped(b, "a\nb").Output("t")
 		piped(b, "c").Fails("no headers", "t", "-Ha=b")
 		if got := read(b, "t"); got != "a\nb\n" {
@@ -175,14 +176,14 @@ func TestProduceOldMessageFormats(t *testing.T) {
 
 func TestProduceLastingRejectionIsNotReportedAsSilence(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.write.enabled": new("false")}, "t")
 	clitest.Check(t, err)
 	piped(b, "v").Fails("keeps rejecting the records: partition t-0 is closed", "t", "--timeout=3s")
 }
 
 // startProducing runs produce on an input that stays open, and returns when its first record has arrived.
-func startProducing(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin io.Writer, result <-chan error) {
+func startProducing(ctx context.Context, t *testing.T, b *embedtest.Broker) (stdin io.Writer, result <-chan error) {
 	b.CreateTopic("t", 1)
 	r, w := io.Pipe()
 	t.Cleanup(func() { w.Close() })
@@ -202,7 +203,7 @@ func startProducing(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin
 
 func TestProduceBrokerGoesAway(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	stdin, result := startProducing(t.Context(), t, b)
 	clitest.Check(t, b.Shutdown(t.Context()))
 	fmt.Fprintln(stdin)
@@ -212,7 +213,7 @@ func TestProduceBrokerGoesAway(t *testing.T) {
 }
 
 func TestProduceInterrupt(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	_, result := startProducing(ctx, t, b)
 	interrupt()

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/health"
@@ -16,7 +17,7 @@ import (
 )
 
 // takeJob returns a worker that holds one job.
-func takeJob(t *testing.T, b *clitest.Broker, topic, group string) (*kgo.Client, *kgo.Record) {
+func takeJob(t *testing.T, b *embedtest.Broker, topic, group string) (*kgo.Client, *kgo.Record) {
 	t.Helper()
 	worker := b.Client(kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
 	fetched := worker.PollFetches(t.Context())
@@ -24,14 +25,14 @@ func takeJob(t *testing.T, b *clitest.Broker, topic, group string) (*kgo.Client,
 	return worker, fetched.Records()[0]
 }
 
-func commitStart(t *testing.T, b *clitest.Broker, topic, group string) {
+func commitStart(t *testing.T, b *embedtest.Broker, topic, group string) {
 	t.Helper()
 	clitest.Check(t, b.Admin.CommitAllOffsets(t.Context(), group, kadm.OffsetsList{{Topic: topic}}.Offsets()))
 }
 
 func TestQueueDelete(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t, "group.share.max.record.lock.duration.ms=300000")
+	b := embedtest.StartBroker(t, "group.share.max.record.lock.duration.ms=300000")
 	q, config := b.Command(queue.Command), b.Command(configs.Command)
 	wantTopics := func(want string) {
 		t.Helper()
@@ -71,7 +72,7 @@ func TestQueueDelete(t *testing.T) {
 
 func TestQueueWithATakenGroupAndAReplayedJob(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q, check := b.Command(queue.Command), b.Command(health.Command)
 	q.Output("create", "jobs", "-gworkers")
 	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("job")})

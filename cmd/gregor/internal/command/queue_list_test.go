@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/explain"
 	"gregor/cmd/gregor/internal/command/group"
@@ -35,7 +36,7 @@ func awaitText(t *testing.T, run func(...string) (string, string, error), want s
 
 func TestQueueList(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q, why := b.Command(queue.Command), b.Command(explain.Command)
 	wantSound := func(row string) {
 		t.Helper()
@@ -63,7 +64,7 @@ func TestQueueList(t *testing.T) {
 
 func TestUnreadRecordsInTieredStorage(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartTieredBroker(t)
+	b := embedtest.StartTieredBroker(t)
 	g, config := b.Command(group.Command), b.Command(configs.Command)
 	b.CreateTopic("orders", 1)
 	b.Produce(&kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-9 * time.Hour)})

@@ -10,13 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/queue"
 )
 
 func TestQueueCreate(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q, config := b.Command(queue.Command), b.Command(configs.Command)
 	q.Fails("2 to 10", "create", "jobs", "--deliveries=11")
 	q.Fails(`must begin with "dlq."`, "create", "jobs", "--dead-letter-topic=failed")
@@ -65,7 +66,7 @@ func deadLetter(group string, offset int, value string) *kgo.Record {
 
 func TestQueueReplay(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q := b.Command(queue.Command)
 	q.Output("create", "jobs", "-p2")
 	wantJobs := func(want string) {
@@ -118,7 +119,7 @@ func TestQueueReplay(t *testing.T) {
 
 func TestQueueReplayOfAQueueMadeByHand(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q := b.Command(queue.Command)
 	b.CreateTopic("jobs", 1)
 	b.CreateTopic("dlq.jobs", 1)
@@ -135,7 +136,7 @@ func TestQueueReplayOfAQueueMadeByHand(t *testing.T) {
 
 func TestQueueKeepsUnfinishedJobs(t *testing.T) {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	q, config := b.Command(queue.Command), b.Command(configs.Command)
 	q.Fails("set cleanup.policy=delete", "create", "jobs", "-ccleanup.policy=compact,delete")
 	b.CreateTopic("jobs", 1)

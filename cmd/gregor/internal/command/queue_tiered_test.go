@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/queue"
 )
 
@@ -14,7 +14,7 @@ func TestQueueReplayWaitsForRemoteRecords(t *testing.T) {
 	for _, remote := range []string{"dlq.jobs", "jobs"} {
 		t.Run(remote, func(t *testing.T) {
 			t.Parallel()
-			b := clitest.StartTieredBroker(t)
+			b := embedtest.StartTieredBroker(t)
 			q := b.Command(queue.Command)
 			q.Output("create", "jobs", "-p2")
 			q.Prints("Replayed 0 jobs", "replay", "jobs") // starts the coordinator without a short timeout

@@ -3,12 +3,12 @@ package command_test
 import (
 	"testing"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/quota"
 )
 
 func TestQuota(t *testing.T) {
-	command := clitest.StartBroker(t).Command(quota.Command)
+	command := embedtest.StartBroker(t).Command(quota.Command)
 	command.Previews("set", "-u", "alice", "producer_byte_rate=1")
 	command.Prints("[]\n", "list", "--format", "json")
 	command.Prints("alice - - producer_byte_rate - 10485760\nalice - - request_percentage - 2.5\nSet 2 quotas.",

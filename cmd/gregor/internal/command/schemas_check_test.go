@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/schemas"
 )
 
@@ -13,7 +14,7 @@ func TestCheckWarnsOfAnotherScale(t *testing.T) {
 		return orderSchema(`,{"name":"next","type":["null","Order"]},{"name":"` + field + `","default":null,
 			"type":["null",{"type":"bytes","logicalType":"decimal","precision":9,"scale":` + scale + `}]}`)
 	}
-	b := clitest.StartBroker(t, withRegistry)
+	b := embedtest.StartBroker(t, withRegistry)
 	register(b, "orders", order("total", "2"))
 	for text, warns := range map[string]bool{order("total", "2"): false, order("total", "3"): true, order("exact", "3"): false} {
 		_, stderr, err := b.Command(schemas.Command).Run("check", "orders", clitest.WriteFile(t, text))

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/schemas"
@@ -25,7 +26,7 @@ func orderSchema(moreFields string) string {
 	return `{"type":"record","name":"Order","doc":"Größe",` + "\n" + `"fields":[{"name":"id","type":"int"}` + moreFields + "]}\n"
 }
 
-func register(b *clitest.Broker, subject, text string, flags ...string) {
+func register(b *embedtest.Broker, subject, text string, flags ...string) {
 	c := b.Command(schemas.Command)
 	c.Stdin = text
 	c.Output(append([]string{"register", subject, "-"}, flags...)...)
@@ -33,7 +34,7 @@ func register(b *clitest.Broker, subject, text string, flags ...string) {
 
 func TestTheLifeOfASubject(t *testing.T) {
 	for _, overHTTP := range []bool{false, true} {
-		b := clitest.StartBroker(t, withRegistry)
+		b := embedtest.StartBroker(t, withRegistry)
 		c := b.Command(schemas.Command)
 		if overHTTP {
 			c.Flags = append(c.Flags, "--registry", "http://"+b.RegistryAddr()+"/")
@@ -72,7 +73,7 @@ func TestTheLifeOfASubject(t *testing.T) {
 }
 
 func TestSchemaFilesAsTheyAreSaved(t *testing.T) {
-	c := clitest.StartBroker(t, withRegistry).Command(schemas.Command)
+	c := embedtest.StartBroker(t, withRegistry).Command(schemas.Command)
 	clean := orderSchema("")
 	windows := strings.ReplaceAll(clean, "\n", "\r\n")
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
@@ -92,7 +93,7 @@ func TestSchemaFilesAsTheyAreSaved(t *testing.T) {
 }
 
 func TestRecordsWithSchemas(t *testing.T) {
-	b := clitest.StartBroker(t, withRegistry)
+	b := embedtest.StartBroker(t, withRegistry)
 	const value = `{"price":{"cents":3}}`
 	for _, tc := range []struct{ topic, context, name, money, order, message, stored string }{
 		{
@@ -123,7 +124,7 @@ func TestRecordsWithSchemas(t *testing.T) {
 }
 
 func TestDecodedJSONCanBeProducedAgain(t *testing.T) {
-	b := clitest.StartBroker(t, withRegistry)
+	b := embedtest.StartBroker(t, withRegistry)
 	register(b, "k", `"string"`)
 	register(b, "v", `["null","string"]`)
 	flags := []string{"--key-schema=k", "--schema=v:1"}
@@ -144,7 +145,7 @@ func TestDecodedJSONCanBeProducedAgain(t *testing.T) {
 }
 
 func TestDecodeTakesAnyRecord(t *testing.T) {
-	b := clitest.StartBroker(t, withRegistry)
+	b := embedtest.StartBroker(t, withRegistry)
 	b.CreateTopic("t", 1)
 	register(b, "t-value", `"string"`)
 	var registered struct{ GUID string }
@@ -172,7 +173,7 @@ func TestDecodeTakesAnyRecord(t *testing.T) {
 }
 
 func TestProduceWarnsOfAMissingSchema(t *testing.T) {
-	b := clitest.StartBroker(t, withRegistry)
+	b := embedtest.StartBroker(t, withRegistry)
 	register(b, "t-value", `"int"`)
 	for args, want := range map[string]int{"t -k k": 1, "t -k k --schema t-value": 0, "other": 0} {
 		_, warnings, err := piped(b, "1\n2\n").Run(strings.Fields(args)...)
@@ -197,7 +198,7 @@ func TestProduceDoesNotWaitForEachWarningInTurn(t *testing.T) {
 	}))
 	defer slow.Close()
 	file := clitest.WriteFile(t, "schema.registry.url="+slow.URL)
-	_, warnings, err := piped(clitest.StartBroker(t), "1\n").Run("t", "-k", "k", "-F", file)
+	_, warnings, err := piped(embedtest.StartBroker(t), "1\n").Run("t", "-k", "k", "-F", file)
 	if err != nil || strings.Count(warnings, "is sent as it is") != 2 {
 		t.Errorf("got %q, %v", warnings, err)
 	}
@@ -223,7 +224,7 @@ func TestAnotherRegistry(t *testing.T) {
 	ca := clitest.WriteFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.Certificate().Raw})))
 	url, trust := other.URL+"/v7", "schema.registry.ssl.truststore.location="+ca+"\n"
 	const login = "basic.auth.user.info=me:s3cret\n"
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	for _, tc := range []struct{ url, file, problem string }{
 		{url, trust + login, ""},
 		{url, trust + "schema.registry." + login, ""},

@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/scrub"
 )
 
 func TestScrub(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 1)
 	b.CreateTopic("other", 2)
 	b.Produce(&kgo.Record{Topic: "orders", Value: []byte("amount")})

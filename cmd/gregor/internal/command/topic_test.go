@@ -9,12 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/topic"
 )
 
 // startTopicCommand returns a broker whose topic orders has five records in partition 0, one a day from 1970-01-01, and none in 1.
-func startTopicCommand(t *testing.T) (*clitest.Broker, clitest.Command) {
-	b := clitest.StartBroker(t, "log.retention.ms=-1")
+func startTopicCommand(t *testing.T) (*embedtest.Broker, clitest.Command) {
+	b := embedtest.StartBroker(t, "log.retention.ms=-1")
 	b.CreateTopic("orders", 2)
 	var records []*kgo.Record
 	for day := range 5 {
@@ -27,7 +28,7 @@ func startTopicCommand(t *testing.T) (*clitest.Broker, clitest.Command) {
 }
 
 func TestTopicCreate(t *testing.T) {
-	topic := clitest.StartBroker(t, "num.partitions=2").Command(topic.Command)
+	topic := embedtest.StartBroker(t, "num.partitions=2").Command(topic.Command)
 	topic.Prints("orders 2 1\nDry run", "create", "orders", "--dry-run")
 	topic.Fails("INVALID_TOPIC", "create", "orders", "not valid")
 	topic.Fails("did you mean retention.ms?", "create", "orders", "-c", "retention.sm=1")

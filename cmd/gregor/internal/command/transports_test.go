@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/cluster"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -259,13 +260,13 @@ func TestHiddenTransactionIsNotHanging(t *testing.T) {
 }
 
 type changeFixture struct {
-	*clitest.Broker
+	*embedtest.Broker
 	t      *testing.T
 	gregor clitest.Command
 }
 
 func startChangeFixture(t *testing.T) *changeFixture {
-	b := clitest.StartBroker(t, "node.id=1", "gregor.http.listener=127.0.0.1:0", "log.retention.ms=-1",
+	b := embedtest.StartBroker(t, "node.id=1", "gregor.http.listener=127.0.0.1:0", "log.retention.ms=-1",
 		"share.coordinator.state.topic.num.partitions=1", authorizer, "allow.everyone.if.no.acl.found=true",
 		"gregor.http.behind.tls.proxy=true")
 	gregor := b.Command(func(s terminal.Streams) *cobra.Command {

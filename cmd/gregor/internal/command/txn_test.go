@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/txn"
 )
 
 func TestTxnAbortOpen(t *testing.T) {
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 1)
 	producer := b.Client(kgo.TransactionalID("payments"))
 	clitest.Check(t, producer.BeginTransaction())
@@ -40,7 +41,7 @@ func TestTxnAbortOpen(t *testing.T) {
 }
 
 func TestTxnAbortHanging(t *testing.T) {
-	b := clitest.StartBroker(t, "transaction.partition.verification.enable=false")
+	b := embedtest.StartBroker(t, "transaction.partition.verification.enable=false")
 	b.CreateTopic("orders", 1)
 	produceWithoutCoordinator(t, b)
 
@@ -54,7 +55,7 @@ func TestTxnAbortHanging(t *testing.T) {
 }
 
 // checkAborted checks that a read_committed consumer skips the record at offset 0 and gets past its marker.
-func checkAborted(t *testing.T, b *clitest.Broker) {
+func checkAborted(t *testing.T, b *embedtest.Broker) {
 	b.Produce(&kgo.Record{Topic: "orders"})
 	consumer := b.Client(kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(100*time.Millisecond))
@@ -64,7 +65,7 @@ func checkAborted(t *testing.T, b *clitest.Broker) {
 }
 
 // produceWithoutCoordinator writes a transactional record of producer 77 to orders-0.
-func produceWithoutCoordinator(t *testing.T, b *clitest.Broker) {
+func produceWithoutCoordinator(t *testing.T, b *embedtest.Broker) {
 	const transactional, lengthEnd, crcEnd = 0x10, 12, 21
 	now := time.Now().UnixMilli()
 	batch := kmsg.RecordBatch{

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,32 +17,6 @@ import (
 	"gregor/internal/problem"
 	"gregor/internal/problem/problemtest"
 )
-
-func TestAdvertisedAddressIsNotUsed(t *testing.T) {
-	b := clitest.StartBroker(t, "advertised.listeners=PLAINTEXT://"+clitest.Listen(t).Addr().String())
-	b.Command(Command).Prints("healthy: 1 broker")
-}
-
-func TestWait(t *testing.T) {
-	listener := clitest.Listen(t)
-	health := clitest.Command{T: t, Build: Command, Flags: []string{"-b", listener.Addr().String()}}
-	result := make(chan error, 1)
-	go func() {
-		_, _, err := health.Run("--wait")
-		result <- err
-	}()
-	firstAttempt, err := listener.Accept()
-	clitest.Check(t, err)
-	clitest.Check(t, cmp.Or(listener.Close(), firstAttempt.Close()))
-
-	health.Fails("after 1ms: no broker answers", "--wait", "1ms")
-	health.Fails("no settings", "--wait=1h", "-F", clitest.WriteFile(t, ""))
-	if stdout, _, err := health.Run("--format", "json"); err == nil || !strings.Contains(stdout, `"healthy":false`) {
-		t.Errorf("without a broker: %s, %v", stdout, err)
-	}
-	clitest.StartBroker(t, "listeners=PLAINTEXT://"+listener.Addr().String())
-	clitest.Check(t, <-result)
-}
 
 func judgeMetadata(metadata *kmsg.MetadataResponse, strict bool) error {
 	r, view := assess(metadata)

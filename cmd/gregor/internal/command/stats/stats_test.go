@@ -5,25 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/cmd/gregor/internal/client/inventory"
-	"gregor/cmd/gregor/internal/clitest"
 )
-
-func TestViews(t *testing.T) {
-	b := clitest.StartBroker(t)
-	b.CreateTopic("empty", 1)
-	b.CreateTopic("orders", 2)
-	b.Produce(&kgo.Record{Topic: "orders", Partition: 1})
-	command := b.Command(Command)
-	command.Prints(`"topics":2,"partitions":3,"records":1,"bytes":68,"groups":0`, "--format", "json")
-	command.Prints("orders 2 1 1 68B\nempty", "topics")
-	command.Prints("SIZE\norders 0 0 0 0 0B\norders 1 0 1 1 68B\n", "offsets", "orders")
-	command.Prints("0.0 records/s 0B/s (total)", "live", "-n", "1", "--interval", "100ms")
-	command.Fails("at least 100ms", "live", "--interval", "0")
-	command.Fails("did you mean offsets?", "ofsets")
-}
 
 func TestRatesSkipWhatCannotBeCompared(t *testing.T) {
 	at := func(second int64, partitions ...inventory.Partition) sample {

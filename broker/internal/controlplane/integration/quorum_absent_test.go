@@ -46,7 +46,7 @@ func TestEverythingIsCreatedWithTheControllerKilled(t *testing.T) {
 	producer := connect(t, q)
 	grown, err := kadm.NewClient(producer).UpdatePartitions(limited(t), 6, "u")
 	brokertest.Must(t, err, grown.Error())
-	produce(t, producer, "u", "written")
+	quorumProduce(t, producer, "u", "written")
 
 	q.Start(dead.NodeID())
 	for n := range int32(6) {
@@ -58,8 +58,8 @@ func TestEverythingIsCreatedWithTheControllerKilled(t *testing.T) {
 func TestAbsentNodeCleansUpAfterDeletions(t *testing.T) {
 	q := start(t)
 	createTopic(t, q, "gone", nil)
-	produce(t, connect(t, q), "t", "old")
-	produce(t, connect(t, q), "gone", "old")
+	quorumProduce(t, connect(t, q), "t", "old")
+	quorumProduce(t, connect(t, q), "gone", "old")
 	absent := (q.Controller().NodeID() + 1) % 3
 	q.Brokers[absent].Kill()
 	// The metadata does not know this one either, but nothing says that it was deleted.
@@ -70,7 +70,7 @@ func TestAbsentNodeCleansUpAfterDeletions(t *testing.T) {
 	awaitFreeName(t, q, "t")
 	awaitFreeName(t, q, "gone")
 	createTopic(t, q, "t", nil)
-	produce(t, connect(t, q), "t", "new")
+	quorumProduce(t, connect(t, q), "t", "new")
 	q.StopAll() // no controller remembers anything
 	q.StartAll()
 

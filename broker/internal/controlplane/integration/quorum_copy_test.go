@@ -19,7 +19,7 @@ import (
 func TestCopyRunsBesideItsOriginal(t *testing.T) {
 	store := []string{"gregor.remote.url", "file://" + t.TempDir()}
 	original := start(t, store...)
-	produce(t, connect(t, original), "t", "before")
+	quorumProduce(t, connect(t, original), "t", "before")
 	advertised := map[string]string{"advertised.listeners": "PLAINTEXT://" + original.Addrs[0]}
 	original.Brokers[0].StoreConfig(meta.BrokerConfigPath(0), advertised)
 	copied := brokertest.NewQuorum(t, 3, store...)
@@ -34,7 +34,7 @@ func TestCopyRunsBesideItsOriginal(t *testing.T) {
 	}
 
 	for name, q := range map[string]*brokertest.Quorum{"original": original, "copy": copied} {
-		produce(t, connect(t, q), "t", name)
+		quorumProduce(t, connect(t, q), "t", name)
 		wantValues(t, connect(t, q, kgo.ConsumeTopics("t")), "before", name)
 	}
 	for id := range copied.Brokers {

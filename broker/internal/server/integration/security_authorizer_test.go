@@ -20,8 +20,8 @@ import (
 
 type creation = kmsg.CreateACLsRequestCreation
 
-// secured returns the settings of a broker with the users admin, who is a super user, and alice.
-func secured(more ...string) []string {
+// securitySecured returns the settings of a broker with the users admin, who is a super user, and alice.
+func securitySecured(more ...string) []string {
 	return slices.Concat(brokertest.WithUsers("admin", "alice"),
 		[]string{"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:admin"}, more)
 }
@@ -102,7 +102,7 @@ func mayRead(c *kafkatest.Client, topic string) bool {
 }
 
 func TestRequestsAtEveryVersion(t *testing.T) {
-	b := brokertest.Start(t, t.TempDir(), secured()...)
+	b := brokertest.Start(t, t.TempDir(), securitySecured()...)
 	admin, alice := b.DialAs("admin"), b.DialAs("alice")
 	for version := range int16(4) {
 		mustCreate(t, admin, aliceReads("p", asPrefix))
@@ -123,7 +123,7 @@ func TestRequestsAtEveryVersion(t *testing.T) {
 }
 
 func TestInvalidACLsDoNotStopTheOthers(t *testing.T) {
-	admin := brokertest.Start(t, t.TempDir(), secured()...).DialAs("admin")
+	admin := brokertest.Start(t, t.TempDir(), securitySecured()...).DialAs("admin")
 	for i, change := range []func(*creation){
 		func(c *creation) { c.ResourceType = kmsg.ACLResourceTypeCluster },
 		func(c *creation) { c.ResourceType = kmsg.ACLResourceTypeAny },
@@ -150,7 +150,7 @@ func TestInvalidACLsDoNotStopTheOthers(t *testing.T) {
 
 func TestHostNamesAreStoredAndNeverMatch(t *testing.T) {
 	c, out := logged()
-	b := brokertest.New(t, c, t.TempDir(), secured()...).MustStart()
+	b := brokertest.New(t, c, t.TempDir(), securitySecured()...).MustStart()
 	mustCreate(t, b.DialAs("admin"), aliceReads("named", func(c *creation) { c.Host = "localhost" }), aliceReads("open"),
 		aliceReads("open", func(c *creation) { c.Host, c.PermissionType = "localhost", acl.Deny }))
 	if alice := b.DialAs("alice"); mayRead(alice, "named") || !mayRead(alice, "open") {
@@ -163,7 +163,7 @@ func TestHostNamesAreStoredAndNeverMatch(t *testing.T) {
 func TestRestartAndAudit(t *testing.T) {
 	dir := t.TempDir()
 	c, out := logged()
-	b := brokertest.New(t, c, dir, secured("gregor.metrics.listener", "127.0.0.1:0")...).MustStart()
+	b := brokertest.New(t, c, dir, securitySecured("gregor.metrics.listener", "127.0.0.1:0")...).MustStart()
 	mustCreate(t, b.DialAs("admin"), aliceReads("t"), aliceReads("u", func(c *creation) { c.Principal = "user:alice" }))
 	mayRead(b.DialAs("alice"), "u")
 	wantIn(t, b.Scrape(), "gregor_acls 2", `gregor_authorization_denied_total{resource_type="TOPIC",operation="READ"} 1`)
@@ -171,7 +171,7 @@ func TestRestartAndAudit(t *testing.T) {
 		"can never match", "msg=denied", "principal=User:alice operation=READ resource=TOPIC name=u request=Fetch")
 	b.Stop()
 
-	b = brokertest.Start(t, dir, secured()...)
+	b = brokertest.Start(t, dir, securitySecured()...)
 	if alice := b.DialAs("alice"); !mayRead(alice, "t") || mayRead(alice, "u") {
 		t.Error("other ACLs are in force after a restart")
 	}
@@ -183,7 +183,7 @@ func TestRestartAndAudit(t *testing.T) {
 }
 
 func TestAnUnreadableNodeDeniesUntilItIsDeleted(t *testing.T) {
-	dir, settings := t.TempDir(), secured("allow.everyone.if.no.acl.found", "true")
+	dir, settings := t.TempDir(), securitySecured("allow.everyone.if.no.acl.found", "true")
 	b := brokertest.Start(t, dir, settings...)
 	mustCreate(t, b.DialAs("admin"), aliceReads("t"), aliceReads("t", asPrefix))
 	b.Change(meta.SetOp("/kafka-acl/Topic/t", []byte(`{"version":1,"acls":[{"princ`), meta.AnyVersion))
@@ -206,7 +206,7 @@ func TestABrokerThatNobodyCouldUseDoesNotStart(t *testing.T) {
 	plain := []string{"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:admin"}
 	for want, settings := range map[string][]string{
 		"every client is User:ANONYMOUS": plain,
-		"gregor security user create":    secured("super.users", "User:nobody"),
+		"gregor security user create":    securitySecured("super.users", "User:nobody"),
 	} {
 		err := brokertest.New(t, broker.Config{}, t.TempDir(), settings...).Start(t.Context())
 		wantIn(t, fmt.Sprint(err), want)

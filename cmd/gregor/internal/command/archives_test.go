@@ -1,4 +1,4 @@
-package archives
+package command_test
 
 import (
 	"fmt"
@@ -14,21 +14,23 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/archives"
 	"gregor/cmd/gregor/internal/command/consume"
 	changes "gregor/internal/admin"
 )
 
 type fixture struct {
-	*clitest.Broker
+	*embedtest.Broker
 	t                *testing.T
 	dir              string
 	offline, restore clitest.Command
 }
 
 func start(t *testing.T, settings ...string) *fixture {
-	f := &fixture{t: t, dir: t.TempDir(), offline: clitest.Command{T: t, Build: Command}}
-	f.Broker = clitest.StartBroker(t, append(settings, "gregor.archive.dir="+f.dir)...)
-	f.restore = f.Command(Command)
+	f := &fixture{t: t, dir: t.TempDir(), offline: clitest.Command{T: t, Build: archives.Command}}
+	f.Broker = embedtest.StartBroker(t, append(settings, "gregor.archive.dir="+f.dir)...)
+	f.restore = f.Command(archives.Command)
 	return f
 }
 
@@ -71,7 +73,7 @@ func record(partition int32, value string) *kgo.Record {
 	}
 }
 
-func TestCatAndRestoreGiveWhatConsumeGave(t *testing.T) {
+func TestArchivesCatAndRestoreGiveWhatConsumeGave(t *testing.T) {
 	f, ctx := start(t, "gregor.archive.compression=zstd"), t.Context()
 	f.create(3)
 	f.Produce(record(1, "deleted"), record(1, "first"), record(0, "other"), &kgo.Record{Topic: "orders", Partition: 1})
@@ -107,7 +109,7 @@ func TestCatAndRestoreGiveWhatConsumeGave(t *testing.T) {
 	f.Produce(&kgo.Record{Topic: "old", Partition: 1}) // it is an ordinary topic now
 }
 
-func TestGapsDamageAndRecreatedTopics(t *testing.T) {
+func TestArchivesGapsDamageAndRecreatedTopics(t *testing.T) {
 	f := start(t)
 	f.create(1)
 	for _, value := range []string{"a", "b", "c"} {
@@ -154,7 +156,7 @@ func (f *fixture) giveTopicID(id string) {
 	}
 }
 
-func TestTwoHistoriesAreNotMixedSilently(t *testing.T) {
+func TestArchivesTwoHistoriesAreNotMixedSilently(t *testing.T) {
 	archive := func(records ...*kgo.Record) *fixture {
 		f := start(t)
 		f.create(1)
@@ -177,18 +179,18 @@ func TestTwoHistoriesAreNotMixedSilently(t *testing.T) {
 	f.restore.Prints("new 0 0-2 3", "restore", "orders", f.dir, "--as", "new")
 }
 
-func TestFailedRestoreSaysWhatIsLeft(t *testing.T) {
+func TestArchivesFailedRestoreSaysWhatIsLeft(t *testing.T) {
 	f := start(t)
 	f.create(2)
 	f.Produce(record(0, "small"), record(1, strings.Repeat("large ", 20000)))
 	f.expire()
-	small := clitest.StartBroker(t, "log.segment.bytes=1000")
+	small := embedtest.StartBroker(t, "log.segment.bytes=1000")
 	const want = `topic "orders" is incomplete, and keeps gregor.restoring=true: 1 of 2 partitions restored`
-	small.Command(Command).Fails(want, "restore", "orders", f.dir)
+	small.Command(archives.Command).Fails(want, "restore", "orders", f.dir)
 }
 
 // The offsets before an archive may be many more than a batch or a segment can span.
-func TestRestoreAtHighOffset(t *testing.T) {
+func TestArchivesRestoreAtHighOffset(t *testing.T) {
 	f := start(t)
 	r := changes.Restore{Cluster: admin.Transport{Client: f.Client()}, Topic: "orders", Timeout: time.Minute}
 	clitest.Check(t, r.Create(t.Context(), 1, 1))

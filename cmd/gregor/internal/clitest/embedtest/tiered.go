@@ -1,4 +1,4 @@
-package clitest
+package embedtest
 
 import (
 	"maps"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/cmd/gregor/internal/clitest"
 )
 
 // TieredBroker is a Broker whose remote store is a folder.
@@ -20,7 +22,7 @@ type TieredBroker struct {
 func StartTieredBroker(t testing.TB, settings ...string) *TieredBroker {
 	t.Helper()
 	store := filepath.Join(t.TempDir(), "store")
-	Check(t, os.Mkdir(store, 0o700))
+	clitest.Check(t, os.Mkdir(store, 0o700))
 	settings = append(settings, "gregor.remote.url=file://"+store, "remote.fetch.max.wait.ms=10",
 		"log.initial.task.delay.ms=0", "log.retention.check.interval.ms=20", "remote.log.manager.task.interval.ms=20",
 		"rlmm.config.remote.log.metadata.topic.num.partitions=1")
@@ -34,10 +36,10 @@ func (b *TieredBroker) Offload(topic string) {
 	altered, err := b.Admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{
 		{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.ms", Value: new("1")},
 	}, topic)
-	Check(b.t, err)
-	Check(b.t, altered[0].Err)
+	clitest.Check(b.t, err)
+	clitest.Check(b.t, altered[0].Err)
 	ends, err := b.Admin.ListEndOffsets(ctx, topic)
-	Check(b.t, err)
+	clitest.Check(b.t, err)
 	sameOffset := func(a, b kadm.ListedOffset) bool { return a.Offset == b.Offset }
 	deadline := time.Now().Add(time.Minute)
 	for now := range time.Tick(10 * time.Millisecond) {
@@ -54,9 +56,9 @@ func (b *TieredBroker) Offload(topic string) {
 // DuringOutage calls f while the store cannot be reached.
 func (b *TieredBroker) DuringOutage(f func()) {
 	b.t.Helper()
-	Check(b.t, os.Rename(b.store, b.store+".away"))
+	clitest.Check(b.t, os.Rename(b.store, b.store+".away"))
 	f()
-	Check(b.t, os.Rename(b.store+".away", b.store))
+	clitest.Check(b.t, os.Rename(b.store+".away", b.store))
 }
 
 // Store returns the folder.

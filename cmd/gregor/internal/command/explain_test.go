@@ -1,4 +1,4 @@
-package explain
+package command_test
 
 import (
 	"context"
@@ -16,19 +16,21 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/explain"
 	"gregor/wire"
 )
 
-func beginTransaction(t *testing.T, b *clitest.Broker, id string) {
+func beginTransaction(t *testing.T, b *embedtest.Broker, id string) {
 	producer := b.Client(kgo.TransactionalID(id), kgo.ClientID("shop"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	clitest.Check(t, producer.BeginTransaction())
 	clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 }
 
-func TestTxn(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainTxn(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 1)
-	explain := b.Command(Command)
+	explain := b.Command(explain.Command)
 	explain.Prints("No transaction holds back read_committed consumers.\n", "txn")
 
 	beginTransaction(t, b, "payments")
@@ -41,23 +43,23 @@ func TestTxn(t *testing.T) {
 	checkJSON(t, explain.Output("txn", "--format", "json"))
 }
 
-func TestNamesAreEscaped(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainNamesAreEscaped(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 1)
 	beginTransaction(t, b, "a\x1b[2J\u202e\n'b")
 	for _, format := range []string{"text", "json"} {
-		out := b.Command(Command).Output("txn", "--format", format)
+		out := b.Command(explain.Command).Output("txn", "--format", format)
 		if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(out, "\n'b") || !strings.Contains(out, "[2J") {
 			t.Errorf("as %s: %q", format, out)
 		}
 	}
 }
 
-func TestTopic(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainTopic(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 2)
 	beginTransaction(t, b, "payments")
-	explain := b.Command(Command)
+	explain := b.Command(explain.Command)
 	explain.Prints("PARTITION LEADER SIZE SEGMENTS OUTLOOK\n0 0 68B 1 The oldest", "topic", "orders")
 	explain.Prints("gregor cluster txn abort -b "+explain.Flags[1]+" payments", "topic", "orders")
 	explain.Prints("BASE-OFFSET SIZE WHY\n0 ", "topic", "orders", "--partition", "0")
@@ -67,15 +69,15 @@ func TestTopic(t *testing.T) {
 	checkJSON(t, explain.Output("topic", "orders", "--format", "json"))
 }
 
-func TestGroup(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainGroup(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("orders", 1)
 	b.Produce(&kgo.Record{Topic: "orders"})
 	consumer := b.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ClientID("biller"),
 		kgo.FetchMaxWait(50*time.Millisecond))
 	clitest.Check(t, consumer.CommitRecords(t.Context(), consumer.PollFetches(t.Context()).Records()...))
 
-	explain := b.Command(Command)
+	explain := b.Command(explain.Command)
 	explain.Prints("127.0.0.1 healthy 1 0 ", "group", "billing")
 	explain.Prints("\nbiller ", "group", "billing")
 	explain.Prints("TIME REBALANCE\n", "group", "billing")
@@ -97,11 +99,11 @@ func runServe(t *testing.T, h handler) clitest.Command {
 	clitest.Check(t, err)
 	s.Serve()
 	t.Cleanup(func() { clitest.Check(t, s.Shutdown(context.Background())) })
-	return clitest.Command{T: t, Build: Command, Flags: []string{"-b", addr.String()}}
+	return clitest.Command{T: t, Build: explain.Command, Flags: []string{"-b", addr.String()}}
 }
 
-func TestApacheKafka(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainApacheKafka(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	// kafka hides the private request. Its metadata names a gregor only during a migration.
 	kafka := func(migrating bool) handler {
 		return func(ctx context.Context, req *wire.Request) wire.Reply {
@@ -121,8 +123,8 @@ func TestApacheKafka(t *testing.T) {
 	runServe(t, kafka(true)).Prints("No transaction", "txn")
 }
 
-func TestSilentBrokersAreNamed(t *testing.T) {
-	b := clitest.StartBroker(t)
+func TestExplainSilentBrokersAreNamed(t *testing.T) {
+	b := embedtest.StartBroker(t)
 	explain := runServe(t, func(ctx context.Context, req *wire.Request) wire.Reply {
 		if req.Key != peers.QuestionKey {
 			return b.Handle(ctx, req)
@@ -136,16 +138,16 @@ func TestSilentBrokersAreNamed(t *testing.T) {
 	}
 }
 
-func TestLoginAndRights(t *testing.T) {
+func TestExplainLoginAndRights(t *testing.T) {
 	const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret"`
-	b := clitest.StartBroker(t, "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN",
+	b := embedtest.StartBroker(t, "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN",
 		"sasl.mechanism.inter.broker.protocol=PLAIN", "authorizer.class.name="+config.StandardAuthorizer,
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+login+` user_alice="secret" user_admin="other";`,
 		"super.users=User:admin")
 	file := filepath.Join(t.TempDir(), "client.properties")
 	properties := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + login + ";\n"
 	clitest.Check(t, os.WriteFile(file, []byte(properties), 0o600))
-	explain := b.Command(Command)
+	explain := b.Command(explain.Command)
 	explain.Prints("No transaction", "txn", "-F", file)
 	explain.Fails("User:alice needs DESCRIBE on transactional id payments", "txn", "payments", "-F", file)
 	explain.Fails("User:alice needs DESCRIBE on group billing", "group", "billing", "-F", file)

@@ -105,7 +105,7 @@ func TestRegistrationsGoOnWhileLeadersAreKilled(t *testing.T) {
 
 func TestKnownSchemasWorkWithoutALeader(t *testing.T) {
 	t.Parallel()
-	var wall clock
+	var wall registryClock
 	q := brokertest.NewQuorum(t, 3, on()...)
 	for i := range q.Configs {
 		q.Configs[i].Now = wall.now
@@ -117,13 +117,13 @@ func TestKnownSchemasWorkWithoutALeader(t *testing.T) {
 	play(c, "GET /schemas/ids/1 -> 40403")
 	play(clientOf(q.Brokers[1]), "POST /subjects/t-value/versions {$A} -> 200")
 	play(c, "GET /schemas/ids/1 -> 200")
-	kafkatest.WaitFor(t, func() bool { return produce(k, "k", framed(1)) == 0 })
+	kafkatest.WaitFor(t, func() bool { return registryProduce(k, "k", framed(1)) == 0 })
 
 	q.Brokers[2].Kill()
 	wall.expireCaches()
 	play(c, "GET /schemas/ids/1 -> 200 $A")
-	kafkatest.WaitFor(t, func() bool { return produce(k, "k", framed(1)) == 0 })
-	wantCode(t, produce(k, "k", framed(2)), kerr.NotEnoughReplicas)
+	kafkatest.WaitFor(t, func() bool { return registryProduce(k, "k", framed(1)) == 0 })
+	wantCode(t, registryProduce(k, "k", framed(2)), kerr.NotEnoughReplicas)
 
 	q.Settings[2] = []string{"gregor.registry.listener", ""}
 	q.Start(2)

@@ -41,7 +41,7 @@ func TestNodeWithFailedMetadataOnlyReportsIt(t *testing.T) {
 	brokertest.Part[testhook.Halt](b)(errors.New("disk is gone"))
 	wantUnhealthy(t, b, "live", "disk is gone")
 	wantUnhealthy(t, b, "ready", "disk is gone")
-	produce(t, connect(t, q), "t", "to another leader")
+	quorumProduce(t, connect(t, q), "t", "to another leader")
 	if !slices.Contains(q.Running(), b) {
 		t.Error("the broker has ended")
 	}
@@ -145,7 +145,7 @@ func TestSingleBrokerGrowsIntoACluster(t *testing.T) {
 	if got := q.Brokers[2].ClusterID(); got != single.ClusterID() {
 		t.Errorf("cluster id %s, want %s", got, single.ClusterID())
 	}
-	produce(t, connect(t, q), "t", "one replica is enough for a topic that has only one")
+	quorumProduce(t, connect(t, q), "t", "one replica is enough for a topic that has only one")
 }
 
 func TestSecretInTheClearIsNotCopiedToOtherNodes(t *testing.T) {

@@ -8,14 +8,11 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"go.uber.org/goleak"
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/protocol/registryapi"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func on(more ...string) []string {
 	return append([]string{"gregor.registry.listener", "127.0.0.1:0"}, more...)

@@ -1,4 +1,4 @@
-package consume
+package command_test
 
 import (
 	"context"
@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/consume"
 )
 
-func TestSeveralTopics(t *testing.T) {
+func TestConsumeSeveralTopics(t *testing.T) {
 	b := withLetters(t)
 	for _, topic := range []string{"u", "u2"} {
 		b.CreateTopic(topic, 1)
@@ -27,7 +28,7 @@ func TestSeveralTopics(t *testing.T) {
 		{"--pattern .* -g g", "u2:0"}, // without __consumer_offsets
 		{"--pattern .* -g g", ""},
 	} {
-		got := strings.Fields(b.Command(Command).Output(append(strings.Fields(tc.args), "-e", "-f%t:%o ")...))
+		got := strings.Fields(b.Command(consume.Command).Output(append(strings.Fields(tc.args), "-e", "-f%t:%o ")...))
 		if slices.Sort(got); strings.Join(got, " ") != tc.want {
 			t.Errorf("%s: got %q, want %s", tc.args, got, tc.want)
 		}
@@ -43,11 +44,11 @@ func TestSeveralTopics(t *testing.T) {
 		"t -f %s --format json":    "omit --format json",
 		"--pattern a)|(b --to end": "unexpected )",
 	} {
-		b.Command(Command).Fails(want, strings.Fields(args)...)
+		b.Command(consume.Command).Fails(want, strings.Fields(args)...)
 	}
 }
 
-func TestPatternFollowsTopicsThatComeAndGo(t *testing.T) {
+func TestConsumePatternFollowsTopicsThatComeAndGo(t *testing.T) {
 	b := withLetters(t)
 	b.CreateTopic("log-old", 1)
 	b.Produce(&kgo.Record{Topic: "log-old", Value: []byte("o")})

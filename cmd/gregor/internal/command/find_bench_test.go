@@ -1,4 +1,4 @@
-package find
+package command_test
 
 import (
 	"context"
@@ -20,10 +20,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-var records = flag.Int("records", 1_000_000, "records in the benchmarks")
+var findRecords = flag.Int("records", 1_000_000, "records in the benchmarks")
 
 const (
 	benchPartitions = 4
@@ -35,7 +37,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childVariable) == "" {
 		os.Exit(m.Run())
 	}
-	c := Command(terminal.NewStreams(os.Stdin, os.Stdout, os.Stderr))
+	c := find.Command(terminal.NewStreams(os.Stdin, os.Stdout, os.Stderr))
 	if c.SetArgs(os.Args[1:]); c.Execute() != nil {
 		os.Exit(1)
 	}
@@ -48,10 +50,10 @@ func BenchmarkFind(b *testing.B) {
 	if _, err := exec.LookPath("kcat"); err != nil {
 		b.Skip("kcat is not installed")
 	}
-	server := clitest.StartBroker(b, "gregor.metrics.listener=127.0.0.1:0")
+	server := embedtest.StartBroker(b, "gregor.metrics.listener=127.0.0.1:0")
 	server.CreateTopic("t", benchPartitions)
-	produce(b, server, "t", func(n int) bool { return n < *records })
-	key := string(benchKey(*records / 2))
+	findProduce(b, server, "t", func(n int) bool { return n < *findRecords })
+	key := string(benchKey(*findRecords / 2))
 	args := []string{"t", "--key", key, "-K", " "}
 	timed := func(runs int, run func() string) float64 {
 		var seconds []float64
@@ -73,18 +75,18 @@ func BenchmarkFind(b *testing.B) {
 			return string(out)
 		}
 	}
-	find := process(os.Args[0], append(args, "-b", server.Addr())...)
+	search := process(os.Args[0], append(args, "-b", server.Addr())...)
 
 	kcat := timed(1, process("sh", "-c", `kcat -C -b "$0" -t t -e -q -K ' ' | grep -F "$1 "`, server.Addr(), key))
-	scan := timed(5, find)
+	scan := timed(5, search)
 	began := time.Now()
 	_, err := server.Admin.AlterTopicConfigs(b.Context(),
 		[]kadm.AlterConfig{{Name: "gregor.key.index", Value: new("true")}}, "t")
 	clitest.Check(b, err)
 	awaitIndex(b, server)
 	b.ReportMetric(time.Since(began).Seconds(), "s-build")
-	index := timed(21, find)
-	call := timed(21, func() string { return server.Command(Command).Output(args...) })
+	index := timed(21, search)
+	call := timed(21, func() string { return server.Command(find.Command).Output(args...) })
 
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(1000*kcat, "ms-kcat")
@@ -98,22 +100,22 @@ func BenchmarkFind(b *testing.B) {
 // the index. A round is long enough for the indexer to be at work for most of it. Run it with -benchtime=1x.
 func BenchmarkProduceCost(b *testing.B) {
 	const round = 3 * time.Second
-	server := clitest.StartBroker(b, "log.segment.delete.delay.ms=0")
+	server := embedtest.StartBroker(b, "log.segment.delete.delay.ms=0")
 	rate := func(indexed bool) float64 {
 		name := rand.Text()
 		_, err := server.Admin.CreateTopic(b.Context(), benchPartitions, 1, nil, name)
 		clitest.Check(b, err)
 		defer server.Admin.DeleteTopic(b.Context(), name)
-		produce(b, server, name, func(n int) bool { return n < 100_000 }) // so that the indexer begins at once
+		findProduce(b, server, name, func(n int) bool { return n < 100_000 }) // so that the indexer begins at once
 		_, err = server.Admin.AlterTopicConfigs(b.Context(),
 			[]kadm.AlterConfig{{Name: "gregor.key.index", Value: new(strconv.FormatBool(indexed))}}, name)
 		clitest.Check(b, err)
 		began := time.Now()
-		n := produce(b, server, name, func(n int) bool { return n%1000 != 0 || time.Since(began) < round })
+		n := findProduce(b, server, name, func(n int) bool { return n%1000 != 0 || time.Since(began) < round })
 		return float64(n) / time.Since(began).Seconds()
 	}
 	var without, with, cost []float64
-	for pair := range min(max(*records/1_000_000, 1), 7) {
+	for pair := range min(max(*findRecords/1_000_000, 1), 7) {
 		indexedFirst := pair%2 == 1 // so that a drift favors neither
 		first, second := rate(indexedFirst), rate(!indexedFirst)
 		if indexedFirst {
@@ -131,8 +133,8 @@ func BenchmarkProduceCost(b *testing.B) {
 
 func benchKey(n int) []byte { return strconv.AppendInt([]byte("order-"), 1e9+int64(n), 10) }
 
-// produce writes uncompressed records with distinct keys while more says so, and returns their number.
-func produce(b *testing.B, server *clitest.Broker, topic string, more func(n int) bool) (n int) {
+// findProduce writes uncompressed records with distinct keys while more says so, and returns their number.
+func findProduce(b *testing.B, server *embedtest.Broker, topic string, more func(n int) bool) (n int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(server.Addr()), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(50_000))
 	clitest.Check(b, err)
@@ -151,7 +153,7 @@ func produce(b *testing.B, server *clitest.Broker, topic string, more func(n int
 }
 
 // awaitIndex waits until no more is left than the ends of the active segments.
-func awaitIndex(b *testing.B, server *clitest.Broker) {
+func awaitIndex(b *testing.B, server *embedtest.Broker) {
 	defer http.DefaultClient.CloseIdleConnections()
 	unindexed := regexp.MustCompile(`gregor_key_index_unindexed_bytes{topic="t"} (\S+)`)
 	waitFor(b, "the index", func() bool {

@@ -21,25 +21,25 @@ const validateValues = "gregor.value.schema.validation"
 
 func framed(id byte) string { return string([]byte{0, 0, 0, 0, id, 2}) }
 
-func produce(c *kafkatest.Client, key, value string) int16 {
+func registryProduce(c *kafkatest.Client, key, value string) int16 {
 	return c.Produce("t", 0, kafkatest.Batch(c.T, batch.None, kafkatest.NewRecord(key, value, kafkatest.NowMillis()))).ErrorCode
 }
 
-// clock is the time of a broker, which a test can put forward.
-type clock struct{ ahead atomic.Int64 }
+// registryClock is the time of a broker, which a test can put forward.
+type registryClock struct{ ahead atomic.Int64 }
 
-func (c *clock) now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
-func (c *clock) expireCaches()  { c.ahead.Add(int64(61 * time.Second)) }
+func (c *registryClock) now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+func (c *registryClock) expireCaches()  { c.ahead.Add(int64(61 * time.Second)) }
 
 func TestValidation(t *testing.T) {
-	var wall clock
+	var wall registryClock
 	b := brokertest.New(t, broker.Config{Now: wall.now}, t.TempDir(), on("gregor.metrics.listener", "127.0.0.1:0")...).MustStart()
 	c, k := clientOf(b), b.Dial()
 	k.CreateTopic("t", 1, validateValues, "true")
-	wantCode(t, produce(k, "k", framed(1)), kerr.InvalidRecord)
+	wantCode(t, registryProduce(k, "k", framed(1)), kerr.InvalidRecord)
 	play(c, `POST /subjects/t-value/versions {"schema":"\"int\""} -> 200
 		POST /subjects/t-key/versions {$A} -> 200`)
-	wantCode(t, produce(k, "k", framed(1)), nil)
+	wantCode(t, registryProduce(k, "k", framed(1)), nil)
 	webtest.NewClient(t, "http://"+b.MetricsAddr()).Get("/metrics").Want(200,
 		"gregor_registry_schemas 2", "gregor_registry_rejected_batches_total 1", `gregor_registry_requests_total{status="2xx"} 2`)
 
@@ -81,11 +81,11 @@ func TestValidation(t *testing.T) {
 	}
 
 	setTopic(k, "t", "gregor.key.schema.validation", "true")
-	wantCode(t, produce(k, framed(1), framed(1)), kerr.InvalidRecord)
-	wantCode(t, produce(k, framed(2), framed(1)), nil)
+	wantCode(t, registryProduce(k, framed(1), framed(1)), kerr.InvalidRecord)
+	wantCode(t, registryProduce(k, framed(2), framed(1)), nil)
 	play(c, "DELETE /subjects/t-value/versions/1 -> 200")
 	wall.expireCaches()
-	wantCode(t, produce(k, framed(2), framed(1)), kerr.InvalidRecord)
+	wantCode(t, registryProduce(k, framed(2), framed(1)), kerr.InvalidRecord)
 }
 
 func TestValidationIsGivenOrRefused(t *testing.T) {
@@ -102,14 +102,14 @@ func TestValidationIsGivenOrRefused(t *testing.T) {
 
 	k = brokertest.Start(t, dir).Dial()
 	wantText(t, setTopic(k, "source", validateValues, "true"), "--registry")
-	wantCode(t, produce(k, "k", "v"), kerr.NotEnoughReplicas)
+	wantCode(t, registryProduce(k, "k", "v"), kerr.NotEnoughReplicas)
 	setTopic(k, "t", validateValues, "false")
-	wantCode(t, produce(k, "k", "v"), nil)
+	wantCode(t, registryProduce(k, "k", "v"), nil)
 }
 
 func TestValidationKnowsTheSubjectNameStrategies(t *testing.T) {
 	const strategy = "gregor.value.subject.name.strategy"
-	var wall clock
+	var wall registryClock
 	b := brokertest.New(t, broker.Config{Now: wall.now}, t.TempDir(), on()...).MustStart()
 	c, k := clientOf(b), b.Dial()
 	k.CreateTopic("t", 1, validateValues, "true")
@@ -125,7 +125,7 @@ func TestValidationKnowsTheSubjectNameStrategies(t *testing.T) {
 		setTopic(k, "t", strategy, name)
 		var passing []byte
 		for id := range byte(8) {
-			if code := produce(k, "k", framed(id)); code == 0 {
+			if code := registryProduce(k, "k", framed(id)); code == 0 {
 				passing = append(passing, id)
 			} else {
 				wantCode(t, code, kerr.InvalidRecord)
@@ -137,7 +137,7 @@ func TestValidationKnowsTheSubjectNameStrategies(t *testing.T) {
 	wantPassing("RecordNameStrategy", "[2 5]")
 	setTopic(k, "t", strategy, "TopicRecordNameStrategy")
 	guid := md5.Sum([]byte(`{"title":"J"}`))
-	wantCode(t, produce(k, "k", "\x01"+string(guid[:])), nil)
+	wantCode(t, registryProduce(k, "k", "\x01"+string(guid[:])), nil)
 	wantPassing("TopicRecordNameStrategy", "[3 6]")
 	play(c, "DELETE /subjects/t-R -> 200")
 	wall.expireCaches()
@@ -146,6 +146,6 @@ func TestValidationKnowsTheSubjectNameStrategies(t *testing.T) {
 
 	setTopic(k, "t", "gregor.key.schema.validation", "true")
 	setTopic(k, "t", "gregor.key.subject.name.strategy", "RecordNameStrategy")
-	wantCode(t, produce(k, framed(2), framed(6)), nil)
-	wantCode(t, produce(k, framed(6), framed(6)), kerr.InvalidRecord)
+	wantCode(t, registryProduce(k, framed(2), framed(6)), nil)
+	wantCode(t, registryProduce(k, framed(6), framed(6)), kerr.InvalidRecord)
 }

@@ -1,4 +1,4 @@
-package consume
+package command_test
 
 import (
 	"bufio"
@@ -17,14 +17,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/log/batch"
 )
 
 // withLetters starts a broker whose topic t has a to e, an hour apart, in partition 0, and nothing in partition 1.
-func withLetters(t *testing.T) *clitest.Broker {
+func withLetters(t *testing.T) *embedtest.Broker {
 	t.Parallel()
-	b := clitest.StartBroker(t)
+	b := embedtest.StartBroker(t)
 	b.CreateTopic("t", 2)
 	var records []*kgo.Record
 	for i, letter := range []byte("abcde") {
@@ -35,14 +37,14 @@ func withLetters(t *testing.T) *clitest.Broker {
 	return b
 }
 
-func expect(t *testing.T, b *clitest.Broker, args, want string) {
+func expect(t *testing.T, b *embedtest.Broker, args, want string) {
 	t.Helper()
-	if got := strings.ReplaceAll(b.Command(Command).Output(strings.Fields(args)...), "\n", ""); got != want {
+	if got := strings.ReplaceAll(b.Command(consume.Command).Output(strings.Fields(args)...), "\n", ""); got != want {
 		t.Errorf("consume %s: got %q, want %q", args, got, want)
 	}
 }
 
-func TestRanges(t *testing.T) {
+func TestConsumeRanges(t *testing.T) {
 	b := withLetters(t)
 	expect(t, b, "t --to end", "abcde")
 	expect(t, b, "t --from 1 --to 3", "bc")
@@ -52,13 +54,13 @@ func TestRanges(t *testing.T) {
 	expect(t, b, "t -p 1 --to end", "")
 	expect(t, b, "t -c 2", "ab")
 	expect(t, b, "t -p 0-1 --to end", "abcde")
-	b.Command(Command).Fails("--group is empty", "t", "--group=", "-c1")
-	b.Command(Command).Fails("not a partition", "t", "--partition=", "-c1")
-	b.Command(Command).Fails("no partition 2", "t", "-p2")
-	b.Command(Command).Fails("does not exist", "other")
+	b.Command(consume.Command).Fails("--group is empty", "t", "--group=", "-c1")
+	b.Command(consume.Command).Fails("not a partition", "t", "--partition=", "-c1")
+	b.Command(consume.Command).Fails("no partition 2", "t", "-p2")
+	b.Command(consume.Command).Fails("does not exist", "other")
 }
 
-func TestWarnsOfOffsetBeyondEveryPartition(t *testing.T) {
+func TestConsumeWarnsOfOffsetBeyondEveryPartition(t *testing.T) {
 	b := withLetters(t)
 	for args, want := range map[string]string{
 		"--from 1769846400000": "write a time as 2026-01-31T08:00",
@@ -67,14 +69,14 @@ func TestWarnsOfOffsetBeyondEveryPartition(t *testing.T) {
 		"--from 5":             "",
 		"--from 3":             "", // beyond the end of partition 1 only
 	} {
-		_, stderr, err := b.Command(Command).Run(strings.Fields("t --to end " + args)...)
+		_, stderr, err := b.Command(consume.Command).Run(strings.Fields("t --to end " + args)...)
 		if err != nil || !strings.Contains(stderr, want) || want == "" && stderr != "" {
 			t.Errorf("%s: got %q, %v, want %q", args, stderr, err, want)
 		}
 	}
 }
 
-func TestEndOfTrimmedPartition(t *testing.T) {
+func TestConsumeEndOfTrimmedPartition(t *testing.T) {
 	b := withLetters(t)
 	expect(t, b, "t -g behind -c 1", "a")
 	_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "t", At: 5}}.Offsets())
@@ -83,21 +85,21 @@ func TestEndOfTrimmedPartition(t *testing.T) {
 	expect(t, b, "t -g behind --to end", "")
 }
 
-func TestWarnsOfRecordsDeletedUnread(t *testing.T) {
+func TestConsumeWarnsOfRecordsDeletedUnread(t *testing.T) {
 	b := withLetters(t)
 	expect(t, b, "t -g some -c 1", "a")
 	expect(t, b, "t -g all -c 1", "a")
 	for i, group := range []string{"some", "all"} {
 		_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "t", At: int64(4 + i)}}.Offsets())
 		clitest.Check(t, err)
-		_, stderr, err := b.Command(Command).Run("t", "--to=end", "-g", group)
+		_, stderr, err := b.Command(consume.Command).Run("t", "--to=end", "-g", group)
 		if want := fmt.Sprintf("offsets 1 to %d of t-0 were deleted", 3+i); err != nil || strings.Count(stderr, want) != 1 {
 			t.Errorf("%s: got %q, %v, want %q once", group, stderr, err, want)
 		}
 	}
 }
 
-func TestEndOfCompactedPartition(t *testing.T) {
+func TestConsumeEndOfCompactedPartition(t *testing.T) {
 	t.Parallel()
 	var builder batch.Builder
 	builder.Append(time.Now().UnixMilli(), []byte("k"), []byte("a"))
@@ -115,7 +117,7 @@ func TestEndOfCompactedPartition(t *testing.T) {
 		put(fmt.Sprintf("t-%d/%020d.log", partition, 10), nil)
 	}
 	put(".kafka_cleanshutdown", nil)
-	b := clitest.StartBroker(t, "log.dirs="+dir, "log.cleanup.policy=compact")
+	b := embedtest.StartBroker(t, "log.dirs="+dir, "log.cleanup.policy=compact")
 	expect(t, b, "t --to end", "aa")
 	expect(t, b, "t --to end -g g", "aa")
 	committed, err := b.Admin.FetchOffsets(t.Context(), "g")
@@ -124,7 +126,7 @@ func TestEndOfCompactedPartition(t *testing.T) {
 	}
 }
 
-func TestEndWithTransactions(t *testing.T) {
+func TestConsumeEndWithTransactions(t *testing.T) {
 	b := withLetters(t)
 	begin := func(value string) *kgo.Client {
 		client := b.Client(kgo.TransactionalID(value), kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -144,7 +146,7 @@ func TestEndWithTransactions(t *testing.T) {
 	expect(t, b, "t --to end --read-uncommitted", "abcdeCAO")
 }
 
-func TestGroupResumes(t *testing.T) {
+func TestConsumeGroupResumes(t *testing.T) {
 	b := withLetters(t)
 	expect(t, b, "t -g g -c 2", "ab")
 	expect(t, b, "t -g g --to 1", "")
@@ -157,11 +159,11 @@ func TestGroupResumes(t *testing.T) {
 	expect(t, b, "t -g late --from end --to end", "f")
 }
 
-func TestEscapesOnlyOnTerminal(t *testing.T) {
+func TestConsumeEscapesOnlyOnTerminal(t *testing.T) {
 	b := withLetters(t)
 	b.Produce(&kgo.Record{Topic: "t", Partition: 1, Key: []byte("\xff"), Value: []byte("\x1b[2J")})
 	expect(t, b, "t -p1 -c1 -K:", "\xff:\x1b[2J")
-	c := b.Command(Command)
+	c := b.Command(consume.Command)
 	c.Terminal = true
 	if got := c.Output("t", "-p1", "-c1", "-K:"); got != `\xff:\x1b[2J`+"\n" {
 		t.Errorf("got %q", got)
@@ -169,8 +171,8 @@ func TestEscapesOnlyOnTerminal(t *testing.T) {
 }
 
 // follow runs consume on topic t in the background, and closes out when it ends.
-func follow(ctx context.Context, b *clitest.Broker, out io.WriteCloser, flags ...string) <-chan error {
-	c := Command(terminal.Streams{Out: out, Err: io.Discard})
+func follow(ctx context.Context, b *embedtest.Broker, out io.WriteCloser, flags ...string) <-chan error {
+	c := consume.Command(terminal.Streams{Out: out, Err: io.Discard})
 	c.SilenceErrors, c.SilenceUsage = true, true
 	c.SetArgs(append(flags, "t", "-b", b.Addr()))
 	done := make(chan error, 1)
@@ -187,7 +189,7 @@ func await(t *testing.T, output io.Reader, letter byte) {
 	clitest.Check(t, err)
 }
 
-func TestFailedWriteIsNotCommitted(t *testing.T) {
+func TestConsumeFailedWriteIsNotCommitted(t *testing.T) {
 	b := withLetters(t)
 	for cause, want := range map[error]error{syscall.ENOSPC: syscall.ENOSPC, syscall.EPIPE: nil} {
 		r, w := io.Pipe()
@@ -199,7 +201,7 @@ func TestFailedWriteIsNotCommitted(t *testing.T) {
 	expect(t, b, "t -g g --to end", "abcde")
 }
 
-func TestInterruptCommitsOnlyFinishedWrites(t *testing.T) {
+func TestConsumeInterruptCommitsOnlyFinishedWrites(t *testing.T) {
 	b := withLetters(t)
 	r, w := io.Pipe()
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -212,7 +214,7 @@ func TestInterruptCommitsOnlyFinishedWrites(t *testing.T) {
 	expect(t, b, "t -g g --to end", "blocked")
 }
 
-func TestInterruptBeforeTheEndFails(t *testing.T) {
+func TestConsumeInterruptBeforeTheEndFails(t *testing.T) {
 	b := withLetters(t)
 	for _, limit := range []string{"--to=end", "--count=5"} {
 		r, w := io.Pipe()
@@ -226,7 +228,7 @@ func TestInterruptBeforeTheEndFails(t *testing.T) {
 	}
 }
 
-func TestSecondMemberEndsWithItsShare(t *testing.T) {
+func TestConsumeSecondMemberEndsWithItsShare(t *testing.T) {
 	b := withLetters(t)
 	r, w := io.Pipe()
 	done := follow(t.Context(), b, w, "-gg", "-c6")
@@ -237,7 +239,7 @@ func TestSecondMemberEndsWithItsShare(t *testing.T) {
 	clitest.Check(t, <-done)
 }
 
-func TestFollowsNewPartitionsUntilThePipeCloses(t *testing.T) {
+func TestConsumeFollowsNewPartitionsUntilThePipeCloses(t *testing.T) {
 	b := withLetters(t)
 	r, w, err := os.Pipe()
 	clitest.Check(t, err)
@@ -251,7 +253,7 @@ func TestFollowsNewPartitionsUntilThePipeCloses(t *testing.T) {
 	clitest.Check(t, <-done)
 }
 
-func TestBrokerGoesAway(t *testing.T) {
+func TestConsumeBrokerGoesAway(t *testing.T) {
 	b := withLetters(t)
 	var results []<-chan error
 	for _, flag := range []string{"--from=start", "--group=g"} {
@@ -261,7 +263,7 @@ func TestBrokerGoesAway(t *testing.T) {
 	}
 	clitest.Check(t, b.Shutdown(t.Context()))
 	for _, done := range results {
-		if err := <-done; !errors.Is(err, errUnavailable) {
+		if err := <-done; !strings.Contains(fmt.Sprint(err), "unavailable") {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -1,6 +1,7 @@
-package consume
+package command_test
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -9,23 +10,27 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/consume"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // withQueue is withLetters with share group s at the start of topic t.
-func withQueue(t *testing.T) *clitest.Broker {
+func withQueue(t *testing.T) *embedtest.Broker {
 	b := withLetters(t)
 	responses, err := b.Admin.AlterShareGroupOffsets(t.Context(), "s", kadm.OffsetsList{{Topic: "t"}}.Offsets())
 	clitest.Check(t, errors.Join(err, responses.Error()))
 	return b
 }
 
-func TestShareAcknowledgesWhatWasPrinted(t *testing.T) {
+func TestConsumeShareAcknowledgesWhatWasPrinted(t *testing.T) {
 	b := withQueue(t)
 	expect(t, b, "t --share s -c 2", "ab")
 	expect(t, b, "t --share s -c 1 --ack release", "c")
@@ -33,7 +38,7 @@ func TestShareAcknowledgesWhatWasPrinted(t *testing.T) {
 	expect(t, b, "t --share s -c 2", "de")
 }
 
-func TestShareReleasesAFailedWrite(t *testing.T) {
+func TestConsumeShareReleasesAFailedWrite(t *testing.T) {
 	b := withQueue(t)
 	for cause, want := range map[error]error{syscall.ENOSPC: syscall.ENOSPC, syscall.EPIPE: nil} {
 		r, w := io.Pipe()
@@ -45,7 +50,7 @@ func TestShareReleasesAFailedWrite(t *testing.T) {
 	expect(t, b, "t --share s -c 5", "abcde")
 }
 
-func TestShareInterruptAcknowledgesOnlyFinishedWrites(t *testing.T) {
+func TestConsumeShareInterruptAcknowledgesOnlyFinishedWrites(t *testing.T) {
 	b := withQueue(t)
 	r, w := io.Pipe()
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -58,43 +63,47 @@ func TestShareInterruptAcknowledgesOnlyFinishedWrites(t *testing.T) {
 	expect(t, b, "t --share s -c 1", "blocked")
 }
 
-func TestNewShareGroupSaysThatItSkipsRecords(t *testing.T) {
+func TestConsumeNewShareGroupSaysThatItSkipsRecords(t *testing.T) {
 	b := withQueue(t)
-	for group, want := range map[string]bool{"s": false, "new": true} {
-		var warnings strings.Builder
-		r := &Reader{Selection: Selection{Topics: []string{"t"}, Share: group}, warnings: &warnings, control: b.Client(), admin: b.Admin}
-		bounds, err := r.listBounds(t.Context())
-		clitest.Check(t, err)
-		r.warnOfSkippedRecords(t.Context(), bounds)
-		if strings.Contains(warnings.String(), "starts at its end") != want {
-			t.Errorf("group %s: got %q", group, warnings.String())
-		}
+	const warning = "starts at its end"
+	if _, stderr, err := b.Command(consume.Command).Run("t", "--share=s", "-c=1"); err != nil || strings.Contains(stderr, warning) {
+		t.Errorf("the group of the queue: %v, %q", err, stderr)
+	}
+	r, w := io.Pipe()
+	ctx, interrupt := context.WithTimeout(t.Context(), time.Minute)
+	c := consume.Command(terminal.Streams{Out: io.Discard, Err: w})
+	c.SetArgs([]string{"t", "--share=new", "-b", b.Addr()})
+	go func() { w.CloseWithError(c.ExecuteContext(ctx)) }()
+	line, _ := bufio.NewReader(r).ReadString('\n')
+	interrupt()
+	if _, err := io.Copy(io.Discard, r); err != nil || !strings.Contains(line, warning) {
+		t.Errorf("a new group: %v, %q", err, line)
 	}
 }
 
-func TestNewShareGroupSkipsNothingAfterSettingsWereLost(t *testing.T) {
+func TestConsumeNewShareGroupSkipsNothingAfterSettingsWereLost(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	b := clitest.StartBroker(t, "log.dirs="+dir)
+	b := embedtest.StartBroker(t, "log.dirs="+dir)
 	b.CreateTopic("t", 1)
 	b.Produce(&kgo.Record{Topic: "t", Value: []byte("a")})
 	clitest.Check(t, b.Shutdown(t.Context()))
 	clitest.Check(t, os.Remove(filepath.Join(dir, "gregor-meta.db")))
 
-	b = clitest.StartBroker(t, "log.dirs="+dir)
-	stdout, stderr, err := b.Command(Command).Run("t", "--share", "new", "-c", "1")
+	b = embedtest.StartBroker(t, "log.dirs="+dir)
+	stdout, stderr, err := b.Command(consume.Command).Run("t", "--share", "new", "-c", "1")
 	if stdout != "a\n" || stderr != "" || err != nil {
 		t.Errorf("got %q, the warnings %q and the error %v", stdout, stderr, err)
 	}
 }
 
-func TestShareGroupsAreOff(t *testing.T) {
+func TestConsumeShareGroupsAreOff(t *testing.T) {
 	b := withLetters(t)
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", UpgradeType: 2}}
 	_, err := req.RequestWith(t.Context(), b.Client())
 	clitest.Check(t, err)
-	b.Command(Command).Fails("share.version is 0", "t", "--share", "s")
+	b.Command(consume.Command).Fails("share.version is 0", "t", "--share", "s")
 }
 
 func TestConsumerProtocol(t *testing.T) {
@@ -104,11 +113,11 @@ func TestConsumerProtocol(t *testing.T) {
 	if err != nil || !strings.EqualFold(listed["g"].GroupType, "consumer") {
 		t.Errorf("groups: %+v, %v", listed, err)
 	}
-	b.Command(Command).Fails("is a consumer group, not a share group", "t", "--share", "g")
+	b.Command(consume.Command).Fails("is a consumer group, not a share group", "t", "--share", "g")
 	expect(t, b, "t -g g --to end", "cde")
 }
 
-func TestGroupFlagsThatDoNotFit(t *testing.T) {
+func TestConsumeGroupFlagsThatDoNotFit(t *testing.T) {
 	for args, want := range map[string]string{
 		"--share=":                                "--share is empty",
 		"--share s -g g":                          "omit --group",
@@ -121,7 +130,7 @@ func TestGroupFlagsThatDoNotFit(t *testing.T) {
 		"-g g --group-protocol new":               "classic or consumer",
 		"-g g --group-protocol consumer --to end": "use --count",
 	} {
-		command := clitest.Command{T: t, Build: Command, Flags: []string{"-b", clitest.Listen(t).Addr().String()}}
+		command := clitest.Command{T: t, Build: consume.Command, Flags: []string{"-b", clitest.Listen(t).Addr().String()}}
 		command.Fails(want, append(strings.Fields(args), "t")...)
 	}
 }

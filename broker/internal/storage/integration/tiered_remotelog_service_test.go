@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/goleak"
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
@@ -21,8 +20,6 @@ import (
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/meta"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const topic = "orders"
 

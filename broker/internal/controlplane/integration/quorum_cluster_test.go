@@ -52,7 +52,7 @@ func connect(t *testing.T, q *brokertest.Quorum, options ...kgo.Opt) *kgo.Client
 	return client
 }
 
-func produce(t *testing.T, client *kgo.Client, topic, value string) {
+func quorumProduce(t *testing.T, client *kgo.Client, topic, value string) {
 	t.Helper()
 	brokertest.Must(t, client.ProduceSync(limited(t), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
 }
@@ -98,9 +98,9 @@ func TestWritesContinueAfterTheControllerIsKilled(t *testing.T) {
 	id := controller.NodeID()
 	q.CreateTopic("led", []int32{id, (id + 1) % 3, (id + 2) % 3})
 	producer := connect(t, q)
-	produce(t, producer, "led", "before")
+	quorumProduce(t, producer, "led", "before")
 	controller.Kill()
-	produce(t, producer, "led", "after")
+	quorumProduce(t, producer, "led", "after")
 	q.Start(id)
 	q.WaitForISR("led", 0, 0, 1, 2)
 	wantValues(t, connect(t, q, kgo.ConsumeTopics("led")), "before", "after")
@@ -118,10 +118,10 @@ func TestPartitionIsServedWithoutAMajority(t *testing.T) {
 func TestAllNodesRestart(t *testing.T) {
 	q := start(t)
 	clusterID := q.Brokers[0].ClusterID()
-	produce(t, connect(t, q), "t", "first")
+	quorumProduce(t, connect(t, q), "t", "first")
 	q.StopAll()
 	q.StartAll()
-	produce(t, connect(t, q), "t", "second")
+	quorumProduce(t, connect(t, q), "t", "second")
 	for _, b := range q.Brokers {
 		b.Kill()
 	}
@@ -137,7 +137,7 @@ func TestGroupsAndTransactionsSurviveTheirCoordinator(t *testing.T) {
 	producer := connect(t, q, kgo.TransactionalID("x"))
 	transact := func(value string, end kgo.TransactionEndTry) {
 		brokertest.Must(t, producer.BeginTransaction())
-		produce(t, producer, "t", value)
+		quorumProduce(t, producer, "t", value)
 		brokertest.Must(t, producer.EndTransaction(limited(t), end))
 	}
 	group := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted())}
@@ -158,7 +158,7 @@ func TestGroupsAndTransactionsSurviveTheirCoordinator(t *testing.T) {
 func TestShareGroups(t *testing.T) {
 	q := start(t)
 	q.Controller().Dial().MustAlter(kmsg.ConfigResourceTypeGroupConfig, "s", kafkatest.Set("share.auto.offset.reset", "earliest"))
-	produce(t, connect(t, q), "t", "job")
+	quorumProduce(t, connect(t, q), "t", "job")
 	wantValues(t, connect(t, q, kgo.ShareGroup("s"), kgo.ConsumeTopics("t")), "job")
 	wantReplicated(t, q, "__share_group_state")
 }
@@ -166,7 +166,7 @@ func TestShareGroups(t *testing.T) {
 func TestDelayedDelivery(t *testing.T) {
 	q := start(t)
 	createTopic(t, q, "later", map[string]*string{"gregor.deliver.to": new("t"), "gregor.deliver.after.ms": new("50")})
-	produce(t, connect(t, q), "later", "due")
+	quorumProduce(t, connect(t, q), "later", "due")
 	wantValues(t, connect(t, q, kgo.ConsumeTopics("t")), "due")
 }
 

@@ -30,8 +30,8 @@ func load(b *brokertest.Broker) (j *metastore.Journal, set *segments.Set) {
 	return j, j.Known().Set
 }
 
-// record adds thousands of segments from an offset on, and takes them to a state.
-func record(b *brokertest.Broker, from int64, thousands int, state segments.State) {
+// tieredRecord adds thousands of segments from an offset on, and takes them to a state.
+func tieredRecord(b *brokertest.Broker, from int64, thousands int, state segments.State) {
 	b.T.Helper()
 	j, _ := load(b)
 	for ; thousands > 0; thousands, from = thousands-1, from+1000 {
@@ -61,9 +61,9 @@ func heapBytes() int64 {
 func TestMemoryOfManySegments(t *testing.T) {
 	b := tieredtest.Start(t, t.TempDir(), memstore.New())
 	b.Dial().CreateTopic(topic, 1)
-	record(b, 0, 1, segments.CopyFinished)
+	tieredRecord(b, 0, 1, segments.CopyFinished)
 	before := heapBytes()
-	record(b, 1000, 100, segments.CopyFinished)
+	tieredRecord(b, 1000, 100, segments.CopyFinished)
 	j, set := load(b)
 	each := (heapBytes() - before) / 100_000
 	if t.Logf("%d bytes for each segment", each); each > 100 || len(set.Finished) != 101_000 {
@@ -77,8 +77,8 @@ func TestPrunedMetadataSurvivesItsCoordinator(t *testing.T) {
 	q, _ := startCluster(t)
 	q.CreateTopic(topic, []int32{0, 1, 2})
 	writer := q.Leader(topic, 0)
-	record(writer, 0, 5, segments.CopyFinished) // more than one page
-	record(writer, 5000, 6, segments.DeleteFinished)
+	tieredRecord(writer, 0, 5, segments.CopyFinished) // more than one page
+	tieredRecord(writer, 5000, 6, segments.DeleteFinished)
 	_, want := load(writer)
 	index := want.Partition.MetadataPartition(3)
 	for _, b := range q.Brokers {

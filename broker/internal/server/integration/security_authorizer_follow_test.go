@@ -96,7 +96,7 @@ func (f *follower) change(ops ...meta.Op) {
 
 func (f *follower) await(acls int) { kafkatest.WaitFor(f.t, func() bool { return f.Len() == acls }) }
 
-func node(topic string) meta.Op {
+func securityNode(topic string) meta.Op {
 	return meta.CreateOp("/kafka-acl/Topic/"+topic, []byte(oneACL), meta.Persistent)
 }
 
@@ -106,13 +106,13 @@ func notification(text string) meta.Op {
 
 func TestNoChangeIsMissed(t *testing.T) {
 	f := startFollower(t)
-	f.change(node("a"), notification("TOPIC:a"))
+	f.change(securityNode("a"), notification("TOPIC:a"))
 	f.await(1)
 
-	f.change(node("b"), notification("not understood"))
+	f.change(securityNode("b"), notification("not understood"))
 	f.await(2)
 
-	f.change(node("c")) // its notification came and went during an outage
+	f.change(securityNode("c")) // its notification came and went during an outage
 	brokertest.Must(t, f.session.Expire())
 	f.change(notification("TOPIC:a"))
 	f.await(3)
@@ -120,7 +120,7 @@ func TestNoChangeIsMissed(t *testing.T) {
 
 func TestAnEmptiedTreeDoesNotLiftTheACLs(t *testing.T) {
 	f := startFollower(t)
-	f.change(node("a"), notification("TOPIC:a"))
+	f.change(securityNode("a"), notification("TOPIC:a"))
 	f.await(1)
 	f.emptied.Store(true)
 	f.change(meta.DeleteOp("/kafka-acl/Topic/a", meta.AnyVersion), notification("TOPIC:a"))
@@ -134,10 +134,10 @@ func TestAnEmptiedTreeDoesNotLiftTheACLs(t *testing.T) {
 
 func TestOldNotificationsAreDeleted(t *testing.T) {
 	f := startFollower(t)
-	f.change(node("a"), notification("TOPIC:a"))
+	f.change(securityNode("a"), notification("TOPIC:a"))
 	f.await(1)
 	f.minutes.Store(16)
-	f.change(node("b"), notification("TOPIC:b"))
+	f.change(securityNode("b"), notification("TOPIC:b"))
 	kafkatest.WaitFor(t, func() bool {
 		names, _ := f.server.Children(t.Context(), aclstore.LiteralChanges)
 		return f.Len() == 2 && len(names) <= 1

@@ -1,2 +1,0 @@
-// Package integration tests the schema registry in running brokers. It has only tests.
-package integration

@@ -1,2 +1,0 @@
-// Package integration tests tiered storage in running brokers. It has only tests.
-package integration
