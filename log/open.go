@@ -105,8 +105,8 @@ func (r *recovery) run(logStart int64) error {
 	return r.rebuildState(logStart)
 }
 
-// compareWithEvidence lists the directory, and compares its files with what LossFile, Options.Contents and the commit
-// log say they held. Missing records become Losses.
+// compareWithEvidence lists the directory, and compares its files with what LossFile, Options.Contents (the log's entry
+// in the manifest) and the commit log say they held. Missing records become Losses.
 //
 // It sets storedEpochs. It may raise recoveryPoint to that of Options.Contents, lower it to where a known loss begins,
 // and clear fastBoot. It changes neither cleanStop nor headersOnly.

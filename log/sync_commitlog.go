@@ -185,7 +185,7 @@ func (l *Log) closeGaps(end logPosition) logPosition {
 	return end
 }
 
-// Committed implements commitlog.Owner.
+// Committed implements commitlog.Owner. It raises the durable end to the receipt, unless an earlier gap is still open.
 func (c *commitOwner) Committed(r commitlog.Receipt, durable bool) {
 	l := c.log
 	f := &l.flush

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/limits/budget"
 )
 
-// conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.
+// conn is one connection. Only its own goroutine may use it, except for usage, wake and the atomic fields.
 type conn struct {
 	srv    *Server
 	nc     net.Conn
@@ -154,8 +154,8 @@ func (c *conn) runRecovering() (e *ending) {
 	return c.run()
 }
 
-// run is the connection's loop: finish what is ready, handle what is there, then wait. It returns nil when the deferred
-// commit is to be made on this goroutine.
+// run is the connection's loop: encode the responses that are ready, handle the requests that have arrived, then wait
+// for more. It returns why the connection ends, or nil if serve should first commit the batches that were produced.
 func (c *conn) run() *ending {
 	for {
 		if e := c.disconnected.Load(); e != nil {
@@ -274,7 +274,7 @@ func (c *conn) inspect() {
 	c.reserve()
 }
 
-// frameSize judges the length at the front of b.
+// frameSize checks the length prefix at the start of b.
 func (c *conn) frameSize(b []byte) *ending {
 	if c.first {
 		if e := otherProtocol(b); e != nil {
@@ -291,7 +291,7 @@ func (c *conn) frameSize(b []byte) *ending {
 	return nil
 }
 
-// checkFrame judges key, version and their size limit.
+// checkFrame checks the request's API key and version, and the size limit of that API.
 func (c *conn) checkFrame() *ending {
 	if c.beginsKerberos() {
 		c.first, c.frame.token = false, true
@@ -329,7 +329,7 @@ func (c *conn) checkFrame() *ending {
 	return e
 }
 
-// handle takes the whole frame at the front of in through the Handler.
+// handle parses the first frame of c.in, which is complete, passes it to the Handler and queues the reply.
 func (c *conn) handle() {
 	c.first = false
 	r := c.in.r + 4

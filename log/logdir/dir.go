@@ -102,8 +102,8 @@ type futureDir struct {
 	dir string
 }
 
-// claim takes the directory and reads whose it is and how it was left. Besides the lock, it only undoes
-// interrupted renames.
+// claim locks the directory, and reads its identity and whether its last stop was clean. Apart from creating the
+// directory and its lock, it only undoes interrupted renames.
 func claim(opts Options) (*Dir, error) {
 	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
 	for _, t := range []*trigger{&d.moved, &d.highMoved} {
@@ -170,7 +170,7 @@ func makeDurable(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// look reads what is in the directory besides logs.
+// look reads meta.properties, the checkpoints, the manifest and the marker of a clean stop.
 func (d *Dir) look() (err error) {
 	fsys, dir := d.opts.FS, d.opts.Dir
 	if err := atomicfile.UndoRenames(fsys, dir); err != nil {
@@ -210,14 +210,14 @@ func (d *Dir) format() error {
 	return fsys.SyncDir(dir)
 }
 
-// openLogs opens the logs and begins to work; after an error release is called.
+// openLogs recovers the logs and starts the background work. After an error, the caller must release the directory.
 func (d *Dir) openLogs() error {
 	start := d.opts.Now()
 	found, err := d.readCommitLog()
 	if err != nil {
 		return err
 	}
-	// Last, so that a start that fails before this costs nothing, but before a log is touched.
+	// The marker must go before a log is changed, but no earlier: a start that fails before this keeps its clean stop.
 	if err := d.takeMarker(); err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (d *Dir) openLogs() error {
 	return nil
 }
 
-// share sets up what the logs share.
+// share sets up what the logs share: the cache of open files, the committer and the commit log.
 func (d *Dir) share(found *commitlog.Contents) {
 	d.handles, d.committer = d.opts.Handles, d.opts.Committer
 	if d.handles == nil {

@@ -54,8 +54,8 @@ func (p *Partition) Log() *log.Log {
 // Err says why there is no log. A log that goes offline later says so itself.
 func (p *Partition) Err() error { return p.err }
 
-// load opens the log of an existing directory. An error of the partition's own is kept in it; the returned one is the
-// process's: there is no use in going on.
+// load opens the log of an existing directory. An error that affects only this partition is stored in it. A returned
+// error affects the whole process, and ends the start.
 func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, error) {
 	p := &Partition{id: tp, dir: dir}
 	p.hw = d.read[highWatermarks][tp]

@@ -33,7 +33,7 @@ type SetOptions struct {
 	TopicID func(topic string) [16]byte
 }
 
-// OpenSet takes the directories and opens all logs in them. One other than MetadataDir that cannot be used stays
+// OpenSet locks the directories and opens all logs in them. One other than MetadataDir that cannot be used stays
 // offline; it is an error if one belongs to another broker, or is in use by another process.
 func OpenSet(o SetOptions) (*Set, error) {
 	s := &Set{opts: o}
@@ -71,12 +71,12 @@ func OpenSet(o SetOptions) (*Set, error) {
 	return s, nil
 }
 
-// fatal says that an error is not one of a single directory.
+// fatal reports whether err must end the start, instead of taking one directory offline.
 func fatal(err error) bool {
 	return errors.Is(err, ErrIdentity) || errors.Is(err, ErrInUse) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// lose puts a directory out of use.
+// lose takes a directory offline.
 func (s *Set) lose(m *member, err error) {
 	m.dir, m.err = nil, err
 	s.opts.Logger.Error("log directory is offline: the partitions in it cannot be used", "dir", m.path, "error", err)
@@ -129,8 +129,8 @@ func (s *Set) claimAll() error {
 	return nil
 }
 
-// formatOthers writes whose they are into the directories that are new. If partitions are nowhere to be found, a new directory may be where a disk is not
-// mounted: it stays as it is, out of use, and the partitions are not begun anew.
+// formatOthers writes meta.properties into the new directories. If partitions are missing, a new directory may be the
+// mount point of an absent disk. It then stays offline and unformatted, so that they do not start again empty.
 func (s *Set) formatOthers() {
 	var missing []TopicPartition
 	if slices.ContainsFunc(s.members, func(m *member) bool { return m != s.primary && m.dir != nil && m.dir.fresh }) {
@@ -205,7 +205,7 @@ func (s *Set) share() {
 	}
 }
 
-// openAll opens the logs of all directories at a time.
+// openAll opens the logs of all directories concurrently.
 func (s *Set) openAll() error {
 	if err := s.replaceVanished(); err != nil {
 		return err

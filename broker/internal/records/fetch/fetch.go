@@ -69,7 +69,7 @@ type fetch struct {
 	outOfFiles  bool // the response takes no more records while files are short
 }
 
-// read reads every partition that is not current, in order, within the limits.
+// read reads the partitions in order, within the request's size limits. It skips those whose last read is still valid.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
 	f.bytesCopied, f.misfits, f.outOfFiles, f.onlyLoading = 0, 0, false, false

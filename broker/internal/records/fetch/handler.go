@@ -127,6 +127,8 @@ func (h *Handler) handle(ctx context.Context, req api.Request) wire.Reply {
 	return f.start(ctx)
 }
 
+// start reads the partitions and responds, unless the fetch must wait: for more bytes, or for the sync of acknowledged
+// records. Poll then continues it.
 func (f *fetch) start(ctx context.Context) wire.Reply {
 	if waits := f.syncWaits(); len(waits) > 0 {
 		f.barrier = syncbarrier.New(ctx, f.req, waits, syncbarrier.MaxWait)

@@ -251,7 +251,8 @@ func (h *Handler) appendPartition(
 	return req.acknowledge(part, appended, res)
 }
 
-// defers reports whether the connection will commit an append to p.
+// defers offers the log of p to the connection, and reports whether the connection will call Log.Commit on it. The
+// requests that arrive together then share one sync.
 func (req *request) defers(p *replica.Partition) bool {
 	if req.body.Acks != -1 {
 		return false
