@@ -117,7 +117,7 @@ func TestRepeatedRunIgnoresRecordsThatArriveDuringIt(t *testing.T) {
 	writer := make(chan *kafkatest.Client, 1)
 	var once sync.Once
 	now := func() time.Time {
-		if stack := string(debug.Stack()); strings.Contains(stack, "retaining") &&
+		if stack := string(debug.Stack()); strings.Contains(stack, "retentionPass") &&
 			strings.Count(stack, "maintenance.released") == 2 {
 			once.Do(func() { writeAt(<-writer, "a", 5) })
 		}
