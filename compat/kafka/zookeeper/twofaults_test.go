@@ -264,12 +264,23 @@ func (w *busy) fenced(id int32) {
 		}
 		return nil
 	})
-	if code := <-w.stale; code != kerr.NotController.Code && code != kerr.RequestTimedOut.Code {
-		w.t.Errorf("who was the controller answers CreateTopics with code %d (%v)", code, kerr.ErrorForCode(code))
+	code, topic := <-w.stale, w.name("stale")
+	if strings.Contains(w.broker(id).Log(), `msg="topic created" topic=`+topic+" ") {
+		w.t.Errorf("broker %d has created %s after the end of its session", id, topic)
+	}
+	var want error
+	switch code {
+	case 0: // it has forwarded the request to its successor
+	case kerr.NotController.Code:
+		want = kerr.UnknownTopicOrPartition
+	case kerr.RequestTimedOut.Code:
+		return
+	default:
+		w.t.Errorf("the former controller answers CreateTopics with code %d (%v)", code, kerr.ErrorForCode(code))
 	}
 	for _, seed := range w.seeds() {
-		if _, err := w.topic(w.t.Context(), seed, w.name("stale")); err != kerr.UnknownTopicOrPartition {
-			w.t.Errorf("the topic that it was to make, at %s: %v", seed, err)
+		if _, err := w.topic(w.t.Context(), seed, topic); err != want {
+			w.t.Errorf("after code %d, %s at %s: %v", code, topic, seed, err)
 		}
 	}
 }
