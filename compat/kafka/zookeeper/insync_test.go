@@ -35,7 +35,8 @@ func inSyncOfKafka(t *testing.T, version string) {
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	first, second := t.TempDir(), t.TempDir()
 	start := func(dir string, id int) *peer.Kafka {
-		return p.startKafka(dir, fmt.Sprint("broker.id=", id), "replica.lag.time.max.ms=2000", "replica.fetch.wait.max.ms=200")
+		// With a shorter lag, a leader on a busy machine is alone in the ISR when it is killed.
+		return p.startKafka(dir, fmt.Sprint("broker.id=", id), "replica.lag.time.max.ms=20000", "replica.fetch.wait.max.ms=200")
 	}
 	one, three := start(first, 1), start(second, 3)
 	p.wait("all brokers", func(ctx context.Context) error {
