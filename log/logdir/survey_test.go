@@ -22,7 +22,7 @@ func TestLook(t *testing.T) {
 	for name, text := range map[string]string{
 		metaFile:                           "#\n#Tue Dec 01 02:13:09 UTC 2026\nnode.id=7\ndirectory.id=xchcnpMtUkYILaQP2fty8A\nversion=1\ncluster.id=rPvUg7q5SgC9f4CACs7tTg\n",
 		markerFile:                         `{"version":0,"brokerEpoch":11}`,
-		checkpointNames()[cleanOffsets]:                  "0\n1\na 0 5\n",
+		checkpointNames()[cleanOffsets]:    "0\n1\na 0 5\n",
 		"a-0/" + topicIDFile:               string(formatTopicID(id)),
 		"recovery-point-offset-checkpoint": "0\n1\na 0 9\n",
 		"log-start-offset-checkpoint":      "nonsense",
