@@ -37,7 +37,7 @@ func TestIncident(t *testing.T) {
 	b.step("stuck group", stuckGroup)
 	b.step("brokers", func(t *testing.T, b *browser) {
 		b.follow("Brokers")
-		b.see("2 of 3 brokers", "Not registered", "Automatic moves", "That needs one more broker")
+		b.see("2 of 3 brokers", "Not registered", "Automatic moves", "too few to take all its replicas")
 		b.audit("incident-brokers")
 		gregor(t, "gregor cluster pause -b "+nodes[0].Addr())
 		b.see("gregor cluster resume")
