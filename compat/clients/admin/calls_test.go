@@ -6,11 +6,29 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
+
+// withCoordinators returns a broker whose cluster has loaded all group coordinators. Until then a request about a group
+// gets a retriable error, as in Kafka, and some admin clients do not retry.
+func withCoordinators(t *testing.T) *harness.Broker {
+	t.Helper()
+	b := harness.Shared(t, harness.Config{})
+	var groups []string
+	for i := range rune(50) { // consecutive hashes, so one group for each partition of __consumer_offsets
+		groups = append(groups, "unused-"+string('A'+i))
+	}
+	admin := kadm.NewClient(b.Client(t))
+	poll.Until(t, time.Minute, func() error { return admin.FetchManyOffsets(t.Context(), groups...).Error() })
+	return b
+}
 
 // runCalls runs a program that prints "call NAME" or "refused NAME" for each call and "done" at the end, and demands so many and these names.
 func runCalls(t *testing.T, cmd *exec.Cmd, atLeast int, names ...string) {
@@ -65,7 +83,7 @@ func TestJava(t *testing.T) {
 }
 
 func TestKafkaPython(t *testing.T) {
-	b := harness.Shared(t, harness.Config{})
+	b := withCoordinators(t)
 	python, err := deps.Python(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +93,7 @@ func TestKafkaPython(t *testing.T) {
 }
 
 func TestConfluent(t *testing.T) {
-	b := harness.Shared(t, harness.Config{})
+	b := withCoordinators(t)
 	program, err := deps.ConfluentGo(t.Context(), filepath.Join(harness.CompatDir(t), "clients", "admin", "confluent"))
 	if err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ type saramaCalls struct {
 }
 
 func TestSarama(t *testing.T) {
-	b := harness.Shared(t, harness.Config{})
+	b := withCoordinators(t)
 	conf := sarama.NewConfig()
 	conf.Version = sarama.MaxVersion
 	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
