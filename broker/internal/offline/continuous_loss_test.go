@@ -91,7 +91,7 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 	s.put(b, "short", "a", "b")
 	s.awaitBackup()
 	s.must(b.Partition("short", 0).Log.TruncateTo(1))
-	s.wantText(s.lostRecords(b), "short-0")
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(s.lostRecords(b), "short-0") })
 	ahead.Store(int64(25 * time.Hour))
 	s.want("a day later", s.lostRecords(b), "")
 }

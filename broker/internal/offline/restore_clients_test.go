@@ -135,12 +135,12 @@ func TestFollowersOfARestoredNodeSkipTheSameOffsets(t *testing.T) {
 	old := brokertest.StartQuorum(t, 3, s.settings()...)
 	old.CreateTopic("t", []int32{0, 1, 2}, "cleanup.policy", "compact")
 	s.put(old.WaitForISR("t", 0, 0, 1, 2), "t", "a")
-	s.awaitBackup()
+	complete := s.awaitBackup() // a later moment may lack a leader that has stopped
 	old.StopAll()
 
 	q := brokertest.NewQuorum(t, 3, s.settings()...)
 	c := s.config(q.Dirs[0], "gregor.cluster", strings.Join(q.Addrs, ","), "node.id", "0")
-	c.NodeIDs = []int32{0, 1, 2}
+	c.NodeIDs, c.At = []int32{0, 1, 2}, complete.Time
 	s.must(restore.Run(t.Context(), c))
 	q.StartAll()
 	end := endOf(q.WaitForISR("t", 0, 0, 1, 2), "t")
