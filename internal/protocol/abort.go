@@ -16,8 +16,8 @@ const (
 	impossible = -2
 )
 
-// AbortRequest returns the request for the transaction whose start time DescribeTransactions has given. Only versions 2 to
-// 5 carry that time.
+// AbortRequest returns the request for the transaction whose start time DescribeTransactions has given. Only versions 2
+// to 5 carry that time.
 func AbortRequest(id string, started int64) *kmsg.InitProducerIDRequest {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &id

@@ -12,5 +12,6 @@
 //	remotelog    the service, which schedules the work and reports its state
 //	reader       serves remote segments to consumers from a cache
 //
-// Package storage/integration tests all of these in running brokers. The area backup stores its objects in the same bucket.
+// Package storage/integration tests all of these in running brokers. The area backup stores its objects in the same
+// bucket.
 package tiered

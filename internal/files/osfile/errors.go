@@ -25,8 +25,8 @@ func NoSpace(err error) bool {
 // NoFiles reports whether err means that the process or the system has too many open files.
 func NoFiles(err error) bool { return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) }
 
-// Transient reports whether err says nothing against the disk or the data, so that the call may succeed later: there is no
-// space, there are too many open files, or a permission is missing.
+// Transient reports whether err says nothing against the disk or the data, so that the call may succeed later: there is
+// no space, there are too many open files, or a permission is missing.
 func Transient(err error) bool {
 	return NoSpace(err) || NoFiles(err) || errors.Is(err, fs.ErrPermission)
 }

@@ -28,8 +28,8 @@ func Stat(file any) (fs.FileInfo, error) {
 	return nil, errors.ErrUnsupported
 }
 
-// CheckInPlace returns ErrVanished if nothing is at path, or another file than open, which may be nil. Other failures of stat
-// prove nothing, and are left to the reads and writes that meet them.
+// CheckInPlace returns ErrVanished if nothing is at path, or another file than open, which may be nil. Other failures
+// of stat prove nothing, and are left to the reads and writes that meet them.
 func CheckInPlace(stat func(string) (fs.FileInfo, error), path string, open fs.FileInfo) error {
 	found, err := stat(path)
 	if errors.Is(err, ErrVanished) {

@@ -2,8 +2,9 @@ package osfile
 
 import "golang.org/x/sys/unix"
 
-// ReserveDescriptors makes the process's table of descriptors large enough for n open files. Linux otherwise doubles it step by
-// step, and at each step every thread that opens a file waits for an RCU grace period. A failure only costs that time.
+// ReserveDescriptors makes the process's table of descriptors large enough for n open files. Linux otherwise doubles it
+// step by step, and at each step every thread that opens a file waits for an RCU grace period. A failure only costs
+// that time.
 func ReserveDescriptors(n int) {
 	root, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -9,15 +9,15 @@ import (
 	"gregor/wire"
 )
 
-// presenceGracePeriod is how long a closed connection still counts. Some clients reconnect at every rebalance, and two such
-// members would otherwise push each other out of the group for ever.
+// presenceGracePeriod is how long a closed connection still counts. Some clients reconnect at every rebalance, and two
+// such members would otherwise push each other out of the group for ever.
 const presenceGracePeriod = 500 * time.Millisecond
 
 // memberKey identifies a member among those of all groups.
 type memberKey struct{ Group, ID string }
 
-// presenceTracker knows the connections on which each member has sent requests. A client may join on one and send heartbeats
-// on another.
+// presenceTracker knows the connections on which each member has sent requests. A client may join on one and send
+// heartbeats on another.
 type presenceTracker struct {
 	after func(time.Duration, func()) (stop func())
 

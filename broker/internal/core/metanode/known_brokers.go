@@ -38,7 +38,8 @@ func KnownBrokers(ctx context.Context, tree meta.Tree) (map[int32]Registration, 
 	return known, err
 }
 
-// readKnownBrokers returns the version -1 if there is no node. A node that cannot be decoded is empty, and Record replaces it.
+// readKnownBrokers returns the version -1 if there is no node. A node that cannot be decoded is empty, and
+// RecordBrokers replaces it.
 func readKnownBrokers(ctx context.Context, tree meta.Tree) (known map[int32]Registration, version int32, err error) {
 	data, version, err := tree.Get(ctx, KnownBrokersPath)
 	if errors.Is(err, meta.ErrNoNode) {
@@ -53,8 +54,8 @@ func readKnownBrokers(ctx context.Context, tree meta.Tree) (known map[int32]Regi
 	return known, version, nil
 }
 
-// RecordBrokers stores what the registered brokers have registered, unless it is stored already. It calls registered after it
-// has read the node, so that an older reading cannot replace a newer one.
+// RecordBrokers stores what the registered brokers have registered, unless it is stored already. It calls registered
+// after it has read the node, so that an older reading cannot replace a newer one.
 func RecordBrokers(
 	ctx context.Context, tree meta.Tree, registered func(context.Context) (map[int32]meta.BrokerNode, error),
 ) error {

@@ -27,8 +27,8 @@ type Tombstone struct {
 	ID    [16]byte
 }
 
-// TombstonesPath returns the node whose children are a broker's tombstones. Each is named by its topic id and holds the topic's
-// name.
+// TombstonesPath returns the node whose children are a broker's tombstones. Each is named by its topic id and holds the
+// topic's name.
 func TombstonesPath(broker int32) string {
 	return "/gregor/deleted-topics/" + strconv.Itoa(int(broker))
 }

@@ -200,8 +200,8 @@ func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state con
 	return one
 }
 
-// findFaulty examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
-// or wrong permissions, has lost nothing yet and is only unavailable.
+// findFaulty examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing
+// disk or wrong permissions, has lost nothing yet and is only unavailable.
 func (r *Repairer) findFaulty(id logdir.TopicPartition, topicID [16]byte) *faultyReplica {
 	l := &faultyReplica{id: id, topicID: topicID}
 	switch dir, found := r.config.Dirs.Get(id); {

@@ -57,7 +57,8 @@ func NewBrokers(control *controller.Controller, tree meta.Tree, catalog *replica
 }
 
 // Refresh reads the registrations and records them at CapablePath. It is called after each change of either or of
-// metanode.KnownBrokersPath, from one goroutine at a time. Every broker does so, because the controller may be an Apache Kafka.
+// metanode.KnownBrokersPath, from one goroutine at a time. Every broker does so, because the controller may be an
+// Apache Kafka.
 func (b *Brokers) Refresh(ctx context.Context) error {
 	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, store controller.StoreConfig) error {
 		known, err := metanode.KnownBrokers(ctx, b.tree)

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DurabilityRisk returns why the file system of dir can lose synced data, and how to fix that. It is empty if no reason is known.
+// DurabilityRisk returns why the file system of dir can lose synced data, and how to fix that. It is empty if no reason
+// is known.
 func DurabilityRisk(dir string) string {
 	var volume unix.Statfs_t
 	var file unix.Stat_t

@@ -16,8 +16,8 @@ const (
 	maxWaiting = 1 << 20
 )
 
-// LogWriter passes lines on in order. While the output works, a line has been written when Write returns, so that a crash
-// loses none.
+// LogWriter passes lines on in order. While the output works, a line has been written when Write returns, so that a
+// crash loses none.
 type LogWriter struct {
 	out     io.Writer
 	dropped func(lines int)
@@ -29,7 +29,8 @@ type LogWriter struct {
 	hung    bool          // a caller has given up since then
 }
 
-// NewLogWriter returns a writer to out. dropped is called, and may write, once the output works again after lines were lost.
+// NewLogWriter returns a writer to out. dropped is called, and may write, once the output works again after lines were
+// lost.
 func NewLogWriter(out io.Writer, dropped func(lines int)) *LogWriter {
 	return &LogWriter{out: out, dropped: dropped}
 }

@@ -124,8 +124,8 @@ func awaitRequest(conn net.Conn) bool {
 	return err == nil && request[0] == reloadRequest
 }
 
-// RequestReload asks the broker in a process to reload its settings and waits for the result. If the broker has rejected only
-// a file with a secret, there is both a result and an error.
+// RequestReload asks the broker in a process to reload its settings and waits for the result. If the broker has
+// rejected only a file with a secret, there is both a result and an error.
 func RequestReload(pid int, timeout time.Duration) (ReloadResult, error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: address(pid)})
 	if err != nil {

@@ -15,8 +15,8 @@ type PrivateFile struct {
 	replace         bool
 }
 
-// PreparePrivateFile writes content beside path, so that a command learns of a problem before it changes anything else. Without
-// replace, the error for a path that exists wraps fs.ErrExist. The caller calls Discard.
+// PreparePrivateFile writes content beside path, so that a command learns of a problem before it changes anything else.
+// Without replace, the error for a path that exists wraps fs.ErrExist. The caller calls Discard.
 func PreparePrivateFile(path string, content []byte, replace bool) (PrivateFile, error) {
 	switch info, err := os.Lstat(path); {
 	case err == nil && !info.Mode().IsRegular():
