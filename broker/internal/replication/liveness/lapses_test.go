@@ -3,6 +3,8 @@ package liveness
 import (
 	"testing"
 	"time"
+
+	"gregor/broker/internal/core/cluster"
 )
 
 func TestBrokerThatKeepsFallingSilentStaysSuspectedOnlyBesideASteadyMajority(t *testing.T) {
@@ -26,4 +28,37 @@ func TestBrokerThatKeepsFallingSilentStaysSuspectedOnlyBesideASteadyMajority(t *
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
+}
+
+// A suspected broker can cause a change of controller. If that counted as another lapse, the suspicion would never end.
+func TestChangeOfControllerIsNoLapse(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		const third = 3
+		setEpoch := func(epoch int64) {
+			f.register(epoch)
+			f.cache.Update(func(s *cluster.Snapshot) {
+				s.Brokers = append(s.Brokers, cluster.Broker{ID: third, Node: s.Brokers[0].Node})
+			})
+		}
+		setEpoch(0) // only a controller knows epochs
+		time.Sleep(timeout)
+		f.Monitor.mu.Lock()
+		f.lapses[other] = lapses{lapsesToHold, time.Now()}
+		f.Monitor.mu.Unlock()
+		time.Sleep(timeout)
+
+		f.become(answeringLate)
+		setEpoch(7)
+		time.Sleep(lapseHold - 2*timeout)
+		if state := f.State(other); state != Silent {
+			f.t.Errorf("the new controller finds the broker %v", state)
+		}
+		setEpoch(0)
+		time.Sleep(2 * timeout)
+		if state := f.State(other); state != Healthy {
+			f.t.Errorf("the broker is %v, although it has responded for %v", state, lapseHold)
+		}
+		f.become(serving)
+		time.Sleep(timeout) // for the late responses
+	})
 }

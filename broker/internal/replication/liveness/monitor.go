@@ -271,7 +271,7 @@ func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 		w.allow(m.conf.Timeout + startGrace)
 		if old := before[r.id]; old != nil {
 			w.report.Store(old.report.Load()) // a new controller sees new epochs, but the same disks
-			w.inheritContact(old)
+			w.inheritContact(old, m.conf.Timeout)
 		}
 		after[r.id] = w
 	}

@@ -37,6 +37,7 @@ const (
 	killed
 	atLimit // accepts and closes
 	throttling
+	answeringLate // after the next tick
 	losingLargePackets
 )
 
@@ -140,6 +141,8 @@ func (f *fixture) serve(conn net.Conn) {
 			if size > 1500 {
 				continue
 			}
+		case answeringLate:
+			time.Sleep(2 * timeout / ticksPerTimeout)
 		case throttling:
 			resp.ThrottleMillis = 5000
 		}

@@ -3,6 +3,7 @@ package liveness
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -92,13 +93,16 @@ func (m *Monitor) collectUnreachedLocked() {
 
 // inheritContact keeps what is known of a broker when this one becomes the controller or ceases to be, which changes
 // the epochs that it sees. A new controller would otherwise give a silent broker the time that a start needs.
-func (w *watch) inheritContact(old *watch) {
+func (w *watch) inheritContact(old *watch, timeout time.Duration) {
 	if w.address != old.address || w.epoch != 0 && old.epoch != 0 {
 		return
 	}
 	if old.state() == Silent {
 		w.current.Store(int32(Silent))
 		w.patience.Store(-1)
+		if old.patience.Load() >= 0 {
+			w.allow(timeout) // it responds, and is suspected for its lapses; this must not count as another
+		}
 		w.expired.Store(old.expired.Load())
 	}
 	if r := old.reach.Load(); r != nil {
