@@ -27,6 +27,8 @@ const (
 	// roundsIfOutnumbered gives the others the time to elect leaders. A client that asks them too early is sent back,
 	// and franz-go then waits for five seconds.
 	roundsIfOutnumbered = 5
+	// roundsIfController adds the time in which the quorum elects a leader and then ends the controller's session.
+	roundsIfController = 7
 	// roundsOfSession lets the end of its session replace a controller on the quorum.
 	roundsOfSession = 8
 	// roundsToCatchUp limits the wait for the controller's requests after a cut. They can be held up until its old
@@ -123,7 +125,7 @@ func (d *Detector) round(ctx context.Context) bool {
 		return false
 	}
 	cut, connected := d.cut.count(found.cause != Connected), d.connected.count(found.cause == Connected)
-	if connected >= roundsToDecide || cut >= roundsIfOutnumbered || cut >= roundsToDecide && found.cause != Outnumbered {
+	if connected >= roundsToDecide || cut >= v.roundsToTurnAway(found.cause) {
 		d.publish(found)
 	}
 	roundsToDepose := roundsToDecide

@@ -72,6 +72,17 @@ func (v view) outnumbered() bool {
 	return len(silent) >= thisSide
 }
 
+// roundsToTurnAway returns how many rounds in a row must find this broker cut off before it sends its clients away.
+func (v view) roundsToTurnAway(cause Cause) int {
+	switch {
+	case cause != Outnumbered:
+		return roundsToDecide
+	case v.controller == v.self && v.voters != nil:
+		return roundsIfController
+	}
+	return roundsIfOutnumbered
+}
+
 // deposes reports whether this broker ends the controller's term, given what it has found out about itself. Having
 // missed the decisions of a silent controller is no obstacle: the whole majority may have, and only a new controller
 // can tell them.

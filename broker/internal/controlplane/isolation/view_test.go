@@ -83,6 +83,23 @@ func TestRules(t *testing.T) {
 	}
 }
 
+// The quorum needs about four seconds to replace a controller that was also its leader. A client that is sent away
+// before that is told of the old leaders.
+func TestControllerOfQuorumKeepsItsClientsLonger(t *testing.T) {
+	all := scene{3, "12 13 23", nil}
+	waitsLonger := func(v view) bool { return v.roundsToTurnAway(Outnumbered) > roundsIfOutnumbered }
+	onQuorum := func(v view) bool {
+		v.voters = all.ids()
+		return waitsLonger(v)
+	}
+	if got := all.who(onQuorum); !slices.Equal(got, []int32{1}) {
+		t.Errorf("on the quorum, brokers %v wait longer; want only the controller", got)
+	}
+	if got := all.who(waitsLonger); len(got) > 0 {
+		t.Errorf("on ZooKeeper, brokers %v wait longer", got)
+	}
+}
+
 // With every possible set of cut links, each new controller misses fewer brokers than the last.
 func TestControllerDoesNotMoveBack(t *testing.T) {
 	links := strings.Fields("12 13 14 15 23 24 25 34 35 45")
