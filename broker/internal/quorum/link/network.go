@@ -172,9 +172,8 @@ func (n *Network) keep(to *node, conn *peers.Conn) {
 	defer n.mu.Unlock()
 	now := time.Now()
 	to.idle = append(to.idle, idleConn{conn, now})
-	for now.Sub(to.idle[0].since) > idleLifetime {
-		_ = to.idle[0].Close()
-		to.idle = slices.Delete(to.idle, 0, 1)
+	for _, other := range n.nodes { // after a change of leader, some are never called again
+		other.closeExpired(now)
 	}
 	if n.closed.Err() != nil {
 		to.closeIdle()
@@ -190,6 +189,14 @@ func (n *Network) discard(ctx context.Context, to *node, conn *peers.Conn) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		to.closeIdle()
+	}
+}
+
+// closeExpired closes the connections that have been idle for idleLifetime, except for one.
+func (to *node) closeExpired(now time.Time) {
+	for len(to.idle) > 1 && now.Sub(to.idle[0].since) > idleLifetime {
+		_ = to.idle[0].Close()
+		to.idle = slices.Delete(to.idle, 0, 1)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -84,6 +85,21 @@ func TestSlowCallsAreBoundedAndDelayNoOtherKind(t *testing.T) {
 	calls.Wait()
 	// The calls are cancelled one by one, so one that waited may still get the place of another.
 	until(t, func() bool { return len(left) >= maxCalls && len(left) == len(entered) })
+}
+
+// A former leader does not call its followers again.
+func TestIdleConnectionsExpireWithoutAnotherCallToTheirNode(t *testing.T) {
+	from, follower, leader := listen(t, nil), listen(t, nil), listen(t, nil)
+	to, _ := from.network.lookUp(follower.address, rpc.Hello)
+	for range 3 {
+		conn, err := from.network.dial(t.Context(), to)
+		must(t, err)
+		to.idle = append(to.idle, idleConn{conn, time.Now().Add(-2 * idleLifetime)})
+	}
+	must(t, from.hello(leader.address))
+	if len(to.idle) != 1 {
+		t.Errorf("%d connections are left, want one for the next call", len(to.idle))
+	}
 }
 
 func TestCloseEndsCalls(t *testing.T) {
