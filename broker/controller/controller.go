@@ -238,6 +238,14 @@ func (c *Controller) Elect(ctx context.Context) (controller int32, err error) {
 	return noController, nil
 }
 
+// Succeed ends the controller's term and takes its seat in one step, so that no other broker can win the election. It
+// fails with meta.ErrBadVersion if /controller_epoch no longer has the version, and with meta.ErrNoNode if nobody has
+// the seat.
+func (c *Controller) Succeed(ctx context.Context, epochVersion int32) error {
+	return c.elect(ctx,
+		meta.CheckOp(meta.ControllerEpochPath, epochVersion), meta.DeleteOp(meta.ControllerPath, meta.AnyVersion))
+}
+
 // clearSeat says who has the seat. When it is this broker by its node only, which is of an earlier session or of an attempt whose answer was lost, the node is
 // removed: nobody acts on it.
 func (c *Controller) clearSeat(ctx context.Context) (controller int32, err error) {
@@ -273,8 +281,8 @@ func (c *Controller) Holder(ctx context.Context) (int32, error) {
 	return n.Broker, at(meta.ControllerPath, err)
 }
 
-// elect takes the controller's seat and begins a new epoch, in one step.
-func (c *Controller) elect(ctx context.Context) error {
+// elect takes the controller's seat and begins a new epoch, in one step with the operations before that.
+func (c *Controller) elect(ctx context.Context, before ...meta.Op) error {
 	data, version, err := c.tree.Get(ctx, meta.ControllerEpochPath)
 	if errors.Is(err, meta.ErrNoNode) && c.conf.Shared { // somebody deleted it, and nobody could be elected
 		data, version = meta.EncodeEpoch(c.newest.Load()), 0
@@ -289,9 +297,10 @@ func (c *Controller) elect(ctx context.Context) error {
 		return at(meta.ControllerEpochPath, err)
 	}
 	node := meta.ControllerNode{Broker: c.conf.BrokerID, Timestamp: c.conf.Now().UnixMilli()}
-	err = c.multiKeepingELRs(ctx, epoch,
+	ops := append(before,
 		meta.SetOp(meta.ControllerEpochPath, meta.EncodeEpoch(epoch+1), version),
 		meta.CreateOp(meta.ControllerPath, node.Encode(), meta.Ephemeral))
+	err = c.multiKeepingELRs(ctx, epoch, ops...)
 	if err == nil {
 		c.seat.Store(&seat{epoch + 1, version + 1})
 		c.Heard(epoch + 1)

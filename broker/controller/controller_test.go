@@ -77,6 +77,29 @@ func TestMissingRootPathsAreMade(t *testing.T) {
 	}
 }
 
+func TestOnlyOneBrokerSucceedsAController(t *testing.T) {
+	ctx, tree := t.Context(), openTree(t, treeFile(t))
+	first := startOn(t, tree)
+	_, version, err := tree.Get(ctx, meta.ControllerEpochPath)
+	must(t, err)
+	second, err := Open(ctx, tree, Config{BrokerID: 2})
+	must(t, err)
+	third, err := Open(ctx, tree, Config{BrokerID: 3})
+	must(t, err)
+
+	must(t, second.Succeed(ctx, version))
+	if err := third.Succeed(ctx, version); !errors.Is(err, meta.ErrBadVersion) || third.Seated() {
+		t.Errorf("the later broker gets %v, and has the epoch %d", err, third.Epoch())
+	}
+	if holder, err := third.Holder(ctx); holder != 2 || second.Epoch() != 2 {
+		t.Errorf("broker %d has the seat, and the successor has the epoch %d: %v", holder, second.Epoch(), err)
+	}
+	if _, err := first.CreateTopic(ctx, "a", 1, 1, nil); !errors.Is(err, ErrNotController) {
+		t.Errorf("the old controller gets %v", err)
+	}
+	second.mustCreate(t, "a", 1)
+}
+
 func TestSecondControllerWaitsForTheSeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the time limit comes when all wait, and not before
 		tree := openTree(t, treeFile(t))

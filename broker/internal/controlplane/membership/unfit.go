@@ -43,10 +43,14 @@ func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
 	}
 	m.unfit.deposed = holder < 0 && (m.unfit.deposed || m.control.Seated())
 	if cutOff := m.unfit.cutOff.Swap(nil); cutOff != nil && *cutOff == holder {
-		return m.depose(ctx, holder, "it has no contact with brokers that this one reaches")
+		end := m.control.Succeed // an election could go to the other end of the cut, which would be deposed in turn
+		if m.impaired() {
+			end = m.vacate
+		}
+		return m.depose(ctx, holder, end, "it has no contact with brokers that this one reaches")
 	}
 	if m.shutdown.Liveness.Expired(holder) { // a broker that it cannot connect to does not learn whom to watch
-		return m.depose(ctx, holder, "its certificate has expired")
+		return m.depose(ctx, holder, m.vacate, "its certificate has expired")
 	}
 	replaceable := m.shutdown.Liveness.Replaceable(holder)
 	m.unfit.standsIn = m.unfit.standsIn && holder == m.nodeID && replaceable
@@ -54,13 +58,15 @@ func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
 		return holder, nil
 	}
 	if !m.shutdown.Liveness.Storage(holder).Faulty() {
-		return m.depose(ctx, holder, "it has a slow disk")
+		return m.depose(ctx, holder, m.vacate, "it has a slow disk")
 	}
-	return m.depose(ctx, holder, "it cannot store records")
+	return m.depose(ctx, holder, m.vacate, "it cannot store records")
 }
 
 // depose ends the term of holder, unless another broker is the controller by now. It returns the controller after that.
-func (m *Member) depose(ctx context.Context, holder int32, reason string) (int32, error) {
+func (m *Member) depose(
+	ctx context.Context, holder int32, end func(ctx context.Context, epochVersion int32) error, reason string,
+) (int32, error) {
 	// The epoch is read before the holder, so that the deletion cannot hit a successor.
 	_, version, err := m.tree.Get(ctx, meta.ControllerEpochPath)
 	if err != nil {
@@ -69,14 +75,24 @@ func (m *Member) depose(ctx context.Context, holder int32, reason string) (int32
 	if current, err := m.control.Holder(ctx); err != nil || current != holder {
 		return current, err
 	}
-	err = m.tree.Multi(ctx,
-		meta.CheckOp(meta.ControllerEpochPath, version), meta.DeleteOp(meta.ControllerPath, meta.AnyVersion))
+	err = end(ctx, version)
 	if err == nil {
 		m.logger.Warn("the controller is replaced", "controller", holder, "reason", reason)
 	} else if !errors.Is(err, meta.ErrNoNode) && !errors.Is(err, meta.ErrBadVersion) {
 		return holder, err
 	}
 	return m.control.Holder(ctx)
+}
+
+// vacate ends a controller's term, and leaves the choice of the next to an election.
+func (m *Member) vacate(ctx context.Context, epochVersion int32) error {
+	return m.tree.Multi(ctx,
+		meta.CheckOp(meta.ControllerEpochPath, epochVersion), meta.DeleteOp(meta.ControllerPath, meta.AnyVersion))
+}
+
+// impaired reports whether this broker's disks or certificate make another one the better controller.
+func (m *Member) impaired() bool {
+	return m.shutdown.Liveness.Replaceable(m.nodeID) || m.shutdown.Liveness.OwnCertificateExpired()
 }
 
 func (m *Member) missesBrokers() bool {
@@ -88,9 +104,8 @@ func (m *Member) missesBrokers() bool {
 // abstains reports whether this broker leaves the election to brokers whose disks or network work. It does not wait
 // for ever, because they may be unable to reach the metadata.
 func (m *Member) abstains(holder int32) bool {
-	impaired := m.shutdown.Liveness.Replaceable(m.nodeID) || m.shutdown.Liveness.OwnCertificateExpired()
 	switch u := &m.unfit; {
-	case !impaired && !(u.deposed && m.missesBrokers()):
+	case !m.impaired() && !(u.deposed && m.missesBrokers()):
 		u.vacantSince = time.Time{}
 		return false
 	case holder >= 0:
