@@ -2,6 +2,7 @@ package liveness
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/broker/internal/core/cluster"
@@ -50,11 +51,13 @@ func TestChangeOfControllerIsNoLapse(t *testing.T) {
 		f.become(answeringLate)
 		setEpoch(7)
 		time.Sleep(lapseHold - 2*timeout)
+		synctest.Wait()
 		if state := f.State(other); state != Silent {
 			f.t.Errorf("the new controller finds the broker %v", state)
 		}
 		setEpoch(0)
 		time.Sleep(2 * timeout)
+		synctest.Wait()
 		if state := f.State(other); state != Healthy {
 			f.t.Errorf("the broker is %v, although it has responded for %v", state, lapseHold)
 		}
