@@ -111,6 +111,7 @@ func (p *pair) startKafka(dir string, settings ...string) *peer.Kafka {
 			p.t.Logf("end of what Kafka printed:\n%s", k.Output())
 		}
 	})
+	p.awaitNode("/controller", true) // Kafka 2.8 listens before the election, which the next broker could then win
 	return k
 }
 

@@ -2,7 +2,7 @@ package zookeeper
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -19,16 +19,22 @@ func (p *pair) awaitUnregistered(settings []string) {
 			id = given
 		}
 	}
+	p.awaitNode("/brokers/ids/"+id, false)
+}
+
+// awaitNode waits until a node exists in ZooKeeper, or until it does not.
+func (p *pair) awaitNode(path string, want bool) {
+	p.t.Helper()
 	servers, _, _ := strings.Cut(p.zk, "/")
 	conn, _, err := zk.Connect([]string{servers}, 10*time.Second, zk.WithLogger(quiet{}))
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	defer conn.Close()
-	p.wait("the end of the registration of broker "+id, func(context.Context) error {
-		there, _, err := conn.Exists(strings.TrimPrefix(p.zk, servers) + "/brokers/ids/" + id)
-		if err == nil && there {
-			err = errors.New("it is still there")
+	p.wait("a change of "+path, func(context.Context) error {
+		exists, _, err := conn.Exists(strings.TrimPrefix(p.zk, servers) + path)
+		if err == nil && exists != want {
+			err = fmt.Errorf("it exists: %v", exists)
 		}
 		return err
 	})
