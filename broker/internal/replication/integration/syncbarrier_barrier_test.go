@@ -33,7 +33,8 @@ type heldSync struct {
 func holdSync(t *testing.T, syncErr error) *heldSync {
 	t.Helper()
 	faults := faultfs.New(vfs.OS())
-	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir(), "log.retention.ms", "-1")
+	// A commit log syncs its headers in the background, and the gate would take that for the sync of the record.
+	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir(), "log.retention.ms", "-1", "gregor.commit.log.bytes", "0")
 	b.MustStart()
 	h := &heldSync{Broker: b, c: b.Dial(), gate: make(chan struct{})}
 	h.release = sync.OnceFunc(func() { close(h.gate) })

@@ -9,7 +9,7 @@ import (
 const commitLogName = "gregor-commitlog"
 
 // SyncsRecords selects the calls after which records are acknowledged: the syncs of segments and of commit logs. It
-// leaves out the creation of a commit log, which happens in the background under another name.
+// also selects the syncs of a commit log's headers, which happen in the background.
 func SyncsRecords(op faultfs.Op) bool {
 	return op.Kind == faultfs.Sync && (filepath.Ext(op.Name) == ".log" || filepath.Base(op.Name) == commitLogName)
 }
