@@ -164,6 +164,24 @@ func TestDecisionsOfAMember(t *testing.T) {
 	}
 }
 
+// The two copies that run vote only for the longest log, so they cannot elect a leader without the node that has it.
+func TestCopyDoesNotWaitForCopiesThatNeedIt(t *testing.T) {
+	moved := with(memberOf("x", 1), func(a *answer) {
+		for i := range a.Servers {
+			a.Servers[i].Address += "-old"
+		}
+	})
+	longest := with(moved, func(a *answer) { a.History.Last = rpc.Position{Term: 1, Index: 9} })
+	running := with(moved, func(a *answer) { a.Running = true })
+	unproven := with(running, func(a *answer) { a.Unproven = true })
+	checkDecisions(t, map[string]decisionCase{
+		"both are unproven": {[]trait{longest, unproven, unproven}, resume, ""},
+		"one is unproven":   {[]trait{longest, running, unproven}, resume, ""},
+		"both are proven":   {[]trait{longest, running, running}, wait, "elect a leader"},
+		"one is missing":    {[]trait{longest, unproven, down(rpc.ErrRefused)}, wait, "until all voters answer"},
+	})
+}
+
 func TestFounderNeedsTwoRoundsFromTheSameProcesses(t *testing.T) {
 	for name, change := range map[string]func(*situation){
 		"not announced":    func(s *situation) { s.self.Founding = false },

@@ -56,7 +56,7 @@ func (s situation) decideAsUnproven(d decision, own []answer) decision {
 		switch {
 		case i < 0 && !s.hasLostLog(v):
 			missing = append(missing, s.describeMissing(v))
-		case i >= 0 && !all[i].Copied && (all[i].Running || !all[i].moved()):
+		case i >= 0 && all[i].votesFreely():
 			proven++
 		}
 	}
@@ -70,6 +70,12 @@ func (s situation) decideAsUnproven(d decision, own []answer) decision {
 	d.separate = s.self.listsOnlyNewAddresses() &&
 		!slices.ContainsFunc(own, func(a answer) bool { return !slices.Contains(s.self.List, a.asked) })
 	return d
+}
+
+// votesFreely reports whether a node takes part in an election without restriction. A copy does not: it may support
+// only the node that is still waiting.
+func (h *hello) votesFreely() bool {
+	return !h.Copied && !h.Unproven && (h.Running || !h.moved())
 }
 
 // hasLostLog reports whether the node of a voter answers without that voter's log, so that waiting would not help.

@@ -47,6 +47,8 @@ type hello struct {
 	Running bool       // raft has been started
 	Leader  rpc.Server // zero if it knows none
 	Copied  bool       // the directory is a copy, and the node has not caught up since
+	// Unproven says that it runs only because all voters have answered, and has not caught up since.
+	Unproven bool
 	// History is zero from earlier releases. Only a leader sends its leaderships.
 	History rpc.History
 	// Diverged is why it follows no leader, if it has committed entries that a leader lacked.

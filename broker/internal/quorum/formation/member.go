@@ -114,7 +114,7 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	if err := store.MarkOriginal(s.MetadataDir); err != nil {
 		s.Logger.Warn("cannot mark the quorum directory as the original; a restore from a backup may go unnoticed", "error", err)
 	}
-	s.greeter.update(func(h *hello) { h.Copied = false })
+	s.greeter.update(func(h *hello) { h.Copied, h.Unproven = false, false })
 	self := s.greeter.current()
 	m.Roster = roster.Start(roster.Config{
 		Node: m.Node, Mux: s.Mux, Process: self.Process, Logger: s.Logger,

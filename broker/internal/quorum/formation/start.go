@@ -159,6 +159,7 @@ func (s *starter) form(ctx context.Context) error {
 			if err == nil || !errors.Is(err, rpc.ErrRejected) && !needsAnswer {
 				s.floor = d.floor
 				s.former = self.Servers
+				s.greeter.update(func(h *hello) { h.Unproven = d.floor != rpc.Position{} })
 				if d.separate {
 					s.fence.Close()
 				}
@@ -254,7 +255,7 @@ func (s *starter) become(id store.Identity) {
 	s.greeter.update(func(h *hello) {
 		h.Quorum, h.Member, h.Node, h.Cluster = id.Quorum, id.Self, id.Self.Node, id.Quorum.Cluster
 		h.Servers, h.Metadata, h.Founding = nil, false, false
-		h.Copied, h.History, h.Diverged = false, rpc.History{}, ""
+		h.Copied, h.Unproven, h.History, h.Diverged = false, false, rpc.History{}, ""
 	})
 }
 
