@@ -118,7 +118,7 @@ func TestNewEpochKeepsGroups(t *testing.T) {
 
 // TestLostWhileStoring: commits and deletions whose sync hangs are answered when the partition goes away.
 func TestLostWhileStoring(t *testing.T) {
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups()...)
+	b, faults := brokertest.StartWithoutCommitLog(t, kafkatest.QuickGroups()...)
 	c := b.Dial()
 	c.FindCoordinator("g")
 	c.AutoCreate("t")

@@ -141,9 +141,7 @@ func TestLostWhileLoading(t *testing.T) {
 // TestLoadWaitsForTheDisk: what was on its way to the disk when the partition went away counts when it is there, not
 // before: a power cut could take it back.
 func TestLoadWaitsForTheDisk(t *testing.T) {
-	// A commit log syncs its headers in the background, and the gate would take that for the sync of the commit.
-	settings := kafkatest.QuickGroups("offsets.topic.num.partitions", "1", "gregor.commit.log.bytes", "0")
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), settings...)
+	b, faults := brokertest.StartWithoutCommitLog(t, kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
 	c := b.Dial()
 	c.FindCoordinator("g")
 	c.AutoCreate("t")

@@ -14,7 +14,7 @@ import (
 
 // TestSlowSync: while a sync hangs, commits wait and are not seen; heartbeats, joins of other groups and reads go on.
 func TestSlowSync(t *testing.T) {
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
+	b, faults := brokertest.StartWithoutCommitLog(t, kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
 	c := b.Dial()
 	c.FindCoordinator("g")
 	c.AutoCreate("t")

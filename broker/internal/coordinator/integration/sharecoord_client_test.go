@@ -60,7 +60,7 @@ func TestLocalCalls(t *testing.T) {
 }
 
 func TestWritesWaitForTheSyncInOrder(t *testing.T) {
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), settings()...)
+	b, faults := brokertest.StartWithoutCommitLog(t, settings()...)
 	n := nodeOf(b)
 	key := n.newKeys("t", 1)[0]
 	gate, entered := make(chan struct{}), make(chan struct{}, 1000)

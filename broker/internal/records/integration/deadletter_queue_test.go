@@ -214,7 +214,7 @@ func TestGivingUp(t *testing.T) {
 
 func TestDoneOnlyAfterTheSync(t *testing.T) {
 	t.Parallel()
-	b, faults := brokertest.StartFaulty(t, t.TempDir())
+	b, faults := brokertest.StartWithoutCommitLog(t)
 	c := b.Dial()
 	c.CreateTopic("jobs", 1)
 	c.CreateTopic("dlq.jobs", 1, acceptKey, "true")

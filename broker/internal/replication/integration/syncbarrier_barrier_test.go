@@ -10,12 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
-	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 	"gregor/wire"
 )
@@ -32,10 +30,7 @@ type heldSync struct {
 
 func holdSync(t *testing.T, syncErr error) *heldSync {
 	t.Helper()
-	faults := faultfs.New(vfs.OS())
-	// A commit log syncs its headers in the background, and the gate would take that for the sync of the record.
-	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir(), "log.retention.ms", "-1", "gregor.commit.log.bytes", "0")
-	b.MustStart()
+	b, faults := brokertest.StartWithoutCommitLog(t, "log.retention.ms", "-1")
 	h := &heldSync{Broker: b, c: b.Dial(), gate: make(chan struct{})}
 	h.release = sync.OnceFunc(func() { close(h.gate) })
 	t.Cleanup(b.Kill)

@@ -36,6 +36,13 @@ func StartFaulty(t *testing.T, dir string, settings ...string) (*Broker, *faultf
 	return New(t, broker.Config{FS: faults}, dir, settings...).MustStart(), faults
 }
 
+// StartWithoutCommitLog is like StartFaulty, for a test that waits until a call of SyncsRecords is blocked. A commit
+// log syncs its headers in the background, and the test would take that for the sync of its record.
+func StartWithoutCommitLog(t *testing.T, settings ...string) (*Broker, *faultfs.FS) {
+	t.Helper()
+	return StartFaulty(t, t.TempDir(), append([]string{"gregor.commit.log.bytes", "0"}, settings...)...)
+}
+
 // New returns a broker that is not started yet.
 func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
