@@ -74,13 +74,13 @@ func Ask[In, Out any](
 
 // AskBroker is Ask for a question that each broker answers for itself.
 func AskBroker[In, Out any](
-	ctx context.Context, broker *kgo.Broker, q protocol.Question[In, Out], parameters In, answer *Out,
+	ctx context.Context, broker kmsg.Requestor, q protocol.Question[In, Out], parameters In, answer *Out,
 ) error {
 	body, err := json.Marshal(parameters)
 	if err != nil {
 		return err
 	}
-	resp, err := sendToFirst(ctx, []*kgo.Broker{broker}, &peers.QuestionRequest{Name: string(q), Body: body})
+	resp, err := sendToFirst(ctx, []kmsg.Requestor{broker}, &peers.QuestionRequest{Name: string(q), Body: body})
 	if err != nil {
 		return err
 	}
@@ -113,8 +113,8 @@ func send(ctx context.Context, client *kgo.Client, req *peers.QuestionRequest) (
 	return nil, ErrNotGregor
 }
 
-func sendToFirst(
-	ctx context.Context, brokers []*kgo.Broker, req *peers.QuestionRequest,
+func sendToFirst[Broker kmsg.Requestor](
+	ctx context.Context, brokers []Broker, req *peers.QuestionRequest,
 ) (*peers.QuestionResponse, error) {
 	var unsupported, failed error
 	for _, b := range brokers {

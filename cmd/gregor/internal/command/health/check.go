@@ -93,7 +93,7 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 		}
 		r, err = examine(ctx, seed, metadata, c, connection.Timeout/3)
 		if err == nil && c.replicated {
-			err = r.checkReplicated(ctx, seed)
+			r, err = confirmReplicated(ctx, seed, r, connection.Timeout/3)
 		}
 		var status protocol.BackupStatus
 		_ = question.AskBroker(ctx, seed, protocol.DescribeBackup, struct{}{}, &status) // not every broker or user has it

@@ -79,6 +79,37 @@ func TestCheckThatIsCutShortDoesNotPass(t *testing.T) {
 	}
 }
 
+// caughtUp is a broker that finds all replicas in sync, and has this metadata.
+type caughtUp struct{ metadata *kmsg.MetadataResponse }
+
+func (b caughtUp) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	switch req.Key() {
+	case peers.QuestionKey:
+		return &peers.QuestionResponse{Body: []byte("null")}, nil
+	case kmsg.Metadata.Int16():
+		return b.metadata, nil
+	}
+	return req.ResponseKind(), nil
+}
+
+func TestReplicatedDoesNotWarnOfAReplicaThatHasCaughtUp(t *testing.T) {
+	withISR := func(isr ...int32) *kmsg.MetadataResponse {
+		partitions := []kmsg.MetadataResponseTopicPartition{{Leader: 1, Replicas: []int32{1, 2}, ISR: isr}}
+		return &kmsg.MetadataResponse{
+			Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}, {NodeID: 2}},
+			Topics:  []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: partitions}},
+		}
+	}
+	broker := caughtUp{withISR(1, 2)}
+	r, err := examine(t.Context(), broker, withISR(1), criteria{replicated: true}, time.Hour)
+	if err != nil || r.Impairment == "" {
+		t.Fatalf("before the replica has caught up: error %v, with the report %+v", err, r)
+	}
+	if r, err = confirmReplicated(t.Context(), broker, r, time.Hour); err != nil || r.Impairment != "" {
+		t.Errorf("afterwards: error %v, with the report %+v", err, r)
+	}
+}
+
 // reporting is a broker with the given problems. Without any, it fails to answer for them.
 type reporting []problem.Problem
 

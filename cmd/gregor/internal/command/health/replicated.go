@@ -3,17 +3,31 @@ package health
 import (
 	"context"
 	"errors"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 )
 
+// confirmReplicated adds the brokers' verdict to a report that has passed. If they find their replicas in sync and the
+// report does not, it is made again, because its metadata is older than their verdict.
+func confirmReplicated(ctx context.Context, seed kmsg.Requestor, r report, quorumLimit time.Duration) (report, error) {
+	if err := r.checkReplicated(ctx, seed); err != nil || len(r.UnderReplicated) == 0 {
+		return r, err
+	}
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed)
+	if err != nil {
+		return r, err
+	}
+	return examine(ctx, seed, metadata, criteria{replicated: true}, quorumLimit)
+}
+
 // checkReplicated returns why no node may stop yet. The running brokers judge their own replicas. If one of them is
 // too old for that, every partition must have all its replicas in sync.
-func (r *report) checkReplicated(ctx context.Context, seed *kgo.Broker) error {
+func (r *report) checkReplicated(ctx context.Context, seed kmsg.Requestor) error {
 	var verdict protocol.Replicated
 	err := question.AskBroker(ctx, seed, protocol.CheckReplicated, problem.Scope{}, &verdict)
 	if err != nil && !question.IsUnknown(err) {
