@@ -84,10 +84,18 @@ SEQUENTIAL = broker/group broker/metamove broker/txn internal/admin/placement lo
 		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
 		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup streamsgroup task topology))
 RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
+# In Go 1.26, all timers of a synctest bubble share one context of the race detector. Two threads that fire timers at
+# once corrupt it, and the test binary crashes. Packages with bubbles therefore run with -cpu 1. The detector still
+# finds their races, because it looks for missing synchronization and not for simultaneous accesses.
+SYNCTEST = $(shell go list -race -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' $(RACE) | \
+	awk '/testing\/synctest/ { print $$1 }')
+RACE_TEST = go test -race -short $(TESTFLAGS) -timeout 20m
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
 race: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race -short $(TESTFLAGS) -timeout 20m $(RACE)
+	status=0; \
+	$(RACE_TEST) -cpu 1 $(SYNCTEST) || status=$$?; \
+	$(RACE_TEST) $(filter-out $(SYNCTEST),$(RACE)) && exit $$status
 
 race-core: race ## The same as race
 
