@@ -81,7 +81,8 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 
 	var ahead atomic.Int64
 	config := broker.Config{Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }}
-	b = brokertest.New(t, config, dir, s.settings()...).MustStart()
+	// Rounds run only in lostRecords. A leader never truncates its log, so a round does not expect that during its cut.
+	b = brokertest.New(t, config, dir, s.settings("gregor.remote.backup.interval.ms", "86400000")...).MustStart()
 	_, advice, _ := strings.Cut(s.lostRecords(b), "gregor backup restore --topic=t --as=t-before --at ")
 	at, err := time.Parse(time.RFC3339, advice)
 	s.must(err)
@@ -89,9 +90,9 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 
 	b.Dial().CreateTopic("short", 1)
 	s.put(b, "short", "a", "b")
-	s.awaitBackup()
+	s.wantText(s.lostRecords(b), "t-0")
 	s.must(b.Partition("short", 0).Log.TruncateTo(1))
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(s.lostRecords(b), "short-0") })
+	s.wantText(s.lostRecords(b), "short-0")
 	ahead.Store(int64(25 * time.Hour))
 	s.want("a day later", s.lostRecords(b), "")
 }
