@@ -81,7 +81,8 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 
 	var ahead atomic.Int64
 	config := broker.Config{Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }}
-	// Rounds run only in lostRecords. A leader never truncates its log, so a round does not expect that during its cut.
+	// With this interval, only lostRecords starts a backup. One that ran during TruncateTo could miss the loss, because
+	// it does not expect a leader to truncate its log.
 	b = brokertest.New(t, config, dir, s.settings("gregor.remote.backup.interval.ms", "86400000")...).MustStart()
 	_, advice, _ := strings.Cut(s.lostRecords(b), "gregor backup restore --topic=t --as=t-before --at ")
 	at, err := time.Parse(time.RFC3339, advice)
@@ -90,7 +91,7 @@ func TestHealthNamesRecordsThatLeaveTheBackup(t *testing.T) {
 
 	b.Dial().CreateTopic("short", 1)
 	s.put(b, "short", "a", "b")
-	s.wantText(s.lostRecords(b), "t-0")
+	s.want("a loss before the truncation", strings.Contains(s.lostRecords(b), "short-0"), false)
 	s.must(b.Partition("short", 0).Log.TruncateTo(1))
 	s.wantText(s.lostRecords(b), "short-0")
 	ahead.Store(int64(25 * time.Hour))
