@@ -1,6 +1,6 @@
 # `make help` lists the targets.
 .PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-build
-.PHONY: cross apidiff apidiff-record fuzz clean
+.PHONY: generate cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -17,11 +17,19 @@ CONSOLE_PORT ?= 9308
 REGISTRY_PORT ?= 8081
 CLUSTER_DIR ?= gregor-cluster
 
-# Debug information takes a sixth of the compiler's time, and the linker drops it. All targets have the same flags, so
-# that they share what they compile.
-export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
+# make test PKG=./log RUN=TestCrash ARGS=-v selects packages and tests, and passes further flags to go test.
+PKG =
+RUN =
+ARGS =
+
+# All targets have the flags of a release, so that they share what they compile. With -trimpath, clones share it too.
+# Debug information takes a sixth of the compiler's time, and the linker drops it.
+export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false
+# Only the race detector needs cgo.
+export CGO_ENABLED ?= $(if $(filter 1 -race,$(GREGOR_RACE) $(ARGS)),1,0)
+race race-build bench-test: export CGO_ENABLED = 1
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-build check policy unit unit-short simulation race race-build compat-check cross apidiff: export GOGC = 400
+build test generate check policy unit unit-short simulation race race-build compat-check cross apidiff: export GOGC = 400
 build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
@@ -50,7 +58,18 @@ help: ## List the targets
 build: ## Build bin/gregor
 	go build -ldflags "$(LINKFLAGS)" -o bin/gregor ./cmd/gregor
 
-test: policy unit-short ## Run policy, and the unit tests with fewer random cases; needs only Go and make
+# compat and its benchmark are modules of their own. RUN is not expanded, because a pattern may contain a dollar sign.
+BENCH_PKG = $(patsubst ./compat/bench%,.%,$(filter ./compat/bench%,$(PKG)))
+COMPAT_PKG = $(patsubst ./compat%,.%,$(filter-out ./compat/bench%,$(filter ./compat%,$(PKG))))
+MAIN_PKG = $(if $(PKG),$(filter-out ./compat%,$(PKG)),$(if $(RUN)$(ARGS),./...))
+SELECTION = -run '$(value RUN)' $(ARGS)
+test: $(if $(PKG)$(RUN)$(ARGS),,policy unit-short) ## Run policy, and the unit tests with fewer random cases; or only PKG=./log RUN=TestCrash
+	$(if $(MAIN_PKG),go test $(TESTFLAGS) $(MAIN_PKG) $(SELECTION))
+	$(if $(COMPAT_PKG),$(COMPAT_TEST) -timeout 45m $(COMPAT_PKG) $(SELECTION))
+	$(if $(BENCH_PKG),go -C compat/bench test -vet=off -count=1 $(BENCH_PKG) $(SELECTION))
+
+generate: ## Update the generated pages of the manual; PKG=./cmd/gregor updates only that package's
+	go generate $(or $(PKG),./...)
 
 test-all: policy unit simulation e2e ## Run policy, unit, simulation and e2e; needs only Go and make
 

@@ -2,5 +2,5 @@
 // with the broker key that gives each its default. It reads server.properties, says what is unknown or unsupported, and describes values for
 // DescribeConfigs. It does no I/O but reading the one file it is told to.
 //
-//go:generate go test -run ^TestTable$ -update .
+//go:generate go test -vet=off -run ^TestTable$ -update .
 package config

@@ -5,4 +5,4 @@
 // and [Of] an operation. The package does no I/O.
 package consequence
 
-//go:generate go test -run ^TestPage$ -update .
+//go:generate go test -vet=off -run ^TestPage$ -update .

@@ -5,4 +5,4 @@
 // one finding of a comparison of two clusters.
 package inventory
 
-//go:generate go test -run ^TestPage$ -update .
+//go:generate go test -vet=off -run ^TestPage$ -update .
