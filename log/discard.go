@@ -77,6 +77,7 @@ func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
 
 // deleteBelow deletes and returns the segments wholly below offset. The caller holds Log.files and ran syncSealed.
 func (l *Log) deleteBelow(offset int64) (segments, error) {
+	l.rememberSkips()
 	gone, snapshots, err := l.dropBelow(offset)
 	if err != nil {
 		return nil, err

@@ -45,6 +45,8 @@ type Log struct {
 	limited    atomic.Bool
 	// truncations counts the truncations, for readers and compaction, which take no lock. Stored under mu.
 	truncations atomic.Int64
+	// formerSkips is nil until a log with skipped offsets deletes a segment. Stored under files.
+	formerSkips atomic.Pointer[formerSkips]
 	// synced is the recovery point: all records below it are durable in the log's own files.
 	synced atomic.Int64
 	// cleanBelow is the first offset that has not been compacted. It is a hint until firstDirty has checked it.

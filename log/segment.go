@@ -58,6 +58,7 @@ type segment struct {
 	vouched  atomic.Pointer[[]int64] // see vouchFor
 
 	seekPoints atomic.Pointer[seekPoints] // nil unless Scrub has found damage
+	fillers    atomic.Pointer[fillers]    // see leadingFillers
 
 	// appendable is set while the segment is the active one, whose writer may take over a reader's handle.
 	appendable atomic.Bool

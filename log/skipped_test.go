@@ -2,9 +2,11 @@ package log
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"time"
 
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -36,6 +38,9 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 			if retain(t, l, r); l.StartOffset() != want {
 				t.Errorf("with a skip to %d, the log starts at %d, want %d", next, l.StartOffset(), want)
 			}
+			if got := l.Tier().Skips(); !slices.Equal(got, tierlog.Skips{{From: 1, To: next}}) {
+				t.Errorf("with a skip to %d and the start at %d, the skips are %v", next, want, got)
+			}
 			forecast, err := l.Forecast(t.Context(), r)
 			must(t, err)
 			for _, s := range forecast.Segments {
@@ -45,6 +50,7 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 			}
 		}
 		follow(append(record(0), empty(1, 1<<20)...))
+		l.Tier().Skips() // caches a range that is not complete yet
 		if next > l.EndOffset() {
 			follow(empty(next-1, 1))
 		}
@@ -54,5 +60,9 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 		wantStart(Retention{Ms: 1000, Bytes: -1}, 1)
 		clock.advance(time.Hour)
 		wantStart(Retention{Ms: 1000, Bytes: -1}, next+1)
+		must(t, l.TruncateFullyAndStartAt(next-1))
+		if got := l.Tier().Skips(); got != nil {
+			t.Errorf("a log that was truncated has the skips %v", got)
+		}
 	}
 }

@@ -15,6 +15,10 @@ type Tier interface {
 	LocalStart() int64
 	// Epochs returns the leader epochs in ascending order. The first ones may end below the log start.
 	Epochs() []Epoch
+	// Skips returns the ranges that restores have skipped in the local segments, and in those deleted since the log was
+	// opened. It reads the start of each segment with MinSkipped or more offsets, once. It does not find a range whose
+	// empty batch compaction has removed.
+	Skips() Skips
 
 	// Mark durably notes that the log may start below its first segment. DeleteCopied does so too, but the disk may
 	// be full by then. It writes only if the log start or the leader epochs have changed.

@@ -1,0 +1,93 @@
+package tierlog
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// Skip is a range of offsets that a log has skipped. To is the first offset after it.
+type Skip struct{ From, To int64 }
+
+// Skips are the skipped ranges of one log, in ascending order and without overlap. Most logs have none, and the methods
+// of a nil list are plain arithmetic.
+type Skips []Skip
+
+// Count returns how many offsets in [from, to) were not skipped. It is never negative.
+func (s Skips) Count(from, to int64) int64 {
+	n := max(to-from, 0)
+	for _, skip := range s {
+		n -= max(min(to, skip.To)-max(from, skip.From), 0)
+	}
+	return n
+}
+
+// Next returns the first offset at or after offset that was not skipped.
+func (s Skips) Next(offset int64) int64 {
+	for _, skip := range s {
+		if skip.From <= offset && offset < skip.To {
+			offset = skip.To
+		}
+	}
+	return offset
+}
+
+// Move returns offset+n, where skipped offsets do not count towards n. offset must not be negative. The result may lie
+// outside the log.
+func (s Skips) Move(offset, n int64) int64 {
+	if n < 0 {
+		for _, skip := range slices.Backward(s) {
+			if skip.From < offset && offset+n < skip.To {
+				n += max(offset-skip.To, 0)
+				offset = skip.From
+			}
+		}
+		return offset + n
+	}
+	for _, skip := range s {
+		if before := max(skip.From-offset, 0); offset < skip.To && before < n {
+			n -= before
+			offset = skip.To
+		}
+	}
+	return offset + min(n, math.MaxInt64-offset)
+}
+
+// Finished returns how many records a share group has finished after its start offset, given its count of complete
+// offsets. That count includes the ranges that the group has passed. A range is far wider than the number of records
+// that can be in flight, so the size of the count shows which ranges these are.
+func (s Skips) Finished(start, complete int64) int64 {
+	for _, skip := range s {
+		width := max(skip.To-max(skip.From, start), 0)
+		if complete < width {
+			break
+		}
+		complete -= width
+	}
+	return complete
+}
+
+const skipBytes = 16
+
+// Encode returns From and To of each range, as int64s.
+func (s Skips) Encode() []byte {
+	b := make([]byte, 0, len(s)*skipBytes)
+	for _, skip := range s {
+		b = binary.BigEndian.AppendUint64(b, uint64(skip.From))
+		b = binary.BigEndian.AppendUint64(b, uint64(skip.To))
+	}
+	return b
+}
+
+// DecodeSkips reverses Encode. It returns nil if the ranges are not in order.
+func DecodeSkips(b []byte) (s Skips) {
+	for end := int64(0); len(b) >= skipBytes; b = b[skipBytes:] {
+		skip := Skip{int64(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))}
+		if skip.From < end || skip.To <= skip.From {
+			return nil
+		}
+		s = append(s, skip)
+		end = skip.To
+	}
+	return s
+}

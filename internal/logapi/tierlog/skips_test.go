@@ -1,0 +1,50 @@
+package tierlog
+
+import (
+	"math"
+	"slices"
+	"testing"
+)
+
+func TestSkipsAgreeWithAListOfTheRecords(t *testing.T) {
+	skips, records := Skips{{0, 2}, {4, 9}, {10, 13}}, []int64{2, 3, 9, 13, 14}
+	for from := range int64(15) {
+		i, _ := slices.BinarySearch(records, from)
+		if got := skips.Next(from); got != records[i] {
+			t.Errorf("Next(%d) = %d, want %d", from, got, records[i])
+		}
+		for j, record := range records {
+			n := int64(j - i)
+			if got := skips.Count(from, record); got != max(n, 0) {
+				t.Errorf("Count(%d, %d) = %d, want %d", from, record, got, max(n, 0))
+			}
+			if got := skips.Move(from, n); skips.Next(got) != record {
+				t.Errorf("Move(%d, %d) = %d, want the position of %d", from, n, got, record)
+			}
+		}
+	}
+	if skips.Move(3, math.MaxInt64) != math.MaxInt64 || skips.Move(14, math.MinInt64) >= 0 {
+		t.Error("Move overflows")
+	}
+}
+
+func TestFinishedLeavesOutTheRangesThatWerePassed(t *testing.T) {
+	skips := Skips{{0, MinSkipped}, {MinSkipped + 5, 3*MinSkipped + 5}, {3*MinSkipped + 9, 4*MinSkipped + 9}}
+	for _, passed := range []int64{0, 2 * MinSkipped, 3 * MinSkipped} {
+		if got := skips.Finished(MinSkipped, passed+2); got != 2 {
+			t.Errorf("after %d skipped offsets, %d records are finished, want 2", passed, got)
+		}
+	}
+}
+
+func TestDecodeSkips(t *testing.T) {
+	valid := Skips{{1, 5}, {7, 1 << 40}}
+	if got := DecodeSkips(valid.Encode()); !slices.Equal(got, valid) {
+		t.Errorf("got %v, want %v", got, valid)
+	}
+	for _, invalid := range []Skips{{{-1, 5}}, {{5, 1}}, {{1, 5}, {4, 9}}} {
+		if got := DecodeSkips(invalid.Encode()); got != nil {
+			t.Errorf("accepted %v", got)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package log
+
+import (
+	"io"
+
+	"gregor/internal/logapi/tierlog"
+	"gregor/log/batch"
+)
+
+// isFiller reports whether e is a tierlog.Filler. A batch that compaction has emptied keeps its timestamp.
+func isFiller(e *batch.Entry) bool {
+	return e.Magic == 2 && e.Size == batch.HeaderSize && e.MaxTimestamp == noTime
+}
+
+// Skips relies on the rule that a skipped range begins a segment, which holds on every replica.
+func (t tier) Skips() tierlog.Skips {
+	l := t.log
+	end := l.EndOffset()
+	if end < tierlog.MinSkipped {
+		return nil
+	}
+	list := *l.list.Load()
+	skips := l.deletedSkips(list[0].base)
+	continues := false // the previous segment ends within a range
+	for i, s := range list {
+		next := min(list.limit(i), end)
+		if !continues && next-s.base < tierlog.MinSkipped {
+			continue
+		}
+		head := s.leadingFillers()
+		skip := tierlog.Skip{From: max(head.From, s.base), To: min(head.To, next)}
+		if skip.To <= skip.From || !continues && skip.To-skip.From < tierlog.MinSkipped {
+			continues = false
+			continue
+		}
+		if last := len(skips) - 1; last >= 0 && (continues || skip.From <= skips[last].To) {
+			skips[last].To = max(skips[last].To, skip.To)
+		} else {
+			skips = append(skips, skip)
+		}
+		continues = !head.final
+	}
+	return skips
+}
+
+// fillers are the offsets that the fillers at the start of a segment span.
+type fillers struct {
+	tierlog.Skip
+	size  int64 // of the segment when it was read
+	final bool  // something else follows them, so appends cannot change the range
+}
+
+// leadingFillers reads the file only if the cached result may be outdated. It finds nothing in a file that cannot be
+// read, and leaves it to the readers of the records to report that.
+func (s *segment) leadingFillers() fillers {
+	size := s.size.Load()
+	if cached := s.fillers.Load(); cached != nil && (cached.final || cached.size == size) {
+		return *cached
+	}
+	handles := s.log.handles
+	file, err := handles.acquire(&s.data, s, logExt)
+	if err != nil {
+		return fillers{}
+	}
+	defer handles.release(&s.data)
+	buf := handles.blocks.get()
+	defer handles.blocks.put(buf)
+	scan := scanner{file: file, end: size, buf: buf.b}
+	found := fillers{size: size}
+	for err = scan.next(); err == nil && isFiller(&scan.entry); err = scan.next() {
+		if scan.at == 0 {
+			found.From = scan.entry.BaseOffset
+		}
+		found.To = scan.entry.LastOffset + 1
+	}
+	found.final = err != io.EOF
+	if err == nil || err == io.EOF {
+		s.fillers.Store(&found)
+	}
+	return found
+}
+
+// formerSkips are the ranges that a log had before it last deleted segments.
+type formerSkips struct {
+	skips       tierlog.Skips
+	truncations int64 // after another truncation, the offsets may have records
+}
+
+// rememberSkips is called before segments are deleted, because the records that a group has lost are counted afterwards.
+func (l *Log) rememberSkips() {
+	truncations := l.truncations.Load()
+	if skips := l.Tier().Skips(); skips != nil {
+		l.formerSkips.Store(&formerSkips{skips, truncations})
+	}
+}
+
+// deletedSkips returns a copy of the remembered ranges that begin below the first segment.
+func (l *Log) deletedSkips(firstBase int64) (skips tierlog.Skips) {
+	former := l.formerSkips.Load()
+	if former == nil || former.truncations != l.truncations.Load() {
+		return nil
+	}
+	for _, skip := range former.skips {
+		if skip.From < firstBase {
+			skips = append(skips, skip)
+		}
+	}
+	return skips
+}
