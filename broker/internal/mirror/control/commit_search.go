@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
@@ -25,13 +26,13 @@ type commitSearch struct {
 
 // searchCommits returns those of the wanted transactions that are committed between two offsets.
 func searchCommits(
-	ctx context.Context, l committed.Log, from, end int64, wanted map[mirrorlog.Producer]bool,
+	ctx context.Context, l wholelog.Log, from, end int64, wanted map[mirrorlog.Producer]bool,
 ) (_ []mirrorlog.Producer, err error) {
 	if len(wanted) == 0 {
 		return nil, nil
 	}
 	s := commitSearch{wanted: wanted, open: map[int64]mirrorlog.Producer{}}
-	for from = max(from, l.StartOffset(), end-searchedOffsets); from < end; {
+	for from = max(from, l.StartOffset(), l.Tier().Skips().Move(end, -searchedOffsets)); from < end; {
 		if from, err = s.readSegment(ctx, l, from); err != nil {
 			return nil, err // a reset marker may follow what was found
 		}

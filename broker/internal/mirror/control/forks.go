@@ -55,7 +55,7 @@ func (r *round) watchForks(ctx context.Context) {
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the source has %s of topic %s above the fork, missing here; %s",
-			prose.Count(leftBehind(t), "record"), t.name, r.leftBehindAdvice(t, targets[t.name])))
+			prose.Count(leftBehind(t), "offset"), t.name, r.leftBehindAdvice(t, targets[t.name])))
 	}
 	_ = r.storeReversed(ctx, reversed) // after an error, the next round tries again
 	_ = r.note(aboutForks, nil, warnings...)

@@ -56,7 +56,9 @@ func (f *fetcher) endRange(c *cursor) error {
 	}
 	start, end := max(c.Log.Tier().LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
-		f.compareRange(c, max(start, from-(end-from)), from)
+		skips := c.Log.Tier().Skips()
+		compared := max(skips.Count(from, end), 1)
+		f.compareRange(c, max(start, skips.Move(from, -compared)), from)
 	} else if c.rejoin != nil {
 		c.rejoin.markers = nil
 		f.seek(c, rejoining, c.rejoin.fork)
@@ -94,6 +96,10 @@ func (c *cursor) compareBatch(theirs []byte, e batch.Entry, offset int64) error 
 		}
 		if matched && e.LastOffset == c.Log.EndOffset()-1 {
 			c.update(func(s *status) { s.lastBatch = sourceBatchOf(e) })
+		}
+		// Logs with different records can have skipped the same offsets, so the comparison goes further back if it can.
+		if e.Magic == 2 && e.Size == batch.HeaderSize && e.MaxTimestamp < 0 && c.truncation == nil {
+			matched = false
 		}
 		c.comparison.matched, offset = c.comparison.matched || matched, local.LastOffset+1
 	}

@@ -67,7 +67,7 @@ func TestAProducerThatIsLeftBehindIsReported(t *testing.T) {
 	mirror.awaitState("t", mirrorapi.Promoted)
 	source.fill("t2")
 	source.write("t", "late")
-	mirror.awaitWarning("1 record of topic t above the fork")
+	mirror.awaitWarning("1 offset of topic t above the fork")
 	mirror.await(func(l mirrorapi.Link) bool { return len(l.Topics) == 1 && l.Topics[0].LeftBehind == 1 })
 	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Topics: new("t.*")})
 	mirror.awaitValues("t2", "a", "b", "c")

@@ -45,7 +45,7 @@ func Obstacle(reports Reports, ends Ends, asked time.Time, quiet time.Duration) 
 		case !r.Verified:
 			why = "it has not been compared with the source yet"
 		case r.HighWatermark < end:
-			why = prose.Count(end-r.HighWatermark, "record") + " to copy"
+			why = prose.Count(end-r.HighWatermark, "offset") + " to copy"
 		case r.End != end:
 			why = "the source's end is moving; stop its producers"
 		case r.OpenTransaction:

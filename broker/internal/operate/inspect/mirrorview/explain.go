@@ -31,7 +31,7 @@ func Explain(ctx context.Context, c relay.Caller, topic string) []string {
 			"for as long as the source does.", l.Name), progress(l, t)}
 	case t.LeftBehind > 0:
 		return []string{fmt.Sprintf("This topic was promoted from the link %s, and lacks %s that the source has.",
-			l.Name, prose.Count(t.LeftBehind, "later record"))}
+			l.Name, prose.Count(t.LeftBehind, "later offset"))}
 	}
 	return nil
 }
@@ -51,5 +51,5 @@ func progress(l mirrorapi.Link, t mirrorapi.Topic) string {
 	case t.Lag == 0:
 		return "It has all records of the source."
 	}
-	return fmt.Sprintf("It is %s and %s behind the source.", prose.Count(t.Lag, "record"), prose.Millis(t.LagMs))
+	return fmt.Sprintf("It is %s and %s behind the source.", prose.Count(t.Lag, "offset"), prose.Millis(t.LagMs))
 }
