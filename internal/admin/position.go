@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/placement"
+	"gregor/internal/logapi/tierlog"
+	"gregor/internal/protocol"
 )
 
 // PositionForms lists the ways to write a position, for help texts.
@@ -106,14 +108,18 @@ func (p Position) Time() time.Time {
 func (p Position) Resolve(ctx context.Context, c Cluster, partitions []Partition) (offsets []int64, err error) {
 	offsets = slices.Repeat([]int64{p.n}, len(partitions))
 	if p.kind == atTime {
-		if offsets, err = listOffsets(ctx, c, partitions, p.n, false); err != nil {
+		found, err := listOffsets(ctx, c, partitions, p.n, false)
+		if err != nil {
 			return nil, err
+		}
+		for i := range found {
+			offsets[i] = found[i].Offset
 		}
 	}
 	for i, partition := range partitions {
 		switch {
 		case p.kind == fromEnd:
-			offsets[i] += partition.End
+			offsets[i] = partition.Skips.Move(partition.End, p.n)
 		case p.kind == atTime && offsets[i] < 0: // no record is that new
 			offsets[i] = partition.End
 		}
@@ -123,13 +129,18 @@ func (p Position) Resolve(ctx context.Context, c Cluster, partitions []Partition
 }
 
 // Bounds are the first offset of a partition and the offset after its last record.
-type Bounds struct{ Start, End int64 }
+type Bounds struct {
+	Start, End int64
+	Skips      tierlog.Skips // nil if the broker does not report them
+}
+
+// The special timestamps of ListOffsets.
+const earliest, latest = -2, -1
 
 func (b Bounds) clamp(offset int64) int64 { return min(max(offset, b.Start), b.End) }
 
 // ReadBounds sets the bounds of partitions. With committed, a partition ends at its last stable offset.
 func ReadBounds(ctx context.Context, c Cluster, partitions []Partition, committed bool) error {
-	const earliest, latest = -2, -1
 	starts, err := listOffsets(ctx, c, partitions, earliest, false)
 	if err != nil {
 		return err
@@ -139,12 +150,15 @@ func ReadBounds(ctx context.Context, c Cluster, partitions []Partition, committe
 		return err
 	}
 	for i := range partitions {
-		partitions[i].Bounds = Bounds{starts[i], max(starts[i], ends[i])}
+		skips := tierlog.DecodeSkips(protocol.Tagged(&ends[i].UnknownTags, protocol.SkipsTag))
+		partitions[i].Bounds = Bounds{starts[i].Offset, max(starts[i].Offset, ends[i].Offset), skips}
 	}
 	return nil
 }
 
-func listOffsets(ctx context.Context, c Cluster, partitions []Partition, timestamp int64, committed bool) ([]int64, error) {
+func listOffsets(
+	ctx context.Context, c Cluster, partitions []Partition, timestamp int64, committed bool,
+) ([]kmsg.ListOffsetsResponseTopicPartition, error) {
 	byLeader := groupBy(partitions, func(p Partition) int32 { return p.Leader })
 	requests := make(map[int32]kmsg.Request)
 	for leader, led := range byLeader {
@@ -164,7 +178,7 @@ func listOffsets(ctx context.Context, c Cluster, partitions []Partition, timesta
 			}
 		}
 	}
-	offsets := make([]int64, len(partitions))
+	offsets := make([]kmsg.ListOffsetsResponseTopicPartition, len(partitions))
 	for i, p := range partitions {
 		result, ok := listed[p.ID]
 		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
@@ -173,7 +187,7 @@ func listOffsets(ctx context.Context, c Cluster, partitions []Partition, timesta
 		if !ok || result.Offset < 0 && timestamp < 0 {
 			return nil, fmt.Errorf("listing the offsets of %v: the broker returned no offset", p.ID)
 		}
-		offsets[i] = result.Offset
+		offsets[i] = result
 	}
 	return offsets, nil
 }
@@ -189,6 +203,9 @@ func listOffsetsRequest(partitions []Partition, timestamp int64, committed bool)
 		for _, p := range ofTopic {
 			query := kmsg.NewListOffsetsRequestTopicPartition()
 			query.Partition, query.Timestamp = p.Partition, timestamp
+			if timestamp == latest {
+				query.UnknownTags.Set(protocol.SkipsTag, []byte{1})
+			}
 			t.Partitions = append(t.Partitions, query)
 		}
 		req.Topics = append(req.Topics, t)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -112,7 +111,7 @@ func newOffsetMove(p Partition, old *int64, asked int64) OffsetMove {
 	m := OffsetMove{
 		Topic: p.Topic, Partition: p.Partition, Old: old, New: p.clamp(asked), Start: p.Start, End: p.End, topicID: p.TopicID,
 	}
-	m.NewLag = m.End - m.New
+	m.NewLag = p.Skips.Count(m.New, m.End)
 	if m.New != asked {
 		m.Asked = &asked
 	}
@@ -143,7 +142,7 @@ func PlanReset(ctx context.Context, c Cluster, g Group, r Reset, partitions []Pa
 	for i, p := range partitions {
 		old, asked := g.committed(p.ID), targets[i]
 		if r.Shift != nil {
-			asked = *old + min(*r.Shift, math.MaxInt64-*old)
+			asked = p.Skips.Move(*old, *r.Shift)
 		} else if offset, ok := r.To.Offset(); ok {
 			asked = offset
 		}

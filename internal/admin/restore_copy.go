@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -43,7 +44,7 @@ func (c *Copier) Begin(ctx context.Context, offset int64) error {
 	if offset == 0 {
 		return nil
 	}
-	if err := c.skipTo(ctx, offset); err != nil {
+	if err := c.Skip(ctx, offset); err != nil {
 		return err
 	}
 	if err := c.Flush(ctx); err != nil {
@@ -77,7 +78,7 @@ func (c *Copier) Add(ctx context.Context, record *batch.Record, codec batch.Code
 		if err := c.EndBatch(ctx); err != nil {
 			return err
 		}
-		if err := c.skipTo(ctx, record.Offset); err != nil {
+		if err := c.Skip(ctx, record.Offset); err != nil {
 			return err
 		}
 		c.builder.Reset(batch.Options{BaseOffset: record.Offset, Codec: codec})
@@ -100,16 +101,15 @@ func (c *Copier) EndBatch(ctx context.Context) (err error) {
 	return c.sendIfFull(ctx)
 }
 
-// Skip continues the log at offset, after its last batch. The skipped offsets get a request of their own, with which
-// the broker can begin a segment.
+// Skip continues the log at offset, after its last batch. A wide range of offsets, such as one that an earlier restore
+// has skipped, gets a request of its own, with which the broker can begin a segment.
 func (c *Copier) Skip(ctx context.Context, offset int64) error {
-	if err := c.Flush(ctx); err != nil {
-		return err
+	wide := offset-c.next >= tierlog.MinSkipped
+	if wide {
+		if err := c.Flush(ctx); err != nil {
+			return err
+		}
 	}
-	return c.skipTo(ctx, offset)
-}
-
-func (c *Copier) skipTo(ctx context.Context, offset int64) error {
 	for c.next < offset {
 		n := min(offset-c.next, requestOffsets)
 		c.request = batch.AppendEmpty(c.request, &batch.Header{
@@ -120,6 +120,9 @@ func (c *Copier) skipTo(ctx context.Context, offset int64) error {
 		if err := c.sendIfFull(ctx); err != nil {
 			return err
 		}
+	}
+	if wide {
+		return c.Flush(ctx)
 	}
 	return nil
 }

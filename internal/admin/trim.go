@@ -52,8 +52,8 @@ type Cut struct {
 	of Partition
 }
 
-// Records returns how many offsets the cut deletes.
-func (c Cut) Records() int64 { return max(c.NewStart-c.OldStart, 0) }
+// Records returns how many offsets the cut deletes, without those that a restore has skipped.
+func (c Cut) Records() int64 { return c.of.Skips.Count(c.OldStart, c.NewStart) }
 
 // PlanTrim returns what a trim would delete.
 func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error) {
@@ -73,7 +73,7 @@ func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error)
 		switch {
 		case cut.NewStart > cut.End: // an offset meant for another partition, or a Unix time, must not empty this one
 			return TrimPlan{}, invalid(FixBeyondEnd, "%v ends at offset %d, before %d", p.ID, cut.End, cut.NewStart)
-		case cut.Records() > 0, t.Token != "" && cut.NewStart > 0: // retention may have passed an offset of the token
+		case cut.NewStart > cut.OldStart, t.Token != "" && cut.NewStart > 0: // retention may have passed an offset of the token
 			plan.Cuts = append(plan.Cuts, cut)
 			plan.Records += cut.Records()
 		case p.Start > 0:
@@ -158,7 +158,7 @@ func (p TrimPlan) Apply(ctx context.Context, c Cluster) error {
 	for leader, cuts := range groupBy(slices.Concat(p.Cuts, p.repeated), func(c Cut) int32 { return c.of.Leader }) {
 		topic := kmsg.DeleteRecordsRequestTopic{Topic: cuts[0].of.Topic}
 		for _, cut := range cuts {
-			deletes[cut.Partition] = cut.Records() > 0
+			deletes[cut.Partition] = cut.NewStart > cut.OldStart
 			topic.Partitions = append(topic.Partitions,
 				kmsg.DeleteRecordsRequestTopicPartition{Partition: cut.Partition, Offset: cut.NewStart})
 		}

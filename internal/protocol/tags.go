@@ -53,6 +53,10 @@ const (
 // have expired. It is sent only with records from below that offset.
 const ExpiredBelowTag = 0x6774
 
+// SkipsTag has the byte 1 in a partition of a ListOffsets request. If the log has skipped offsets, that partition of the
+// response has them under the same tag; see tierlog.Skips.Encode.
+const SkipsTag = 0x6773
+
 // The tags of DescribeAcls. They need the same right as listing the ACLs, and the response has JSON under the same tag.
 const (
 	// ExplainACLTag turns the filter into a question. Its name, principal and operation are required; its host is not.

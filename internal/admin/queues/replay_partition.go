@@ -31,12 +31,12 @@ func (r *Replay) replayPartition(ctx context.Context, index int32, stored map[st
 	p := partitionReplay{Replay: r, index: index, pending: r.Outcome}
 	bounds := r.letters[index]
 	var resumed bool
-	if p.stored, resumed = stored[r.progressKey(index)]; resumed && p.stored.Next < bounds.Start {
+	if p.stored, resumed = stored[r.progressKey(index)]; resumed && bounds.Skips.Next(p.stored.Next) < bounds.Start {
 		r.warnf("offsets %d to %d of %s-%d were deleted before they were replayed",
 			p.stored.Next, bounds.Start-1, r.DeadLetterTopic, index)
 	}
 	if p.next = p.stored; p.next.Next < r.starts[index] {
-		p.pending.Older += max(r.starts[index]-max(p.next.Next, bounds.Start), 0)
+		p.pending.Older += bounds.Skips.Count(max(p.next.Next, bounds.Start), r.starts[index])
 		p.next = progress{Next: r.starts[index], Began: r.starts[index]}
 	}
 	if p.next.Next < bounds.End {
@@ -47,7 +47,7 @@ func (r *Replay) replayPartition(ctx context.Context, index int32, stored map[st
 	}
 	// Another replay may have passed the end while this one was starting.
 	end := max(p.next.Next, bounds.End)
-	p.next = progress{Next: end, Began: max(end-recentLetters, 0)}
+	p.next = progress{Next: end, Began: max(bounds.Skips.Move(end, -recentLetters), 0)}
 	return p.commit(ctx)
 }
 
@@ -62,7 +62,8 @@ func (p *partitionReplay) handle(ctx context.Context, records []*kgo.Record) err
 			return errors.Join(p.commit(ctx), err)
 		}
 		p.next.Next = max(p.next.Next, record.Offset+1)
-		p.next.Began = max(p.next.Began, p.next.Next-recentLetters) // or each interrupted replay would read more again
+		recent := p.letters[p.index].Skips.Move(p.next.Next, -recentLetters)
+		p.next.Began = max(p.next.Began, recent) // or each interrupted replay would read more again
 		if len(p.jobs) >= transactionJobs || p.bytes >= transactionBytes {
 			if err := p.commit(ctx); err != nil {
 				return err

@@ -102,7 +102,7 @@ func (c *Coordinator) listShareOffsets(
 }
 
 // fillShareOffsets reads the start offsets, and computes the lag: the offsets from there to the high watermark, without
-// those that are acknowledged or archived already.
+// those that are acknowledged or archived already, or that a restore has skipped.
 func (c *Coordinator) fillShareOffsets(ctx context.Context, q shareOffsetQueries, withLag bool) {
 	summaries := c.config.ShareState.ReadSummary(ctx, q.keys)
 	partitions := make([]*replica.Partition, len(q.keys)) // nil where no lag is computed
@@ -121,7 +121,11 @@ func (c *Coordinator) fillShareOffsets(ctx context.Context, q shareOffsetQueries
 	ends := lag.HighWatermarks(ctx, c.config.Peers, partitions)
 	for i, s := range summaries {
 		if end, ok := ends[partitions[i]]; ok {
-			q.entries[i].Lag = end - s.StartOffset - int64(s.DeliveryCompleteCount)
+			q.entries[i].Lag = end.Offset - s.StartOffset - int64(s.DeliveryCompleteCount) // can be negative
+			if end.Skips != nil {
+				all := lag.Lag{Records: end.Skips.Count(s.StartOffset, end.Offset), Skips: end.Skips}
+				q.entries[i].Lag = all.Unfinished(s.StartOffset, int64(s.DeliveryCompleteCount))
+			}
 		}
 	}
 }

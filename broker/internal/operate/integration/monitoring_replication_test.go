@@ -6,6 +6,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -72,4 +73,16 @@ func TestGroupLagOnAFollower(t *testing.T) {
 	kafkatest.WantCode(t, "commit", client.CommitOffset("g", "a", 1), nil)
 	const lag = `gregor_group_lag{group="g",topic="a",partition="0"}`
 	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 2 })
+
+	// Skipped offsets are no lag, whether the leader reports them or the former follower finds them in its own log.
+	p := leader.Partition("a", 0)
+	_, err := p.Log.AppendSet(p.LeaderEpoch(), func(end int64) ([]byte, error) {
+		return tierlog.Filler(end, end+tierlog.MinSkipped-1, 0), nil
+	})
+	brokertest.Must(t, err)
+	leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record))
+	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
+	leader.Kill()
+	c.WaitForISR("a", 0, 0)
+	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
 }

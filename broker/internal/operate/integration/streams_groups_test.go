@@ -92,7 +92,7 @@ func TestStreamsGroupFromWarmupToShutdown(t *testing.T) {
 	}
 	b.next.TaskOffsets, b.next.TaskEndOffsets = at(10), at(50)
 	b.beat()
-	f.Get("/groups/g").Want(200, "Warm-up tasks &lt;0&gt;_1", "40 records behind").Without("<0>")
+	f.Get("/groups/g").Want(200, "Warm-up tasks &lt;0&gt;_1", "40 offsets behind").Without("<0>")
 
 	b.next.TaskOffsets = at(50)
 	b.beat()

@@ -123,7 +123,7 @@ func (r groupReport) writeOffsets(p *page) {
 	records := p.gauge("gregor_group_lag", "Offsets from the next record to read up to the last stable offset.")
 	for _, o := range offsets {
 		if l, ok := r.lags[o.item.Position]; ok {
-			records.add(o.labels, max(l.Records-o.item.complete, 0))
+			records.add(o.labels, l.Unfinished(o.item.Offset, o.item.complete))
 		}
 	}
 	seconds := p.gauge("gregor_group_lag_seconds", "Age of the next batch to read, or 0 if there is none.")

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
+	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -209,6 +210,11 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 	out := emptyResult(l.in, err)
 	if ok && err == nil {
 		out.Timestamp, out.Offset, out.LeaderEpoch = found.Timestamp, found.Offset, found.LeaderEpoch
+	}
+	if len(protocol.Tagged(&l.in.UnknownTags, protocol.SkipsTag)) > 0 {
+		if skips := p.Log.Tier().Skips(); skips != nil {
+			out.UnknownTags.Set(protocol.SkipsTag, skips.Encode())
+		}
 	}
 	return out
 }

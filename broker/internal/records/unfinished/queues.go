@@ -205,7 +205,8 @@ func (s *survey) add(t *replica.Topic, positions []position, fromStart bool) *sp
 // already, so adding the two counts could hide a job.
 func (w *Watcher) discountMarkers(ctx context.Context, s *survey, jobs span, headers *int) {
 	for i := jobs.from; i < jobs.to; i++ {
-		s.finished[i] = max(s.finished[i], w.Meter.CountMarkers(ctx, &s.readings[i], headers))
+		r := &s.readings[i]
+		s.finished[i] = max(r.Skips.Finished(r.Offset, s.finished[i]), w.Meter.CountMarkers(ctx, r, headers))
 	}
 }
 
@@ -220,7 +221,7 @@ func (s *survey) total(of *span) (records, oldestMillis *int64) {
 		if !r.Known {
 			return nil, nil
 		}
-		unfinished := max(r.Records-s.finished[i], 0)
+		unfinished := r.Unfinished(r.Offset, s.finished[i])
 		sum += unfinished
 		if unfinished > 0 && r.HasAge {
 			oldestMillis = new(max(valueOf(oldestMillis), r.Age.Milliseconds()))

@@ -133,13 +133,13 @@ func (t *Tracker) measure(ctx context.Context, backlogs []backlog) (count func(b
 	}
 	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
 	defer cancel()
-	var starts map[*replica.Partition]int64
+	var starts map[*replica.Partition]lag.Listed
 	var asking sync.WaitGroup // side by side, so that a silent leader does not use up the time of the others
 	asking.Go(func() { starts = lag.LogStarts(ctx, t.config.Peers, partitions) })
 	ends := lag.HighWatermarks(ctx, t.config.Peers, partitions)
 	asking.Wait()
 	return func(b backlog) {
-		first := max(b.from, starts[b.partition])
+		first := max(b.from, starts[b.partition].Offset)
 		end, known := ends[b.partition]
 		if !known {
 			t.config.Logger.Warn("a request may have dropped unfinished records, which are not counted because the "+
@@ -148,10 +148,11 @@ func (t *Tracker) measure(ctx context.Context, backlogs []backlog) (count func(b
 			return
 		}
 		// It is not known where the finished offsets lie, so this is an upper bound unless the whole backlog goes.
-		records := min(min(b.below, end)-first, end-b.from-b.finished)
+		unfinished := end.Skips.Count(b.from, end.Offset) - end.Skips.Finished(b.from, b.finished)
+		records := min(end.Skips.Count(first, min(b.below, end.Offset)), unfinished)
 		t.config.Losses.Add(b.group, b.partition, b.reason, first, records)
 		if b.reason == GroupDeleted {
-			t.noteDropped(b.group, b.partition, end)
+			t.noteDropped(b.group, b.partition, end.Offset)
 		}
 	}
 }

@@ -183,8 +183,9 @@ func (t *Tracker) updateAll(offsets map[string]*groupOffsets) {
 
 func (t *Tracker) update(p *replica.Partition, known *tracked, offsets map[string]*groupOffsets) {
 	start, named := p.Log.StartOffset(), p.Topic.Config().RetentionGroups()
+	skips := p.Log.Tier().Skips()
 	if len(named) == 0 {
-		t.config.Losses.Add("", p, DeadLetterDeleted, known.start, start-known.start)
+		t.config.Losses.Add("", p, DeadLetterDeleted, known.start, skips.Count(known.start, start))
 	}
 	groups := make(map[string]progress, len(named))
 	for _, group := range named {
@@ -204,7 +205,7 @@ func (t *Tracker) update(p *replica.Partition, known *tracked, offsets map[strin
 			if g.Basis == maintenance.OffsetMissing {
 				first = max(first, offsets[group].countedBelow(p))
 			}
-			t.config.Losses.Add(group, p, Deleted, first, start-first)
+			t.config.Losses.Add(group, p, Deleted, first, skips.Count(first, start))
 			g.checkedBelow = start
 		}
 		groups[group] = g

@@ -95,9 +95,10 @@ func (w *Watcher) countLate(known readers) {
 
 // countDeletion returns the groups that are still unheard.
 func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []groupSet {
+	skips := p.Log.Tier().Skips()
 	// The log is gone, and a single offset is usually a transaction marker.
 	behind := slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool {
-		return !slices.Contains(d.unheard, r.group.set) || d.below-r.Offset <= 1
+		return !slices.Contains(d.unheard, r.group.set) || skips.Count(r.Offset, d.below) <= 1
 	})
 	w.addLosses(p, behind, d.below, func(r reader) int64 { return max(r.Offset, d.from) })
 	return slices.DeleteFunc(slices.Clone(d.unheard), func(s groupSet) bool { return !slices.Contains(known.unheard, s) })

@@ -100,7 +100,9 @@ func (r readers) anyBelow(p *replica.Partition, offset int64) bool {
 // unread counts the offsets from first to below. It is not known where the finished offsets of a share group lie, so
 // for one this is an upper bound unless the whole backlog goes.
 func (r reader) unread(p *replica.Partition, first, below int64) int64 {
-	return min(below-first, p.Log.HighWatermark()-r.Offset-r.Finished)
+	skips := p.Log.Tier().Skips()
+	backlog := skips.Count(r.Offset, p.Log.HighWatermark()) - skips.Finished(r.Offset, r.Finished)
+	return min(skips.Count(first, below), backlog)
 }
 
 // nextRecord skips what a consumer is never given, and so need not commit past. It waits for tiered storage until
@@ -232,5 +234,5 @@ func (r reader) passesSoon(p *replica.Partition, offset int64) bool {
 	if retention := p.Topic.Config().RetentionMs; retention >= 0 {
 		millis = min(millis, retention/20)
 	}
-	return float64(r.Rate)*float64(millis)/1000 >= float64(offset-r.Offset)
+	return float64(r.Rate)*float64(millis)/1000 >= float64(p.Log.Tier().Skips().Count(r.Offset, offset))
 }

@@ -6,27 +6,34 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 )
+
+// Listed is an offset that the leader of a partition has reported.
+type Listed struct {
+	Offset int64
+	Skips  tierlog.Skips // of the whole log; not always set with a log start offset
+}
 
 // HighWatermarks returns the high watermark of each partition whose leader is available. It asks other leaders through
 // peers, all at once. The list may have repeated and nil entries.
 func HighWatermarks(
 	ctx context.Context, peers cluster.Client, partitions []*replica.Partition,
-) map[*replica.Partition]int64 {
+) map[*replica.Partition]Listed {
 	return askLeaders(ctx, peers, partitions, timeLatest, (*log.Log).HighWatermark)
 }
 
 // LogStarts is like HighWatermarks for the log start offsets.
-func LogStarts(ctx context.Context, peers cluster.Client, partitions []*replica.Partition) map[*replica.Partition]int64 {
+func LogStarts(ctx context.Context, peers cluster.Client, partitions []*replica.Partition) map[*replica.Partition]Listed {
 	return askLeaders(ctx, peers, partitions, timeEarliest, (*log.Log).StartOffset)
 }
 
 // askLeaders lists the offsets for a special timestamp. local gives the same offset of a log that this broker leads.
 func askLeaders(
 	ctx context.Context, peers cluster.Client, partitions []*replica.Partition, timestamp int64, local func(*log.Log) int64,
-) map[*replica.Partition]int64 {
-	found := make(map[*replica.Partition]int64, len(partitions))
+) map[*replica.Partition]Listed {
+	found := make(map[*replica.Partition]Listed, len(partitions))
 	byLeader := make(map[int32][]*replica.Partition)
 	seen := map[*replica.Partition]bool{nil: true}
 	for _, p := range partitions {
@@ -36,7 +43,7 @@ func askLeaders(
 		seen[p] = true
 		switch l := p.Leadership(); {
 		case l.IsLeader && p.Log != nil:
-			found[p] = local(p.Log)
+			found[p] = Listed{local(p.Log), p.Log.Tier().Skips()}
 		case !l.IsLeader && l.Leader != replica.NoLeader:
 			byLeader[l.Leader] = append(byLeader[l.Leader], p)
 		}

@@ -13,7 +13,7 @@ const maxMarkerHeaders = 20
 // headers of the first batches, and takes each from the budget.
 func (m *Meter) CountMarkers(ctx context.Context, r *Reading, budget *int) (markers int64) {
 	from := m.leaderOf(r.Partition.Leadership())
-	offset := r.End - r.Records
+	offset := r.Skips.Move(r.End, -r.Records)
 	for range min(*budget, maxMarkerHeaders) {
 		if offset >= r.End || ctx.Err() != nil {
 			break
@@ -30,7 +30,7 @@ func (m *Meter) CountMarkers(ctx context.Context, r *Reading, budget *int) (mark
 		if h.Control() {
 			markers++
 		}
-		offset = h.LastOffset() + 1
+		offset = r.Skips.Next(h.LastOffset() + 1)
 	}
 	return markers
 }

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -24,10 +25,17 @@ type Position struct {
 // Lag is the distance from a Position to the end of its partition.
 type Lag struct {
 	Records int64
+	// Skips are those of the partition. Records does not include them.
+	Skips tierlog.Skips
 	// Age is the age of the next batch to read, or 0 if there is none. It is valid only if HasAge is set: the batch may
 	// have no timestamp, or may not have been read in time.
 	Age    time.Duration
 	HasAge bool
+}
+
+// Unfinished returns the lag of a share group with the given start offset and count of complete offsets.
+func (l Lag) Unfinished(start, complete int64) int64 {
+	return max(l.Records-l.Skips.Finished(start, complete), 0)
 }
 
 // leader gives access to the partitions that one broker leads.
@@ -38,8 +46,11 @@ type leader interface {
 	header(ctx context.Context, at Position) ([]byte, error)
 }
 
-// bounds are the log start offset and the last stable offset of a partition.
-type bounds struct{ start, end int64 }
+// bounds are the log start offset and the last stable offset of a partition, and the offsets that it has skipped.
+type bounds struct {
+	start, end int64
+	skips      tierlog.Skips
+}
 
 // search is the progress of looking for the next record after a Position.
 type search struct {
@@ -66,7 +77,7 @@ type Reading struct {
 }
 
 func (r *Reading) take(s search, now time.Time) {
-	r.Lag, r.Transactional = s.lag(r.End, now), s.transactional
+	r.Lag, r.Transactional = s.lag(r.End, r.Skips, now), s.transactional
 }
 
 // Meter measures lag. It remembers what it has read, so an offset that does not move costs no further reads. It is safe
@@ -153,11 +164,12 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 	var unmoved, moved, failed []*Reading
 	for _, r := range j.readings {
 		b, ok := readable[r.Partition]
+		r.Skips = b.skips
 		if r.Known, r.Start, r.End = ok, b.start, b.end; !ok || r.Offset < 0 {
 			continue
 		}
-		if r.Offset >= b.end {
-			r.Lag = Lag{HasAge: true}
+		if b.skips.Next(r.Offset) >= b.end {
+			r.Lag = Lag{Skips: b.skips, HasAge: true}
 			continue
 		}
 		s, known := j.memory.recall(r.Position, b.start)
@@ -178,16 +190,17 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 			return
 		}
 		s, _ := j.memory.recall(r.Position, r.Start) // another reading may have had the same position
-		s.advance(ctx, j.leader, r.Partition, r.End)
+		s.advance(ctx, j.leader, r)
 		j.memory.store(r.Position, s)
 		r.take(s, j.now)
 	}
 }
 
 // advance reads batch headers until it finds a record. After a failure the next measurement continues the search.
-func (s *search) advance(ctx context.Context, from leader, p *replica.Partition, end int64) {
-	for !s.found && s.offset < end && ctx.Err() == nil {
-		raw, err := from.header(ctx, Position{p, s.offset})
+func (s *search) advance(ctx context.Context, from leader, r *Reading) {
+	for !s.found && r.Skips.Next(s.offset) < r.End && ctx.Err() == nil {
+		s.offset = r.Skips.Next(s.offset)
+		raw, err := from.header(ctx, Position{r.Partition, s.offset})
 		if s.failed = err == nil && len(raw) == 0 || errors.Is(err, kerr.RequestTimedOut); err != nil {
 			return
 		}
@@ -211,11 +224,11 @@ func (s *search) advance(ctx context.Context, from leader, p *replica.Partition,
 	}
 }
 
-func (s *search) lag(end int64, now time.Time) Lag {
-	if s.offset >= end {
-		return Lag{HasAge: true}
+func (s *search) lag(end int64, skips tierlog.Skips, now time.Time) Lag {
+	if skips.Next(s.offset) >= end {
+		return Lag{Skips: skips, HasAge: true}
 	}
-	l := Lag{Records: end - s.offset}
+	l := Lag{Records: skips.Count(s.offset, end), Skips: skips}
 	if s.found && s.timestamp >= 0 {
 		l.Age, l.HasAge = max(now.Sub(time.UnixMilli(s.timestamp)), 0), true
 	}

@@ -9,6 +9,8 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/tierlog"
+	"gregor/internal/protocol"
 	"gregor/log/logdir"
 )
 
@@ -40,7 +42,7 @@ func (r *remote) bounds(ctx context.Context, partitions []*replica.Partition) ma
 	for _, p := range partitions {
 		start, hasStart := starts[p.ID()]
 		if end, hasEnd := ends[p.ID()]; hasStart && hasEnd {
-			all[p] = bounds{start, end}
+			all[p] = bounds{start.Offset, end.Offset, end.Skips}
 		}
 	}
 	return all
@@ -49,11 +51,14 @@ func (r *remote) bounds(ctx context.Context, partitions []*replica.Partition) ma
 // listOffsets returns the offsets that the broker reports without an error.
 func (r *remote) listOffsets(
 	ctx context.Context, partitions []*replica.Partition, timestamp int64, isolation int8,
-) map[logdir.TopicPartition]int64 {
+) map[logdir.TopicPartition]Listed {
 	byTopic := make(map[string][]kmsg.ListOffsetsRequestTopicPartition)
 	for _, p := range partitions {
 		query := kmsg.NewListOffsetsRequestTopicPartition()
 		query.Partition, query.Timestamp = p.Index, timestamp
+		if timestamp == timeLatest {
+			query.UnknownTags.Set(protocol.SkipsTag, []byte{1})
+		}
 		byTopic[p.Topic.Name] = append(byTopic[p.Topic.Name], query)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
@@ -65,11 +70,12 @@ func (r *remote) listOffsets(
 	if err != nil {
 		return nil
 	}
-	offsets := make(map[logdir.TopicPartition]int64, len(partitions))
+	offsets := make(map[logdir.TopicPartition]Listed, len(partitions))
 	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
-				offsets[logdir.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+				skips := tierlog.DecodeSkips(protocol.Tagged(&p.UnknownTags, protocol.SkipsTag))
+				offsets[logdir.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = Listed{p.Offset, skips}
 			}
 		}
 	}

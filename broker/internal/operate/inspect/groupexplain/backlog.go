@@ -37,8 +37,8 @@ func hasProblem(b protocol.Backlog, kind problem.Kind) bool {
 func (f *facts) gapNotes() []string {
 	var offsets int64
 	for _, p := range f.view.Partitions {
-		if p.Deleted() && *p.Start-*p.Offset > 1 { // a single one is usually a transaction marker
-			offsets += *p.Start - *p.Offset
+		if p.Deleted() && p.Skips.Count(*p.Offset, *p.Start) > 1 { // a single one is usually a transaction marker
+			offsets += p.Skips.Count(*p.Offset, *p.Start)
 		}
 	}
 	if offsets == 0 || hasProblem(f.backlog, problem.UnreadDeleted) {

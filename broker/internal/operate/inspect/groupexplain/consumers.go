@@ -103,7 +103,7 @@ func (f *facts) consumeRate(p *groupview.Partition) (rate float64, ok bool) {
 	case span < minRateSpan:
 		return 0, false
 	}
-	return float64(commit.Offset-commit.Base.Offset) / span.Seconds(), true
+	return float64(p.Skips.Count(commit.Base.Offset, commit.Offset)) / span.Seconds(), true
 }
 
 // conclude gives a consumer its verdict and its text.

@@ -182,8 +182,8 @@ func (f *facts) produceRate(p *groupview.Partition, offset, timestamp int64) flo
 		return 0
 	}
 	span := grouphistory.Window
-	if offset <= *p.Start { // the whole log is younger than the window
+	if offset <= p.Skips.Next(*p.Start) { // the whole log is younger than the window
 		span = max(f.since(timestamp), minRateSpan)
 	}
-	return float64(*p.End-offset) / span.Seconds()
+	return float64(p.Skips.Count(offset, *p.End)) / span.Seconds()
 }

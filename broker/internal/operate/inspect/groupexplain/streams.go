@@ -112,7 +112,7 @@ func (n narrator) warmups() []string {
 			}
 			progress := "has not reported its progress yet"
 			if lag, known := m.Lag(id); known {
-				progress = "was " + prose.Count(lag, "record") + " behind at its last report"
+				progress = "was " + prose.Count(lag, "offset") + " behind at its last report"
 			}
 			sentences = append(sentences,
 				fmt.Sprintf("%s is warming up task %s, and %s.", n.name(status.Member), prose.Quote(id.String()), progress))

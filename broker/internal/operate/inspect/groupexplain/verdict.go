@@ -157,7 +157,7 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 	switch {
 	case p.End == nil || p.Unmeasured > 0:
 		return found(Unknown, 0, "the lag in %s cannot be measured, because a broker is not available", name)
-	case p.Offset == nil && *p.Start < *p.End:
+	case p.Offset == nil && p.Skips.Next(*p.Start) < *p.End:
 		return finding{verdict: Unknown, reason: "it has not committed an offset in " + name, weak: true}
 	case p.Offset == nil || *p.Records == 0:
 		return f.judgeCaughtUp(p, name)
@@ -186,7 +186,7 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		o := found(Stuck, age, "its offset in %s has stayed at %d for %s, and the next record is %s old",
 			name, *p.Offset, prose.Duration(still), prose.Duration(age))
 		// Retention may have deleted the record.
-		o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: max(*p.Offset, *p.Start)}
+		o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: p.Skips.Next(max(*p.Offset, *p.Start))}
 		return o
 	case age-still >= slowAfter: // the time since the commit says nothing, because the consumer has read on
 		return found(Slow, age, "its next record in %s is %s old", name, prose.Duration(age))

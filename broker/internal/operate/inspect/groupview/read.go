@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/tierlog"
 )
 
 // groupPatience is the time for reading the batch headers of one group.
@@ -80,8 +81,9 @@ type Partition struct {
 	Start *int64 `json:"start_offset,string"`
 	End   *int64 `json:"end_offset,string"`
 	Lag
-	// Transactional is that of lag.Reading. It does not travel between brokers.
-	Transactional bool `json:"-"`
+	// Transactional and Skips are those of lag.Reading. They do not travel between brokers.
+	Transactional bool          `json:"-"`
+	Skips         tierlog.Skips `json:"-"`
 	// Members are the ids of those that have the partition. Only a share group gives it to several.
 	Members []string `json:"member_ids"`
 	// Clients are the client ids of the Members.
@@ -242,7 +244,7 @@ func (v *survey) partition(i int, members []*Member) Partition {
 	r := &v.readings[i]
 	p := Partition{
 		Topic: r.Partition.Topic.Name, Partition: r.Partition.Index, Offset: known(r.Offset),
-		Lag: v.total(span{from: i, to: i + 1}).lag(), Transactional: r.Transactional,
+		Lag: v.total(span{from: i, to: i + 1}).lag(), Transactional: r.Transactional, Skips: r.Skips,
 		Members: []string{}, Clients: []string{},
 	}
 	for _, m := range members {

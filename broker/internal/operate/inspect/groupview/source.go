@@ -133,7 +133,8 @@ func (v *survey) measure(ctx context.Context, patience time.Duration) {
 	defer cancel()
 	v.source.meter.Read(ctx, v.readings, patience)
 	for _, i := range v.shareReadings {
-		v.readings[i].Records = max(v.readings[i].Records-int64(v.notes[i].complete), 0)
+		r := &v.readings[i]
+		r.Records = r.Unfinished(r.Offset, int64(v.notes[i].complete))
 	}
 }
 
@@ -156,7 +157,8 @@ func (v *survey) estimate(ctx context.Context) {
 	for i := range v.readings {
 		r := &v.readings[i]
 		b := &bounds[index[r.Partition]]
-		r.Known, r.Records = b.Known, max(b.End-max(r.Offset, b.Start)-int64(v.notes[i].complete), 0)
+		all := lag.Lag{Records: b.Skips.Count(max(r.Offset, b.Start), b.End), Skips: b.Skips}
+		r.Known, r.Records = b.Known, all.Unfinished(r.Offset, int64(v.notes[i].complete))
 	}
 }
 

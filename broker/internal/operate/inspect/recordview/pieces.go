@@ -39,13 +39,13 @@ func (s *scan) pieces(l wholelog.Log, segments []committed.Segment) iter.Seq[pie
 				continue
 			}
 			id := l.SegmentAt(segment.From)
-			perOffset := float64(max(id.Size(), 1)) / float64(max(segment.To-id.Base(), 1))
+			perOffset := float64(max(id.Size(), 1)) / float64(max(s.at.Skips.Count(id.Base(), segment.To), 1))
 			offsets := int64(min(pieceBytes/perOffset, float64(segment.Len()))) + 1
 			for c := range indexes.Candidates(l.Log, segment, s.Key) {
 				for more := true; more; c.IndexBytes = 0 {
 					p := piece{Candidate: c}
-					p.From = max(c.From, c.To-offsets)
-					p.bytes = int64(perOffset * float64(p.Len()))
+					p.From = max(c.From, s.at.Skips.Move(c.To, -offsets))
+					p.bytes = int64(perOffset * float64(s.at.Skips.Count(p.From, p.To)))
 					if !yield(p) {
 						return
 					}

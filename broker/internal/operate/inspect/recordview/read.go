@@ -107,8 +107,8 @@ func Read(ctx context.Context, c relay.Caller, q Query) (Page, error) {
 		page.Expired = q.From.distanceTo(page.Older)
 	}
 	for _, p := range g.partitions {
-		page.HasOlder = page.HasOlder || p.Opened && page.Older[p.Partition] > p.Readable.From
-		page.HasNewer = page.HasNewer || p.Opened && page.Newer[p.Partition] < p.Readable.To
+		page.HasOlder = page.HasOlder || p.Opened && page.Older[p.Partition] > p.Skips.Next(p.Readable.From)
+		page.HasNewer = page.HasNewer || p.Opened && p.Skips.Next(page.Newer[p.Partition]) < p.Readable.To
 	}
 	return page, nil
 }

@@ -135,7 +135,8 @@ func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 		offset = bounds.To
 	}
 	offset = max(offset, bounds.From)
-	s.at.Readable, s.at.Held = bounds, max(0, high-bounds.To)
+	s.at.Skips = l.Tier().Skips()
+	s.at.Readable, s.at.Held = bounds, s.at.Skips.Count(bounds.To, high)
 	s.at.First, s.at.Next, s.at.Opened = offset, offset, true
 	return nil
 }

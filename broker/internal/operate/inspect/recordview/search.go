@@ -35,8 +35,8 @@ func Search(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (protoc
 	found := protocol.Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
 	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
 	for _, p := range g.partitions {
-		found.Total += p.Readable.Len()
-		found.Remaining += max(0, p.Next-p.Readable.From)
+		found.Total += p.Skips.Count(p.Readable.From, p.Readable.To)
+		found.Remaining += p.Skips.Count(p.Readable.From, p.Next)
 	}
 	if q.Latest && len(found.Records) > 0 {
 		if newest := found.Records[0].Timestamp; in.Newer == 0 || newest >= in.Newer {

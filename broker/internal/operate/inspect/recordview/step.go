@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 )
 
@@ -102,6 +103,7 @@ type progress struct {
 	Readable    committed.Span // narrowed by Since and Newer
 	Held        int64          // the offsets from Readable.To to the high watermark
 	First, Next int64          // the positions before and after the step
+	Skips       tierlog.Skips  `json:",omitempty"`
 	Opened      bool           // the fields above are set
 	Code        int16
 	Message     string

@@ -142,8 +142,8 @@ func (t *Tail) step(ctx context.Context) (TailStep, error) {
 func (t *Tail) catchUp(partitions []progress, shown int, next Cursor) (skipped int64) {
 	var backlog, behind int64
 	for _, p := range partitions {
-		if p.Next < p.Readable.To {
-			backlog, behind = backlog+p.Readable.To-p.Next, behind+1
+		if left := p.Skips.Count(p.Next, p.Readable.To); left > 0 {
+			backlog, behind = backlog+left, behind+1
 		}
 	}
 	if backlog > 0 && backlog <= maxBacklog && time.Since(t.caughtUp) < maxLateness {
@@ -152,8 +152,8 @@ func (t *Tail) catchUp(partitions []progress, shown int, next Cursor) (skipped i
 	t.caughtUp = time.Now()
 	for _, p := range partitions {
 		// This leaves as many records as the last step could show.
-		if to := p.Readable.To - int64(shown)/max(behind, 1); to > p.Next {
-			next[p.Partition], skipped = to, skipped+to-p.Next
+		if to := p.Skips.Move(p.Readable.To, -int64(shown)/max(behind, 1)); to > p.Next {
+			next[p.Partition], skipped = to, skipped+p.Skips.Count(p.Next, to)
 		}
 	}
 	return skipped

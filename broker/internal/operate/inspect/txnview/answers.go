@@ -134,7 +134,8 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 	if err := l.CheckComplete(stable, high); err != nil {
 		found.Loss = err.Error()
 	}
-	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: high - stable, Later: open}
+	waiting := l.Tier().Skips().Count(stable, high)
+	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: waiting, Later: open}
 	return found, l.LastStable() == stable
 }
 

@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/logapi/tierlog"
 )
 
 // Topic describes a topic. A figure that is unknown for one of its partitions is nil.
@@ -21,7 +22,8 @@ type Topic struct {
 	Internal          bool   `json:"internal"`
 	PartitionCount    int    `json:"partition_count"`
 	ReplicationFactor int    `json:"replication_factor"`
-	// Records counts offsets, so it includes transaction markers and records that compaction has removed.
+	// Records counts offsets, so it includes transaction markers and records that compaction has removed. It leaves
+	// out the offsets that a restore has skipped.
 	Records    *int64      `json:"records"`
 	Bytes      *Size       `json:"bytes"`
 	Partitions []Partition `json:"-"`
@@ -39,6 +41,8 @@ type Partition struct {
 	End       *int64  `json:"end_offset"`
 	Records   *int64  `json:"records"`
 	Bytes     *Size   `json:"bytes"`
+
+	Skips tierlog.Skips `json:"-"`
 }
 
 // Size is a number of bytes that is printed with a unit.
@@ -75,6 +79,9 @@ func Load(ctx context.Context, s *admin.Session, names []string, internal bool) 
 	topics := []Topic{}
 	if len(details) > 0 {
 		figures := measure(ctx, s, details)
+		ctx, cancel := s.BestEffort(ctx) // an offline partition can use up the time of measure
+		defer cancel()
+		figures.skips = Skips(ctx, s.Client, figures.ends)
 		for _, detail := range details.Sorted() {
 			topics = append(topics, figures.topic(detail))
 		}
@@ -102,6 +109,7 @@ func warnOfFailedLogs(s *admin.Session, topics []Topic) {
 // figures are the responses of the partitions' leaders.
 type figures struct {
 	starts, ends kadm.ListedOffsets
+	skips        map[kadm.Partition]tierlog.Skips
 	dirs         kadm.DescribedAllLogDirs
 	moves        kadm.ListPartitionReassignmentsResponses
 }
@@ -145,11 +153,11 @@ func (f figures) topic(detail kadm.TopicDetail) Topic {
 	for _, d := range detail.Partitions.Sorted() {
 		p := Partition{
 			Topic: d.Topic, Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR,
-			Offline: d.OfflineReplicas,
-			Start:   Offset(f.starts, d.Topic, d.Partition), End: Offset(f.ends, d.Topic, d.Partition),
+			Offline: d.OfflineReplicas, Skips: f.skips[kadm.Partition{Topic: d.Topic, Partition: d.Partition}],
+			Start: Offset(f.starts, d.Topic, d.Partition), End: Offset(f.ends, d.Topic, d.Partition),
 		}
 		if p.Start != nil && p.End != nil {
-			p.Records = new(max(*p.End-*p.Start, 0))
+			p.Records = new(p.Skips.Count(*p.Start, *p.End))
 		}
 		if log, ok := f.dirs[d.Leader].LookupPartition(d.Topic, d.Partition); ok {
 			p.Bytes = new(Size(log.Size))

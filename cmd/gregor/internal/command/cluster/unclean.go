@@ -167,6 +167,7 @@ func showCandidates(p *terminal.Page, elections []election) {
 		}
 	})
 	p.Linef("")
+	p.Linef("BEHIND and LACKS-COMMITTED count offsets.")
 	for _, e := range elections[:min(len(elections), shownRows)] {
 		i := slices.IndexFunc(e.Candidates, func(c candidate) bool { return c.Broker == e.NewLeader })
 		if end := e.Candidates[i].End; end == nil {

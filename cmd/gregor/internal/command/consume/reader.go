@@ -59,6 +59,7 @@ type Reader struct {
 
 	topics   kadm.TopicDetails     // those that are being read
 	from, to map[partitionID]int64 // to is nil when following
+	expected int64                 // the offsets between them that can have a record
 	cursors  cursors
 	count    int64
 	selected []*kgo.Record // reused between polls
@@ -111,6 +112,10 @@ func (r *Reader) resolve(ctx context.Context) error {
 	}
 	if r.from, err = r.offsetsAt(ctx, r.From, bounds); err == nil && r.To.IsSet() {
 		r.to, err = r.offsetsAt(ctx, r.To, bounds)
+	}
+	for _, b := range bounds {
+		partition := partitionID{b.Topic, b.Partition}
+		r.expected += b.Skips.Count(r.from[partition], r.to[partition])
 	}
 	return err
 }
@@ -214,14 +219,11 @@ func (r *Reader) isolation() kgo.IsolationLevel {
 }
 
 // Expected returns an upper bound of the number of records in a selection that has an end.
-func (r *Reader) Expected() (n int64) {
-	for partition, end := range r.to {
-		n += max(end-r.from[partition], 0)
-	}
+func (r *Reader) Expected() int64 {
 	if r.Count > 0 {
-		return min(n, r.Count)
+		return min(r.expected, r.Count)
 	}
-	return n
+	return r.expected
 }
 
 func (r *Reader) warn(err error) {

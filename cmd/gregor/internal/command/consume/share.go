@@ -130,7 +130,7 @@ func (r *Reader) leaveShareGroup(ctx context.Context) {
 func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds []changes.Partition) {
 	var withRecords []string
 	for _, b := range bounds {
-		if b.End > b.Start {
+		if b.Skips.Count(b.Start, b.End) > 0 {
 			withRecords = append(withRecords, b.Topic)
 		}
 	}

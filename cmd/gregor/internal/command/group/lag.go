@@ -11,6 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/logapi/tierlog"
 )
 
 // partition is a group's progress in one partition. Without a committed offset there is no lag, rather than zero.
@@ -24,6 +25,8 @@ type partition struct {
 	Member    string            `json:"member_id"`
 	// SharedBy takes the place of Member in a share group.
 	SharedBy []string `json:"member_ids,omitempty"`
+
+	skips tierlog.Skips
 }
 
 // addLag fills in the partitions and the lag of each group.
@@ -36,22 +39,26 @@ func addLag(ctx context.Context, s *admin.Session, groups []*group) {
 	if len(topics) == 0 {
 		return
 	}
-	ctx, cancel := s.BestEffort(ctx)
+	listing, cancel := s.BestEffort(ctx)
 	defer cancel()
-	ends, err := s.Admin.ListEndOffsets(ctx, admin.Unique(topics)...)
+	ends, err := s.Admin.ListEndOffsets(listing, admin.Unique(topics)...)
 	if err = cmp.Or(err, ends.Error()); err != nil {
 		s.Warnf("the lag of some partitions is unknown: %v", s.Connection.Explain(err))
 	}
+	ctx, cancel = s.BestEffort(ctx) // an offline partition can use up the time of the listing
+	defer cancel()
+	skips := inventory.Skips(ctx, s.Client, ends)
 	for _, g := range groups {
 		total := new(int64)
 		for _, p := range g.Partitions {
 			if p.End = inventory.Offset(ends, p.Topic, p.Partition); p.Committed == nil {
 				continue
 			}
+			p.skips = skips[kadm.Partition{Topic: p.Topic, Partition: p.Partition}]
 			if shared, ok := g.shareOffsets.Lookup(p.Topic, p.Partition); ok && shared.Lag >= 0 && p.End != nil {
 				p.Lag = &shared.Lag // this leaves out the records after the start offset that are finished
 			} else if p.End != nil {
-				p.Lag = new(max(*p.End-*p.Committed, 0))
+				p.Lag = new(p.skips.Count(*p.Committed, *p.End))
 			}
 			total = inventory.Sum(total, p.Lag)
 			g.Lag = total
@@ -132,7 +139,7 @@ func nextOffsets(
 	for _, p := range partitions {
 		switch start := inventory.Offset(starts, p.Topic, p.Partition); {
 		case p.Lag == nil || start == nil:
-		case max(*start, *p.Committed) >= *p.End:
+		case p.skips.Next(max(*start, *p.Committed)) >= *p.End:
 			p.TimeLag = new(terminal.Seconds)
 		default:
 			pending[kadm.Partition{Topic: p.Topic, Partition: p.Partition}] = p
@@ -149,7 +156,7 @@ func (p *partition) takeTimeLag(records []*kgo.Record) bool {
 		case !r.Attrs.IsControl():
 			p.TimeLag = terminal.Age(r.Timestamp.UnixMilli())
 			return true
-		case r.Offset+1 >= *p.End:
+		case p.skips.Next(r.Offset+1) >= *p.End:
 			p.TimeLag = new(terminal.Seconds)
 			return true
 		}

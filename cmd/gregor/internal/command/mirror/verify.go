@@ -126,10 +126,10 @@ func (p *pair) planComparisons(t mirrorapi.Topic, last int64) (_ *verifiedTopic,
 		if forks == nil && here.Start > there.Start { // after a promotion, each side has its own retention
 			v.differsf("%s: the copy starts at offset %d, and the source at %d", here, here.Start, there.Start)
 		}
-		v.Lag += max(there.End-end, 0)
+		v.Lag += there.Skips.Count(end, there.End)
 		c := &records.Comparison{Local: here, Source: there, From: max(here.Start, there.Start), To: min(end, there.End)}
 		if last > 0 {
-			c.From = max(c.From, c.To-last)
+			c.From = max(c.From, here.Skips.Move(c.To, -last))
 		}
 		v.comparisons = append(v.comparisons, c)
 	}

@@ -109,7 +109,9 @@ func between(previous, current sample) rates {
 		var r rate
 		old := before[t.Name]
 		for i := range min(len(old), len(t.Partitions)) {
-			r.Records += growth(old[i].End, t.Partitions[i].End) / seconds
+			if p := t.Partitions[i]; old[i].End != nil && p.End != nil {
+				r.Records += float64(p.Skips.Count(*old[i].End, *p.End)) / seconds
+			}
 			r.Bytes += growth(old[i].Bytes, t.Partitions[i].Bytes) / seconds
 		}
 		if r.Records > 0 {
@@ -122,7 +124,7 @@ func between(previous, current sample) rates {
 	return all
 }
 
-func growth[N ~int64](from, to *N) float64 {
+func growth(from, to *inventory.Size) float64 {
 	if from == nil || to == nil {
 		return 0
 	}

@@ -19,6 +19,8 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/fetch"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/internal/logapi/tierlog"
 )
 
 const retryInterval = 100 * time.Millisecond
@@ -40,6 +42,7 @@ type Partition struct {
 	Topic      string
 	Index      int32
 	Start, End int64
+	Skips      tierlog.Skips
 
 	cluster       *Cluster
 	topicID       [16]byte
@@ -128,9 +131,11 @@ func (c *Cluster) readOffsets(ctx context.Context, topics map[string][]*Partitio
 	starts, startErr := c.Admin.ListStartOffsets(ctx, names...)
 	ends, endErr := c.Admin.ListEndOffsets(ctx, names...)
 	stable, stableErr := c.Admin.ListCommittedOffsets(ctx, names...)
+	skips := inventory.Skips(ctx, c.client, ends)
 	for name, partitions := range topics {
 		for _, p := range partitions {
 			p.Start, p.End, p.stable = starts[name][p.Index].Offset, ends[name][p.Index].Offset, stable[name][p.Index].Offset
+			p.Skips = skips[kadm.Partition{Topic: name, Partition: p.Index}]
 		}
 	}
 	return cmp.Or(startErr, endErr, stableErr, starts.Error(), ends.Error(), stable.Error())
