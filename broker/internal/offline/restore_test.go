@@ -57,7 +57,11 @@ func TestRestoreShareGroupSkipsNothing(t *testing.T) {
 	s := newSite(t)
 	old := s.startWith(t.TempDir(), "abc")
 	old.Dial().IncrementalAlter(kmsg.ConfigResourceTypeGroupConfig, "q", false, kafkatest.Set("share.auto.offset.reset", "earliest"))
-	queue := []kgo.Opt{kgo.ShareGroup("q"), kgo.FetchIsolationLevel(kgo.ReadUncommitted())}
+	// Without a strict limit, franz-go would acknowledge a million offsets without records in a few requests.
+	queue := []kgo.Opt{
+		kgo.ShareGroup("q"), kgo.FetchIsolationLevel(kgo.ReadUncommitted()),
+		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
+	}
 	s.want("before", s.read(old, queue...), "abc")
 	s.awaitBackup()
 	old.Kill()

@@ -26,6 +26,9 @@ func (s sale) outcome() kgo.AckStatus {
 func (p *process) work() {
 	var failed atomic.Bool
 	client := p.newClient(Workers, kgo.ShareGroup(Workers), kgo.ConsumeTopics(Jobs),
+		// The manual's worker has this limit. Without it, franz-go acknowledges offsets that have no record so
+		// quickly that nobody would notice if the broker handed them out.
+		kgo.ShareMaxRecords(10), kgo.ShareMaxRecordsStrict(),
 		// franz-go 1.22 does not look for a new leader when a share fetch times out, as it does on a lost machine.
 		kgo.MetadataMaxAge(30*time.Second),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
