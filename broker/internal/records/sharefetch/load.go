@@ -32,6 +32,7 @@ func (s *sharePartition) load() {
 		state.LeaderEpoch = leaderEpoch
 		state, err = s.chooseStart(state)
 	}
+	batches := s.archiveSkipped(state.Batches)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +56,7 @@ func (s *sharePartition) load() {
 	s.timer = time.AfterFunc(idleTimeout, s.tick)
 	s.deadLetters = s.handler.config.DeadLetters.NewQueue(s.key, s.deadLettered)
 	var effects sharepartition.Effects
-	s.machine, effects = sharepartition.Load(s.readSettings(), state.StartOffset, state.Batches)
+	s.machine, effects = sharepartition.Load(s.readSettings(), state.StartOffset, batches)
 	s.apply(effects)
 	s.followLogStart()
 	if s.compacted() {

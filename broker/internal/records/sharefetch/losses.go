@@ -27,6 +27,16 @@ func (s *sharePartition) countLoss(reason unfinished.Reason, lost sharepartition
 	s.handler.config.Losses.Add(s.key.Group, s.partition, reason, lost.First, lost.Records)
 }
 
+// withoutSkipped leaves the offsets that a restore has skipped out of a loss that ends before the given offset.
+func (s *sharePartition) withoutSkipped(lost sharepartition.Lost, end int64) sharepartition.Lost {
+	if lost.Records > 0 {
+		skips := s.partition.Log.Tier().Skips()
+		lost.Records = min(lost.Records, skips.Count(lost.First, end))
+		lost.First = skips.Next(lost.First)
+	}
+	return lost
+}
+
 // countBeforeStart counts the jobs that the group of a queue misses by beginning at start. For other groups it is
 // normal to begin in the middle of a topic.
 func (s *sharePartition) countBeforeStart(start int64) {
@@ -34,14 +44,15 @@ func (s *sharePartition) countBeforeStart(start int64) {
 	switch {
 	case slices.Contains(s.partition.Topic.Config().RetentionGroups(), s.key.Group):
 		first := s.partition.Log.StartOffset() // earlier records were counted when they were deleted
-		s.countLoss(unfinished.BeforeStart, sharepartition.Lost{First: first, Records: start - first})
+		s.countLoss(unfinished.BeforeStart, s.withoutSkipped(sharepartition.Lost{First: first, Records: start - first}, start))
 	case settings.DeadLetterTopic != "" && settings.Reset.Strategy == config.ResetEarliest:
-		s.countLoss(unfinished.BeforeStart, sharepartition.Lost{Records: start})
+		s.countLoss(unfinished.BeforeStart, s.withoutSkipped(sharepartition.Lost{Records: start}, start))
 	}
 }
 
 // countAbsent counts offsets that the group has passed because the log has no batch for them.
 func (s *sharePartition) countAbsent(lost sharepartition.Lost) {
+	lost = s.withoutSkipped(lost, lost.First+lost.Records)
 	switch {
 	case lost.Records == 0:
 	case s.compacted():
@@ -62,5 +73,8 @@ func (s *sharePartition) nextOffset() (int64, bool) {
 // followLogStart gives up the records below the log start, except those whose files may be put back.
 func (s *sharePartition) followLogStart() {
 	l := s.partition.Log
-	s.apply(s.machine.MoveLogStart(min(l.StartOffset(), l.FirstMissing(s.machine.StartOffset()))))
+	start := min(l.StartOffset(), l.FirstMissing(s.machine.StartOffset()))
+	effects := s.machine.MoveLogStart(start)
+	effects.Deleted = s.withoutSkipped(effects.Deleted, start)
+	s.apply(effects)
 }

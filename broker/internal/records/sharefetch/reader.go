@@ -66,7 +66,9 @@ func (r *reader) read(l wholelog.Log, offset int64, limit log.ReadLimit, want in
 		r.batches = append(r.batches, b)
 		r.places = append(r.places, place{extent{h.Pos, h.Size}, h.TransactionalProducer})
 		next, transactional = b.Last+1, transactional || h.TransactionalProducer >= 0
-		want -= max(0, next-max(b.First, offset, r.delivered))
+		if b.Kind != sharepartition.Skipped {
+			want -= max(0, next-max(b.First, offset, r.delivered))
+		}
 	}
 	if transactional && limit == log.ToLastStable {
 		err = r.skipAborted(l)
@@ -89,6 +91,8 @@ func sliceFrom(l wholelog.Log, offset int64, limit log.ReadLimit) (log.Slice, er
 func batchOf(h log.EntryHeader, next int64) sharepartition.Batch {
 	b := sharepartition.Batch{First: h.BaseOffset, Last: h.LastOffset}
 	switch {
+	case wholelog.IsEmpty(h.Entry):
+		b.Kind = sharepartition.Skipped
 	case h.Control:
 		b.Kind = sharepartition.Control
 	case h.Magic < 2 && h.Codec != 0:

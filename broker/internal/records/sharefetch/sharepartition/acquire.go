@@ -57,7 +57,23 @@ func (p *Partition) windowEnd() int64 {
 		return p.backoffWindowEnd()
 	}
 	locks := int64(p.config.MaxLocks)
-	return min(p.targetStart()+locks, p.StartOffset()+min(maxWindows*locks, sharestate.MaxBatches))
+	return min(p.advance(p.targetStart(), locks), p.advance(p.StartOffset(), min(maxWindows*locks, sharestate.MaxBatches)))
+}
+
+// advance returns the end of a window of n offsets that begins at from. An archived range that is wider than any window
+// counts as one offset. Otherwise one unfinished record before skipped offsets would hold up all records after them.
+func (p *Partition) advance(from, n int64) int64 {
+	end := from + n
+	if p.end-from < sharestate.MaxBatches {
+		return end
+	}
+	rest := p.spans.from(from)
+	for i := range rest {
+		if s := &rest[i]; s.state == sharestate.Archived && s.size() >= sharestate.MaxBatches {
+			end += s.size() - 1
+		}
+	}
+	return end
 }
 
 // acquisition is one call of Acquire.
@@ -203,7 +219,7 @@ func (a *acquisition) lock(ranges []Acquired) {
 // it is so large that its records could end up in more ranges than can be stored.
 func (a *acquisition) takeNew() {
 	p := a.p
-	windowEnd, storableEnd := p.windowEnd(), p.StartOffset()+sharestate.MaxBatches
+	windowEnd, storableEnd := p.windowEnd(), p.advance(p.StartOffset(), sharestate.MaxBatches)
 	// While nothing is open before them, skipped offsets move the window along.
 	leading := p.targetStart() == p.end
 	skipTo := func(last int64) {

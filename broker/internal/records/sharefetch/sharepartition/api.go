@@ -48,7 +48,8 @@ const (
 	// Control is a transaction marker. As in Kafka, it is acquired with the records around it, and the member
 	// acknowledges it as a gap. It is not delivered a second time.
 	Control
-	// Skipped is archived without a delivery: data of an aborted transaction if the group reads committed records.
+	// Skipped is archived without a delivery: a batch without records, or data of an aborted transaction if the group
+	// reads committed records.
 	Skipped
 	// Absent offsets belong to no batch. A gap before a batch need not be listed.
 	Absent

@@ -38,5 +38,5 @@ func (p *Partition) backoffWindowEnd() int64 {
 		}
 	}
 	locks := int64(p.config.MaxLocks)
-	return min(p.end+min(locks-unfinished, maxWindows*locks-unstored), p.StartOffset()+sharestate.MaxBatches)
+	return min(p.end+min(locks-unfinished, maxWindows*locks-unstored), p.advance(p.StartOffset(), sharestate.MaxBatches))
 }

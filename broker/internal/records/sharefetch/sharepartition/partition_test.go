@@ -121,6 +121,15 @@ func TestSkippedOffsets(t *testing.T) {
 			log 5000-5001 5005 9000
 			fetch a 10 => 5000-5001#1 5005#1 w1(5000+3997 5002-5004:archived:0 5006-8999:archived:0)
 			fetch a 10 => full`,
+		"an unfinished record does not hold up those after a wide gap": `
+			log 0 1-1000000s 1000001
+			fetch a 10 => 0#1 w1(0+1000000 1-1000000:archived:0)
+			fetch b 10 => 1000001#1`,
+		"nor does it with a back-off": `
+			set backoff 10
+			log 0 1-1000000s 1000001
+			fetch a 10 => 0#1 w1(0+1000000 1-1000000:archived:0)
+			fetch b 10 => 1000001#1`,
 		"released records are compacted away": `
 			log 0-2 3-5 6-8 9-11
 			fetch a 12 => 0-11#1
