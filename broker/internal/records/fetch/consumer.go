@@ -32,6 +32,7 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 		}
 	}
 	p.readWatermarks()
+	p.endAtFetchOffset()
 	return nil
 }
 

@@ -46,6 +46,8 @@ type fetch struct {
 	limit    log.ReadLimit        // for consumers
 	metered  bool                 // client quotas apply
 
+	emptyBatches emptyBatchRule // for consumers
+
 	parkedAs int32       // its session in Handler.parked, or 0
 	hurried  atomic.Bool // the follower wants the response now
 
@@ -176,6 +178,10 @@ func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, e
 	}
 	first := f.bytesRead == 0
 	slice, err := l.Read(p.readOffset(), left, p.limit, first)
+	if f.mayMeetEmpty(p, &slice) {
+		slice.Release()
+		slice, err = f.sliceAfterEmpty(p, l, left)
+	}
 	if err == nil && !first && slice.Size < slice.FirstBatch {
 		if slice.FirstBatch > f.maxBytes-f.bytesRead && !p.forFollower() {
 			f.misfits++
@@ -212,7 +218,7 @@ func (f *fetch) finish() *response {
 		}
 		include := f.session.Include(i, sessioncache.Answer{
 			HighWatermark: p.highWatermark, LastStableOffset: p.lastStable, LogStartOffset: p.logStart,
-			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging || p.redirected,
+			Error: p.errorCode != 0, Records: p.size() > 0 || p.emptyBatch != nil, Redirect: p.diverging || p.redirected,
 		})
 		switch {
 		case p.size() == 0:

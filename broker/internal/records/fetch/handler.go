@@ -174,6 +174,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 	if f.metered && h.quotas.Any(quota.Consume) {
 		f.maxBytes = int(min(float64(f.maxBytes), h.quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
 	}
+	f.emptyBatches = emptyBatchRuleFor(r, req.ClientID)
 	f.minBytes = min(int(r.MinBytes), f.maxBytes)
 	if r.IsolationLevel == 1 {
 		f.limit = log.ToLastStable

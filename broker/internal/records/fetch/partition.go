@@ -43,9 +43,12 @@ type partitionFetch struct {
 	slice     log.Slice
 	copied    []byte           // the records of slice, if it has given up its file
 	aborted   []log.AbortedTxn // the aborted transactions that overlap slice
-	// converted replaces slice for a client of an older format. There are no records for that client below resume.
+	// converted replaces slice for a client of an older format.
 	converted *downConversion
-	resume    int64
+	// resume is the end of the offsets that were passed because they have nothing that the client can read.
+	resume int64
+	// emptyBatch is sent in place of records; see delayEmpty. It is not part of size, so it does not end the wait.
+	emptyBatch []byte
 	// readable is a lower bound of the end offset that the last read could see.
 	readable int64
 	watch    logWatch
@@ -115,7 +118,7 @@ func (p *partitionFetch) release() {
 	if p.slice.Size > 0 {
 		p.slice.Release()
 	}
-	p.slice, p.copied = log.Slice{}, nil
+	p.slice, p.copied, p.emptyBatch = log.Slice{}, nil, nil
 	if p.converted != nil {
 		p.converted.release()
 		p.converted = nil

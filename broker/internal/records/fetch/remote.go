@@ -28,7 +28,8 @@ type remoteState struct {
 func (f *fetch) settleRemote(p *partitionFetch, l wholelog.Log, err error) error {
 	p.remote.read = true
 	if err == nil && p.limit == log.ToLastStable && p.slice.Size > 0 {
-		p.aborted, err = l.AbortedFor(p.FetchOffset, &p.slice)
+		// After offsets without records, the slice can be local although the fetch offset is not.
+		p.aborted, err = l.AbortedFor(max(p.FetchOffset, p.slice.Offset), &p.slice)
 	}
 	if pending, ok := errors.AsType[*replica.NotLoadedError](err); ok {
 		p.release()

@@ -132,12 +132,12 @@ func (e *encoder) part(f *partitionFetch) {
 		}
 		b = kbin.AppendInt32(b, preferred)
 	}
-	if e.flexible {
-		b = kbin.AppendUvarint(b, uint32(f.size())+1)
+	if size := f.size() + len(f.emptyBatch); e.flexible {
+		b = kbin.AppendUvarint(b, uint32(size)+1)
 	} else {
-		b = kbin.AppendInt32(b, int32(f.size()))
+		b = kbin.AppendInt32(b, int32(size))
 	}
-	e.p.Buf = b
+	e.p.Buf = append(b, f.emptyBatch...)
 	switch {
 	case f.converted != nil:
 		e.p.Add(wire.Section{Stream: f.converted, Len: f.converted.size, Release: f.converted.release})

@@ -1,0 +1,113 @@
+package fetch
+
+import (
+	"math"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replication/wholelog"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// After a restore, an idle partition ends in a batch without records. A consumer that reads until its position reaches
+// the end offset needs that batch. But many clients mishandle a response that has nothing else, so what a consumer gets
+// depends on the form of its request. compat/clients/shapes tests these rules with the real clients.
+
+// emptyBatchRule says what a consumer gets if its fetch offset is in a batch without records.
+type emptyBatchRule int8
+
+const (
+	// sendEmpty treats it like any other batch.
+	sendEmpty emptyBatchRule = iota
+	// delayEmpty goes on to the next record. If there is none, the last empty batch is sent but does not end the wait,
+	// because kafkajs and older versions of sarama would ask for it again without a pause.
+	delayEmpty
+	// withholdEmpty also goes on to the next record, and sends nothing if there is none.
+	withholdEmpty
+)
+
+func emptyBatchRuleFor(r *kmsg.FetchRequest, clientID string) emptyBatchRule {
+	switch {
+	case r.Version >= 12:
+		return sendEmpty
+	case r.Version == 10 && r.SessionEpoch < 0:
+		return withholdEmpty // kafka-go would go back to offset 1; Java uses a session
+	case r.Version == 4 && strings.HasPrefix(clientID, "aiokafka"):
+		return delayEmpty // only its default client id tells it from kafka-python
+	case r.Version <= 4:
+		return withholdEmpty // kafka-python 2.0 would raise an IndexError, and older formats have no such batch
+	}
+	return delayEmpty
+}
+
+// mayMeetEmpty reports whether a slice has to be read again with sliceAfterEmpty. Skipped offsets begin a segment, and
+// so a slice, but compaction leaves empty batches anywhere.
+func (f *fetch) mayMeetEmpty(p *partitionFetch, s *log.Slice) bool {
+	if f.emptyBatches == sendEmpty || p.forFollower() {
+		return false
+	}
+	return s.FirstBatch == batch.HeaderSize ||
+		f.emptyBatches == withholdEmpty && p.config.CleanupPolicy.Compact && s.Size > s.FirstBatch
+}
+
+// sliceAfterEmpty is slice for a read that may begin with empty batches, which it leaves out.
+func (f *fetch) sliceAfterEmpty(p *partitionFetch, l wholelog.Log, left int) (log.Slice, error) {
+	next := p.FetchOffset
+	for h, err := range l.Headers(next, p.limit) {
+		if err != nil {
+			return log.Slice{}, err
+		}
+		if !wholelog.IsEmpty(h.Entry) {
+			return f.sliceUntilEmpty(p, l, next, left)
+		}
+		next = h.LastOffset + 1
+	}
+	if f.emptyBatches == withholdEmpty || next == p.FetchOffset {
+		p.resume = next
+		return log.Slice{}, nil
+	}
+	last, err := l.Read(next-1, batch.HeaderSize, p.limit, false)
+	if err == nil {
+		p.emptyBatch, err = last.Detach()
+	}
+	return log.Slice{}, err
+}
+
+// sliceUntilEmpty reads from offset. If empty batches are withheld, it stops before the next one, because kafka-go takes
+// the bytes after it for a record.
+func (f *fetch) sliceUntilEmpty(p *partitionFetch, l wholelog.Log, offset int64, left int) (log.Slice, error) {
+	if f.emptyBatches != withholdEmpty {
+		return l.Read(offset, left, p.limit, f.bytesRead == 0)
+	}
+	slice, err := l.Read(offset, math.MaxInt, p.limit, true) // Headers needs whole batches
+	if f.bytesRead == 0 {
+		left = max(left, slice.FirstBatch)
+	}
+	size := 0
+	for h, err := range slice.Headers() {
+		if size >= left {
+			break
+		}
+		if err != nil || wholelog.IsEmpty(h.Entry) { // the next fetch reports the error
+			slice.Older = true // waiting would not lengthen it
+			break
+		}
+		size += h.Size
+	}
+	slice.Size = min(max(size, slice.FirstBatch), left)
+	return slice, err
+}
+
+// endAtFetchOffset reports the fetch offset as the end of the partition if all offsets after it are withheld. librdkafka
+// and kafka-go know that they have read everything only if the two are equal.
+func (p *partitionFetch) endAtFetchOffset() {
+	if p.resume <= p.FetchOffset || p.resume < p.lastStable || p.size() > 0 {
+		return
+	}
+	p.lastStable = min(p.lastStable, p.FetchOffset)
+	if p.resume >= p.highWatermark {
+		p.highWatermark = p.FetchOffset
+	}
+}
