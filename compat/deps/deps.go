@@ -52,6 +52,12 @@ const nodePackage = "kafkajs@2.2.4"
 // Python returns the interpreter of a virtual environment that has kafka-python.
 func Python(ctx context.Context) (string, error) { return venv(ctx, "python", pythonPackages[:]) }
 
+// OldPython returns the interpreter of a virtual environment with aiokafka and with kafka-python 2.0.2, which was the
+// newest release for four years. Both fetch with version 4.
+func OldPython(ctx context.Context) (string, error) {
+	return venv(ctx, "old-python", []string{"kafka-python==2.0.2", "six==1.17.0", "aiokafka==0.12.0"})
+}
+
 // Confluent returns the interpreter of a virtual environment that has confluent-kafka.
 func Confluent(ctx context.Context) (string, error) {
 	return venv(ctx, "confluent", []string{confluentPackage})

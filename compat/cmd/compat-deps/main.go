@@ -61,6 +61,7 @@ func packages() []dependency {
 		{name: "mkfs.xfs", ensure: deps.XFS, optional: true},
 		{name: "promtool", ensure: deps.Promtool},
 		{name: "kafka-python", ensure: deps.Python},
+		{name: "old Python clients", ensure: deps.OldPython},
 		{name: "confluent-kafka", ensure: deps.Confluent},
 		{name: "pytest", ensure: deps.Pytest},
 		{name: "kafkajs", ensure: func(ctx context.Context) (string, error) {
