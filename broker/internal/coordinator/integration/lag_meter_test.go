@@ -3,6 +3,7 @@ package integration_test
 import (
 	"context"
 	"maps"
+	"reflect"
 	"testing"
 	"time"
 
@@ -60,7 +61,7 @@ func TestMeasure(t *testing.T) {
 		got, want := measure(offset), lag.Lag{Records: records, Age: age, HasAge: true}
 		here := got[lag.Position{Partition: local, Offset: offset}]
 		there := got[lag.Position{Partition: remote, Offset: offset}]
-		if here != want || there != want {
+		if !reflect.DeepEqual(here, want) || !reflect.DeepEqual(there, want) {
 			t.Errorf("%s: local %+v, remote %+v, want %+v", name, here, there, want)
 		}
 	}
@@ -89,7 +90,7 @@ func TestMeasure(t *testing.T) {
 	expired, cancel := context.WithCancel(t.Context())
 	cancel()
 	at := lag.Position{Partition: local, Offset: 2}
-	if got := meter.Measure(expired, []lag.Position{at})[at]; got != (lag.Lag{Records: 7}) {
+	if got := meter.Measure(expired, []lag.Position{at})[at]; !reflect.DeepEqual(got, lag.Lag{Records: 7}) {
 		t.Errorf("out of time: %+v, want records without an age", got)
 	}
 	other.SetLeader("a", 0, replica.NoLeader, 2)
@@ -104,7 +105,7 @@ func TestRecordsWithoutTimestampsHaveNoAge(t *testing.T) {
 	c.CreateWithFormat("old", "message.format.version", "0.9.0")
 	c.Produce("old", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 	at := lag.Position{Partition: b.Topic("old").Partition(0)}
-	if got := lag.NewMeter(nil, time.Now).Measure(t.Context(), []lag.Position{at})[at]; got != (lag.Lag{Records: 1}) {
+	if got := lag.NewMeter(nil, time.Now).Measure(t.Context(), []lag.Position{at})[at]; !reflect.DeepEqual(got, lag.Lag{Records: 1}) {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"context"
+	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -28,7 +29,7 @@ func TestReadGoesOnWhereItRanOutOfPatience(t *testing.T) {
 		meter.Read(t.Context(), readings, patience)
 		return readings[0]
 	}
-	if r := read(-1, time.Hour); !r.Known || r.End != 2 || r.Lag != (lag.Lag{}) {
+	if r := read(-1, time.Hour); !r.Known || r.End != 2 || !reflect.DeepEqual(r.Lag, lag.Lag{}) {
 		t.Errorf("without an offset: %+v", r)
 	}
 	if r := read(1, -1); r.Records != 1 || r.HasAge {
