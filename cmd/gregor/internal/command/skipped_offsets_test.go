@@ -150,3 +150,20 @@ func TestMirrorComparesTheRecordsBeforeSkippedOffsets(t *testing.T) {
 	_, _, _ = c.Run("create", "old", file, "--topics", "orders", "--adopt", "--timeout=1m") // may see the failure already
 	awaitText(t, c.Run, "orders failed", "status")
 }
+
+// The share state counts a gap as complete while an earlier job is running, so it must not be subtracted twice.
+func TestRunningJobBeforeSkippedOffsetsIsLag(t *testing.T) {
+	t.Parallel()
+	b := embedtest.StartBroker(t, "share.coordinator.state.topic.num.partitions=1")
+	gregor := b.Command(countingCommands)
+	gregor.Output(words("queue create jobs --group w")...)
+	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("running")})
+	skipOffsets(t, b, "jobs")
+	worker := b.Client(kgo.ShareGroup("w"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict())
+	clitest.Check(t, worker.PollFetches(t.Context()).Err())
+	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("done")})
+	gregor.Prints("done", words("consume jobs --share w --count 1")...)
+	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("waiting")})
+	awaitText(t, gregor.Run, "jobs 0 0 500000003 2 ", "group", "describe", "w")
+	awaitText(t, gregor.Run, "jobs w 1 1 1 0 ", "queue", "list")
+}
