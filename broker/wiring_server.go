@@ -70,7 +70,7 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 	}
 	if b.conf.InCluster() {
 		s.server.admission = admission.New(c.Handler, b.router, b.logger)
-		c.Handler = s.server.admission
+		c.Handler = &listeners.BrokerRecognizer{Handler: s.server.admission, Listeners: b.listeners, Router: b.router}
 	}
 	b.server, err = wire.New(c)
 	return err

@@ -55,12 +55,17 @@ func (s *Server) pause(d time.Duration) bool {
 
 // admit starts the goroutine of an accepted connection within the limits. It returns false when the server or the listener stops.
 // At MaxConns it waits for a place, as Kafka does: later clients stay in the kernel's queue and are served when others leave.
-// Above MaxConnsPerIP the connection is closed.
+// Above MaxConnsPerIP the connection is closed, unless it may be another broker's.
 func (s *Server) admit(nc net.Conn, l listener) bool {
 	s.count.accepted.Add(1)
 	ip := addrOf(nc.RemoteAddr())
-	reserved := s.isReserved(l.name)
-	if limit, ok := s.enterIP(ip, reserved); !ok {
+	var onTrial *trial
+	limit, within := s.enterIP(ip)
+	if !within {
+		onTrial = s.offerTrial(l.name, ip, reasonPerIP)
+	}
+	if !within && onTrial == nil {
+		s.leaveIP(ip)
 		s.count.closed[reasonPerIP].Add(1)
 		s.quiet.warn(reasonPerIP, "connection refused", slog.String("peer", nc.RemoteAddr().String()), slog.Int("limit", limit))
 		nc.Close() //nolint:errcheck // refused anyway
@@ -73,10 +78,12 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 			return false
 		}
 	}
-	if s.cfg.Delay != nil && !reserved {
+	if s.cfg.Delay != nil && within {
 		if d := s.cfg.Delay(ip); d > 0 {
-			s.closeLater(nc, ip, d)
-			return true
+			if onTrial = s.offerTrial(l.name, ip, reasonRate); onTrial == nil {
+				s.closeLater(nc, ip, d)
+				return true
+			}
 		}
 	}
 	if !s.enter(l.name) {
@@ -103,6 +110,9 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	s.running.Add(1)
 	s.mu.Unlock()
 	s.count.connections.Add(1)
+	if onTrial != nil {
+		c.beginTrial(onTrial)
+	}
 	go s.serveConn(c)
 	return true
 }
@@ -122,7 +132,8 @@ func (s *Server) serveConn(c *conn) {
 		s.exempted--
 	}
 	s.mu.Unlock()
-	if !c.exempt {
+	c.endTrial()
+	if !c.uncounted {
 		c.leavePlaces()
 	}
 	s.count.connections.Add(-1) // last: who sees it gone may take its place

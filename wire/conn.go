@@ -35,10 +35,13 @@ type conn struct {
 	sends        atomic.Uint32          // counts the starts and ends of sends, so it is odd during one
 	disconnected atomic.Pointer[ending] // see ConnInfo.Disconnect
 
-	cohort     *cohort // nil without ServeOnly, and once the connection has priority
-	restricted bool    // only the keys of ServeOnly are served
-	priority   bool    // see Reply.Prioritize
-	exempt     bool    // see Reply.Exempt; priority implies it
+	cohort     *cohort   // nil without ServeOnly, and once the connection has priority
+	restricted bool      // only the keys of ServeOnly are served
+	priority   bool      // see Reply.Prioritize
+	exempt     bool      // see Reply.Exempt; priority implies it
+	uncounted  bool      // it is exempt, and has given up its places among the Limits
+	recheckAt  time.Time // see recheckInterval
+	trial      *trial    // nil unless it is on trial; see brokerRecognizer
 
 	woken   atomic.Bool   // somebody asked for a look at the pending answers
 	parked  atomic.Bool   // the goroutine blocks, or is about to, and must be interrupted
@@ -348,6 +351,11 @@ func (c *conn) handle() {
 		c.consume()
 		return
 	}
+	if c.trial != nil && !c.srv.brokers.MayBeFromBroker(&s.req) {
+		c.last = &ending{c.trial.exceeded, "", s.req.Key, s.req.Version}
+		c.consume()
+		return
+	}
 	c.srv.count.request(s.req.Key)
 	c.usage.noteRequest(s.req.Key, s.req.Version, c.lastActive)
 	if c.turnedAway(&s.req) {
@@ -368,6 +376,9 @@ func (c *conn) handle() {
 		c.prioritize()
 	} else if reply.Exempt && !c.exempt {
 		c.exemptFromLimits()
+	}
+	if c.exempt && !c.uncounted {
+		c.stopCounting()
 	}
 	c.place(s, reply)
 }

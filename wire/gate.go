@@ -176,10 +176,7 @@ func (c *conn) prioritize() {
 	if !granted {
 		return
 	}
-	if !c.exempt {
-		c.exempt = true
-		c.leavePlaces()
-	}
+	c.exempt = true
 	if c.held > 0 { // only the start of the next frame is left in a large buffer
 		c.rebuffer(c.in.w - c.in.r)
 	}

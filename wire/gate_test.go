@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -166,11 +164,7 @@ func TestPriorityIsNeverIdle(t *testing.T) {
 }
 
 func TestExemptListenerDoesNotWaitForAPlace(t *testing.T) {
-	var accepted atomic.Int64
-	s, addr := running(t, Config{
-		Handler: handlerFunc(echo), Limits: Limits{MaxConns: 1, MaxConnsPerIP: 1, Exempt: "INTERNAL"},
-		Delay: func(netip.Addr) time.Duration { return time.Duration(accepted.Add(1)-1) * time.Hour },
-	})
+	s, addr := running(t, Config{Handler: handlerFunc(echo), Limits: Limits{MaxConns: 1, Exempt: "INTERNAL"}})
 	internal, err := s.Listen("INTERNAL", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

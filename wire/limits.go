@@ -21,8 +21,8 @@ type Limits struct {
 	PerIP map[netip.Addr]int
 	// PerListener is the most connections of listeners of these names (listener.name.NAME.max.connections). The Server keeps it.
 	PerListener map[string]int
-	// Exempt names a listener whose connections count for MaxConns and the limits of their addresses, but are held up
-	// neither by those nor by Config.Delay, so that clients cannot lock other brokers out.
+	// Exempt names a listener whose connections count for MaxConns but do not wait for it, so that clients cannot lock
+	// other brokers out. As in Kafka, the limits of addresses and Config.Delay apply to it too.
 	Exempt string
 }
 
@@ -74,25 +74,17 @@ func (s *Server) leave(listener string) {
 	s.freed()
 }
 
-func (s *Server) isReserved(listener string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.limits.Exempt != "" && listener == s.limits.Exempt
-}
-
-// enterIP counts a connection of an address, unless it has as many as it may and the listener is not reserved.
-func (s *Server) enterIP(ip netip.Addr, reserved bool) (limit int, ok bool) {
+// enterIP counts a connection of an address, and reports whether it is within the limit. leaveIP must follow either way.
+func (s *Server) enterIP(ip netip.Addr) (limit int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit, own := s.limits.PerIP[ip]
 	if !own {
 		limit = s.limits.MaxConnsPerIP
 	}
-	if !reserved && (own || limit != 0) && s.perIP[ip] >= limit {
-		return limit, false
-	}
 	s.perIP[ip]++
-	return limit, true
+	unlimited := !own && limit == 0
+	return limit, unlimited || s.perIP[ip] <= limit
 }
 
 func (s *Server) leaveIP(ip netip.Addr) {
@@ -124,7 +116,6 @@ func (c *conn) exemptFromLimits() {
 	if !c.exempt {
 		return
 	}
-	c.leavePlaces()
 	if c.budget == &s.budget { // otherwise the reply ends a login, which then changes the budget
 		c.budget = &s.peers
 	}

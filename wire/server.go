@@ -53,6 +53,10 @@ type Server struct {
 	takeover takeover
 	plain    bool // no raw sides, as on systems without; for tests
 
+	brokers      brokerRecognizer // the Handler, or nil if it is not one
+	trials       atomic.Int32     // connections on trial
+	trialTimeout time.Duration    // the constant; tests shorten it
+
 	cores         int
 	largeProduces atomic.Uint64 // see rivals
 
@@ -77,7 +81,7 @@ type Server struct {
 	limits    Limits
 	open      int            // places that are taken
 	openOn    map[string]int // by listener
-	exempted  int            // open connections that take no place
+	exempted  int            // open connections that are exempt
 	placed    chan struct{}  // closed when there may be a place again; nil while nobody waits
 }
 
@@ -97,6 +101,8 @@ func New(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Logger, stall: stallWindow, handshakeTimeout: handshakeTimeout, loginTimeout: loginTimeout,
 		quit: make(chan struct{}), conns: map[*conn]listener{}, perIP: map[netip.Addr]int{}, openOn: map[string]int{},
 	}
+	s.brokers, _ = cfg.Handler.(brokerRecognizer)
+	s.trialTimeout = trialTimeout
 	s.quiet.log = cfg.Logger
 	s.cores = runtime.GOMAXPROCS(0)
 	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes

@@ -80,6 +80,17 @@ func (h *Hosts) Resolve(ctx context.Context, name string) ([]netip.Addr, error) 
 	return addresses, err
 }
 
+// HasAddress reports whether ip is among the last known addresses of a host. It does not ask DNS.
+func (h *Hosts) HasAddress(name string, ip netip.Addr) bool {
+	if literal, err := netip.ParseAddr(name); err == nil {
+		return literal.Unmap().WithZone("") == ip
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	known := h.byName[name]
+	return known != nil && slices.Contains(known.addresses, ip)
+}
+
 // resolve also returns a channel if a lookup is still in flight, which is closed at its end.
 func (h *Hosts) resolve(ctx context.Context, name string) ([]netip.Addr, <-chan struct{}, error) {
 	h.mu.Lock()

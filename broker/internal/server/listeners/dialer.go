@@ -41,6 +41,7 @@ func (s *Set) DialerOn(name, address, clientID string) peers.Dialer {
 
 func (s *Set) dialer(name, clientID string, security *peers.Security) peers.Dialer {
 	dial := func(ctx context.Context, protocol, address string) (net.Conn, error) {
+		s.dialed.add(address)
 		conn, err := network.DialPersistently(ctx, s.hosts, protocol, address)
 		if l := s.tls.Listener(name); l != nil && err == nil {
 			conn = l.Revocable(conn)

@@ -8,6 +8,6 @@
 //
 // Two jobs may run until Close: one tries the broker's own login, and one refreshes the keys of identity providers.
 //
-// The package has no locks. Readers see an immutable list of listeners;
+// dialedAddresses.mu is a leaf. Readers see an immutable list of listeners;
 // package dynconfig makes one change at a time.
 package listeners

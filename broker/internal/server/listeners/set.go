@@ -58,6 +58,7 @@ type Set struct {
 	gateways     func() []netip.Addr
 	peerSecurity *peers.Security // nil for PLAINTEXT
 	attempts     dialing.Pool[*peers.Conn]
+	dialed       dialedAddresses
 
 	jobs       *jobs.Supervisor
 	life       context.Context // ends with Close
