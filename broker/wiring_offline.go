@@ -33,6 +33,9 @@ func (b *Broker) openStore(ctx context.Context, _ *services) error {
 	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
 		return err
 	}
+	if b.conf.InCluster() {
+		b.listeners.SetClusterID(b.ClusterID())
+	}
 	if session := b.store.ZooKeeper; session != nil {
 		b.onStop(zookeeper.Supervise(b.jobs, session.Ping))
 		b.checks.Add(func() []problem.Problem { return session.CertificateProblems(b.store.NodeID) })

@@ -34,7 +34,7 @@ func (b *Broker) startReplication(_ context.Context, s *services) error {
 	} else if !b.clusterTest().Controlled {
 		return nil
 	}
-	fence := controlapi.NewFence(b.store.Controller, b.cluster)
+	fence := controlapi.NewFence(b.store.Controller, b.store.Tree, b.cluster)
 	active := b.newActiveController(session, fence, s)
 	b.startISRChanges(fence, active, s)
 	b.testHook.Visit(&fence, &active)
@@ -72,6 +72,7 @@ func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 		Listener: dialer.Listener,
 		Security: dialer.Security,
 		Dial:     dialer.DialContext,
+		Expect:   dialer.Shared.Expect,
 		Timeout:  b.conf.Replication.HeartbeatTimeout,
 		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
 		Disks:    b.fs,

@@ -193,6 +193,7 @@ func (b *Broker) serveDiscovery(s *services) {
 		Router:         b.router,
 		Features:       s.server.featureLevels,
 		WantsTelemetry: s.server.telemetry.Advertised,
+		Logger:         b.logger,
 		TellTime:       b.clock.Tell,
 		TellStorage:    func(r *kmsg.ApiVersionsResponse) { b.fs.Tell(r); s.replication.heartbeats.Tell(r) },
 	}

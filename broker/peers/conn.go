@@ -143,16 +143,28 @@ func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *C
 		return nil, fmt.Errorf("asking for its versions: %w", err)
 	}
 	c.served = false
-	return c, c.login(ctx)
+	if err := c.login(ctx); err != nil {
+		return nil, err
+	}
+	return c, c.identify(ctx)
 }
 
-// askVersions asks with version 3, and with 0 when the broker is older than that (KIP-511).
+// askVersions asks with version 3, and with 0 when the broker is older than that (KIP-511). If a certain node is
+// expected, it begins with the version that lets the broker check that.
 func (c *Conn) askVersions(ctx context.Context) error {
-	for _, version := range []int16{3, 0} {
+	versions := []int16{3, 0}
+	peer := dialing.Expected(ctx)
+	if peer != nil {
+		versions = []int16{identityVersion, 3, 0}
+	}
+	for _, version := range versions {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
 		if c.asBroker {
 			req.ClientSoftwareVersion = BrokerSoftwareVersion
+		}
+		if version == identityVersion {
+			req.ClusterID, req.NodeID = &peer.ClusterID, peer.NodeID
 		}
 		req.SetVersion(version)
 		kresp, err := c.Do(ctx, req)
@@ -171,6 +183,8 @@ func (c *Conn) askVersions(ctx context.Context) error {
 			return fmt.Errorf("%w: it is a %T", ErrProtocol, kresp)
 		case resp.ErrorCode == codeUnsupportedVersion && version > 0:
 			continue
+		case resp.ErrorCode == codeRebootstrapRequired && peer != nil:
+			return c.refuse(peer, "it has rejected these ids")
 		case resp.ErrorCode != 0:
 			return fmt.Errorf("%w: error code %d", ErrProtocol, resp.ErrorCode)
 		}

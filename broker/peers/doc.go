@@ -33,6 +33,8 @@
 // With Dialer.Security, a connection begins with a TLS handshake, a SASL login or both. A SASL session that is about to
 // end is renewed before the next request, on the same connection.
 //
+// The dialers of a broker check the cluster id and the node id of the other side before they return a connection.
+//
 // Locks. Announcer.mu and Pool.mu are leaves, held for map operations and never over I/O or a callback. A Conn lets one request through at a time.
 //
 // Goroutines. One for each other live broker, started by SetBrokers, ended by the broker's leaving or Close, which waits for all of them. Conn and

@@ -82,7 +82,8 @@ func (p *peer) take() work {
 // connect makes a connection if there is none, again and again. It is false when the context ended.
 func (p *peer) connect() bool {
 	for p.conn == nil || p.conn.Broken() {
-		conn, err := p.announcer.conf.Dialer.Dial(p.ctx, p.endpoints())
+		dialer := &p.announcer.conf.Dialer
+		conn, err := dialer.Dial(dialer.Shared.Expect(p.ctx, p.broker.ID), p.endpoints())
 		if err == nil {
 			p.conn = conn
 			break

@@ -52,7 +52,7 @@ func (d *Dialer) configure(c *Conn) {
 func (c *Conn) stillWorks(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
-	return c.askVersions(ctx) == nil
+	return c.askVersions(ctx) == nil && c.identify(ctx) == nil // it may have been made for another node
 }
 
 // withGrace returns a context that ends late enough after abandon for a parked fetch to be answered.

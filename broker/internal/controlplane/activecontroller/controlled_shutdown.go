@@ -76,7 +76,8 @@ func (c *Controller) checkShutdown(r *kmsg.ControlledShutdownRequest) (*cluster.
 	if !live {
 		return nil, fmt.Errorf("broker %d does not live: %w", r.BrokerID, kerr.BrokerNotAvailable)
 	}
-	if known := v.Brokers[i].Epoch; r.BrokerEpoch != controlapi.NoBrokerEpoch && r.BrokerEpoch < known {
+	// Kafka accepts a higher epoch, but that may be from a broker of another cluster. One of this cluster asks again.
+	if known := v.Brokers[i].Epoch; r.BrokerEpoch != controlapi.NoBrokerEpoch && r.BrokerEpoch != known {
 		return nil, fmt.Errorf("broker %d has epoch %d, not %d: %w", r.BrokerID, known, r.BrokerEpoch, kerr.StaleBrokerEpoch)
 	}
 	return &v.Brokers[i], nil

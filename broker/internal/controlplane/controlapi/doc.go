@@ -3,7 +3,8 @@
 //
 // A request locks the topics that it names, passes the Fence, and is then applied by the replica manager. Because the
 // epochs are compared under the locks, a request of an old controller cannot overtake one of its successor. The only
-// metadata I/O is reading the configuration of a topic that is new to this broker.
+// metadata I/O is reading the configuration of a topic that is new to this broker, and the broker's registration if a
+// request has an unknown broker epoch.
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager

@@ -1,6 +1,7 @@
 package controlapi
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -9,15 +10,17 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/meta"
 )
 
 // NoBrokerEpoch is the broker epoch in requests of old brokers and tools, which know none.
 const NoBrokerEpoch = -1
 
-// Fence rejects requests of an outdated controller, and those meant for an earlier registration of this broker. It also
+// Fence rejects requests of an outdated controller, and those meant for another registration of this broker. It also
 // keeps an outdated controller's list of brokers out of the cluster cache.
 type Fence struct {
 	control     *controller.Controller
+	tree        meta.Tree
 	cluster     *cluster.Cache
 	brokerEpoch atomic.Int64
 
@@ -28,8 +31,8 @@ type Fence struct {
 }
 
 // NewFence returns a fence that has seen no epochs yet.
-func NewFence(control *controller.Controller, cache *cluster.Cache) *Fence {
-	return &Fence{control: control, cluster: cache, onFirstRequest: func() {}}
+func NewFence(control *controller.Controller, tree meta.Tree, cache *cluster.Cache) *Fence {
+	return &Fence{control: control, tree: tree, cluster: cache, onFirstRequest: func() {}}
 }
 
 // OnFirstRequest sets a function to call when a controller first addresses a registration of this broker. From then on
@@ -66,9 +69,28 @@ func (f *Fence) Publish(controllerEpoch int32, s *cluster.Snapshot) bool {
 	return true
 }
 
-// admit checks the epochs of a request.
+// checkRegistration rejects a broker epoch that is above this broker's. Apache Kafka and gregor 0.5 do not check which
+// broker they have reached, and a copy of a cluster has the same ids, so only this shows that their request is meant
+// for another broker.
+func (f *Fence) checkRegistration(ctx context.Context, nodeID int32, brokerEpoch int64) error {
+	if brokerEpoch <= f.brokerEpoch.Load() {
+		return nil
+	}
+	// The controller may see a registration before this broker has read its epoch.
+	registered, err := f.tree.Born(ctx, meta.BrokerPath(nodeID))
+	if err != nil {
+		return fmt.Errorf("it is for broker epoch %d, and this broker's registration cannot be read: %w", brokerEpoch, err)
+	}
+	if brokerEpoch != registered {
+		return fmt.Errorf("it is for broker epoch %d, but node %d of cluster %s has epoch %d; if this lasts, check "+
+			"whether a node of the sender's cluster advertises this address",
+			brokerEpoch, nodeID, f.control.ClusterID(), registered)
+	}
+	return nil
+}
+
+// admit checks the epochs of a request that has passed checkRegistration.
 func (f *Fence) admit(controllerEpoch int32, brokerEpoch int64) error {
-	// A newer broker epoch is valid: the controller may see the registration before this broker has read its epoch.
 	if own := f.brokerEpoch.Load(); brokerEpoch != NoBrokerEpoch && brokerEpoch < own {
 		return fmt.Errorf("order for broker epoch %d, this broker's is %d: %w", brokerEpoch, own, kerr.StaleBrokerEpoch)
 	}

@@ -35,6 +35,9 @@ func (h *handler) handleLeaderAndISR(
 	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
 		return rejectLeaderAndISR(r.Version, topics, err), nil
 	}
+	if err := h.fence.checkRegistration(ctx, h.nodeID, r.BrokerEpoch); err != nil {
+		return nil, err
+	}
 	names, named := make([]string, len(topics)), make([]replica.Update, len(topics))
 	for i := range topics {
 		names[i], named[i] = topics[i].Topic, replica.Update{Name: topics[i].Topic, ID: topics[i].TopicID}

@@ -31,13 +31,13 @@ func Routes(replicas *replica.Manager, fence *Fence, logger *slog.Logger) []api.
 	h := &handler{nodeID: replicas.NodeID(), replicas: replicas, fence: fence, logger: logger}
 	return []api.Route{
 		{Key: kmsg.LeaderAndISR, MaxVersion: 7, Handle: respondOrClose(h.handleLeaderAndISR)},
-		{Key: kmsg.StopReplica, MaxVersion: 4, Handle: api.Respond(h.handleStopReplica)},
+		{Key: kmsg.StopReplica, MaxVersion: 4, Handle: respondOrClose(h.handleStopReplica)},
 		{Key: kmsg.UpdateMetadata, MaxVersion: 8, Handle: respondOrClose(h.handleUpdateMetadata)},
 	}
 }
 
-// respondOrClose closes the connection if a request cannot be applied yet because ZooKeeper does not answer. That makes
-// controllers repeat it. They, Kafka's too, would take any response as final.
+// respondOrClose closes the connection if a request cannot be applied yet because ZooKeeper does not answer, or is meant
+// for another broker. That makes controllers repeat it. They, Kafka's too, would take any response as final.
 func respondOrClose[R kmsg.Request](handle func(context.Context, api.Request, R) (kmsg.Response, error)) api.Handler {
 	return func(ctx context.Context, req api.Request) wire.Reply {
 		resp, err := handle(ctx, req, req.Body.(R))

@@ -21,14 +21,17 @@ import (
 //     not have the partition. Without it, the broker only stops leading or following.
 //   - A missing replica is not an error. One in an offline directory is KAFKA_STORAGE_ERROR.
 
-func (h *handler) handleStopReplica(_ context.Context, req api.Request, body kmsg.Request) kmsg.Response {
+func (h *handler) handleStopReplica(ctx context.Context, req api.Request, body kmsg.Request) (kmsg.Response, error) {
 	r, ok := body.(*kmsg.StopReplicaRequest)
 	if !ok {
 		r = &body.(*peers.StopReplicaRequest).StopReplicaRequest // version 4
 	}
 	stops := stopsOf(r)
 	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
-		return rejectStopReplica(stops, err)
+		return rejectStopReplica(stops, err), nil
+	}
+	if err := h.fence.checkRegistration(ctx, h.nodeID, r.BrokerEpoch); err != nil {
+		return nil, err
 	}
 	names := make([]string, len(stops))
 	for i := range stops {
@@ -36,9 +39,9 @@ func (h *handler) handleStopReplica(_ context.Context, req api.Request, body kms
 	}
 	defer h.replicas.Locks().Lock(names...)()
 	if err := h.admit("StopReplica", r.ControllerID, r.ControllerEpoch, r.BrokerEpoch); err != nil {
-		return rejectStopReplica(stops, err)
+		return rejectStopReplica(stops, err), nil
 	}
-	return stopReplicaResponse(stops, h.replicas.StopReplicas(stops))
+	return stopReplicaResponse(stops, h.replicas.StopReplicas(stops)), nil
 }
 
 // rejectStopReplica returns err for a request and for each of its partitions.

@@ -33,6 +33,9 @@ func (h *handler) handleUpdateMetadata(
 		resp.ErrorCode = kafkaerr.Code(err)
 		return resp, nil
 	}
+	if err := h.fence.checkRegistration(ctx, h.nodeID, r.BrokerEpoch); err != nil {
+		return nil, err
+	}
 	changed, deleted := h.partitionsOf(r)
 	names := slices.Collect(maps.Keys(deleted))
 	for i := range changed {

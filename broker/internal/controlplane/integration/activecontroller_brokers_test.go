@@ -31,6 +31,7 @@ func TestBouncedBrokerBeginsEpoch(t *testing.T) {
 	here.Until("it is led", there.Shows("a", "7:0:0"))
 	own := meta.BrokerPath(brokertest.Neighbour)
 	here.Change(meta.DeleteOp(own, meta.AnyVersion), meta.CreateOp(own, there.BrokerNode().Encode(), meta.Ephemeral))
+	tellEpoch(here, there)
 	here.Until("it is led under another epoch", there.Shows("a", "7:2:0"))
 }
 

@@ -32,6 +32,7 @@ func TestControlledShutdown(t *testing.T) {
 	}
 	kafkatest.WantCode(t, "no epoch", shut(3, brokertest.Neighbour, -1), nil)
 	kafkatest.WantCode(t, "old epoch", shut(3, brokertest.Neighbour, 49), kerr.StaleBrokerEpoch)
+	kafkatest.WantCode(t, "epoch of another cluster", shut(3, brokertest.Neighbour, 51), kerr.StaleBrokerEpoch)
 	b.Controller().Resign()
 	kafkatest.WantCode(t, "no controller", shut(3, brokertest.Neighbour, 50), kerr.StaleControllerEpoch)
 }

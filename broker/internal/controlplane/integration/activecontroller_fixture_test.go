@@ -6,21 +6,43 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
 )
 
 // withNeighbour starts a controller and a second broker, which has a tree of its own.
 func withNeighbour(t *testing.T) (here *brokertest.Paused, there *brokertest.Broker) {
 	here = brokertest.StartPaused(t, broker.Config{}, t.TempDir())
-	there = brokertest.StartControlled(t, broker.Config{}, t.TempDir(), "broker.id", strconv.Itoa(brokertest.Neighbour))
+	dir := dirInClusterOf(here.Broker, brokertest.Neighbour)
+	there = brokertest.StartControlled(t, broker.Config{}, dir, "broker.id", strconv.Itoa(brokertest.Neighbour))
 	register(here, there)
 	here.Reelect()
 	return here, there
+}
+
+// dirInClusterOf returns a log directory that gives a standalone broker the cluster id of b.
+func dirInClusterOf(b *brokertest.Broker, id int32) string {
+	dir := b.T.TempDir()
+	identity := logdir.Identity{BrokerID: id, ClusterID: b.ClusterID()}
+	brokertest.Must(b.T, logdir.WriteIdentity(vfs.OS(), dir, identity, time.Now()))
+	return dir
+}
+
+// tellEpoch gives a broker with a tree of its own the epoch of its registration in the controller's.
+func tellEpoch(b *brokertest.Paused, other *brokertest.Broker) {
+	kafkatest.WaitFor(b.T, func() bool { // a test may make the session fail
+		epoch, err := b.Session.Born(b.T.Context(), meta.BrokerPath(other.NodeID()))
+		brokertest.Part[*controlapi.Fence](other).SetBrokerEpoch(epoch)
+		return err == nil
+	})
 }
 
 // register gives another broker a new registration in the controller's tree.
@@ -31,6 +53,9 @@ func register(b *brokertest.Paused, other *brokertest.Broker) {
 		b.Change(meta.DeleteOp(path, meta.AnyVersion))
 	}
 	b.Change(meta.CreateOp(path, other.BrokerNode().Encode(), meta.Ephemeral))
+	if other != b.Broker {
+		tellEpoch(b, other)
+	}
 }
 
 // awaitEvent waits for one event and handles it. It drops all others.

@@ -39,8 +39,9 @@ func offlineNow(c *kafkatest.Client, name string) []int32 {
 func TestLostReplicas(t *testing.T) {
 	id := strconv.Itoa(brokertest.Neighbour)
 	faults := faultfs.New(vfs.OS())
-	dir := t.TempDir()
-	here, there := brokertest.StartPaused(t, broker.Config{}, t.TempDir()), brokertest.StartControlled(t, broker.Config{FS: faults}, dir, "broker.id", id)
+	here := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
+	dir := dirInClusterOf(here.Broker, brokertest.Neighbour)
+	there := brokertest.StartControlled(t, broker.Config{FS: faults}, dir, "broker.id", id)
 	register(here, there)
 	here.Reelect()
 	res, err := here.Controller().CreateTopics(t.Context(), []controller.NewTopic{{Name: "a", Partitions: -1, Replication: -1, Assignment: []controller.Assignment{

@@ -72,6 +72,7 @@ func runCluster(t *testing.T, o *outage) {
 	here.MarkForDeletion("c")
 	here.Until("one is gone", gone("c", here.Broker))
 	here.Change(meta.CreateOp(seven, there.BrokerNode().Encode(), meta.Ephemeral), brokertest.ToolTopic("c", `"0":[7]`))
+	tellEpoch(here, there)
 	here.Change(meta.SetOp(meta.TopicPath("b"), []byte(`{"version":1,"partitions":{"0":[7],"1":[0]}}`), meta.AnyVersion))
 	here.Until("the other is gone too", gone("e", here.Broker, there))
 	here.Change(brokertest.ToolTopic("z", `"0":[0],"1":[7]`))

@@ -111,10 +111,10 @@ func TestStoredFormOfSettings(t *testing.T) {
 	})
 }
 
-// A broker of another cluster plays one that stores nothing itself.
+// A standalone broker plays one that stores nothing itself.
 func TestOlderBrokerIsAskedForItsRetention(t *testing.T) {
 	b := brokertest.StartCluster(t, 1).Brokers[0]
-	older := brokertest.Start(t, t.TempDir(), "broker.id", "1", "log.retention.hours", "720")
+	older := brokertest.Start(t, dirInClusterOf(b, 1), "broker.id", "1", "log.retention.hours", "720")
 	node := meta.BrokerNode{Endpoints: older.BrokerNode().Endpoints}
 	b.Change(meta.CreateOp(meta.BrokerPath(1), node.Encode(), meta.Persistent))
 	b.AwaitStuck(problem.SettingsDiffer, "2592000000 on broker 1")

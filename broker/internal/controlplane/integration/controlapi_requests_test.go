@@ -90,7 +90,6 @@ func TestStaleRequests(t *testing.T) {
 		{5, 99, kerr.StaleBrokerEpoch},
 		{4, 99, kerr.StaleBrokerEpoch},
 		{5, 100, nil},
-		{5, 101, nil},
 		{6, -1, nil},
 		{5, -1, kerr.StaleControllerEpoch},
 	} {

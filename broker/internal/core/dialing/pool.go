@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,7 +27,8 @@ var errClosed = errors.New("the broker is shutting down")
 
 // Pool makes connections that are interchangeable if they have the same address. The zero value is ready for use.
 type Pool[C io.Closer] struct {
-	running sync.WaitGroup
+	running    sync.WaitGroup
+	membership atomic.Pointer[Membership]
 
 	mu      sync.Mutex
 	targets map[string]*target[C] // by address

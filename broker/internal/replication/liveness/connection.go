@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/dialing"
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/login/kerberos/initiator"
 	"gregor/internal/protocol"
@@ -71,12 +72,31 @@ func (m *Monitor) setUp(ctx context.Context, w *watch, limit time.Duration) (*co
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { c.Close() })()
+	if err := m.identify(ctx, w, c.Conn); err != nil {
+		c.Close()
+		return nil, err
+	}
 	if c.first, err = c.exchange(c.request, dialing.Timeout); err != nil {
 		c.Close()
 		return nil, err
 	}
 	c.roundTrip = 0 // it includes the setup
 	return c, nil
+}
+
+// identify checks that a secured connection has reached the watched broker. Another one at its address would keep a
+// dead broker Healthy, and its reports would be believed.
+func (m *Monitor) identify(ctx context.Context, w *watch, conn net.Conn) error {
+	if m.conf.Expect == nil {
+		return nil
+	}
+	dialer := peers.Dialer{
+		ClientID: clientID, AsBroker: true, Timeout: dialing.Timeout,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+	}
+	at := meta.Endpoint{Protocol: dialer.Security.Protocol(), Host: w.host, Port: w.port}
+	_, err := dialer.Dial(m.conf.Expect(ctx, w.id), []meta.Endpoint{at})
+	return err
 }
 
 func heartbeatRequest(padding int) []byte {

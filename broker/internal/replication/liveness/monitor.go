@@ -59,7 +59,9 @@ type Config struct {
 	// TurnAway is told whether clients should be sent to other brokers. It is needed with Disks.
 	TurnAway func(reason string, holds bool)
 	// Dial opens a connection; nil means that of a net.Dialer.
-	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Expect is dialing.Pool.Expect. If it is nil, any broker at the address may answer the heartbeats.
+	Expect func(ctx context.Context, broker int32) context.Context
 	Logger *slog.Logger
 }
 
@@ -314,6 +316,7 @@ func (m *Monitor) registrationOf(b *cluster.Broker) registration {
 	r := registration{id: b.ID, epoch: b.Epoch}
 	dialer := peers.Dialer{Listener: m.conf.Listener, AsBroker: true, Security: m.conf.Security}
 	if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil {
+		r.host, r.port = e.Host, e.Port
 		r.address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 	}
 	return r

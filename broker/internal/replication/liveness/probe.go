@@ -34,7 +34,9 @@ const (
 type registration struct {
 	id      int32
 	epoch   int64
-	address string
+	host    string
+	port    int32
+	address string // the two joined
 }
 
 // watch is what the monitor knows of one registration.

@@ -2,12 +2,15 @@ package discovery
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"regexp"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/peers"
 	"gregor/internal/protocol"
@@ -31,6 +34,9 @@ type Versions struct {
 	TellTime func(*kmsg.ApiVersionsResponse)
 	// TellStorage does the same for the state of its disks.
 	TellStorage func(*kmsg.ApiVersionsResponse)
+	Logger      *slog.Logger
+
+	refusals loglimit.Limiter
 }
 
 // Routes returns the route of ApiVersions. Package wire answers newer versions itself, with UNSUPPORTED_VERSION.
@@ -40,9 +46,15 @@ func (v *Versions) Routes() []api.Route {
 
 // handle lists the versions that Kafka 4 has dropped too. That also matters to new clients: librdkafka infers the
 // compression codecs that it may use from the range of Produce.
-func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
+func (v *Versions) handle(_ context.Context, req api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = v.check(r)
+	if resp.ErrorCode == rebootstrapRequired && r.ClientSoftwareVersion == peers.BrokerSoftwareVersion && v.refusals.Allow() {
+		v.Logger.Warn("refused a broker that expects another node at this address; if this lasts, check that node's "+
+			"advertised.listeners and DNS", "peer", req.Host().Unmap(),
+			"expected_cluster", fmt.Sprintf("%.64s", *r.ClusterID), "expected_node", r.NodeID,
+			"cluster", v.ClusterID, "node", v.NodeID)
+	}
 	v.Features.Describe(resp, r.Version)
 	telemetry := v.WantsTelemetry()
 	routes := v.Router.Routes()

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
@@ -42,6 +43,14 @@ func startNeighbour(t *testing.T, names string, settings ...string) *brokertest.
 	return brokertest.StartControlled(t, broker.Config{}, t.TempDir(), settings...)
 }
 
+// zooKeeperOf returns a ZooKeeper with the cluster id of the neighbour.
+func zooKeeperOf(there *brokertest.Broker) *brokertest.ZooKeeper {
+	zk := brokertest.NewZooKeeper(there.T)
+	op := meta.CreateOp(meta.ClusterIDPath, meta.EncodeClusterID(there.ClusterID()), meta.Persistent)
+	brokertest.Must(there.T, meta.EnsureRoot(there.T.Context(), zk, op))
+	return zk
+}
+
 func listenersOf(b *brokertest.Broker) *listeners.Set { return brokertest.Part[*listeners.Set](b) }
 
 // register registers the neighbour, with PLAINTEXT on all listeners but one.
@@ -62,8 +71,11 @@ func TestBrokersDialInterBrokerListener(t *testing.T) {
 	there := startNeighbour(t, "PLAINTEXT INTERNAL", interBrokerListenerKey, "INTERNAL")
 	endpoints := listenersOf(there).Registered()
 	endpoints[0].Port = 0 // cannot be dialed
-	zk := brokertest.NewZooKeeper(t)
+	zk := zooKeeperOf(there)
 	register(t, zk, endpoints, "")
+	epoch, err := zk.Born(t.Context(), meta.BrokerPath(neighbour))
+	brokertest.Must(t, err)
+	brokertest.Part[*controlapi.Fence](there).SetBrokerEpoch(epoch)
 	here := newMember(t, zk.Session(), "PLAINTEXT INTERNAL", interBrokerListenerKey, "INTERNAL").MustStart()
 	peers := brokertest.Part[cluster.Client](here)
 	if _, err := peers.Request(t.Context(), neighbour, kmsg.NewPtrMetadataRequest()); err != nil {
@@ -97,8 +109,9 @@ func TestClusterListenersAreChecked(t *testing.T) {
 			theirSettings: []string{controlPlaneListenerKey, "CONTROL"}, want: "add CONTROL://HOST:PORT"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			zk := brokertest.NewZooKeeper(t)
-			register(t, zk, listenersOf(startNeighbour(t, tc.theirs, tc.theirSettings...)).Registered(), tc.ssl)
+			there := startNeighbour(t, tc.theirs, tc.theirSettings...)
+			zk := zooKeeperOf(there)
+			register(t, zk, listenersOf(there).Registered(), tc.ssl)
 			session, registered := zk.Session(), new(atomic.Bool)
 			session.Intercept(func(c brokertest.Call) error {
 				registered.CompareAndSwap(false, c.Writes(meta.BrokerPath(0)))

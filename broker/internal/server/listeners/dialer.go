@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/dialing"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/peers"
@@ -49,6 +50,11 @@ func (s *Set) dialer(name, clientID string, security *peers.Security) peers.Dial
 		return conn, err
 	}
 	return peers.Dialer{Listener: name, ClientID: clientID, AsBroker: true, Security: security, DialContext: dial}
+}
+
+// SetClusterID makes the dialers check that they reach the nodes of this cluster; see [dialing.Pool.Expect].
+func (s *Set) SetClusterID(id string) {
+	s.attempts.SetMembership(&dialing.Membership{ClusterID: id, Logger: s.logger})
 }
 
 // StopDialing ends the attempts to connect to other brokers, and the lookups of their names.

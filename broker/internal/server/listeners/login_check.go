@@ -70,7 +70,8 @@ func (c *loginCheck) dial(ctx context.Context) error {
 	dialer := c.set.Dialer("gregor-login-check")
 	dialer.Timeout = loginInterval
 	dialer.Shared = nil // only a new connection tries the current credentials
-	conn, err := dialer.Dial(ctx, brokers[c.turn%len(brokers)].Node.Endpoints)
+	other := &brokers[c.turn%len(brokers)]
+	conn, err := dialer.Dial(c.set.attempts.Expect(ctx, other.ID), other.Node.Endpoints)
 	if err == nil {
 		_ = conn.Close() // no request is in flight
 	}
