@@ -95,12 +95,16 @@ func (s *site) startKafka() *peer.Kafka {
 // The application keeps running while one node after the other is replaced.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	long.Only(t)
-	upgradeFrom(t, buildRelease(t, "2426d46f"), func(*apptest.Options) {})
+	upgradeFrom(t, buildRelease(t, "6ffadfe5"), func(*apptest.Options) {})
 }
 
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	long.Only(t)
-	upgradeFrom(t, buildRelease(t, "1bcb46a5"), func(o *apptest.Options) { o.OlderRelease = true })
+	for release, commit := range map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f"} {
+		t.Run(release, func(t *testing.T) {
+			upgradeFrom(t, buildRelease(t, commit), func(o *apptest.Options) { o.OlderRelease = release == "0.3" })
+		})
+	}
 }
 
 func upgradeFrom(t *testing.T, released string, adjust func(*apptest.Options)) {

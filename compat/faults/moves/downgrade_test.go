@@ -15,7 +15,7 @@ import (
 
 // The releases have different versions of the commit log. Each crashes while only that file has its last records, and
 // the other takes over as the manual says.
-func TestCrashesBetweenTheLastReleaseAndThisOne(t *testing.T) {
+func TestCrashesBetweenVersionsOfTheCommitLog(t *testing.T) {
 	long.Only(t)
 	const topic = "crashes"
 	current := harness.Config{Dir: t.TempDir()}

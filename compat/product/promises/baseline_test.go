@@ -20,6 +20,7 @@ const (
 	secondRelease = "739ad72"
 	thirdRelease  = "1bcb46a5"
 	fourthRelease = "2426d46f"
+	fifthRelease  = "6ffadfe5"
 )
 
 // recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.

@@ -75,12 +75,20 @@ func TestFormat9ContinuesAnOldCopyFromTheBackup(t *testing.T) {
 	requireEqual(t, "the archive", gregor(t, "archive", "cat", "expired", path("archive")), []string{"old"})
 }
 
-// The node is recovered before it starts, because it would otherwise call the addresses that its peers had.
 func TestFormat9Node(t *testing.T) {
 	t.Parallel()
-	dir, address := unpackAdditions(t)("node"), harness.FreeAddr(t)
+	dir := unpackAdditions(t)("node")
 	requireText(t, gregor(t, "meta", "get", "/gregor/quorum/listeners", "--data-dir", dir), `"PLAINTEXT"`)
+	requireNodeServes(t, dir)
+}
+
+// The node is recovered before it starts, because it would otherwise call the addresses that its peers had.
+func requireNodeServes(t *testing.T, dir string) {
+	t.Helper()
+	address := harness.FreeAddr(t)
 	gregor(t, "cluster", "recover", "--yes", "--data-dir", dir)
-	b := harness.Start(t, harness.Config{Dir: dir, Listen: address, Flags: []string{"--cluster", address}})
+	b := harness.Start(t, harness.Config{
+		Dir: dir, Listen: address, Flags: []string{"--cluster", address}, Set: []string{"log.retention.ms=-1"},
+	})
 	requireEqual(t, "the records", connect(t, b).values("orders"), []string{"a"})
 }

@@ -99,7 +99,7 @@ func TestCommandsAndFlags(t *testing.T) {
 			}
 		}
 	}
-	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
+	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
 }
 
 // addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the
@@ -163,7 +163,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
+	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -183,7 +183,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease); t.Failed() {
+	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease); t.Failed() {
 		return
 	}
 
@@ -200,7 +200,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease)
+	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go

@@ -14,11 +14,12 @@ trap 'rm -rf "$scratch"' EXIT
 baseline=$scratch/$1 # the tests and the Makefile take the release from this name
 mkdir "$baseline"
 git archive "$1" | tar -x -C "$baseline"
-export GOFLAGS="-trimpath -buildvcs=false" # keeps this machine's paths out of the files
+# These are the Makefile's flags. -trimpath keeps this machine's paths out of the files.
+export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" CGO_ENABLED=0
 
 record() {
 	go -C "$baseline" build -o gregor ./cmd/gregor
-	GREGOR_COMPAT_BINARY=$baseline/gregor GOFLAGS='' go -C compat test -count=1 ./product/promises -run "$1" -baseline "$baseline"
+	GREGOR_COMPAT_BINARY=$baseline/gregor go -C compat test -vet=off -count=1 ./product/promises -run "$1" -baseline "$baseline"
 }
 
 case "$1 $2" in
