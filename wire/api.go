@@ -57,6 +57,8 @@ type ConnInfo struct {
 	ServerName string
 	// Session is the state of the connection's login. It is nil on a listener without Protection.
 	Session Session
+	// HandlerState is what the Handler keeps between requests. Only the connection's goroutine may use it.
+	HandlerState any
 
 	usage *usage // nil unless a Server has made it
 	conn  *conn  // likewise

@@ -11,22 +11,28 @@ import (
 	"gregor/log/batch"
 )
 
+// appendMode is what an append depends on besides the batch.
+type appendMode struct {
+	deferred       bool // the caller sees to it that the log's Commit is called
+	followsRefusal bool // see refusals
+}
+
 // appendBatch checks one record batch and appends it. It modifies records in place. A duplicate from an idempotent
-// producer is not an error. With deferred, the caller sees to it that the log's Commit is called.
+// producer is not an error.
 func (h *Handler) appendBatch(
-	p *replica.Partition, records []byte, noZstd bool, t *transaction, deferred bool,
+	p *replica.Partition, records []byte, noZstd bool, t *transaction, mode appendMode,
 ) (log.Appended, error) {
 	conf := p.Topic.Config()
 	header, err := h.checkWithSchemas(p.Topic.Name, conf, records, batchRules(conf, noZstd, h.config.Now()), t)
 	if err != nil {
 		return log.Appended{}, err
 	}
-	return h.appendChecked(p, conf, records, header, t, deferred)
+	return h.appendChecked(p, conf, records, header, t, mode)
 }
 
 // appendChecked is appendBatch for a batch that has passed the rules of conf.
 func (h *Handler) appendChecked(
-	p *replica.Partition, conf *config.Topic, records []byte, header batch.Header, t *transaction, deferred bool,
+	p *replica.Partition, conf *config.Topic, records []byte, header batch.Header, t *transaction, mode appendMode,
 ) (_ log.Appended, err error) {
 	if header.Transactional() {
 		if err := t.enter(p, &header); err != nil {
@@ -43,13 +49,16 @@ func (h *Handler) appendChecked(
 		}
 	}
 	write := p.Log.Append
-	if header.Transactional() && t.version >= addPartitionsVersion {
+	if header.Transactional() && t.version >= addPartitionsVersion || mode.followsRefusal {
 		write = p.Log.AppendFromZero
-	} else if deferred {
+	} else if mode.deferred {
 		write = p.Log.AppendDeferred
 	}
 	appended, err := write(records, header, p.LeaderEpoch())
 	h.config.DiskAlarm.NoteAppend(err)
+	if mode.followsRefusal {
+		err = retryGap(err)
+	}
 	return appended, err
 }
 

@@ -89,12 +89,16 @@ type request struct {
 	txn      transaction
 	stopping <-chan struct{} // closed when the broker stops
 	slot     *deferred.Slot  // nil if the connection does not commit for this request
+	conn     *wire.ConnInfo  // nil for a request from inside the broker, which is never pipelined
 	waits    []commitWait    // the batches that the response must wait for
 }
 
 func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 	body := in.Body.(*kmsg.ProduceRequest)
 	req := request{Request: in, body: body, txn: h.transactionOf(in, body), stopping: ctx.Done()}
+	if in.Deferred != nil {
+		req.conn = in.Conn
+	}
 	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
 		return h.produceWhenPrepared(req)
 	}
@@ -148,8 +152,10 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 			prechecked := prechecks.take(&in.Partitions[j])
 			appendErr := err
 			if err == nil {
-				appendErr = h.appendPartition(req, t, &in.Partitions[j], prechecked, res)
+				mode := appendMode{followsRefusal: req.followsRefusal(in, &in.Partitions[j])}
+				appendErr = h.appendPartition(req, t, &in.Partitions[j], prechecked, mode, res)
 			}
+			req.noteResult(in, &in.Partitions[j], appendErr)
 			if appendErr != nil {
 				setError(res, appendErr)
 				if r.Version < storageErrorVersion && res.ErrorCode == kerr.KafkaStorageError.Code {
@@ -206,7 +212,8 @@ func (h *Handler) lookup(version int16, name string, id [16]byte) (*replica.Topi
 
 // appendPartition appends the records for one partition, and fills in res on success. prechecked may be nil.
 func (h *Handler) appendPartition(
-	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, prechecked *precheckedBatch, res *result,
+	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, prechecked *precheckedBatch,
+	mode appendMode, res *result,
 ) error {
 	r := req.body
 	part := t.Partition(in.Partition)
@@ -227,11 +234,13 @@ func (h *Handler) appendPartition(
 	case r.Version < batchVersion:
 		appended, err = h.appendSet(part, in.Records, &req.txn)
 	case prechecked == nil || prechecked.conf != t.Config():
-		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn, req.defers(part))
+		mode.deferred = req.defers(part)
+		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn, mode)
 	case prechecked.err != nil:
 		err = prechecked.err
 	default:
-		appended, err = h.appendChecked(part, prechecked.conf, in.Records, prechecked.header, &req.txn, req.defers(part))
+		mode.deferred = req.defers(part)
+		appended, err = h.appendChecked(part, prechecked.conf, in.Records, prechecked.header, &req.txn, mode)
 	}
 	if err != nil {
 		if reportsLogStart(err) {

@@ -27,7 +27,7 @@ func nothingAppended() log.Appended {
 // appendSet checks a message set and appends it in the topic's format. It may modify records in place.
 func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction) (log.Appended, error) {
 	if len(records) > batch.MagicPos && records[batch.MagicPos] == 2 {
-		return h.appendBatch(p, records, true, t, false)
+		return h.appendBatch(p, records, true, t, appendMode{})
 	}
 	conf := p.Topic.Config()
 	if err := h.checkSetSchemas(p.Topic.Name, conf, records, t); err != nil {

@@ -15,7 +15,7 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 	if err := h.checkWritable(p, len(records), true, nil); err != nil {
 		return err
 	}
-	appended, err := h.appendBatch(p, records, false, &transaction{err: kerr.InvalidTxnState}, false)
+	appended, err := h.appendBatch(p, records, false, &transaction{err: kerr.InvalidTxnState}, appendMode{})
 	if err != nil {
 		return err
 	}
