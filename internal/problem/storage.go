@@ -64,7 +64,7 @@ var (
 		Page: "operations/recovery.md#missing-offsets",
 	}
 
-	// PartitionsLost means that a log directory is gone, and partitions without another replica have started again empty.
+	// PartitionsLost means that a log directory is gone or empty, with partitions that have no other replica.
 	// Symptom: records.
 	// Fix: put the directory back if it still exists, and accept the rest with `gregor repair`.
 	PartitionsLost = Kind{

@@ -155,7 +155,7 @@ func (s *Set) formatOthers() {
 
 func notMounted(missing []TopicPartition) error {
 	return fmt.Errorf("it is new, and %d partitions, such as %s, are in no directory: is its disk mounted? If the data is lost "+
-		"for good, delete these topics or start once without this directory", len(missing), missing[0])
+		"for good, accept that with gregor repair partitions_lost", len(missing), missing[0])
 }
 
 // missing are the expected partitions that no directory has.

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -44,7 +45,7 @@ func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedD
 	}
 	if d.hasQuorum = home != ""; d.hasQuorum {
 		d.metadata = metadatadir.Location{Searched: all, Dir: home, Exists: metadatadir.First(fsys, conf) == home}
-	} else if d.metadata, err = metadatadir.ForEmbedded(fsys, conf, logger); err != nil {
+	} else if d.metadata, err = placeQuorum(fsys, conf, logger); err != nil {
 		return nil, err
 	}
 	if err := makeDir(fsys, d.metadata.Dir); err != nil {
@@ -60,6 +61,28 @@ func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedD
 		}
 	}
 	return d, nil
+}
+
+// placeQuorum chooses the directory for a node that has no quorum directory.
+//
+// A single broker must not start without the disk that has its metadata. A node of a cluster gets the metadata from the
+// others, as it does when all its disks are new. The quorum goes to the empty directory: if that turns out to be a
+// mount point, the node does not end up with two.
+func placeQuorum(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (metadatadir.Location, error) {
+	if metadatadir.First(fsys, conf) != "" || !repair.RanInCluster(fsys, conf.LogDirs) {
+		return metadatadir.ForEmbedded(fsys, conf, logger)
+	}
+	l, err := metadatadir.FindConfigured(fsys, conf)
+	if _, lost := errors.AsType[*metadatadir.LostError](err); err != nil && !lost {
+		return l, err
+	}
+	for _, dir := range conf.LogDirs {
+		if id, err := logdir.IdentityOf(fsys, dir); err == nil && id.Version < 0 && conf.MetadataLogDir == "" {
+			l.Dir = dir
+			break
+		}
+	}
+	return l, nil
 }
 
 // makeDir creates a directory and its parents durably.

@@ -48,6 +48,14 @@ type stamp struct {
 	Checksum uint32 `json:"checksum,omitempty"`
 }
 
+// RanInCluster reports whether a broker of a cluster has used any of the log directories.
+func RanInCluster(fsys vfs.FS, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		_, err := fsys.Stat(filepath.Join(dir, runFile))
+		return err == nil
+	})
+}
+
 func (s stamp) sum() uint32 {
 	s.Checksum = 0
 	data, _ := json.Marshal(s) // no field can fail

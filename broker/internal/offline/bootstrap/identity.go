@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
@@ -86,6 +87,9 @@ func (s *Store) storedClusterID(ctx context.Context) string {
 // recordIdentities saves the identity of the open directories for restoreIdentities.
 func (s *Store) recordIdentities() {
 	for _, dir := range metadatadir.SearchPath(s.config.Initial) {
+		if len(s.newDisks.held) > 0 && slices.Contains(s.newDisks.dirs, dir) {
+			continue
+		}
 		if err := metadatadir.RecordIdentity(s.config.FS, dir, s.NodeID, s.Dirs.ClusterID()); err != nil {
 			s.config.Logger.Warn("cannot save a copy of meta.properties; the next start tries again", "error", err)
 		}

@@ -54,7 +54,7 @@ func (s *Store) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptio
 	return logdir.SetOptions{
 		Dirs:        s.config.Initial.LogDirs,
 		MetadataDir: metadataDir,
-		Cordoned:    plan.cordoned,
+		Cordoned:    func(dir string) bool { return plan.cordoned(dir) || s.takesOnlyCopies(dir) },
 		MoveRate:    plan.moveRate,
 		Expected:    plan.expected,
 		TopicID:     plan.topicID,

@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/internal/files/atomicfile"
 	"gregor/internal/problem"
@@ -35,7 +34,7 @@ const (
 // precede recordIdentities, after which a new directory looks like a used one.
 func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
 	s.lostPartitions.path = s.findNote(lostPartitionsFile)
-	if s.Dirs.Offline() != nil {
+	if s.Dirs.Offline() != nil || len(s.newDisks.held) > 0 {
 		return nil // no log starts empty
 	}
 	node := fmt.Sprint(dirCountsPath, "/", s.NodeID)
@@ -67,7 +66,7 @@ func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
 
 func (s *Store) countUsedDirectories() (n int) {
 	for _, dir := range s.config.Initial.LogDirs {
-		if _, found := metadatadir.RecordedIdentity(s.config.FS, dir); found {
+		if s.wasUsed(dir) {
 			n++
 		}
 	}
@@ -86,10 +85,7 @@ func (s *Store) storeDirCount(ctx context.Context, node string, count int) {
 
 // findLostPartitions leaves out the partitions of the continuous backup, whose losses Refill reports.
 func (s *Store) findLostPartitions(ctx context.Context, plan *logPlan) ([]logdir.Spec, error) {
-	missing := slices.DeleteFunc(plan.soleReplicas(s.NodeID), func(sole logdir.Spec) bool {
-		_, found := s.Dirs.Get(sole.TopicPartition)
-		return found
-	})
+	missing := slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
 	if len(missing) == 0 || s.NotBackedUp == nil {
 		return missing, nil
 	}
@@ -115,30 +111,30 @@ func (s *Store) noteLostPartitions(lost []logdir.Spec) error {
 	return s.config.FS.SyncDir(filepath.Dir(s.lostPartitions.path))
 }
 
-// LostPartitions is the health check for the partitions that started again empty.
+// LostPartitions is the health check for the partitions that are held, or that started again empty.
 func (s *Store) LostPartitions() []problem.Problem {
 	if !s.lostPartitions.exists() {
-		return nil
+		return s.heldProblems()
 	}
-	return []problem.Problem{{
+	return append(s.heldProblems(), problem.Problem{
 		Kind: problem.PartitionsLost, Subject: problem.Broker(s.NodeID),
 		Cause: fmt.Sprintf("broker %d has lost a log directory, and partitions without another replica have started again "+
 			"empty; %s lists them", s.NodeID, lostPartitionsFile),
 		Fix:     "put the directory back if it still exists, and then accept what is lost",
 		Command: decision.Command(problem.PartitionsLost.Name),
-	}}
+	})
 }
 
-// LostPartitionsItems is the decision.Source for LostPartitions. It has one item, which names no topic.
+// LostPartitionsItems is the decision.Source for LostPartitions. Its items name no topic.
 func (s *Store) LostPartitionsItems(context.Context) ([]decision.Item, error) {
 	if !s.lostPartitions.exists() {
-		return nil, nil
+		return s.heldItems(), nil
 	}
 	list, err := vfs.ReadFile(s.config.FS, s.lostPartitions.path, maxLostPartitions)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	return []decision.Item{{
+	return append(s.heldItems(), decision.Item{
 		Stake: fmt.Sprintf("a log directory is gone, so %s without another replica started again empty; %s lists them",
 			prose.Count(bytes.Count(list, []byte{'\n'}), "partition"), s.lostPartitions.path),
 		Choices: []decision.Choice{
@@ -146,5 +142,5 @@ func (s *Store) LostPartitionsItems(context.Context) ([]decision.Item, error) {
 				"docs/reference/storage.md#missing-directories describes"),
 			s.acceptNote(&s.lostPartitions, "end the warning"),
 		},
-	}}, nil
+	}), nil
 }

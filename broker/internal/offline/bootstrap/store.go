@@ -82,6 +82,7 @@ type Store struct {
 
 	lostSettings   note // lostSettingsFile
 	lostPartitions note // lostPartitionsFile
+	newDisks       newDisks
 }
 
 // New returns a store that has not opened anything yet.
@@ -130,6 +131,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	if err := s.openLogDirs(options); err != nil {
 		return err
 	}
+	s.holdMissing(plan)
 	if err := s.checkLostDirectories(ctx, plan); err != nil {
 		return err
 	}
@@ -184,7 +186,11 @@ func (s *Store) planLogs(
 		return err
 	}
 	d.SetParallel(s.config.Settings.RecoveryThreads())
-	return plan.setTopics(topics, s.NodeID)
+	if err := plan.setTopics(topics, s.NodeID); err != nil {
+		return err
+	}
+	s.findNewDisks(plan, d)
+	return nil
 }
 
 // openTopics fills the catalog.
@@ -193,7 +199,8 @@ func (s *Store) openTopics(ctx context.Context, plan *logPlan) error {
 		return fmt.Errorf("comparing the logs with the metadata: %w", err)
 	}
 	if s.Refill != nil {
-		if err := s.Refill(ctx, plan.soleReplicas(s.NodeID)); err != nil {
+		isHeld := func(id logdir.Spec) bool { return len(s.newDisks.held) > 0 && !s.hasLog(id) }
+		if err := s.Refill(ctx, slices.DeleteFunc(plan.soleReplicas(s.NodeID), isHeld)); err != nil {
 			return err
 		}
 	}
@@ -219,7 +226,7 @@ func (s *Store) warnOfMissing(replicas []logdir.TopicPartition) {
 		_, found := s.Dirs.Get(tp)
 		return found
 	})
-	if len(missing) > 0 && s.Dirs.Offline() == nil {
+	if len(missing) > 0 && s.Dirs.Offline() == nil && len(s.newDisks.held) == 0 {
 		s.config.Logger.Warn("partitions are in no log directory and begin empty; "+
 			"if log.dirs lacks a directory, stop and add it",
 			"partitions", len(missing), "first", missing[0].String(), "log.dirs", s.config.Initial.LogDirs)

@@ -94,7 +94,7 @@ func (s situation) checkData() (d decision, failed bool) {
 				owners[0].asked, owners[0].Cluster, addresses(strangers))), true
 		}
 	case len(used) > 0:
-		fix := "if it comes from ZooKeeper, run " +
+		fix := "if a disk is not mounted, mount it; if the data comes from ZooKeeper, run " +
 			"gregor data meta import on one node first; if it comes from Apache Kafka " +
 			"with KRaft, gregor data import; for a new cluster, use empty data directories"
 		if moved := filter(used, func(a answer) bool { return a.MovedTo != "" }); len(moved) > 0 {

@@ -12,16 +12,33 @@ import (
 // ErrOtherTopic means that a partition's directory belongs to another topic of the same name.
 var ErrOtherTopic = errors.New("another topic of the same name")
 
+var errHeld = errors.New("its only replica is in no log directory; mount its disk, or run gregor repair partitions_lost")
+
+// HoldMissing keeps partitions offline until their logs appear, instead of creating empty ones. It precedes Open.
+func (m *Manager) HoldMissing(logs []logdir.Spec) {
+	for _, l := range logs {
+		m.held.Store(l.TopicPartition, l.TopicID)
+	}
+}
+
 // checkNotLost returns an error if a log that has existed may be in an offline directory. It must not start empty then.
-// Neither must the log of a suspended replica.
+// Neither must the log of a suspended or held replica.
 func (m *Manager) checkNotLost(p *Partition, existed bool) error {
 	if err := m.checkNotSuspended(p.ID()); err != nil {
 		return err
 	}
-	if _, found := m.dirs.Get(p.ID()); found || !existed {
+	if _, found := m.dirs.Get(p.ID()); found {
 		return nil
 	}
-	return m.dirs.Offline()
+	if existed {
+		if err := m.dirs.Offline(); err != nil {
+			return err
+		}
+	}
+	if topicID, held := m.held.Load(p.ID()); held && SameID(topicID.([16]byte), p.Topic.ID) {
+		return errHeld
+	}
+	return nil
 }
 
 // openLogs gives new partitions their logs. It creates all that are missing, with one sync, or none of them.

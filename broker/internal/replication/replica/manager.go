@@ -68,6 +68,7 @@ type Manager struct {
 	readConfig ConfigReader
 
 	suspended sync.Map // from logdir.TopicPartition to the cause; see Suspend
+	held      sync.Map // from logdir.TopicPartition to the topic id; see HoldMissing
 	undeleted sync.Map // from logdir.TopicPartition to the topic id; see deleteLater
 	uncopied  sync.Map // its keys are the partitions that have refused an empty follower; see AdmitEmpty
 

@@ -64,7 +64,7 @@ func (m *Manager) checkStop(p *Partition, epoch int32) error {
 	// A full disk must not keep a replica from being deleted, which makes room. Nor must files that are gone already.
 	full := p.stoppedForNow() && m.checkNotLost(p, true) == nil
 	switch applied := p.Leadership().AppliedEpoch; {
-	case errors.Is(p.Err, ErrOtherTopic):
+	case errors.Is(p.Err, ErrOtherTopic), errors.Is(p.Err, errHeld) && epoch == EpochDeleting:
 		return nil // there is no replica
 	case p.Err != nil && !full:
 		return p.StorageError()
