@@ -249,7 +249,7 @@ func (h *Handler) appendPartition(
 		return err
 	}
 	h.noteConverted(req.Request, t, in.Records, appended)
-	h.countTraffic(t, appended, len(in.Records))
+	h.countTraffic(t, appended, in.Records)
 	res.BaseOffset = appended.BaseOffset
 	res.LogAppendTime = -1
 	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
@@ -310,11 +310,16 @@ func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, se
 	}
 }
 
-func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, size int) {
-	if h.config.CountTraffic && appended.LastOffset >= 0 && !appended.Duplicate {
-		t.Traffic.ProducedRecords.Add(appended.LastOffset - appended.BaseOffset + 1)
-		t.Traffic.ProducedBytes.Add(int64(size))
+func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, records []byte) {
+	if !h.config.CountTraffic || appended.LastOffset < 0 || appended.Duplicate {
+		return
 	}
+	count := appended.LastOffset - appended.BaseOffset + 1
+	if t.Config().Restoring {
+		count = countRestored(records)
+	}
+	t.Traffic.ProducedRecords.Add(count)
+	t.Traffic.ProducedBytes.Add(int64(len(records)))
 }
 
 // acknowledge decides whether the response has to wait for an appended batch.

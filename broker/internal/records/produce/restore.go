@@ -60,6 +60,18 @@ func checkRestored(checker *batch.Checker, records []byte, rules batch.Rules) (f
 	}
 }
 
+// countRestored returns the number of records in restored batches, which may span many more offsets.
+func countRestored(records []byte) (count int64) {
+	for {
+		h, err := batch.ReadHeader(records)
+		if err != nil || h.Size() > len(records) {
+			return count
+		}
+		count += int64(h.Count)
+		records = records[h.Size():]
+	}
+}
+
 // maxRestoredOffset leaves room for more records than can ever be written.
 const maxRestoredOffset = 1 << 62
 

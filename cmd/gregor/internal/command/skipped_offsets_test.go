@@ -126,6 +126,7 @@ func TestSkippedOffsetsAreNotRecords(t *testing.T) {
 		{"explain group g", "deleted 4 records"},
 		{"archive restore t " + archive + " --as again", "0-500000004 5 "},
 		{"topic describe again", "again 1 1 5 "},
+		{metrics, `gregor_topic_produced_records_total{topic="again"} 5 `},
 	} {
 		run := gregor.Run
 		if strings.HasPrefix(row.ask, "http:") {
