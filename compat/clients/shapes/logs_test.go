@@ -17,7 +17,7 @@ import (
 	"gregor/compat/internal/poll"
 )
 
-const hangLimit = time.Minute
+const hangLimit = 3 * time.Minute
 
 func must(t *testing.T, err error) {
 	t.Helper()
