@@ -22,6 +22,9 @@ func recoverCommand(s streams) *cobra.Command {
 		Long: `Makes a stopped node the only voter of a cluster that has lost most of its
 nodes for good. The other nodes then join it again, with or without their data.
 
+With a continuous backup, gregor backup restore may keep more. Give this command
+the node's settings, and it begins by comparing the node with the bucket.
+
 Changes that had not reached this node are lost. Stop all nodes, run the command
 with --dry-run on each one that still has its data, and recover the one whose
 last entry has the highest term and, among those, the highest index.

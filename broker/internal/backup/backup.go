@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 )
@@ -41,9 +42,15 @@ func (b *Backup) At() time.Time {
 	return b.Time
 }
 
-// IsKnownTo reports false if the metadata is older than the backup.
+// IsKnownTo reports false if the metadata is older than the backup. It only reads the tree.
 func (b *Backup) IsKnownTo(ctx context.Context, tree meta.Tree) (bool, error) {
-	number, _, err := readNumber(ctx, tree)
+	if err := metatree.Sync(ctx, tree); err != nil {
+		return false, err
+	}
+	number, _, err := getNumber(ctx, tree)
+	if errors.Is(err, meta.ErrNoNode) {
+		err = nil
+	}
 	return b.number <= number, err
 }
 

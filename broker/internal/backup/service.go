@@ -274,7 +274,7 @@ func (s *Service) findNewest(ctx context.Context) (found listing, last int64, ve
 	}
 	if found.newest() > last {
 		return found, 0, 0, fmt.Errorf("the bucket has backup %d, which is newer than this cluster's metadata (backup %d); use it "+
-			"with gregor backup restore, or delete the folder %s from the bucket to back up this cluster instead",
+			"with gregor backup restore, or move the folder %s out of the bucket to back up this cluster instead",
 			found.newest(), last, Prefix)
 	}
 	return found, last, version, nil

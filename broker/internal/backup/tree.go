@@ -128,10 +128,15 @@ func readNumber(ctx context.Context, tree meta.Tree) (number int64, version int3
 	if err := metatree.Sync(ctx, tree); err != nil {
 		return 0, 0, err
 	}
-	data, version, err := tree.Get(ctx, NumberNode)
+	number, version, err = getNumber(ctx, tree)
 	if errors.Is(err, meta.ErrNoNode) {
 		return 0, 0, metatree.Ensure(ctx, tree, NumberNode, encodeNumber(0))
 	}
+	return number, version, err
+}
+
+func getNumber(ctx context.Context, tree meta.Tree) (number int64, version int32, err error) {
+	data, version, err := tree.Get(ctx, NumberNode)
 	if err == nil {
 		number, err = strconv.ParseInt(string(data), 10, 64)
 	}

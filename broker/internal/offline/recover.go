@@ -41,7 +41,11 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(out, plan.Describe()); err != nil {
+	compared, err := compareWithBackup(ctx, conf, plan)
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintln(out, compared.verdict+plan.Describe()); err != nil {
 		return err
 	}
 	if err := confirm(); err != nil {
@@ -52,7 +56,7 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 		return err
 	}
 	_, err = fmt.Fprintf(out, "This node is now the only voter. Its old metadata is kept in %s. Next:\n%s",
-		aside, plan.NextSteps())
+		aside, plan.NextSteps()+compared.steps)
 	return err
 }
 

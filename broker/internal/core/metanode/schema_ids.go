@@ -14,10 +14,15 @@ import (
 
 // The metadata keeps the highest schema id of each context. Records may carry an id although the registry's topic has
 // no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is new. The registry
-// stays above these ids, and a mirror or a restore raises them.
+// stays above these ids. Whatever goes on from metadata that may be behind raises all of them: a restore, the failover
+// of a mirror and the recovery of a quorum.
 
 // SchemaIDsPath has a node for each context.
 const SchemaIDsPath = "/gregor/retired-schema-ids"
+
+// AnySchemaContext has an id that every context stays above, because lost metadata may have had further contexts. The
+// names of real ones begin with a dot.
+const AnySchemaContext = "*"
 
 const (
 	defaultContext = "."
@@ -33,13 +38,19 @@ func SchemaIDPath(schemaContext string) string {
 // SchemaIDBeyond returns an id that a registry which was last seen at id has not reached.
 func SchemaIDBeyond(id int32) int32 { return int32(min(int64(id)+schemaIDJump, math.MaxInt32)) }
 
-// SchemaIDs returns the highest ids by context. It always has the default context.
+// RecoveredSchemaID is SchemaIDBeyond for the recovery of a quorum. A recovered cluster may store no backups, and then
+// be given up for a restore. So its ids begin halfway between those of two restores.
+func RecoveredSchemaID(id int32) int32 {
+	return int32(min(int64(SchemaIDBeyond(id))+schemaIDJump/2, math.MaxInt32))
+}
+
+// SchemaIDs returns the highest ids by context. It always has the default context and AnySchemaContext.
 func SchemaIDs(ctx context.Context, tree meta.Tree) (map[string]int32, error) {
 	names, err := tree.Children(ctx, SchemaIDsPath)
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return nil, err
 	}
-	highest := map[string]int32{defaultContext: 0}
+	highest := map[string]int32{defaultContext: 0, AnySchemaContext: 0}
 	for _, name := range names {
 		schemaContext, err := hex.DecodeString(name)
 		if err != nil {
@@ -50,6 +61,12 @@ func SchemaIDs(ctx context.Context, tree meta.Tree) (map[string]int32, error) {
 		}
 	}
 	return highest, nil
+}
+
+// SchemaID returns the highest id of one context, or 0.
+func SchemaID(ctx context.Context, tree meta.Tree, schemaContext string) (int32, error) {
+	id, _, err := readSchemaID(ctx, tree, SchemaIDPath(schemaContext))
+	return id, err
 }
 
 // readSchemaID returns the version -1 for a node that does not exist.

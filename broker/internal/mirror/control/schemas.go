@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,7 +14,6 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/broker/internal/registry/model"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/protocol/mirrorapi"
 )
@@ -184,7 +184,7 @@ func (w *worker) skipSchemaIDs(ctx context.Context, topics []topic) error {
 	if err != nil {
 		return err
 	}
-	if unread != nil && len(highest) == 1 && highest[model.DefaultContext] == 0 { // no round has stored an id either
+	if unread != nil && slices.Max(slices.Collect(maps.Values(highest))) == 0 { // no round has stored an id either
 		return refuse("the highest schema id is not known, so ids could be reused (%v); try again, or name the topics "+
 			"other than %s", unread, systemtopic.Schemas)
 	}

@@ -3,8 +3,9 @@
 // [Prepare] and [Plan.Execute] run on one stopped survivor. They start the next generation of the quorum from that
 // node's whole log, with it as the only voter. The lost nodes may have committed more, so:
 //
-//   - The controller epoch, leader epochs, producer ids and broker epochs jump past all that can have been given out.
-//     Other counters, such as versions and sequential names, live only in the memory of brokers, which all restart.
+//   - The controller epoch, leader epochs, producer ids, schema ids and broker epochs jump past all that can have been
+//     given out. Other counters, such as versions and sequential names, live only in the memory of brokers, which all
+//     restart.
 //   - The survivor becomes the only member of each ISR that it is in. Another member may have left the ISR unseen, and
 //     must not become the leader by returning first.
 //

@@ -71,6 +71,12 @@ func Prepare(ctx context.Context, disk Disk) (*Plan, error) {
 	return p, nil
 }
 
+// ClusterID returns that of the survivor's cluster.
+func (p *Plan) ClusterID() string { return p.old.Identity.Quorum.Cluster }
+
+// Metadata returns the recovered metadata, for reading.
+func (p *Plan) Metadata() meta.Tree { return p.old.Machine.ReadOnly() }
+
 // Execute replaces the quorum directory, atomically, and returns where the old one is kept.
 func (p *Plan) Execute() (aside string, err error) {
 	id, directory := p.old.Identity, store.NewDirectoryID()
@@ -89,6 +95,7 @@ func (p *Plan) rewrite(ctx context.Context, replicas []logdir.Found) error {
 	return errors.Join(
 		edit(ctx, m, meta.ControllerEpochPath, raiseControllerEpoch),
 		edit(ctx, m, meta.ProducerIDBlockPath, SkipProducerIDs),
+		p.skipOwnSchemaIDs(ctx),
 		p.rewritePartitions(ctx, replicas),
 		writeOrigin(ctx, m, p.old),
 	)

@@ -3,8 +3,6 @@ package recovery
 import (
 	"fmt"
 	"strings"
-
-	"gregor/log/logdir"
 )
 
 const warning = `
@@ -41,15 +39,15 @@ func (p *Plan) Describe() string {
 	b.WriteString(warning)
 	if len(p.behind) > 0 {
 		fmt.Fprintf(&b, "  - The newest records of these partitions, where this node is not in sync, unless\n"+
-			"    an in-sync node returns with its data: %s\n", list(p.behind))
+			"    an in-sync node returns with its data: %s\n", List(p.behind))
 	}
 	if len(p.absent) > 0 {
 		fmt.Fprintf(&b, "  - All records of these partitions, which this node does not have, unless another\n"+
-			"    node returns with them: %s\n", list(p.absent))
+			"    node returns with them: %s\n", List(p.absent))
 	}
 	if len(p.unlisted) > 0 {
 		fmt.Fprintf(&b, "\nThe metadata does not assign these partitions to this node, so its next start\n"+
-			"renames their directories to *-stray: %s\n", list(p.unlisted))
+			"renames their directories to *-stray: %s\n", List(p.unlisted))
 	}
 	return b.String()
 }
@@ -74,14 +72,15 @@ func (p *Plan) NextSteps() string {
 	return b.String()
 }
 
-func list(partitions []logdir.TopicPartition) string {
+// List names the first of some partitions or topics.
+func List[T any](items []T) string {
 	const shown = 10
 	var names []string
-	for _, p := range partitions[:min(len(partitions), shown)] {
-		names = append(names, p.String())
+	for _, item := range items[:min(len(items), shown)] {
+		names = append(names, fmt.Sprint(item))
 	}
-	if len(partitions) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(partitions)-shown)
+	if len(items) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(items)-shown)
 	}
 	return strings.Join(names, ", ")
 }

@@ -23,7 +23,11 @@ func (i IDs) Next(ctx context.Context, schemaContext string) (int32, error) {
 	if _, err := i.read(ctx, schemaContext); err != nil { // a mirror may have raised it
 		return 0, err
 	}
-	return i.state.NextID(schemaContext, i.saved[schemaContext])
+	floor, err := metanode.SchemaID(ctx, i.store.config.Metadata, metanode.AnySchemaContext) // read has synced the tree
+	if err != nil {
+		return 0, unavailable("the cluster's metadata cannot be read: %v", err)
+	}
+	return i.state.NextID(schemaContext, max(floor, i.saved[schemaContext]))
 }
 
 // Retire sees to it that Next stays above id, on any broker.

@@ -12,7 +12,9 @@ import (
 // SkipIDs retires the ids that may have been given out since a backup was made, because restored records may carry them.
 // It changes nodes, which is the metadata of that backup by path.
 func SkipIDs(nodes map[string][]byte, state *model.State) error {
-	highest := map[string]int32{metanode.SchemaIDPath(model.DefaultContext): 0}
+	highest := map[string]int32{
+		metanode.SchemaIDPath(model.DefaultContext): 0, metanode.SchemaIDPath(metanode.AnySchemaContext): 0,
+	}
 	for schemaContext, id := range state.Highest() {
 		highest[metanode.SchemaIDPath(schemaContext)] = id
 	}
