@@ -12,7 +12,8 @@ func (b *Broker) answerBackupQuestions(_ context.Context, s *services) error {
 	answers := backupapi.New(backupapi.Config{
 		Store: s.tiered.bucket, Backups: s.tiered.backups, Catalog: b.replicas.Catalog(), Settings: b.conf,
 		Tree: b.store.Tree, Questions: s.inspection.questions, Cluster: adminrelay.Cluster, Audit: b.audit,
-		Now: b.clock.Now,
+		Now: b.clock.Now, Groups: s.coordinators.groups, Shares: s.coordinators.shareState,
+		Deliveries: s.records.deliveryState, RaiseEpochs: s.controlPlane.topics.RaiseEpochs,
 	})
 	b.onStop(answers.Stop)
 	s.inspection.tiered.BackupAge = answers.Age

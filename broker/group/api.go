@@ -119,7 +119,7 @@ type Commit struct {
 	MemberID   string
 	InstanceID *string
 	Generation int32
-	Version    int16 // of the request
+	Version    int16 // of the request; negative for the coordinator's own commit, which members do not prevent
 	Offsets    []PartitionOffset
 }
 

@@ -33,6 +33,8 @@ func (g *Group) checkCommit(s *step, c *Commit) *kerr.Error {
 		return missingForCommit(c, knowsMissingGroups)
 	case c.Generation < 0 && g.state == Empty:
 		return nil // a consumer that assigns itself, or an admin
+	case c.Version < 0:
+		return nil
 	case c.Generation < 0 && c.MemberID == "" && instance == "":
 		return kerr.UnknownMemberID
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"strconv"
 	"time"
@@ -24,12 +25,17 @@ func lastingSettings() map[string]string {
 }
 
 // passingSettings admit whatever the original topic has admitted. They are removed when the restore is complete.
-func passingSettings() map[string]string {
+func (r *Restore) passingSettings() map[string]string {
 	unlimited := strconv.Itoa(math.MaxInt64)
-	return map[string]string{
+	settings := map[string]string{
 		RestoringKey: "true", "max.message.bytes": strconv.Itoa(math.MaxInt32),
 		"message.timestamp.before.max.ms": unlimited, "message.timestamp.after.max.ms": unlimited,
 	}
+	if r.Hidden {
+		settings["gregor.read.enabled"] = "false"
+		settings["message.timestamp.type"] = "CreateTime" // delayed delivery could not be turned on again with it
+	}
+	return settings
 }
 
 // Restore makes a new topic whose records have given offsets. Only gregor allows that.
@@ -37,9 +43,14 @@ type Restore struct {
 	Cluster Cluster
 	Topic   string
 	Timeout time.Duration // of one attempt to write
+	// Hidden keeps clients from seeing the topic until Finish. Only a broker can fill such a topic.
+	Hidden bool
 
 	id [16]byte
 }
+
+// ID returns that of the topic, once it is created.
+func (r *Restore) ID() [16]byte { return r.id }
 
 // Validate returns the error that Create would.
 func (r *Restore) Validate(ctx context.Context, partitions int, replicas int16) error {
@@ -55,10 +66,10 @@ func (r *Restore) Create(ctx context.Context, partitions int, replicas int16) (e
 
 func (r *Restore) create(ctx context.Context, partitions int, replicas int16, validateOnly bool) (id [16]byte, _ error) {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: r.Topic, NumPartitions: int32(partitions), ReplicationFactor: replicas}
-	for _, settings := range []map[string]string{lastingSettings(), passingSettings()} {
-		for key, value := range settings {
-			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-		}
+	settings := lastingSettings()
+	maps.Copy(settings, r.passingSettings())
+	for key, value := range settings {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics, req.ValidateOnly = []kmsg.CreateTopicsRequestTopic{topic}, validateOnly
@@ -70,6 +81,9 @@ func (r *Restore) create(ctx context.Context, partitions int, replicas int16, va
 		err = ResponseError(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
 	}
 	switch {
+	case errors.Is(err, kerr.TopicAlreadyExists) && r.Hidden:
+		return id, fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as. "+
+			"If a client has created it again after its deletion, stop that client and delete the topic first", r.Topic)
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return id, fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as",
 			r.Topic)
@@ -82,7 +96,7 @@ func (r *Restore) create(ctx context.Context, partitions int, replicas int16, va
 // Finish makes it an ordinary topic.
 func (r *Restore) Finish(ctx context.Context) error {
 	topic := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: r.Topic}
-	for key := range passingSettings() {
+	for key := range r.passingSettings() {
 		topic.Configs = append(topic.Configs,
 			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}

@@ -10,6 +10,8 @@ const (
 	// RestoreTopic has a broker make a new topic from one of a moment. The first result describes the old topic, and the
 	// others say how far the new one is.
 	RestoreTopic Question[BackupTask, BackupProgress] = "backup.restore"
+	// PrepareDeletion asks any broker which of some topics the backup can bring back after their deletion.
+	PrepareDeletion Question[PlannedDeletion, RestorePoint] = "backup.prepare_deletion"
 	// ContinuesCluster asks any broker whether its cluster was restored without a loss from the one with an id.
 	ContinuesCluster Question[string, bool] = "backup.continues"
 )
@@ -31,6 +33,20 @@ type BackupStatus struct {
 	// segments there. Both have only topics that the user may describe.
 	NotCovered   []string `json:"topics_not_covered,omitempty"`
 	OnlySegments []string `json:"topics_with_only_segments,omitempty"`
+}
+
+// PlannedDeletion names topics that are about to be deleted.
+type PlannedDeletion struct {
+	Topics []string `json:"topics"`
+	// Store asks for a new moment, so that the backup has the last records and positions.
+	Store bool `json:"store,omitempty"`
+}
+
+// RestorePoint is the newest moment, and those of the topics that the backup covers and the user may delete.
+type RestorePoint struct {
+	Topics []string  `json:"topics,omitempty"`
+	Moment time.Time `json:"moment,omitzero"`
+	Stale  bool      `json:"stale,omitempty"` // no new moment could be stored
 }
 
 // BackupTask names work that outlasts a request. It is sent to the same broker again and again, until that is done.
@@ -61,6 +77,13 @@ type BackupResult struct {
 	Verdict  *BackupVerdict  `json:"verdict,omitempty"`
 	Topic    *BackupTopic    `json:"topic,omitempty"`
 	Restored *BackupRestored `json:"restored,omitempty"`
+	Readers  *BackupReaders  `json:"readers,omitempty"`
+}
+
+// BackupReaders says what becomes of the readers of a topic that gets its old name.
+type BackupReaders struct {
+	Groups   []string `json:"groups,omitempty"` // those that get their positions back
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // BackupRestored is what a partition of the new topic has so far. The partitions come in order.

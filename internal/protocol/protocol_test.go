@@ -36,6 +36,7 @@ func TestNamesAndBytes(t *testing.T) {
 		exchange(t, Search), exchange(t, SearchFiltered), exchange(t, Scrub), exchange(t, PreviewAccess),
 		exchange(t, ConfirmHanging), exchange(t, CompareCredentials),
 		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
+		exchange(t, PrepareDeletion),
 		exchange(t, DescribeMoves), exchange(t, OrderMoves),
 		exchange(t, ListQueues), exchange(t, GroupBacklog), exchange(t, AcceptLoss),
 		exchange(t, ListRepairs), exchange(t, DecideRepair), exchange(t, ReadSetAside), exchange(t, CheckReplicated),

@@ -69,6 +69,13 @@ func (s *Service) flush(ctx context.Context) error {
 	return nil
 }
 
+// StoreMoment has the controller store a moment now. Status then has its time.
+func (s *Service) StoreMoment(ctx context.Context) error {
+	caller := s.config.Asking.Self()
+	_, err := relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{})
+	return err
+}
+
 func (s *Service) warnOfIncomplete(cause error) {
 	s.config.Logger.Warn(incompleteAdvice, "complete_until", s.Status().Newest, "error", cause)
 }

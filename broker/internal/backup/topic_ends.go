@@ -5,15 +5,25 @@ import (
 	"strings"
 
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
 )
 
-// HighestEnds returns how far the partitions of a deleted topic have got in b or in a later moment. Later topics with
+// Reached is what readers may have seen of a deleted topic.
+type Reached struct {
+	Ends        map[int32]int64
+	LeaderEpoch int32 // the highest of any partition
+}
+
+// ReachedBy returns how far the partitions of a deleted topic have got in b or in a later moment. Later topics with
 // the same name count too, because readers know a topic by its name. Moments that cannot be read are left out.
-func (b *Backup) HighestEnds(ctx context.Context, store objectstore.Store, topic string) (map[int32]int64, error) {
-	o, ends := objects{store}, map[int32]int64{}
+func (b *Backup) ReachedBy(ctx context.Context, store objectstore.Store, topic string) (*Reached, error) {
+	o, reached := objects{store}, &Reached{Ends: map[int32]int64{}}
 	note := func(from *Backup) {
 		for p, l := range from.Partitions.OfTopic(topic) {
-			ends[p.Index] = max(ends[p.Index], l.To)
+			reached.Ends[p.Index] = max(reached.Ends[p.Index], l.To)
+			if state, err := meta.DecodePartitionState(from.Tree[meta.PartitionStatePath(topic, p.Index)]); err == nil {
+				reached.LeaderEpoch = max(reached.LeaderEpoch, state.LeaderEpoch)
+			}
 		}
 	}
 	note(b)
@@ -42,7 +52,7 @@ func (b *Backup) HighestEnds(ctx context.Context, store objectstore.Store, topic
 			break
 		}
 	}
-	return ends, nil
+	return reached, nil
 }
 
 // lastOfEachTree returns the numbers above a given one after which the metadata may have changed, the newest first.

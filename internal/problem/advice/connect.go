@@ -20,7 +20,7 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`group accept-loss`, `queue (?:create|list|describe|delete|replay)`, `quota set`,
 		`acl (?:denied|explain)`, `config (?:show|describe|delete)`,
 		`backup (?:status|verify)`, `debug bundle`, `partitions list`, `perf consume`, `stats(?: live| offsets| topics)?`,
-		`apply`, `archive restore`, `find`, `restore --topic=\S+ --as=\S+`,
+		`apply`, `archive restore`, `find`, `restore --topic=\S+(?: --as=\S+| --at \S+)`,
 	}
 	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'(?:\\''[^']*')*|usage: gregor|` +
 		`\bgregor (?:(?:topic|cluster|security|backup|data) )??(?:` + strings.Join(commands, "|") + `)\b` +

@@ -1,5 +1,5 @@
 // Package backupapi answers what the commands ask about the backup: its status, whether its objects are there, and the
-// restore of one topic. It only reads the store, so users need no credentials for that.
+// restore of one topic with the positions of its readers. It only reads the store, so users need no credentials for that.
 //
 // Locks: Service.mu, a leaf.
 //

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/admin"
@@ -21,7 +20,8 @@ const (
 )
 
 // topicRestorer creates a topic with the user's rights, and fills it for a user who may write to it. The broker's own
-// rights only serve to trim the new topic and to remove its temporary settings. No existing topic is touched.
+// rights only serve to prepare the new topic, and to store positions that the user may change. No existing topic is
+// touched.
 type topicRestorer struct {
 	topicReader
 	config *Config
@@ -47,6 +47,7 @@ func (s *Service) answerRestore(ctx context.Context, req api.Request, asked prot
 func (r *topicRestorer) run(ctx context.Context, t *task) error {
 	r.task = t
 	target := admin.Restore{Cluster: r.config.Cluster(r.user), Topic: r.asked.As, Timeout: writeTimeout}
+	target.Hidden = r.asked.As == r.asked.Topic
 	if err := target.Validate(ctx, 1, -1); err != nil { // before the long download
 		return err
 	}
@@ -56,7 +57,10 @@ func (r *topicRestorer) run(ctx context.Context, t *task) error {
 	case len(r.topic.Missing) > 0 && !r.asked.AcceptMissing:
 		return errors.New("records are missing, so nothing was created; name another time with --at, or add --accept-missing")
 	case r.asked.DryRun:
-		return target.Validate(ctx, len(r.topic.Partitions), r.topic.Replicas)
+		if err := target.Validate(ctx, len(r.topic.Partitions), r.topic.Replicas); err != nil || !target.Hidden {
+			return err
+		}
+		return r.emit(ctx, protocol.BackupResult{Readers: r.planReaders()})
 	}
 	if err := target.Create(ctx, len(r.topic.Partitions), r.topic.Replicas); err != nil {
 		return err
@@ -71,6 +75,11 @@ func (r *topicRestorer) run(ctx context.Context, t *task) error {
 		if err := r.fill(ctx, target.Copier(p.plan.Index), p); err != nil {
 			r.backups.ReportDamage(ctx, err)
 			return fmt.Errorf("partition %s: %w", p.plan.Partition, err)
+		}
+	}
+	if target.Hidden {
+		if err := r.resumeReaders(ctx, newTopic{Name: target.Topic, ID: target.ID()}); err != nil {
+			return err
 		}
 	}
 	return target.Finish(ctx)
@@ -94,8 +103,8 @@ func (r *topicRestorer) fill(ctx context.Context, c *admin.Copier, p *partitionR
 	if err != nil {
 		return err
 	}
-	if r.used != nil {
-		if err := c.Skip(ctx, seed.Beyond(r.used[p.plan.Index])); err != nil {
+	if r.reached != nil {
+		if err := c.Skip(ctx, r.nextOffset(p.plan.Index)); err != nil {
 			return err
 		}
 	}

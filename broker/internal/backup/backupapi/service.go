@@ -10,11 +10,14 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/backup"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/tiered/objectstore"
@@ -34,6 +37,12 @@ type Config struct {
 	Cluster   func(relay.Caller) admin.Cluster
 	Audit     *audit.Log
 	Now       func() time.Time
+
+	// These let the readers of a deleted topic continue.
+	Groups      *groupcoord.Coordinator
+	Shares      *sharecoord.Client
+	Deliveries  *deliverystate.Store
+	RaiseEpochs func(context.Context, *replica.Topic, int32) error // see topics.Admin
 }
 
 // Service answers the questions.
@@ -53,6 +62,9 @@ func New(c Config) *Service {
 	relay.AnswerWaiting(c.Questions, protocol.VerifyBackup, s.answerVerify)
 	relay.AnswerWaiting(c.Questions, protocol.RestoreTopic, s.answerRestore)
 	relay.Answer(c.Questions, protocol.ContinuesCluster, s.answerContinues)
+	relay.AnswerWaiting(c.Questions, protocol.PrepareDeletion, s.prepareDeletion)
+	relay.AnswerBrokers(c.Questions, epochQuestion, s.raiseEpochs)
+	relay.AnswerBrokers(c.Questions, groupQuestion, s.restoreGroup)
 	return s
 }
 

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
+	"gregor/broker/internal/backup/seed"
 	"gregor/broker/meta"
 	"gregor/internal/protocol"
 )
@@ -27,7 +28,10 @@ type topicReader struct {
 	topic      protocol.BackupTopic
 	partitions []*partitionReader
 	faulty     map[extents.Pack]bool // nil until a pack cannot be read
-	used       map[int32]int64       // the ends that readers may have reached; nil unless the topic gets its old name
+
+	// These are nil unless the topic gets its old name.
+	reached   *backup.Reached
+	positions *positions
 }
 
 func (r *topicReader) verify(ctx context.Context) error {
@@ -54,9 +58,10 @@ func (r *topicReader) verify(ctx context.Context) error {
 		return err
 	}
 	if r.asked.As == r.asked.Topic {
-		if r.used, err = b.HighestEnds(ctx, r.store, r.asked.Topic); err != nil {
+		if r.reached, err = b.ReachedBy(ctx, r.store, r.asked.Topic); err != nil {
 			return err
 		}
+		r.positions = r.readPositions(ctx, b)
 	}
 	return r.emit(ctx, protocol.BackupResult{Topic: &r.topic})
 }
@@ -121,4 +126,9 @@ func (r *topicReader) plan(ctx context.Context, b *backup.Backup) error {
 		r.total.Add(2 * (plan.End - plan.Start))
 	}
 	return nil
+}
+
+// nextOffset returns that of the first new record in a partition of a topic that gets its old name.
+func (r *topicReader) nextOffset(partition int32) int64 {
+	return seed.Beyond(r.reached.Ends[partition])
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/batch"
 )
 
@@ -21,8 +22,7 @@ func (p *plan) replayState(ctx context.Context) error {
 		if systemtopic.Named(part.Topic) == nil || part.Stored == nil {
 			continue
 		}
-		r := &replay{start: part.Start, last: map[string]placed{}, open: map[int64][]placed{}}
-		r.keepAll = part.Topic == systemtopic.ShareState // an update does not replace the one before
+		r := newReplay(part.Topic, part.Start)
 		replays[part] = r
 		targets = append(targets, extents.Target{Extents: part.Stored.Extents, Write: r.write})
 	}
@@ -40,6 +40,30 @@ func (p *plan) replayState(ctx context.Context) error {
 	return nil
 }
 
+// ReadState passes the current records of a coordinator's topic in a moment to visit, one partition at a time.
+func ReadState(
+	ctx context.Context, store objectstore.Store, b *backup.Backup, topic string, visit func([]backup.Record) error,
+) (err error) {
+	for p, records := range b.Logs {
+		if p.Topic == topic {
+			err = cmp.Or(err, visit(records))
+		}
+	}
+	for p, l := range b.Partitions.OfTopic(topic) {
+		r := newReplay(topic, l.Start)
+		if failure := extents.Download(ctx, store, []extents.Target{{Extents: l.Extents, Write: r.write}}, nil); failure != nil {
+			err = cmp.Or(err, failure) // the other partitions are still of use
+			continue
+		}
+		var committing []int64
+		if !slices.Contains(b.Moment.Behind, p) { // otherwise its open transactions may be earlier ones
+			committing = b.Moment.Committing
+		}
+		err = cmp.Or(err, visit(r.records(committing)))
+	}
+	return err
+}
+
 // replay collects the committed records of a log.
 type replay struct {
 	start   int64
@@ -49,6 +73,12 @@ type replay struct {
 	all  []placed           // with keepAll
 	last map[string]placed  // otherwise
 	open map[int64][]placed // by producer
+}
+
+func newReplay(topic string, start int64) *replay {
+	r := &replay{start: start, last: map[string]placed{}, open: map[int64][]placed{}}
+	r.keepAll = topic == systemtopic.ShareState // an update does not replace the one before
+	return r
 }
 
 // placed is a record with its offset.

@@ -44,6 +44,23 @@ func (c *Controller) ElectUnclean(ctx context.Context, leader int32, partitions 
 	return t.electLeaders(ctx, partitions, unclean, "unclean election requested"), nil
 }
 
+// RaiseEpochs implements topics.Assigner.
+func (c *Controller) RaiseEpochs(ctx context.Context, epoch int32, partitions []logdir.TopicPartition) ([]error, error) {
+	t, err := c.activeTerm()
+	if err != nil {
+		return nil, err
+	}
+	raise := func(p controller.Partition, _ election.Conditions) (controller.Partition, error) {
+		p.LeaderEpoch = max(p.LeaderEpoch, epoch)
+		return p, nil
+	}
+	requests := make([]*request, len(partitions))
+	for i, id := range partitions {
+		requests[i] = &request{TopicPartition: id, reason: "topic restored", rule: raise}
+	}
+	return t.submit(ctx, requests), nil
+}
+
 func preferred(logdir.TopicPartition) rule { return election.Preferred }
 
 // electLeaders returns a result for each partition. Those that need no election cost no reading of the tree.

@@ -15,6 +15,8 @@ type Assigner interface {
 	Elect(ctx context.Context, unclean bool, partitions []logdir.TopicPartition) ([]error, error)
 	// ElectUnclean is an unclean election of the given broker's replicas.
 	ElectUnclean(ctx context.Context, leader int32, partitions []logdir.TopicPartition) ([]error, error)
+	// RaiseEpochs gives partitions at least the given leader epoch, and keeps their leaders.
+	RaiseEpochs(ctx context.Context, epoch int32, partitions []logdir.TopicPartition) ([]error, error)
 	// Reassign starts reassignments, or cancels those whose Replicas are nil. With keepFactor, it rejects a change of
 	// the replication factor.
 	Reassign(ctx context.Context, wanted []meta.Reassignment, keepFactor bool) ([]error, error)

@@ -115,6 +115,7 @@ func (c *Coordinator) Routes() []api.Route {
 func (c *Coordinator) Observer() replica.Observer {
 	o := c.Runtime.Observer()
 	o.PartitionsChanged = c.topics.invalidate
+	o.ConfigChanged = c.topics.configChanged
 	dropShards := o.TopicRemoved
 	o.TopicRemoved = func(t *replica.Topic, deleted bool) {
 		dropShards(t, deleted)

@@ -34,19 +34,28 @@ func (c *Coordinator) StartCopiedShares(ctx context.Context, id string, starts m
 		}
 		offsets = append(offsets, sharegroup.Offsets{Topic: t, ByPartition: byPartition})
 	}
+	return c.startShares(ctx, id, offsets, &shareOperation{create: true})
+}
+
+// startShares completes op so that it sets the offsets, runs it and waits for it.
+func (c *Coordinator) startShares(ctx context.Context, id string, offsets []sharegroup.Offsets, op *shareOperation) error {
 	p, unavailable := c.findForChange(id)
 	if unavailable != nil {
 		return unavailable
 	}
 	result := make(copyResult, 1)
-	op := &shareOperation{waiter: result, create: true}
+	op.waiter = result
 	op.begin = func(g *shareGroup, at group.Instant) sharegroup.Effects { return g.AlterOffsets(at, offsets) }
 	op.finish = func(m *machine, _ group.Instant, call *sharegroup.Call, o sharegroup.Outcome) group.Effects {
 		return m.update(group.Effects{Replies: []group.Reply{{To: result, Err: firstFailure(call, o)}}})
 	}
 	p.Event(id, op.run)
+	return result.await(ctx)
+}
+
+func (c copyResult) await(ctx context.Context) error {
 	select {
-	case err := <-result:
+	case err := <-c:
 		if err != nil {
 			return err
 		}

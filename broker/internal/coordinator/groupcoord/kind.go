@@ -83,6 +83,14 @@ type modernMembership struct {
 	m *machine
 }
 
+// AdmitCommit implements group.Membership.
+func (g modernMembership) AdmitCommit(at group.Instant, c *group.Commit, transactional bool) *kerr.Error {
+	if c.Version == ownCommit && g.kind() != shareKind {
+		return nil
+	}
+	return g.modernGroup.AdmitCommit(at, c, transactional)
+}
+
 // CommitsUndone implements group.Membership. A modern group exists without offsets.
 func (modernMembership) CommitsUndone() {}
 

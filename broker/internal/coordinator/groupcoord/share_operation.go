@@ -20,6 +20,8 @@ const maxQueuedOperations = 16
 type shareOperation struct {
 	waiter group.Waiter
 	create bool // the group need not exist
+	// withMembers is for a topic that no member can have been assigned.
+	withMembers bool
 	// reject makes the response for an error. It is nil for DeleteGroups, whose reply is only a code.
 	reject func(error) kmsg.Response
 	// begin is the event, for a group that is idle.
@@ -53,7 +55,11 @@ func standardError(err *kerr.Error) error { return kafkaerr.New(err, "%s", err.D
 func (op *shareOperation) run(m *machine, at group.Instant) group.Effects {
 	done := false
 	e, err := m.shareEvent(op.create, func(g *shareGroup) group.Effects {
-		switch err := g.CheckIdle(); {
+		err := g.CheckIdle()
+		if op.withMembers {
+			err = g.CheckNoCall()
+		}
+		switch {
 		case err == kerr.CoordinatorLoadInProgress && len(g.call.queued) < maxQueuedOperations:
 			g.call.queued = append(g.call.queued, op)
 			return group.Effects{}

@@ -65,6 +65,16 @@ func (c *topicCache) invalidate(t *replica.Topic) {
 	c.changes.Add(1)
 }
 
+// configChanged looks for a topic that is no longer hidden. A cached one was visible already.
+func (c *topicCache) configChanged(t *replica.Topic) {
+	c.mu.RLock()
+	cached := c.byName[t.Name] != nil
+	c.mu.RUnlock()
+	if !cached {
+		c.invalidate(t)
+	}
+}
+
 // Topic returns a topic, or nil if it is not known. The result must not be changed.
 func (c *topicCache) Topic(name string) *assignor.Topic {
 	c.mu.RLock()
@@ -84,7 +94,7 @@ func (c *topicCache) Topic(name string) *assignor.Topic {
 // read converts a topic of the catalog. c.mu must be held.
 func (c *topicCache) read(name string) *assignor.Topic {
 	source := c.catalog.ByName(name)
-	if source == nil || source.ID == [16]byte{} {
+	if source == nil || source.ID == [16]byte{} || source.Hidden() {
 		return nil
 	}
 	partitions := source.Announced()

@@ -6,7 +6,7 @@ import (
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
-// The calls in this file are for a mirror link. They use the stored epochs, so they fence no leader.
+// The calls in this file are for a mirror link or a restore. They use the stored epochs, so they fence no leader.
 
 // ReadStates returns the states of initialized share-partitions with their batches. It blocks like Initialize.
 func (c *Client) ReadStates(ctx context.Context, keys []sharestate.Key) ([]sharestate.State, error) {

@@ -50,7 +50,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, t := range h.Catalog.All() {
-			if announced(t) && req.May(api.Describe, api.Topic(t.Name)) {
+			if announced(t) && !hiddenFrom(req, t) && req.May(api.Describe, api.Topic(t.Name)) {
 				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t, away))
 			}
 		}
@@ -139,7 +139,7 @@ func (h *Handlers) metadataTopic(
 	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
 	if in.TopicID != [16]byte{} {
 		t := h.Catalog.ByID(in.TopicID)
-		if !announced(t) {
+		if !announced(t) || hiddenFrom(req, t) {
 			return failure(kerr.UnknownTopicID)
 		}
 		if err := req.CheckTopicID(api.Describe, t.Name, t.ID); err != nil {
@@ -163,11 +163,19 @@ func (h *Handlers) metadataTopic(
 	if !announced(t) {
 		return failure(kerr.UnknownTopicOrPartition)
 	}
+	if hiddenFrom(req, t) {
+		return failure(kerr.LeaderNotAvailable)
+	}
 	return h.describeTopic(req, r, t, away)
 }
 
 // announced reports whether clients may be told of a topic, which may be nil.
 func announced(t *replica.Topic) bool { return t != nil && len(t.Announced()) > 0 }
+
+// hiddenFrom exempts the broker that fills a hidden topic, and the command that deletes an unfinished one.
+func hiddenFrom(req api.Request, t *replica.Topic) bool {
+	return t.Hidden() && !req.FromBroker && req.Conn.SoftwareName != peers.SoftwareName
+}
 
 // unreachable returns the error code for a partition whose leader has no endpoint on the client's listener.
 func unreachable(version int16) int16 {

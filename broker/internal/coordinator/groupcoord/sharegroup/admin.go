@@ -21,10 +21,15 @@ type Offsets struct {
 // CheckIdle returns nil if the group may be changed by AlterOffsets, DeleteOffsets or DeleteAllOffsets. Otherwise it
 // returns NON_EMPTY_GROUP, or COORDINATOR_LOAD_IN_PROGRESS until the call in progress is done.
 func (g *Group) CheckIdle() *kerr.Error {
-	switch {
-	case len(g.members) > 0:
+	if len(g.members) > 0 {
 		return kerr.NonEmptyGroup
-	case g.call != nil:
+	}
+	return g.CheckNoCall()
+}
+
+// CheckNoCall is enough for AlterOffsets of a topic that is hidden from the members.
+func (g *Group) CheckNoCall() *kerr.Error {
+	if g.call != nil {
 		return kerr.CoordinatorLoadInProgress
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -24,6 +25,7 @@ type backupRestorer struct {
 	options FromBackup
 	old     *protocol.BackupTopic
 	results []restored // empty until the topic exists
+	groups  []string   // that get their positions back
 }
 
 // Run needs a session that can ask questions.
@@ -53,6 +55,12 @@ func (r *backupRestorer) take(result *protocol.BackupResult) error {
 			r.Warnf("%s", missing)
 		}
 	}
+	if readers := result.Readers; readers != nil {
+		r.groups = readers.Groups
+		for _, warning := range readers.Warnings {
+			r.Warnf("%s", warning)
+		}
+	}
 	if p := result.Restored; p != nil {
 		if n := len(r.results); n > 0 && r.results[n-1].Partition == p.Partition {
 			r.results = r.results[:n-1]
@@ -67,6 +75,9 @@ func (r *backupRestorer) printPlan(page *terminal.Page) {
 	for n, p := range r.old.Partitions {
 		page.Row(n, p.Start, p.End)
 	}
+	if len(r.groups) > 0 {
+		page.Linef("These groups would continue where they were: %s", strings.Join(r.groups, ", "))
+	}
 	page.Linef("Dry run: topic %s can be restored as it was at %s.", r.options.Topic, backup.FormatMoment(r.old.Moment))
 }
 
@@ -76,8 +87,27 @@ func (r *backupRestorer) printResults(page *terminal.Page) {
 		page.Row(p.Topic, p.Partition, p.From, p.Next, p.Records)
 	}
 	page.Linef("These are the records of %s at %s.", r.options.Topic, backup.FormatMoment(r.old.Moment))
+	if len(r.groups) > 0 {
+		page.Linef("These groups continue where they were then: %s", strings.Join(r.groups, ", "))
+	}
 	page.Linef("The new topic has unlimited retention and no compaction.")
 	if len(r.old.Settings) > 0 {
 		page.Linef("The old one had these settings: %s", strings.Join(r.old.Settings, " "))
+	}
+	if r.topic == r.options.Topic {
+		r.adviseSettings(page)
+	}
+}
+
+// adviseSettings leaves the old settings to the user, because their retention may delete the restored records.
+func (r *backupRestorer) adviseSettings(page *terminal.Page) {
+	args := []any{"--topic=" + r.topic}
+	for _, setting := range r.old.Settings {
+		if !strings.HasPrefix(setting, "gregor.mirror") { // only a link can set those
+			args = append(args, setting)
+		}
+	}
+	if len(args) > 1 {
+		page.Advicef("To apply them again, run: %s", advice.Command("config set", args...))
 	}
 }

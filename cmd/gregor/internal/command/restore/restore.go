@@ -34,7 +34,8 @@ The new cluster takes over the bucket, and the old one can no longer write
 there, unless you add --read-only. If the command is interrupted, run it again.
 
 With --topic, it instead has a running cluster read one topic of its backup, and
-write the committed records to a new topic, at their original offsets.`,
+write the committed records to a new topic, at their original offsets. A deleted
+topic that gets its old name also gets back the positions of its groups.`,
 		Example: `  gregor backup restore --config /etc/gregor/server.properties --dry-run
   gregor backup restore file:///mnt/tier --data-dir /var/lib/gregor
   gregor backup restore file:///mnt/tier --at '10 minutes ago'

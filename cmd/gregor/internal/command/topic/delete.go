@@ -11,9 +11,10 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/admin/consequence"
+	"gregor/internal/protocol"
 )
 
 func deleteCommand(s *admin.Session) *cobra.Command {
@@ -27,7 +28,7 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: s.Connection.CompleteTopics,
 	}
 	ifExists := c.Flags().Bool("if-exists", false, "skip topics that do not exist")
-	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
 		names, err := deletable(ctx, s, admin.Unique(args), *ifExists)
 		if err != nil {
 			return err
@@ -40,16 +41,21 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 			return err
 		}
 		subject := terminal.Count(len(names), "topic")
+		covered := askBackup(ctx, s, protocol.PlannedDeletion{Topics: names})
 		return s.Execute(ctx, admin.Change{
 			Plan:         topics,
 			Show:         inventory.Table(topics),
-			Consequences: admin.Consequences(consequence.DeleteTopic),
+			Consequences: deletionConsequences(names, covered.Topics),
 			Question:     "Delete " + subject + " with all records?",
 			Apply: func(ctx context.Context) error {
+				point := storeLastMoment(ctx, s, covered)
 				responses, err := s.Admin.DeleteTopics(ctx, names...)
 				errs := []error{err}
 				for _, r := range responses.Sorted() {
 					errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
+					if r.Err == nil {
+						adviseRestore(s, r.Topic, point)
+					}
 				}
 				if err := errors.Join(errs...); err != nil {
 					return err

@@ -1,0 +1,55 @@
+package topic
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
+	"gregor/internal/protocol"
+)
+
+// askBackup returns no topics if the cluster has no backup or does not answer. Neither holds up a deletion.
+func askBackup(ctx context.Context, s *admin.Session, planned protocol.PlannedDeletion) (point protocol.RestorePoint) {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	_, _ = question.Ask(ctx, s, protocol.PrepareDeletion, planned, &point)
+	return point
+}
+
+// storeLastMoment brings the backup up to date, so that a restore lacks nothing from before the command.
+func storeLastMoment(ctx context.Context, s *admin.Session, known protocol.RestorePoint) protocol.RestorePoint {
+	if len(known.Topics) == 0 {
+		return known
+	}
+	if point := askBackup(ctx, s, protocol.PlannedDeletion{Topics: known.Topics, Store: true}); len(point.Topics) > 0 {
+		return point
+	}
+	known.Stale = true
+	return known
+}
+
+func deletionConsequences(names, covered []string) []consequence.Consequence {
+	all := admin.Consequences(consequence.DeleteTopic)
+	if len(covered) == len(names) {
+		all[0].Text = "the records of a deleted topic are gone for good once they leave the backup"
+	}
+	return all
+}
+
+// adviseRestore writes to standard error, because scripts read the result on standard output.
+func adviseRestore(s *admin.Session, topic string, point protocol.RestorePoint) {
+	if !slices.Contains(point.Topics, topic) {
+		return
+	}
+	at := point.Moment.Add(time.Millisecond - 1).Truncate(time.Millisecond).UTC().Format(time.RFC3339Nano)
+	if point.Stale {
+		s.Warnf("the backup could not be brought up to date, and has nothing of %s from after %s", topic, at)
+	}
+	command := advice.Command("backup restore", "--topic="+topic, "--at", at)
+	fmt.Fprintln(s.Err, "To undo this, run: "+advice.Connect(command, s.ConnectionFlags))
+}
