@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
+	"gregor/log/batch"
 )
 
 // deleteAndRestore undoes the deletion of topic t.
@@ -101,10 +102,13 @@ func TestTopicIsHiddenUntilItIsRestored(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("t", 1, "gregor.restoring", "true", "gregor.read.enabled", "false")
 	kafkatest.WantCode(t, "metadata", c.DescribeTopic("t").ErrorCode, kerr.LeaderNotAvailable)
+	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+	kafkatest.WantCode(t, "a producer with old metadata", c.Produce("t", 0, records).ErrorCode, kerr.NotLeaderForPartition)
 	getsPartitions := s.joinConsumerGroup(b, "g")
 	s.want("an assignment", getsPartitions(), false)
 	c.MustAlter(kmsg.ConfigResourceTypeTopic, "t", kafkatest.Delete("gregor.restoring"), kafkatest.Delete("gregor.read.enabled"))
 	kafkatest.WaitFor(t, getsPartitions)
+	kafkatest.WantCode(t, "its retry", c.Produce("t", 0, records).ErrorCode, nil)
 }
 
 func TestRestoredTopicDeliversNothingAgain(t *testing.T) {

@@ -292,6 +292,9 @@ func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, se
 	if err := p.CheckLeader(); err != nil {
 		return err
 	}
+	if err := checkNotHidden(p.Topic, sender); err != nil {
+		return err
+	}
 	if err := h.checkNotRegistry(p.Topic); err != nil {
 		return err
 	}

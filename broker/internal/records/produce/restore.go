@@ -5,7 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
@@ -17,6 +19,15 @@ import (
 //     the log end. A request that is repeated is therefore refused, and cannot write twice.
 //   - A batch may have offsets but no records, like those that compaction leaves. It stands for what is not restored:
 //     the offsets before the archive, aborted records and transaction markers.
+
+// checkNotHidden makes the producers of a deleted topic retry until its restore is complete. The broker that restores it
+// relays its writes. sender is nil for the broker's own batches.
+func checkNotHidden(t *replica.Topic, sender *api.Request) error {
+	if !t.Hidden() || sender != nil && relay.IsRelayed(*sender) {
+		return nil
+	}
+	return replica.ClosedError(fmt.Sprintf("topic %s is being restored, and takes records when that is complete", t.Name))
+}
 
 // appendRestored checks such a request for one partition, and appends all of it or nothing.
 func (h *Handler) appendRestored(p *replica.Partition, records []byte, noZstd bool) (log.Appended, error) {
