@@ -49,6 +49,8 @@ func adviseRestore(s *admin.Session, topic string, point protocol.RestorePoint) 
 	at := point.Moment.Add(time.Millisecond - 1).Truncate(time.Millisecond).UTC().Format(time.RFC3339Nano)
 	if point.Stale {
 		s.Warnf("the backup could not be brought up to date, and has nothing of %s from after %s", topic, at)
+	} else {
+		fmt.Fprintf(s.Err, "The backup has %s as of %s, without any record that was produced during the deletion.\n", topic, at)
 	}
 	command := advice.Command("backup restore", "--topic="+topic, "--at", at)
 	fmt.Fprintln(s.Err, "To undo this, run: "+advice.Connect(command, s.ConnectionFlags))
