@@ -83,7 +83,8 @@ func (r *Restore) create(ctx context.Context, partitions int, replicas int16, va
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists) && r.Hidden:
 		return id, fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as. "+
-			"If a client has created it again after its deletion, stop that client and delete the topic first", r.Topic)
+			"If a client has created it again after its deletion, stop its producers and consumers and delete the "+
+			"topic first, then repeat this command with the same time", r.Topic)
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return id, fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as",
 			r.Topic)

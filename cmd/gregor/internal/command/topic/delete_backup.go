@@ -47,11 +47,12 @@ func adviseRestore(s *admin.Session, topic string, point protocol.RestorePoint) 
 		return
 	}
 	at := point.Moment.Add(time.Millisecond - 1).Truncate(time.Millisecond).UTC().Format(time.RFC3339Nano)
+	command := advice.Connect(advice.Command("backup restore", "--topic="+topic, "--at", at), s.ConnectionFlags)
 	if point.Stale {
 		s.Warnf("the backup could not be brought up to date, and has nothing of %s from after %s", topic, at)
-	} else {
-		fmt.Fprintf(s.Err, "The backup has %s as of %s, without any record that was produced during the deletion.\n", topic, at)
+		fmt.Fprintln(s.Err, "To undo this if the topic is older than that, run: "+command)
+		return
 	}
-	command := advice.Command("backup restore", "--topic="+topic, "--at", at)
-	fmt.Fprintln(s.Err, "To undo this, run: "+advice.Connect(command, s.ConnectionFlags))
+	fmt.Fprintf(s.Err, "The backup has %s as of %s, without any record that was produced during the deletion.\n", topic, at)
+	fmt.Fprintln(s.Err, "To undo this, run: "+command)
 }
