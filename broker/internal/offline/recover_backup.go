@@ -29,9 +29,11 @@ back. If you recover, backups stop until you move that one out of the bucket.
 	stepsToResume = `
 If gregor backup status then says that the bucket is newer, or that another copy
 has used it, the cluster stores no backups. To resume them once all nodes run:
-  1. Get what you need from the old backup, with gregor backup restore --topic.
-  2. Move the folder gregor-backup out of the bucket.
-  3. Delete the object gregor-store-*.generation there.
+  1. If gregor repair lists partitions_lost, accept it and restart those nodes,
+     so that partitions with one replica are filled from the old backup.
+  2. Get what else you need from it, with gregor backup restore --topic.
+  3. Move the folder gregor-backup out of the bucket.
+  4. Delete the object gregor-store-*.generation there.
 `
 )
 

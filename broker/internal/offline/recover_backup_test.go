@@ -44,10 +44,23 @@ func (s *site) register(b *brokertest.Broker, subject, text string) (id int) {
 	return id
 }
 
+func (s *site) acceptLostPartitions(b *brokertest.Broker) {
+	s.Helper()
+	d := protocol.RepairDecision{Kind: "partitions_lost", Choice: "accept"}
+	for _, item := range askBroker(s, b.Dial(), protocol.ListRepairs, protocol.RepairFilter{Kind: d.Kind}).Items {
+		d.IDs = append(d.IDs, item.ID)
+	}
+	s.want("items", len(d.IDs), 1)
+	s.want("failures", len(askBroker(s, b.Dial(), protocol.DecideRepair, d)), 0)
+}
+
 func TestRecoveryFromANodeThatIsOlderThanTheBackup(t *testing.T) {
 	s := newContinuousSite(t)
 	q := brokertest.StartQuorum(t, 3, s.settings("gregor.registry.listener", "127.0.0.1:0")...)
+	q.CreateTopic("sole", []int32{0})
+	s.put(q.WaitForISR("sole", 0, 0), "sole", "a")
 	s.awaitBackup()
+	kafkatest.WaitFor(t, func() bool { return q.Brokers[2].Topic("sole") != nil })
 	q.Brokers[2].Stop()
 	q.CreateTopic("late", []int32{0, 1})
 	s.put(q.WaitForISR("late", 0, 0, 1), "late", "a")
@@ -64,9 +77,9 @@ func TestRecoveryFromANodeThatIsOlderThanTheBackup(t *testing.T) {
 	s.wantText(s.recoverNode(q.Dirs[2], url+"/unmounted", true), "may keep more", "when the bucket can be read")
 	report := s.recoverNode(q.Dirs[2], url, false)
 	s.want("the report begins with the backup", strings.HasPrefix(report, "A restore would keep more"), true)
-	s.wantText(report, "lacks: _schemas, late", "Move the folder gregor-backup", "gregor-store-*.generation")
+	s.wantText(report, "lacks: _schemas, late", "partitions_lost", "Move the folder gregor-backup", "gregor-store-*.generation")
 
-	q.Dirs[0], q.Dirs[1] = t.TempDir(), t.TempDir()
+	q.Dirs[0], q.Dirs[1] = t.TempDir()+","+t.TempDir(), t.TempDir()
 	q.Start(2)
 	q.Start(0, 1)
 	b := q.Brokers[2]
@@ -75,6 +88,10 @@ func TestRecoveryFromANodeThatIsOlderThanTheBackup(t *testing.T) {
 	s.want("the id in an unknown context is new", s.register(b, ":.unknown:new", `"long"`) > 100_000, true)
 	s.want("the id is beyond the backup's", s.register(b, ":.imported:new", `"long"`) > importedID, true)
 
+	s.acceptLostPartitions(q.Brokers[0])
+	q.Brokers[0].Stop()
+	q.Start(0)
+	s.want("the partition with one replica", s.values(q.WaitForISR("sole", 0, 0), "sole"), "[a]")
 	s.restoreTopic(b, protocol.BackupTask{Topic: "late", As: "late"})
 	s.must(os.Rename(filepath.Join(s.folder, "gregor-backup"), filepath.Join(t.TempDir(), "old")))
 	generations, err := filepath.Glob(filepath.Join(s.folder, "gregor-store-*.generation"))

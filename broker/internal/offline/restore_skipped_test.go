@@ -22,15 +22,19 @@ import (
 func (s *site) restoreTopic(b *brokertest.Broker, task protocol.BackupTask) {
 	c := b.Dial()
 	for progress := (protocol.BackupProgress{}); !progress.Finished; {
-		body, err := json.Marshal(task)
-		req := &peers.QuestionRequest{Name: string(protocol.RestoreTopic), Body: body}
-		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, req)
-		progress = protocol.BackupProgress{}
-		s.must(err, kerr.ErrorForCode(resp.ErrorCode), json.Unmarshal(resp.Body, &progress))
+		progress = askBroker(s, c, protocol.RestoreTopic, task)
 		if progress.Result != nil {
 			task.Received++
 		}
 	}
+}
+
+func askBroker[In, Out any](s *site, c *kafkatest.Client, q protocol.Question[In, Out], in In) (out Out) {
+	s.Helper()
+	body, err := json.Marshal(in)
+	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: string(q), Body: body})
+	s.must(err, kerr.ErrorForCode(resp.ErrorCode), json.Unmarshal(resp.Body, &out))
+	return out
 }
 
 // wantPositionKept deletes all that retention can of topic t, whose last record is before position.
