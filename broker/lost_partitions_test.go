@@ -80,7 +80,8 @@ func TestPartitionsMissingAtTheFirstStartAreReported(t *testing.T) {
 func TestPartitionsThatAnImportMayMissAreNotReported(t *testing.T) {
 	dir, _ := unpack(t, "kafka-2.8.2/2.8.zip")
 	brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "old-0")))
-	_, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}, AllowMissing: true})
+	second := t.TempDir()
+	_, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir, second}, AllowMissing: true})
 	brokertest.Must(t, err)
-	brokertest.Start(t, dir).AwaitUnstuck(problem.PartitionsLost)
+	brokertest.Start(t, dir+","+second).AwaitUnstuck(problem.PartitionsLost)
 }

@@ -110,9 +110,11 @@ func (i *Import) write(ctx context.Context, plan *adopt.Plan, location metadatad
 			return err
 		}
 	}
-	if i.AllowMissing { // in a used directory, checkLostDirectories lets missing partitions start empty
-		if err := metadatadir.RecordIdentity(i.FS, i.Dirs[0], node, adoption.ClusterID); err != nil {
-			return err
+	if i.AllowMissing { // if all directories count as used, missing partitions are neither held nor reported
+		for _, dir := range i.Dirs {
+			if err := metadatadir.RecordIdentity(i.FS, dir, node, adoption.ClusterID); err != nil {
+				return err
+			}
 		}
 	}
 	if err := markIfSettingsLost(i.FS, location, plan); err != nil {
