@@ -1,33 +1,13 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/controlplane/clustertime"
-	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/offline/bootstrap"
-	"gregor/broker/internal/operate/console"
-	"gregor/broker/internal/operate/monitoring"
-	"gregor/broker/internal/quorum"
-	"gregor/broker/internal/records/conversion"
-	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/security/audit"
-	"gregor/broker/internal/server/dynconfig"
-	"gregor/broker/internal/server/listeners"
-	"gregor/broker/internal/server/quotaapi"
-	"gregor/broker/internal/storage/maintenance"
-	"gregor/broker/quota"
 	"gregor/log/vfs"
 	"gregor/wire"
 )
@@ -59,147 +39,106 @@ type Config struct {
 
 // Broker is one Kafka broker.
 type Broker struct {
-	// From Config.
-	conf     *config.Server // the static settings as they were at the start; settings has those in effect
-	options  Config
-	fs       *diskwatch.FS
-	now      func() time.Time // this machine's clock, for logins, logs and durations
-	testHook testhook.Hook
-
-	// Built by New. The parts that only requests and other parts need are built by Start, and are in services.
-	life        *lifecycle
-	loggers     *loggers
-	logger      *slog.Logger
-	audit       *audit.Log
-	checks      health.Checks
-	jobs        *jobs.Supervisor
-	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
-	cluster     *cluster.Cache
-	listeners   *listeners.Set
-	settings    *dynconfig.Manager
-	quotas      *quota.Manager
-	router      *api.Router
-	replicas    *replica.Manager
-	store       *bootstrap.Store
-	maintenance *maintenance.Manager
-	conversions *conversion.Counter
-	monitor     *monitoring.Server // nil without a metrics listener
-
-	// Built by Start, and closed by closeAll.
-	server *wire.Server
-	quorum *quorum.Node // nil unless gregor.cluster is set
-	http   console.Set
+	// The interface hides the parts from the compiler. Otherwise, every package that names Broker would compile the
+	// methods of all generic types that the parts can reach, which takes seconds.
+	instance interface {
+		Start(ctx context.Context) error
+		Shutdown(ctx context.Context) error
+		Done() <-chan struct{}
+		Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error)
+		Handle(ctx context.Context, req *wire.Request) wire.Reply
+		Addr() string
+		Addrs() (addrs []string)
+		HTTPAddr() string
+		RegistryAddr() string
+		MetricsAddr() string
+		LogDirs() []string
+		DataDir() string
+		ClusterID() string
+		Metadata() string
+		Conversions() []Conversions
+		CleanerStats() CleanerStats
+	}
 }
 
 // New checks the configuration and returns a broker. It opens no file or socket: Start does that.
+//
+//go:noinline
 func New(c Config) (*Broker, error) {
-	layers := append([]config.Layer{{Origin: "settings", Values: c.Settings}}, c.Layers...)
-	conf, report, err := config.NewServer(append(layers, listenerLayer(c.Listener))...)
+	b, err := newInstance(c) // inlining would show this type to the caller's compiler
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(conf.CheckHTTP(), conf.CheckCluster()); err != nil {
-		return nil, err
-	}
-	b := &Broker{
-		conf:     conf,
-		options:  c,
-		fs:       diskwatch.New(cmp.Or(c.FS, vfs.OS()), conf.LogDirs, conf.Disk.StallTimeout),
-		now:      c.Now,
-		testHook: c.TestHook,
-		life:     newLifecycle(),
-	}
-	if b.now == nil {
-		b.now = time.Now
-	}
-	b.loggers = newLoggers(c.Logger)
-	b.logger = b.loggers.Logger(logOfBroker)
-	b.audit = audit.New(b.loggers.Logger(logOfAudit), b.now)
-	b.jobs = jobs.NewSupervisor(b.logger)
-	b.clock = clustertime.New(b.now, conf.InCluster())
-	b.cluster = new(cluster.Cache)
-	b.listeners = listeners.New(listeners.Config{
-		Initial:  conf,
-		Settings: func() *config.Server { return b.settings.Current() },
-		Cluster:  b.cluster,
-		Audit:    b.audit,
-		Jobs:     b.jobs,
-		Logger:   b.logger,
-		Now:      b.now,
-		FS:       b.fs,
-	})
-	b.settings = dynconfig.New(conf, b.listeners, b.jobs, b.logger)
-	b.quotas = quotaapi.NewManager(conf)
-	b.router = api.NewRouter(b.quotas)
-	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
-	b.store = b.newStore()
-	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.jobs, b.logger, b.clock.Now)
-	b.conversions = conversion.NewCounter(b.logger)
-	b.monitor = b.newMonitor()
+	return &Broker{b}, nil
+}
 
-	if n := conf.Defaults.MinInsyncReplicas; n > 1 && !conf.InCluster() {
-		b.logger.Warn("acks=all waits for one replica only: more need a cluster, see gregor.cluster",
-			"min.insync.replicas", n)
-	}
-	for _, n := range report.Grouped() {
-		b.logger.Warn("setting without effect", "key", n.Key, "from", n.Origin, "what", n.Text)
-	}
-	b.settings.LogWarnings(report.Warnings)
-	return b, nil
+// Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
+// an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
+//
+// A node of a cluster waits for a majority of its quorum, or for all listed nodes if the cluster is new. Nodes in one
+// process must therefore be started concurrently.
+func (b *Broker) Start(ctx context.Context) error { return b.instance.Start(ctx) }
+
+// Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
+// seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
+// logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
+// With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx, and fails
+// if the backup lacks records that no other broker is going to store.
+// A Start that has not returned yet is cancelled first.
+func (b *Broker) Shutdown(ctx context.Context) error { return b.instance.Shutdown(ctx) }
+
+// Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster.
+func (b *Broker) Done() <-chan struct{} { return b.instance.Done() }
+
+// Reload replaces the static settings of a running broker with layers, the strongest first as in Config.Layers, and
+// applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
+// them. An invalid value is an error, and then no setting changes.
+//
+// Reload also takes changed files with secrets at once, which otherwise takes about two seconds.
+func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
+	return b.instance.Reload(ctx, layers...)
 }
 
 // Handle implements wire.Handler for a broker that has started.
 func (b *Broker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
-	return b.router.Handle(ctx, req)
+	return b.instance.Handle(ctx, req)
 }
 
 // Addr returns the host:port of the first listener, once Start has returned.
-func (b *Broker) Addr() string {
-	if addrs := b.Addrs(); len(addrs) > 0 {
-		return addrs[0]
-	}
-	return ""
-}
+func (b *Broker) Addr() string { return b.instance.Addr() }
 
 // Addrs returns the host:port of each listener, once Start has returned.
-func (b *Broker) Addrs() (addrs []string) {
-	for _, addr := range b.listeners.Addrs() {
-		addrs = append(addrs, addr.String())
-	}
-	return addrs
-}
+func (b *Broker) Addrs() (addrs []string) { return b.instance.Addrs() }
 
 // HTTPAddr returns the host:port of the web console and the HTTP API, once Start has returned. It is empty unless
 // gregor.http.listener is set.
-func (b *Broker) HTTPAddr() string { return b.http.Console.Addr() }
+func (b *Broker) HTTPAddr() string { return b.instance.HTTPAddr() }
 
 // RegistryAddr returns the host:port of the schema registry, once Start has returned. It is empty unless
 // gregor.registry.listener is set.
-func (b *Broker) RegistryAddr() string { return b.http.Registry.Addr() }
+func (b *Broker) RegistryAddr() string { return b.instance.RegistryAddr() }
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
 // gregor.metrics.listener is set.
-func (b *Broker) MetricsAddr() string {
-	if b.monitor == nil {
-		return ""
-	}
-	return b.monitor.Addr()
-}
+func (b *Broker) MetricsAddr() string { return b.instance.MetricsAddr() }
 
 // LogDirs returns the directories that hold the partitions.
-func (b *Broker) LogDirs() []string { return slices.Clone(b.conf.LogDirs) }
-
-// ClusterID returns the id of the cluster, once Start has returned.
-func (b *Broker) ClusterID() string {
-	if b.store.Controller == nil {
-		return ""
-	}
-	return b.store.Controller.ClusterID()
-}
+func (b *Broker) LogDirs() []string { return b.instance.LogDirs() }
 
 // DataDir returns the directory that holds the broker's metadata, once Start has returned. Before that, it is the first
 // of log.dirs.
-func (b *Broker) DataDir() string { return b.store.DataDir() }
+func (b *Broker) DataDir() string { return b.instance.DataDir() }
+
+// ClusterID returns the id of the cluster, once Start has returned.
+func (b *Broker) ClusterID() string { return b.instance.ClusterID() }
 
 // Metadata says where the topics and settings are: a file, the built-in quorum or ZooKeeper.
-func (b *Broker) Metadata() string { return b.store.Where() }
+func (b *Broker) Metadata() string { return b.instance.Metadata() }
+
+// Conversions lists the client ids that have caused conversions since the start: consumers before Fetch version 4,
+// producers before Produce version 3, and clients of a topic that stores an old format (message.format.version). At
+// most 200 ids are counted separately.
+func (b *Broker) Conversions() []Conversions { return b.instance.Conversions() }
+
+// CleanerStats returns the counters of compaction.
+func (b *Broker) CleanerStats() CleanerStats { return b.instance.CleanerStats() }

@@ -29,12 +29,7 @@ type Override struct {
 	Broker int32  // the ID that it is set for, or -1 for all brokers
 }
 
-// Reload replaces the static settings of a running broker with layers, the strongest first as in Config.Layers, and
-// applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
-// them. An invalid value is an error, and then no setting changes.
-//
-// Reload also takes changed files with secrets at once, which otherwise takes about two seconds.
-func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
+func (b *instance) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
 	layers = append(slices.Clip(layers), listenerLayer(b.options.Listener))
 	if b.quorum != nil {
 		layers = slices.Insert(layers, 0, b.quorum.Settings())

@@ -23,7 +23,7 @@ func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
 
 // checkInput reads what a start reads before it opens anything.
 func (m *MetadataTools) checkInput() securitycheck.Input {
-	b, err := New(Config{Layers: m.Layers})
+	b, err := newInstance(Config{Layers: m.Layers})
 	in := securitycheck.Input{Layers: m.Layers, Refusal: err}
 	if err == nil {
 		in.Declared, in.Refusal = startstate.Read(b.conf)

@@ -16,12 +16,7 @@ import (
 // ErrStarted is returned by a second Start, and by a Start after Shutdown.
 var ErrStarted = errors.New("broker was started or shut down before; make a new one")
 
-// Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
-// an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
-//
-// A node of a cluster waits for a majority of its quorum, or for all listed nodes if the cluster is new. Nodes in one
-// process must therefore be started concurrently.
-func (b *Broker) Start(ctx context.Context) error {
+func (b *instance) Start(ctx context.Context) error {
 	if !b.life.started.CompareAndSwap(false, true) {
 		return ErrStarted
 	}
@@ -47,7 +42,7 @@ func (b *Broker) Start(ctx context.Context) error {
 type step func(context.Context, *services) error
 
 // startSteps returns the steps of the start in their order.
-func (b *Broker) startSteps() []step {
+func (b *instance) startSteps() []step {
 	return []step{
 		b.readDeclared,
 
@@ -110,7 +105,7 @@ type services struct {
 }
 
 // listen binds the listeners. Clients can connect from here on, but their requests wait for serve.
-func (b *Broker) listen(ctx context.Context, s *services) error {
+func (b *instance) listen(ctx context.Context, s *services) error {
 	if err := b.listeners.Open(ctx, b.server, b.store.Controller, b.conf.InCluster()); err != nil {
 		return err
 	}
@@ -121,7 +116,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 }
 
 // serve lets requests in, and starts the background work that must wait until the broker has joined its cluster.
-func (b *Broker) serve(_ context.Context, s *services) error {
+func (b *instance) serve(_ context.Context, s *services) error {
 	s.records.delivery.Start()
 	b.onStop(b.replicas.RetryFailures(b.jobs, membership.LogFailureReporter(b.store.Events)))
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
@@ -144,7 +139,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 }
 
 // reportProgress tells health checks and Config.Progress what the start is doing.
-func (b *Broker) reportProgress(activity string) {
+func (b *instance) reportProgress(activity string) {
 	if b.monitor != nil {
 		b.monitor.Starting(activity)
 	}

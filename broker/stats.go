@@ -12,10 +12,7 @@ type Conversions struct {
 	Version int16
 }
 
-// Conversions lists the client ids that have caused conversions since the start: consumers before Fetch version 4,
-// producers before Produce version 3, and clients of a topic that stores an old format (message.format.version). At
-// most 200 ids are counted separately.
-func (b *Broker) Conversions() []Conversions {
+func (b *instance) Conversions() []Conversions {
 	all := []Conversions{}
 	for _, s := range b.conversions.Stats() {
 		all = append(all, Conversions(s))
@@ -37,5 +34,4 @@ type CleanerStats struct {
 	LargestIndex   int64 // size in bytes of the largest key index
 }
 
-// CleanerStats returns the counters of compaction.
-func (b *Broker) CleanerStats() CleanerStats { return CleanerStats(b.maintenance.CleanerStats()) }
+func (b *instance) CleanerStats() CleanerStats { return CleanerStats(b.maintenance.CleanerStats()) }

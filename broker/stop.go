@@ -38,18 +38,11 @@ func newLifecycle() *lifecycle {
 
 // onStop adds functions that are called when the broker stops or fails to start. They are called in reverse order,
 // after the last request of a client and before the logs are closed.
-func (b *Broker) onStop(stops ...func()) { b.life.stops = append(b.life.stops, stops...) }
+func (b *instance) onStop(stops ...func()) { b.life.stops = append(b.life.stops, stops...) }
 
-// Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster.
-func (b *Broker) Done() <-chan struct{} { return b.life.done }
+func (b *instance) Done() <-chan struct{} { return b.life.done }
 
-// Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
-// seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
-// logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
-// With a continuous backup it stores a last moment, for which a single broker outlasts a deadline of ctx, and fails
-// if the backup lacks records that no other broker is going to store.
-// A Start that has not returned yet is cancelled first.
-func (b *Broker) Shutdown(ctx context.Context) error {
+func (b *instance) Shutdown(ctx context.Context) error {
 	return b.shutdown(ctx, func(dirs *logdir.Set) error {
 		if err := dirs.Close(); err != nil {
 			return err
@@ -60,7 +53,7 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 }
 
 // kill implements testhook.Kill.
-func (b *Broker) kill() error {
+func (b *instance) kill() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if b.quorum != nil {
@@ -76,7 +69,7 @@ func (b *Broker) kill() error {
 	return err
 }
 
-func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) error {
+func (b *instance) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) error {
 	b.life.beginStop()
 	if b.life.started.CompareAndSwap(false, true) { // no Start after this
 		close(b.life.startEnded)
@@ -87,7 +80,7 @@ func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error
 }
 
 // stopWithQuorum ends the broker's service with its node, because it would serve metadata that no longer changes.
-func (b *Broker) stopWithQuorum() {
+func (b *instance) stopWithQuorum() {
 	switch broken, cause := b.quorum.AwaitEnd(); {
 	case broken:
 		b.halt(cause)
@@ -99,7 +92,7 @@ func (b *Broker) stopWithQuorum() {
 }
 
 // halt closes everything but the health checks, which report the cause until Shutdown.
-func (b *Broker) halt(cause error) {
+func (b *instance) halt(cause error) {
 	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; "+
 		"repair the cause and restart it, or start it on an empty directory", "dir", b.DataDir(), "error", cause)
 	if b.monitor != nil {
@@ -109,7 +102,7 @@ func (b *Broker) halt(cause error) {
 }
 
 // stopNow skips the controlled shutdown, which needs the metadata. The others move the leaders once the port is closed.
-func (b *Broker) stopNow() {
+func (b *instance) stopNow() {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
@@ -118,7 +111,7 @@ func (b *Broker) stopNow() {
 }
 
 // stopServing closes everything but the listener for metrics and health checks.
-func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
+func (b *instance) stopServing(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
 	b.life.stop.Do(func() {
 		if b.monitor != nil {
 			b.monitor.Detach() // not ready from here on
@@ -133,21 +126,21 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 	return err
 }
 
-func (b *Broker) finish() {
+func (b *instance) finish() {
 	b.life.end.Do(func() {
 		b.closeMonitor()
 		close(b.life.done)
 	})
 }
 
-func (b *Broker) closeMonitor() {
+func (b *instance) closeMonitor() {
 	if b.monitor != nil {
 		b.monitor.Close()
 	}
 }
 
 // closeAll closes whatever is open, from the connections down to the disk, and returns the first error.
-func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error) (first error) {
+func (b *instance) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error) (first error) {
 	keep := func(what string, err error) {
 		if err != nil && first == nil {
 			first = fmt.Errorf("%s: %w", what, err)
@@ -184,7 +177,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	return first
 }
 
-func (b *Broker) stopServices() {
+func (b *instance) stopServices() {
 	for _, stop := range slices.Backward(b.life.stops) {
 		stop()
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // startClusterwide lets every broker serve every administrative request, and respond when all have applied it.
-func (b *Broker) startClusterwide(_ context.Context, s *services) error {
+func (b *instance) startClusterwide(_ context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
 	if !inCluster {
 		return nil

@@ -39,7 +39,7 @@ type controlPlaneParts struct {
 
 // startControlPlane starts the cluster's clock and serves the requests that change topics. The active controller and
 // the membership are built by startReplication.
-func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
+func (b *instance) startControlPlane(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
 		b.compareClocks()
 	}
@@ -73,7 +73,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 }
 
 // compareClocks starts to read the clocks of the other brokers.
-func (b *Broker) compareClocks() {
+func (b *instance) compareClocks() {
 	client := b.newPeerClient()
 	b.onStop(func() { client.Close() })
 	b.onStop(b.clock.Compare(clustertime.Peers{
@@ -86,7 +86,7 @@ func (b *Broker) compareClocks() {
 }
 
 // knownBrokers returns the brokers that have a replica or belong to the quorum, whether they run or not.
-func (b *Broker) knownBrokers() []int32 {
+func (b *instance) knownBrokers() []int32 {
 	found := make(map[int32]struct{})
 	for _, t := range b.replicas.Catalog().All() {
 		for _, p := range t.Partitions() {
@@ -102,7 +102,7 @@ func (b *Broker) knownBrokers() []int32 {
 }
 
 // newActiveController serves the requests from the controller, and those to it for when this broker is elected.
-func (b *Broker) newActiveController(
+func (b *instance) newActiveController(
 	session metatree.Tree, fence *controlapi.Fence, s *services,
 ) *activecontroller.Controller {
 	active := activecontroller.New(activecontroller.Config{
@@ -127,7 +127,7 @@ func (b *Broker) newActiveController(
 }
 
 // connectController lets the active controller carry out changes of topics, and tells it of what may need an election.
-func (b *Broker) connectController(active *activecontroller.Controller, s *services) {
+func (b *instance) connectController(active *activecontroller.Controller, s *services) {
 	s.controlPlane.active = active
 	s.controlPlane.topics.SetAnnouncer(active)
 	s.controlPlane.topics.SetAssigner(active)
@@ -146,7 +146,7 @@ func (b *Broker) connectController(active *activecontroller.Controller, s *servi
 }
 
 // newMember returns the broker's membership in its cluster, which begins with joinCluster.
-func (b *Broker) newMember(
+func (b *instance) newMember(
 	session metatree.Tree, fence *controlapi.Fence, active *activecontroller.Controller, repairer *repair.Repairer,
 	s *services,
 ) *membership.Member {
@@ -192,7 +192,7 @@ func (b *Broker) newMember(
 
 // joinCluster registers the broker, unless it is a single one. Clients that connect meanwhile wait, because a broker
 // that is about to become the controller would reject their requests.
-func (b *Broker) joinCluster(ctx context.Context, s *services) error {
+func (b *instance) joinCluster(ctx context.Context, s *services) error {
 	member := s.controlPlane.member
 	if member == nil {
 		return nil
@@ -216,7 +216,7 @@ func (b *Broker) joinCluster(ctx context.Context, s *services) error {
 }
 
 // clusterTest returns which parts of the cluster a test plays itself. Outside tests, it is the zero value.
-func (b *Broker) clusterTest() (test testhook.Cluster) {
+func (b *instance) clusterTest() (test testhook.Cluster) {
 	b.testHook.Visit(&test)
 	return test
 }

@@ -19,7 +19,7 @@ type coordinatorParts struct {
 }
 
 // startCoordinators starts the coordinators of share state, groups and transactions, and serves FindCoordinator.
-func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
+func (b *instance) startCoordinators(ctx context.Context, s *services) error {
 	s.coordinators.runtime = coordinator.Config{
 		Catalog:        b.replicas.Catalog(),
 		Jobs:           b.jobs,
@@ -54,7 +54,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 }
 
 // startShareCoordinator also makes the client through which groups and share fetches store their state.
-func (b *Broker) startShareCoordinator(s *services) *sharecoord.Coordinator {
+func (b *instance) startShareCoordinator(s *services) *sharecoord.Coordinator {
 	local := sharecoord.New(sharecoord.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree})
 	b.replicas.Observe(local.Observer())
 	local.Start()
@@ -71,7 +71,7 @@ func (b *Broker) startShareCoordinator(s *services) *sharecoord.Coordinator {
 }
 
 // startGroupsAndTransactions starts two coordinators that need each other for the offsets that transactions commit.
-func (b *Broker) startGroupsAndTransactions(s *services) {
+func (b *instance) startGroupsAndTransactions(s *services) {
 	txns := txncoord.New(txncoord.Config{
 		Config:              s.coordinators.runtime,
 		Settings:            b.settings.Current,

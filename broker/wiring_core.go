@@ -6,19 +6,19 @@ import (
 )
 
 // newPeerClient returns a client with connections of its own to the other brokers. The caller closes it.
-func (b *Broker) newPeerClient() cluster.Client {
+func (b *instance) newPeerClient() cluster.Client {
 	return cluster.NewClient(b.cluster, b.listeners.Dialer("gregor"))
 }
 
 // newPeerPool returns a client for concurrent requests to other brokers. It is closed after the parts that start later.
-func (b *Broker) newPeerPool() cluster.Client {
+func (b *instance) newPeerPool() cluster.Client {
 	pool := cluster.Concurrent(b.newPeerClient)
 	b.onStop(func() { pool.Close() })
 	return pool
 }
 
 // newRelay returns a registry that asks other brokers over connections of its own.
-func (b *Broker) newRelay() *relay.Registry {
+func (b *instance) newRelay() *relay.Registry {
 	return relay.New(relay.Config{
 		Router:    b.router,
 		Quotas:    b.quotas,

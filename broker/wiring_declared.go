@@ -18,13 +18,13 @@ type declaredParts struct {
 }
 
 // readDeclared ends the start for a bad file before anything is opened.
-func (b *Broker) readDeclared(_ context.Context, s *services) (err error) {
+func (b *instance) readDeclared(_ context.Context, s *services) (err error) {
 	s.declared.state, err = startstate.Read(b.conf)
 	return err
 }
 
 // nextDeclared reads the state that the next start would apply. While the file is bad, the state of this start stands in.
-func (b *Broker) nextDeclared(s *services) func() *declared.State {
+func (b *instance) nextDeclared(s *services) func() *declared.State {
 	atStart := s.declared.state
 	return func() *declared.State {
 		state, _ := startstate.Read(b.conf)
@@ -33,7 +33,7 @@ func (b *Broker) nextDeclared(s *services) func() *declared.State {
 }
 
 // mayLogIn counts the users that are about to be created, so that a file can declare the first super user.
-func (b *Broker) mayLogIn(s *services) func(user string) bool {
+func (b *instance) mayLogIn(s *services) func(user string) bool {
 	state := s.declared.state
 	return func(user string) bool {
 		return b.listeners.SASL().MayLogIn(user) || state != nil && state.SetsPassword(user)
@@ -42,7 +42,7 @@ func (b *Broker) mayLogIn(s *services) func(user string) bool {
 
 // applyDeclared lets a single broker apply its state before any client can create a topic with the defaults. If the state
 // is refused, a new broker does not start. One that has topics serves them, and reports the problem.
-func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
+func (b *instance) applyDeclared(ctx context.Context, s *services) error {
 	state := s.declared.state
 	if state == nil {
 		return nil
@@ -72,7 +72,7 @@ func (b *Broker) applyDeclared(ctx context.Context, s *services) error {
 }
 
 // awaitDeclared delays the end of the start, but not serve: the nodes of a cluster need each other to apply their state.
-func (b *Broker) awaitDeclared(ctx context.Context, s *services) error {
+func (b *instance) awaitDeclared(ctx context.Context, s *services) error {
 	if s.declared.applier == nil {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // startMirror builds what copies topics from other clusters. It does nothing until a link exists.
-func (b *Broker) startMirror(ctx context.Context, s *services) error {
+func (b *instance) startMirror(ctx context.Context, s *services) error {
 	keys := bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
 	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)

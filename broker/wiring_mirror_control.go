@@ -10,7 +10,7 @@ import (
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
-func (b *Broker) startMirrorControl(_ context.Context, s *services) error {
+func (b *instance) startMirrorControl(_ context.Context, s *services) error {
 	asking := b.newRelay() // with its own connections, so that no search in the console delays a stop
 	stores := &progress.Stores{
 		Catalog:       b.replicas.Catalog(),

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/problem"
 )
 
-func (b *Broker) newStore() *bootstrap.Store {
+func (b *instance) newStore() *bootstrap.Store {
 	return bootstrap.New(bootstrap.Config{
 		Initial:    b.conf,
 		Settings:   b.settings,
@@ -29,7 +29,7 @@ func (b *Broker) newStore() *bootstrap.Store {
 }
 
 // openStore opens the metadata and recovers the logs. A node of the built-in quorum joins it first.
-func (b *Broker) openStore(ctx context.Context, _ *services) error {
+func (b *instance) openStore(ctx context.Context, _ *services) error {
 	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
 		return err
 	}

@@ -27,14 +27,14 @@ type inspectionParts struct {
 }
 
 // newMonitor returns nil if there is no metrics listener.
-func (b *Broker) newMonitor() *monitoring.Server {
+func (b *instance) newMonitor() *monitoring.Server {
 	if b.conf.MetricsListener == "" {
 		return nil
 	}
 	return monitoring.New(b.monitorConfig())
 }
 
-func (b *Broker) monitorConfig() monitoring.Config {
+func (b *instance) monitorConfig() monitoring.Config {
 	return monitoring.Config{
 		Address:   b.conf.MetricsListener,
 		MaxSeries: int(b.conf.MetricsMaxSeries),
@@ -45,18 +45,18 @@ func (b *Broker) monitorConfig() monitoring.Config {
 }
 
 // openMonitor binds the listener for metrics and health checks, if there is one.
-func (b *Broker) openMonitor(context.Context, *services) error {
+func (b *instance) openMonitor(ctx context.Context, _ *services) error {
 	if b.monitor == nil {
 		return nil
 	}
-	return b.monitor.Listen()
+	return b.monitor.Listen(ctx, b.listeners.Hosts())
 }
 
 // countsTraffic reports whether anything reads the traffic counters of topics.
-func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.Address != "" }
+func (b *instance) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.Address != "" }
 
 // startInspection answers what the console, the commands and other brokers ask.
-func (b *Broker) startInspection(ctx context.Context, s *services) error {
+func (b *instance) startInspection(ctx context.Context, s *services) error {
 	questions := b.newRelay()
 	b.router.Add(questions.Routes()...)
 	s.inspection.tiered = &remotelog.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
@@ -122,7 +122,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 }
 
 // watchBacklog reports queues in trouble, and unread records that retention deletes. serve starts the watcher.
-func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *unfinished.Watcher {
+func (b *instance) watchBacklog(s *services, questions *relay.Registry) *unfinished.Watcher {
 	watcher := unfinished.NewWatcher(questions, unfinished.WatcherConfig{
 		NodeID:      b.store.NodeID,
 		Tree:        b.store.Tree,
@@ -144,7 +144,7 @@ func (b *Broker) watchBacklog(s *services, questions *relay.Registry) *unfinishe
 
 // openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be
 // open, since they read these certificates with their own.
-func (b *Broker) openHTTP(s *services) error {
+func (b *instance) openHTTP(s *services) error {
 	return b.http.Open(b.settings.Subscribe, console.Config{
 		Settings:     b.settings.Current,
 		Network:      b.listeners.Hosts(),
@@ -159,21 +159,21 @@ func (b *Broker) openHTTP(s *services) error {
 }
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.
-func (b *Broker) attachMonitor(s *services) {
+func (b *instance) attachMonitor(s *services) {
 	if b.monitor != nil {
 		b.monitor.Attach(b.metricSources(s))
 	}
 }
 
 // metricsText returns the metrics for a debug bundle, which needs no metrics listener.
-func (b *Broker) metricsText(ctx context.Context, s *services) string {
+func (b *instance) metricsText(ctx context.Context, s *services) string {
 	if b.monitor != nil {
 		return b.monitor.Text(ctx)
 	}
 	return monitoring.TextOnce(ctx, b.monitorConfig(), b.metricSources(s))
 }
 
-func (b *Broker) metricSources(s *services) monitoring.Sources {
+func (b *instance) metricSources(s *services) monitoring.Sources {
 	groups, txns := s.coordinators.groups, s.coordinators.txns
 	return monitoring.Sources{
 		Catalog:       b.replicas.Catalog(),

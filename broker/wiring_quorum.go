@@ -12,7 +12,7 @@ import (
 	"gregor/internal/problem"
 )
 
-func (b *Broker) newQuorum() *quorum.Node {
+func (b *instance) newQuorum() *quorum.Node {
 	return quorum.New(quorum.Config{
 		Gate: link.GateConfig{
 			Router:    b.router,
@@ -32,7 +32,7 @@ func (b *Broker) newQuorum() *quorum.Node {
 }
 
 // joinQuorum implements bootstrap.JoinQuorum.
-func (b *Broker) joinQuorum(ctx context.Context) (*quorum.Node, error) {
+func (b *instance) joinQuorum(ctx context.Context) (*quorum.Node, error) {
 	b.reportProgress("looking for the other nodes")
 	if err := b.quorum.Start(ctx, b.server); err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (b *Broker) joinQuorum(ctx context.Context) (*quorum.Node, error) {
 }
 
 // startQuorumAdmin serves the requests that describe and change the built-in quorum, and adds its health check.
-func (b *Broker) startQuorumAdmin(context.Context, *services) error {
+func (b *instance) startQuorumAdmin(context.Context, *services) error {
 	if !b.conf.InCluster() {
 		b.router.Add(admin.SingleBrokerRoute(b.store.NodeID, b.now))
 	}
@@ -66,7 +66,7 @@ func (b *Broker) startQuorumAdmin(context.Context, *services) error {
 }
 
 // quorumStatus returns the source of the metrics and the console, or nil without the built-in quorum.
-func (b *Broker) quorumStatus() func() roster.Status {
+func (b *instance) quorumStatus() func() roster.Status {
 	if b.quorum == nil {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (b *Broker) quorumStatus() func() roster.Status {
 
 // startingUntil returns by when the controller should have told this broker who leads. It matters only on the built-in
 // quorum, where the requests that have waited for the start are all served before that.
-func (b *Broker) startingUntil() time.Time {
+func (b *instance) startingUntil() time.Time {
 	if b.quorum == nil {
 		return time.Time{}
 	}

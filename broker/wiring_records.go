@@ -30,7 +30,7 @@ type recordParts struct {
 }
 
 // startRecords serves the requests that write and read records.
-func (b *Broker) startRecords(ctx context.Context, s *services) error {
+func (b *instance) startRecords(ctx context.Context, s *services) error {
 	s.records.produce = b.serveProduce(s)
 	b.serveFetch(s)
 	s.records.losses = unfinished.NewCounters(b.logger)
@@ -43,7 +43,7 @@ func (b *Broker) startRecords(ctx context.Context, s *services) error {
 	return nil
 }
 
-func (b *Broker) serveProduce(s *services) *produce.Handler {
+func (b *instance) serveProduce(s *services) *produce.Handler {
 	handler := produce.New(produce.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),
@@ -60,7 +60,7 @@ func (b *Broker) serveProduce(s *services) *produce.Handler {
 	return handler
 }
 
-func (b *Broker) serveFetch(s *services) {
+func (b *instance) serveFetch(s *services) {
 	handler := fetch.New(fetch.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),
@@ -76,7 +76,7 @@ func (b *Broker) serveFetch(s *services) {
 }
 
 // serveLogOffsets serves the requests about offsets, two of which also carry questions between brokers.
-func (b *Broker) serveLogOffsets(s *services) {
+func (b *instance) serveLogOffsets(s *services) {
 	catalog := b.replicas.Catalog()
 	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetentionOf, b.logger)
 	handler.Workspace, handler.Settings = workspace.For(b.conf), b.settings.Current
@@ -86,7 +86,7 @@ func (b *Broker) serveLogOffsets(s *services) {
 
 // startDeadLetters starts the writer of the share groups' dead-letter topics. It has connections of its own, so that a
 // slow topic does not hold up the coordinators' requests.
-func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
+func (b *instance) startDeadLetters(s *services) *deadletter.Writer {
 	writer := deadletter.New(deadletter.Config{
 		Cluster:     b.cluster,
 		Catalog:     b.replicas.Catalog(),
@@ -106,7 +106,7 @@ func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
 }
 
 // serveShareFetch serves ShareFetch and ShareAcknowledge.
-func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
+func (b *instance) serveShareFetch(s *services) *sharefetch.Handler {
 	handler := sharefetch.New(sharefetch.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),
@@ -126,7 +126,7 @@ func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
 }
 
 // trackUnfinished tells retention how far the groups of gregor.retention.groups have come. serve starts the tracker.
-func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
+func (b *instance) trackUnfinished(s *services) *unfinished.Tracker {
 	tracker := unfinished.NewTracker(unfinished.TrackerConfig{
 		Catalog:     b.replicas.Catalog(),
 		Groups:      s.coordinators.groups,
@@ -144,7 +144,7 @@ func (b *Broker) trackUnfinished(s *services) *unfinished.Tracker {
 }
 
 // newDelivery returns the engine of delayed delivery, which serve starts, and the store of its progress.
-func (b *Broker) newDelivery(s *services) (*delivery.Engine, *deliverystate.Store) {
+func (b *instance) newDelivery(s *services) (*delivery.Engine, *deliverystate.Store) {
 	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
 	// progress.
 	self, peers := b.newRelay().Self, b.newPeerPool()
@@ -179,6 +179,6 @@ func (b *Broker) newDelivery(s *services) (*delivery.Engine, *deliverystate.Stor
 }
 
 // leaderHints returns what a handler needs to tell a client where a partition's new leader is.
-func (b *Broker) leaderHints() leaderhint.Brokers {
+func (b *instance) leaderHints() leaderhint.Brokers {
 	return leaderhint.Brokers{Self: b.store.NodeID, Node: b.listeners.Node}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // startRegistry starts the schema registry, if it has a listener.
-func (b *Broker) startRegistry(_ context.Context, s *services) error {
+func (b *instance) startRegistry(_ context.Context, s *services) error {
 	if b.conf.Registry.Address == "" {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // answerRepairs collects what can wait for a person's decision, for gregor repair.
-func (b *Broker) answerRepairs(_ context.Context, s *services) error {
+func (b *instance) answerRepairs(_ context.Context, s *services) error {
 	losses := &repair.DamagedLogs{
 		Settings: b.conf, Replicas: b.replicas, Dirs: b.store.Dirs, Cluster: b.cluster,
 		Repairer: s.replication.repairer, Salvages: &b.life.salvages,

@@ -27,7 +27,7 @@ type replicationParts struct {
 
 // startReplication builds the parts that only a broker in a cluster has. The active controller and the membership are
 // among them, because they and replication depend on each other in turn.
-func (b *Broker) startReplication(_ context.Context, s *services) error {
+func (b *instance) startReplication(_ context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
 	if inCluster {
 		s.replication.heartbeats = b.startHeartbeats(s)
@@ -65,7 +65,7 @@ func (b *Broker) startReplication(_ context.Context, s *services) error {
 }
 
 // startHeartbeats starts to watch the other brokers. It returns nil if heartbeats are turned off.
-func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
+func (b *instance) startHeartbeats(s *services) *liveness.Monitor {
 	dialer := b.listeners.Dialer("")
 	heartbeats := liveness.New(liveness.Config{
 		Cluster:  b.cluster,
@@ -91,7 +91,7 @@ func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 }
 
 // newTransferPreparer gives leader transfers connections of their own, because their requests wait for followers.
-func (b *Broker) newTransferPreparer() activecontroller.PrepareTransfer {
+func (b *instance) newTransferPreparer() activecontroller.PrepareTransfer {
 	client := b.newPeerClient()
 	b.onStop(func() { client.Close() })
 	return func(ctx context.Context, leader int32, partitions []logdir.TopicPartition) error {
@@ -101,7 +101,7 @@ func (b *Broker) newTransferPreparer() activecontroller.PrepareTransfer {
 
 // startISRChanges lets the leaders on this broker change their ISRs. It has a connection of its own to the controller,
 // so that a change never waits behind another request.
-func (b *Broker) startISRChanges(fence *controlapi.Fence, active *activecontroller.Controller, s *services) {
+func (b *instance) startISRChanges(fence *controlapi.Fence, active *activecontroller.Controller, s *services) {
 	sender := isrchange.Start(isrchange.Config{
 		Replicas:    b.replicas,
 		Cluster:     b.cluster,
@@ -116,7 +116,7 @@ func (b *Broker) startISRChanges(fence *controlapi.Fence, active *activecontroll
 	b.onStop(sender.Stop)
 }
 
-func (b *Broker) newRepairer(session metatree.Tree) *repair.Repairer {
+func (b *instance) newRepairer(session metatree.Tree) *repair.Repairer {
 	return repair.New(repair.Config{
 		Ledger:           b.store.Ledger,
 		Tree:             session,
@@ -133,7 +133,7 @@ func (b *Broker) newRepairer(session metatree.Tree) *repair.Repairer {
 }
 
 // startFetchers lets the replicas on this broker follow their leaders.
-func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
+func (b *instance) startFetchers(fence *controlapi.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
 	fetchers := follower.New(follower.Config{
 		NodeID:      b.store.NodeID,
 		BrokerEpoch: fence.BrokerEpoch,

@@ -13,13 +13,13 @@ import (
 )
 
 // watchSecrets comes early in the start, because a node may wait for its cluster until it gets a new secret.
-func (b *Broker) watchSecrets(context.Context, *services) error {
+func (b *instance) watchSecrets(context.Context, *services) error {
 	b.onStop(b.settings.Secrets().Start())
 	return nil
 }
 
 // startSecurity serves logins, and puts the stored users, tokens and ACLs into force.
-func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
+func (b *instance) startSecurity(ctx context.Context, s *services) (err error) {
 	b.router.Add(authn.Routes()...)
 	credentials := &credentialapi.Handlers{
 		Controller: b.store.Controller, Tree: b.store.Tree, Users: s.server.entityConfigs, Audit: b.audit, Logger: b.logger,
@@ -40,7 +40,7 @@ func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
 }
 
 // serveACLs puts the stored ACLs into force. It returns nil if the settings ask for no authorizer.
-func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) {
+func (b *instance) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) {
 	acls, err := authorizer.Start(ctx, authorizer.Config{
 		Settings:    b.settings.Current(),
 		Tree:        b.store.Tree,

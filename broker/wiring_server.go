@@ -41,7 +41,7 @@ type serverParts struct {
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
 // are set by followSettings.
-func (b *Broker) createServer(_ context.Context, s *services) (err error) {
+func (b *instance) createServer(_ context.Context, s *services) (err error) {
 	if b.conf.InCluster() || b.clusterTest().Controlled {
 		b.router.RecognizeBrokers(b.cluster.IsPeer)
 	}
@@ -77,7 +77,7 @@ func (b *Broker) createServer(_ context.Context, s *services) (err error) {
 }
 
 // pace returns how long a listener has to wait before it accepts the next connection.
-func (b *Broker) pace(listener string) time.Duration {
+func (b *instance) pace(listener string) time.Duration {
 	if listeners.Unpaced(b.settings.Current(), listener) {
 		return 0
 	}
@@ -85,7 +85,7 @@ func (b *Broker) pace(listener string) time.Duration {
 }
 
 // loadServerState reads the feature levels and the subscriptions to client metrics, and applies the stored settings.
-func (b *Broker) loadServerState(ctx context.Context, s *services) error {
+func (b *instance) loadServerState(ctx context.Context, s *services) error {
 	s.server.turnAway = turnaway.New(b.server, b.replicas.Catalog(), b.logger)
 	b.testHook.Visit(&s.server.turnAway)
 	featureLevels, err := features.Load(ctx, b.store.Controller, b.conf.ZooKeeper.Connect != "", b.logger)
@@ -105,7 +105,7 @@ func (b *Broker) loadServerState(ctx context.Context, s *services) error {
 }
 
 // followSettings passes changes of settings and topics on to the parts that New and openStore have built.
-func (b *Broker) followSettings() {
+func (b *instance) followSettings() {
 	b.settings.Subscribe(func(s *config.Server) {
 		b.quotas.SetAcceptRates(listeners.AcceptRates(s))
 		b.server.SetLimits(listeners.Limits(s, b.logger))
@@ -120,7 +120,7 @@ func (b *Broker) followSettings() {
 }
 
 // startServer serves the requests for configurations, quotas and discovery.
-func (b *Broker) startServer(ctx context.Context, s *services) error {
+func (b *instance) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
 		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.store.Tree, b.replicas.Catalog(), b.logger)
 		s.server.featureLevels.SetBrokers(s.server.brokerFeatures)
@@ -136,7 +136,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 	return nil
 }
 
-func (b *Broker) newGroupConfig(s *services) *groupconfig.Source {
+func (b *instance) newGroupConfig(s *services) *groupconfig.Source {
 	source := groupconfig.New(b.settings.Current())
 	if b.store.SettingsLost() { // any share group may have been a queue with waiting jobs
 		source.DefaultToEarliest()
@@ -146,7 +146,7 @@ func (b *Broker) newGroupConfig(s *services) *groupconfig.Source {
 	return source
 }
 
-func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
+func (b *instance) serveConfigs(ctx context.Context, s *services) error {
 	clientQuotas, err := quotaapi.Load(ctx, b.store.Controller, b.quotas, b.logger)
 	if err != nil {
 		return err
@@ -186,7 +186,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 	return nil
 }
 
-func (b *Broker) serveDiscovery(s *services) {
+func (b *instance) serveDiscovery(s *services) {
 	versions := &discovery.Versions{
 		ClusterID:      b.ClusterID(),
 		NodeID:         b.store.NodeID,
@@ -226,7 +226,7 @@ func listenerLayer(l net.Listener) config.Layer {
 }
 
 // bind returns Config.Listener for its address, and binds any other.
-func (b *Broker) bind(address string) (net.Listener, error) {
+func (b *instance) bind(address string) (net.Listener, error) {
 	if b.options.Listener != nil && b.options.Listener.Addr().String() == address {
 		return b.options.Listener, nil
 	}

@@ -7,14 +7,14 @@ import (
 )
 
 // newComparer makes retention and compaction keep what any broker of the cluster keeps.
-func (b *Broker) newComparer() *clustersettings.Comparer {
+func (b *instance) newComparer() *clustersettings.Comparer {
 	comparer := clustersettings.New(b.settings.Current, b.clock.Earliest)
 	b.maintenance.SetLongest(comparer.Topic, comparer.WithDeleteWatermark)
 	return comparer
 }
 
 // compareSettings starts to compare the settings with those of the other brokers. Nothing expires before that.
-func (b *Broker) compareSettings(ctx context.Context, s *services) {
+func (b *instance) compareSettings(ctx context.Context, s *services) {
 	b.onStop(s.controlPlane.compared.Start(ctx, clustersettings.Config{
 		NodeID:           b.store.NodeID,
 		Tree:             b.store.Tree,

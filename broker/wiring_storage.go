@@ -26,7 +26,7 @@ type storageParts struct {
 }
 
 // startStorage starts the work on the logs, except retention and compaction, which wait for serve.
-func (b *Broker) startStorage(_ context.Context, s *services) error {
+func (b *instance) startStorage(_ context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	s.storage.disks = b.startDiskGuard(s)
@@ -48,7 +48,7 @@ func (b *Broker) startStorage(_ context.Context, s *services) error {
 }
 
 // createFileWatcher notes which files the broker has opened. They are watched from serve on.
-func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
+func (b *instance) createFileWatcher(_ context.Context, s *services) (err error) {
 	s.storage.files, err = vanished.New(vanished.Config{
 		NodeID:           b.store.NodeID,
 		FS:               b.fs,
@@ -70,7 +70,7 @@ func (b *Broker) createFileWatcher(_ context.Context, s *services) (err error) {
 
 // stopMetadataWrites leaves a single broker running, because its open files may be the last copy of its records. A node
 // of the quorum halts, because the others would count on its votes.
-func (b *Broker) stopMetadataWrites(cause error) {
+func (b *instance) stopMetadataWrites(cause error) {
 	if local, ok := b.store.Tree.(*meta.Local); ok {
 		local.Fail(cause)
 		return
@@ -82,7 +82,7 @@ func (b *Broker) stopMetadataWrites(cause error) {
 }
 
 // startDiskGuard enforces the disk watermarks, and serves the requests about log directories.
-func (b *Broker) startDiskGuard(s *services) *diskspace.Guard {
+func (b *instance) startDiskGuard(s *services) *diskspace.Guard {
 	catalog := b.replicas.Catalog()
 	guard := diskspace.New(diskspace.Config{
 		FS:           b.fs,
@@ -103,7 +103,7 @@ func (b *Broker) startDiskGuard(s *services) *diskspace.Guard {
 }
 
 // startKeyIndexes keeps the indexes of topics with gregor.key.index.
-func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
+func (b *instance) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
 	indexer := keyindex.New(keyindex.Config{
 		FS:       b.fs,
 		Catalog:  b.replicas.Catalog(),
@@ -122,7 +122,7 @@ func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
 }
 
 // startArchiver must come before the start of retention, which would otherwise delete what is not archived.
-func (b *Broker) startArchiver(s *services) *archiver.Archiver {
+func (b *instance) startArchiver(s *services) *archiver.Archiver {
 	a := archiver.Start(archiver.Config{
 		Disabled:       s.tiered.drill,
 		Cluster:        b.ClusterID(),

@@ -30,7 +30,7 @@ type tieredParts struct {
 
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
 // so that gregor backup restore accepts it. An empty node of a cluster may be joining, which only the metadata tells.
-func (b *Broker) openBucket(ctx context.Context, s *services) error {
+func (b *instance) openBucket(ctx context.Context, s *services) error {
 	if !setting.Tiering.Of(b.conf) {
 		return nil
 	}
@@ -56,11 +56,11 @@ func (b *Broker) openBucket(ctx context.Context, s *services) error {
 }
 
 // bucketMayHoldCluster is false for a file that was written for Kafka's plugin, with which gregor has always started.
-func (b *Broker) bucketMayHoldCluster() bool {
+func (b *instance) bucketMayHoldCluster() bool {
 	return !setting.RemoteStore.Of(b.conf).FromPlugin || setting.RemoteBackup.Of(b.conf)
 }
 
-func (b *Broker) hasEmptyDisk() bool {
+func (b *instance) hasEmptyDisk() bool {
 	if metadatadir.First(b.fs, b.conf) != "" {
 		return false
 	}
@@ -68,14 +68,14 @@ func (b *Broker) hasEmptyDisk() bool {
 	return empty
 }
 
-func (b *Broker) reportWaitForBucket(cause error) {
+func (b *instance) reportWaitForBucket(cause error) {
 	b.reportProgress("waiting for the remote store")
 	b.logger.Warn("waiting for the remote store, which may have the data that this empty broker lacks",
 		"store", setting.RemoteStore.Of(b.conf).String(), "error", cause)
 }
 
 // checkDrill finds out whether the broker was restored with --read-only. That holds without tiered storage too.
-func (b *Broker) checkDrill(ctx context.Context, s *services) (err error) {
+func (b *instance) checkDrill(ctx context.Context, s *services) (err error) {
 	s.tiered.drill, err = owner.IsDrill(ctx, b.store.Tree)
 	if err != nil || !s.tiered.drill {
 		return err
@@ -84,7 +84,7 @@ func (b *Broker) checkDrill(ctx context.Context, s *services) (err error) {
 }
 
 // startTiered claims the bucket, and builds the service that serve starts.
-func (b *Broker) startTiered(ctx context.Context, s *services) (err error) {
+func (b *instance) startTiered(ctx context.Context, s *services) (err error) {
 	if s.tiered.bucket == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // startBackup keeps what gregor backup restore needs in the bucket.
-func (b *Broker) startBackup(_ context.Context, s *services) error {
+func (b *instance) startBackup(_ context.Context, s *services) error {
 	if s.tiered.store == nil || s.tiered.drill {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (b *Broker) startBackup(_ context.Context, s *services) error {
 }
 
 // prepareRefill lets the bucket make up for logs that are lost at the start, or short after an unclean election.
-func (b *Broker) prepareRefill(_ context.Context, s *services) error {
+func (b *instance) prepareRefill(_ context.Context, s *services) error {
 	if s.tiered.bucket == nil || !setting.RemoteBackup.Of(b.conf) {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (b *Broker) prepareRefill(_ context.Context, s *services) error {
 }
 
 // restoreIfEmpty does what gregor backup restore would, if the settings ask for it.
-func (b *Broker) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) error {
+func (b *instance) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) error {
 	mode := setting.RestoreIfEmpty.Of(b.conf)
 	if mode == "false" {
 		return nil

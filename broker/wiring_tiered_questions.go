@@ -8,7 +8,7 @@ import (
 )
 
 // answerBackupQuestions also runs without a bucket, so that the commands can say what is missing.
-func (b *Broker) answerBackupQuestions(_ context.Context, s *services) error {
+func (b *instance) answerBackupQuestions(_ context.Context, s *services) error {
 	answers := backupapi.New(backupapi.Config{
 		Store: s.tiered.bucket, Backups: s.tiered.backups, Catalog: b.replicas.Catalog(), Settings: b.conf,
 		Tree: b.store.Tree, Questions: s.inspection.questions, Cluster: adminrelay.Cluster, Audit: b.audit,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/integrity/scrub"
 	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/operate/headerlimit"
@@ -172,9 +172,9 @@ func New(c Config) *Server {
 }
 
 // Listen begins to serve. Until Attach, the broker is live but not ready.
-func (s *Server) Listen() error {
+func (s *Server) Listen(ctx context.Context, n network.Network) error {
 	c := &s.config
-	l, err := net.Listen("tcp", c.Address)
+	l, err := n.Listen(ctx, "tcp", c.Address)
 	if err != nil {
 		return fmt.Errorf("gregor.metrics.listener %s cannot be used; is another process there? %w", c.Address, err)
 	}
