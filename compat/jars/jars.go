@@ -119,7 +119,8 @@ func Java(ctx context.Context, classPath, class string, args ...string) *exec.Cm
 	opts := []string{
 		"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // -noverify, without its warning
-		"-cp", classPath, class,
 	}
+	opts = append(opts, maven.ClassOptions(classPath, class)...)
+	opts = append(opts, class)
 	return exec.CommandContext(ctx, "java", append(opts, args...)...)
 }

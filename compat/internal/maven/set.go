@@ -20,6 +20,9 @@ const (
 	serialCollector = "-XX:+UseSerialGC"
 )
 
+// classesFolder holds, in the cache, the output of Compile.
+const classesFolder = "classes"
+
 // Set is a group of jars that is fetched and put on the class path together.
 type Set struct {
 	Name      string   // folder name in the cache
@@ -95,7 +98,7 @@ func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
 	}
 	var classes string
 	err = harness.Once("classes-"+s.Name, func(cache string) error {
-		classes = filepath.Join(cache, "classes", s.Name+"-"+hex.EncodeToString(sum.Sum(nil)[:6]))
+		classes = filepath.Join(cache, classesFolder, s.Name+"-"+hex.EncodeToString(sum.Sum(nil)[:6]))
 		if _, err := os.Stat(filepath.Join(classes, ".done")); err == nil {
 			return nil
 		}
