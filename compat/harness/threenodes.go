@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/compat/internal/cluster/nodeset"
 )
 
 // OnThreeNodes reports whether GREGOR_COMPAT_THREE_NODES=1.
@@ -26,51 +24,23 @@ func (c Config) fitsAnyNode() bool {
 func startThreeNodes(tb testing.TB, cfg Config) *Broker {
 	tb.Helper()
 	addrs := []string{freeAddr(tb), freeAddr(tb), freeAddr(tb)}
-	cfg.Flags = []string{"--cluster", strings.Join(addrs, ",")}
-	// The tests expect no failover but those that they cause, also on a busy machine.
-	cfg.Set = append([]string{"gregor.broker.heartbeat.timeout.ms=20000", "gregor.disk.stall.timeout.ms=60000"}, cfg.Set...)
+	cfg.Flags = nodeset.Flags(addrs)
+	cfg.Set = nodeset.WithLongTimeouts(cfg.Set)
 	var nodes []*Broker
 	for _, cfg.Listen = range addrs {
 		nodes = append(nodes, Launch(tb, cfg))
 	}
-	tb.Cleanup(func() { // the last nodes would wait for a majority to stop cleanly
-		for _, node := range nodes {
-			node.Kill(tb)
-		}
-	})
+	nodeset.KillAtEnd(tb, nodes)
 	for _, node := range nodes {
 		node.AwaitReady(tb)
 	}
-	var brokers []*kgo.Broker
-	for _, node := range nodes {
-		brokers = append(brokers, node.Client(tb).SeedBrokers()[0])
+	m := nodeset.AwaitFormed(tb, nodes)
+	if m.Brokers[0].NodeID == m.ControllerID {
+		slices.Reverse(m.Brokers)
 	}
-	for deadline := time.Now().Add(startLimit); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		m := formed(tb, brokers)
-		if m == nil {
-			continue
-		}
-		if m.Brokers[0].NodeID == m.ControllerID {
-			slices.Reverse(m.Brokers)
-		}
-		entry := nodes[slices.Index(addrs, fmt.Sprintf("%s:%d", m.Brokers[0].Host, m.Brokers[0].Port))]
-		for _, node := range m.Brokers {
-			entry.replicas = append(entry.replicas, node.NodeID)
-		}
-		return entry
+	entry := nodes[slices.Index(addrs, fmt.Sprintf("%s:%d", m.Brokers[0].Host, m.Brokers[0].Port))]
+	for _, node := range m.Brokers {
+		entry.replicas = append(entry.replicas, node.NodeID)
 	}
-	tb.Fatalf("three nodes have no controller after %v:\n%s", startLimit, tail(nodes[0].Log(), 4000))
-	return nil
-}
-
-// formed returns the metadata once every node lists all nodes and a controller, and nil until then.
-func formed(tb testing.TB, brokers []*kgo.Broker) (m *kmsg.MetadataResponse) {
-	for _, b := range brokers {
-		var err error
-		m, err = (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(tb.Context(), b)
-		if err != nil || len(m.Brokers) < len(brokers) || m.ControllerID < 0 {
-			return nil
-		}
-	}
-	return m
+	return entry
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/poll"
 )
 
 // Client returns a franz-go client that closes with the test. It retries for at most a minute.
@@ -63,7 +65,7 @@ func (b *Broker) Create(tb testing.TB, partitions int, config []string, topics .
 			tb.Fatalf("create topic %s with %d partitions and %v: %v %s", t.Topic, partitions, config, err, *message)
 		}
 	}
-	settle(ctx, tb, kadm.NewClient(client), partitions, topics)
+	settle(tb, kadm.NewClient(client), partitions, topics)
 	if b.External() && !b.scratch {
 		tb.Cleanup(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -97,22 +99,18 @@ func (b *Broker) newTopic(name string, partitions int32, configs map[string]*str
 }
 
 // settle waits until every partition has a leader that answers: Apache Kafka answers CreateTopics before that.
-func settle(ctx context.Context, tb testing.TB, adm *kadm.Client, partitions int, topics []string) {
+func settle(tb testing.TB, adm *kadm.Client, partitions int, topics []string) {
 	tb.Helper()
-	for {
+	poll.For(tb, fmt.Sprint("the new topics ", topics), func(ctx context.Context) error {
 		ends, err := adm.ListEndOffsets(ctx, topics...)
 		if err == nil {
 			err = ends.Error()
 		}
 		ready := 0
 		ends.Each(func(kadm.ListedOffset) { ready++ })
-		if err == nil && ready == partitions*len(topics) {
-			return
+		if err == nil && ready != partitions*len(topics) {
+			return fmt.Errorf("%d of %d partitions are ready", ready, partitions*len(topics))
 		}
-		select {
-		case <-ctx.Done():
-			tb.Fatalf("the new topics %v have %d of %d partitions ready: %v", topics, ready, partitions*len(topics), err)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+		return err
+	})
 }

@@ -25,7 +25,7 @@ func TestQuorumTools(t *testing.T) {
 			fmt.Sprint("node.id=", id), "gregor.cluster=" + strings.Join(addresses[:max(id, 3)], ","),
 		}}
 	}
-	nodes := cluster.StartWithCleanStop(t, []harness.Config{config(1), config(2), config(3)})
+	nodes := cluster.Start(t, []harness.Config{config(1), config(2), config(3)}, cluster.CleanStop)
 	shell := jars.NewShell(t, "4.4.0")
 	prints := func(pattern, command string) {
 		t.Helper()

@@ -127,7 +127,7 @@ func startLimitedNode(t *testing.T) limitedNode {
 	if c.Cgroup = *cgroup; c.Cgroup == "" {
 		c.Env = []string{"GOMEMLIMIT=192MiB"} // what the broker chooses in such a cgroup
 	}
-	n.Broker = cluster.StartWithCleanStop(t, configs)[0]
+	n.Broker = cluster.Start(t, configs, cluster.CleanStop)[0]
 	admin := kadm.NewClient(n.Client(t))
 	for deadline := time.Now().Add(time.Minute); len(n.partition) < 2; pause(t.Context(), 50*time.Millisecond) {
 		created, err := admin.CreateTopics(t.Context(), 3, 3, nil, "plain", "packed") // fails until all nodes are known

@@ -30,7 +30,7 @@ func TestRestore(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			s := newSite(t)
-			old := cluster.StartWithCleanStop(t, s.configs(size))
+			old := cluster.Start(t, s.configs(size), cluster.CleanStop)
 			s.create(old[0], 1<<20)
 			s.must(s.produce(s.producer(old[0]), 0, 600))
 			s.awaitRemote(old[0], 300)
@@ -43,7 +43,7 @@ func TestRestore(t *testing.T) {
 
 			configs := s.configs(size)
 			end := s.restoreWithKill(configs[0])
-			nodes := cluster.StartWithCleanStop(t, configs)
+			nodes := cluster.Start(t, configs, cluster.CleanStop)
 			if size > 1 { // the others must have all that the restored node had
 				s.await("full ISRs", func() bool { return s.command("health", "-b", nodes[0].Addr()).Run() == nil })
 				nodes[0].Kill(t)

@@ -1,4 +1,5 @@
-// Package cluster runs several gregor processes as one cluster.
+// Package cluster runs several gregor processes as one cluster. Its nodes have long timeouts, so that a busy machine
+// causes no failover, unless the test asks for RealTimeouts.
 //
 //	configs := cluster.Configs(t, 3, "min.insync.replicas=2")
 //	configs[0].Flags = append(configs[0].Flags, "--http", console)
@@ -11,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,11 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster/nodeset"
 	"gregor/compat/internal/poll"
 )
-
-// hangLimit catches a step that never ends. It measures nothing.
-const hangLimit = 3 * time.Minute
 
 // Configs returns the configurations of nodes on the built-in quorum, in the order of their addresses. Settings have
 // the form key=value.
@@ -48,32 +46,52 @@ func Join(configs []harness.Config) {
 		addrs = append(addrs, config.Listen)
 	}
 	for i := range configs {
-		configs[i].Flags = append(configs[i].Flags, "--cluster", strings.Join(addrs, ","))
+		configs[i].Flags = append(configs[i].Flags, nodeset.Flags(addrs)...)
 	}
 }
 
 // Cluster is the nodes, in the order of their configurations.
 type Cluster []*harness.Broker
 
-// Start starts the nodes together, because none is ready without the others, and waits until they serve clients. The
-// end of the test kills them, since a clean stop of the last nodes would wait for a majority.
-func Start(tb testing.TB, configs []harness.Config) Cluster {
-	tb.Helper()
-	c := StartWithCleanStop(tb, configs)
-	tb.Cleanup(func() { c.Kill(tb) })
-	return c
-}
+// Option changes how nodes run.
+type Option int
 
-// StartWithCleanStop is Start for a test that requires each node to exit with 0 after SIGTERM at its end.
-func StartWithCleanStop(tb testing.TB, configs []harness.Config) (c Cluster) {
+const (
+	// RealTimeouts keeps gregor's own timeouts, for a test of how failures are detected.
+	RealTimeouts Option = iota
+	// CleanStop requires each node to exit with 0 after SIGTERM at the end of the test. Otherwise it is killed.
+	CleanStop
+)
+
+// Start starts the nodes together, because none is ready without the others, and waits until they serve clients.
+func Start(tb testing.TB, configs []harness.Config, options ...Option) (c Cluster) {
 	tb.Helper()
 	for _, config := range configs {
-		c = append(c, harness.Launch(tb, config))
+		c = append(c, Launch(tb, config, options...))
 	}
 	for _, node := range c {
 		node.AwaitReady(tb)
 	}
 	return c
+}
+
+// Launch starts one node and does not wait for it. It is for a test that chooses the order, or expects a refusal.
+func Launch(tb testing.TB, config harness.Config, options ...Option) *harness.Broker {
+	tb.Helper()
+	if !slices.Contains(options, RealTimeouts) {
+		config.Set = nodeset.WithLongTimeouts(config.Set)
+	}
+	node := harness.Launch(tb, config)
+	if !slices.Contains(options, CleanStop) {
+		nodeset.KillAtEnd(tb, Cluster{node})
+	}
+	return node
+}
+
+// AwaitFormed waits until every node lists all nodes and a controller.
+func (c Cluster) AwaitFormed(tb testing.TB) {
+	tb.Helper()
+	nodeset.AwaitFormed(tb, c)
 }
 
 // Kill ends all nodes with SIGKILL.
@@ -97,7 +115,7 @@ func (c Cluster) Bootstrap() string { return strings.Join(c.Addrs(), ",") }
 // Client returns a client that knows all nodes, and waits for topics that a node does not know yet.
 func (c Cluster) Client(tb testing.TB, opts ...kgo.Opt) *kgo.Client {
 	tb.Helper()
-	base := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(hangLimit)}
+	base := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(poll.Limit)}
 	return c[0].Client(tb, append(base, opts...)...)
 }
 
@@ -108,7 +126,7 @@ func (c Cluster) Admin(tb testing.TB) *kadm.Client { return kadm.NewClient(c.Cli
 func (c Cluster) CreateTopic(tb testing.TB, topic string, partitions int32, settings map[string]*string) {
 	tb.Helper()
 	client := c.Client(tb)
-	poll.Until(tb, hangLimit, func() error { // it fails until all nodes have registered
+	poll.Until(tb, poll.Limit, func() error { // it fails until all nodes have registered
 		_, err := kadm.NewClient(client).CreateTopic(tb.Context(), partitions, int16(len(c)), settings, topic)
 		return err
 	})
@@ -116,7 +134,7 @@ func (c Cluster) CreateTopic(tb testing.TB, topic string, partitions int32, sett
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	request.AllowAutoTopicCreation = false
 	for _, node := range client.SeedBrokers() {
-		poll.Until(tb, hangLimit, func() error {
+		poll.Until(tb, poll.Limit, func() error {
 			response, err := request.RequestWith(tb.Context(), node)
 			if err != nil {
 				return err

@@ -70,7 +70,7 @@ func (c *travellers) onQuorum(id int) harness.Config { return c.config(id, "greg
 
 func (c *travellers) start(config func(int) harness.Config) {
 	c.t.Helper()
-	c.brokers = cluster.StartWithCleanStop(c.t, []harness.Config{config(1), config(2), config(3)})
+	c.brokers = cluster.Start(c.t, []harness.Config{config(1), config(2), config(3)}, cluster.CleanStop)
 	c.gregor(0, "", "health", "--strict", "--wait", "1m", "-b", c.addrs[0])
 }
 
