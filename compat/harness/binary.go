@@ -53,7 +53,7 @@ func build() (string, error) {
 	}
 	sum := sha256.Sum256([]byte(root)) // two checkouts must not overwrite each other's binary
 	name := "gregor-" + hex.EncodeToString(sum[:4])
-	args := []string{"build"}
+	args := []string{"build", "-ldflags=-s"} // as in a release, and much faster to link
 	if Race() {
 		name += "-race"
 		args = append(args, "-race")

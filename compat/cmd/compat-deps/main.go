@@ -107,5 +107,5 @@ func jarSets() []dependency {
 	for _, set := range jars.All() {
 		list = append(list, dependency{name: set.Name, ensure: set.Ensure})
 	}
-	return list
+	return append(list, dependency{name: "archives of Java classes", ensure: maven.Archive, optional: true})
 }

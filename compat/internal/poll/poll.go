@@ -15,15 +15,23 @@ const Limit = 3 * time.Minute
 // Until calls check until it returns nil. After limit, it fails the test with the last error.
 func Until(tb testing.TB, limit time.Duration, check func() error) {
 	tb.Helper()
+	if err := Wait(limit, check); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Wait is Until for a caller that may not end the test. It returns the last error.
+func Wait(limit time.Duration, check func() error) error {
 	began := time.Now()
 	for err := check(); err != nil; err = check() {
 		waited := time.Since(began)
 		if waited > limit {
-			tb.Fatalf("after %v: %v", limit, err)
+			return fmt.Errorf("after %v: %w", limit, err)
 		}
 		// Many checks start a process, so a long wait polls less often.
 		time.Sleep(min(10*time.Millisecond+waited/4, 200*time.Millisecond))
 	}
+	return nil
 }
 
 // For is Until with Limit. Each call of try has its own deadline, so that a request without a response is sent again.

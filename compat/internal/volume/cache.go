@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -24,16 +25,23 @@ type cache struct {
 	server *exec.Cmd // nil while the power is off
 }
 
+var cacheProgram = sync.OnceValues(buildCacheProgram) // a value computed once, never reassigned
+
+func buildCacheProgram() (path string, err error) {
+	err = harness.Once("cached-disk", func(cacheDir string) error {
+		path = filepath.Join(cacheDir, "bin", "cached-disk")
+		return run("go", "build", "-buildvcs=false", "-o", path, "gregor/compat/cmd/cached-disk")
+	})
+	return path, err
+}
+
 func newCache(tb testing.TB, image, dir string) *cache {
 	tb.Helper()
-	c := &cache{image: image, dir: dir}
-	err := harness.Once("cached-disk", func(cacheDir string) error {
-		c.program = filepath.Join(cacheDir, "bin", "cached-disk")
-		return run("go", "build", "-buildvcs=false", "-o", c.program, "gregor/compat/cmd/cached-disk")
-	})
+	program, err := cacheProgram()
 	if err := errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
 		tb.Fatal(err)
 	}
+	c := &cache{program: program, image: image, dir: dir}
 	tb.Cleanup(c.stop)
 	return c
 }
