@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -290,7 +291,7 @@ func (m *cleanModel) producers(l *Log) {
 
 // TestCleanModel cleans a log over and over, with tombstones, transactions, indexes that are too small, restarts and crashes.
 func TestCleanModel(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range shorttest.Pick[uint64](6, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newCleanModel(t, seed)
 			for range 7 {
@@ -380,7 +381,7 @@ func (m *cleanModel) openCaptures() {
 	if len(m.captures) < 40 {
 		m.t.Fatalf("only %d captures", len(m.captures))
 	}
-	for i, c := range m.captures {
+	for i, c := range shorttest.Sample(m.captures) {
 		o := m.o
 		// A cut in the recovery, too.
 		seam := faultfs.New(c.disk)
@@ -429,7 +430,7 @@ func (m *cleanModel) openCapture(o Options, op string, again bool) {
 
 // TestCleanFails lets every call of a clean fail in turn: the log is served as it was or clean, and the next start goes on.
 func TestCleanFails(t *testing.T) {
-	for n := 0; ; n++ {
+	for n := 0; ; n += shorttest.Stride() {
 		m := newCleanModel(t, 7)
 		for range 60 {
 			m.append()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -350,7 +351,7 @@ func (m *crashModel) world(c capture) *crashModel {
 
 // TestCrash runs random histories and cuts the power after random calls of the file system, then goes on from there.
 func TestCrash(t *testing.T) {
-	for seed := range seedtest.RangeShort(t, 18, 8) {
+	for seed := range seedtest.RangeShort(t, 18, 2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newCrashModel(t, seed)
 			for life := range 4 {
@@ -408,7 +409,7 @@ func TestCrashDuringRecovery(t *testing.T) {
 				t.Fatalf("seed %d: the log ends at %d, consumers saw %d", seed, l.EndOffset(), surely)
 			}
 			must(t, l.Close())
-			for _, disk := range after {
+			for _, disk := range shorttest.Sample(after) {
 				o.FS = disk
 				l := mustOpen(t, o)
 				if l.EndOffset() < surely {
@@ -436,7 +437,7 @@ func TestCorruptBelowRecoveryPoint(t *testing.T) {
 	must(t, err)
 	size, err := f.Size()
 	must(t, err)
-	for pos := range size {
+	for pos := int64(0); pos < size; pos += int64(shorttest.Stride()) {
 		if pos%61 < 16 && pos >= 12 {
 			continue
 		}

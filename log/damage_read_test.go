@@ -7,6 +7,7 @@ import (
 	"math"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -54,7 +55,7 @@ func consumeInOrder(t *testing.T, l *Log, offset int64, maxBytes int) (int64, er
 
 func TestReadEndsBeforeAWrongOffset(t *testing.T) {
 	for _, n := range []int64{0, 1, 9, 10, 11, 58, 59, 60, 70} {
-		for _, bit := range []int{0, 1, 2, 3, 4, 5, 7, 40, 63} {
+		for _, bit := range shorttest.Sample([]int{0, 1, 2, 3, 4, 5, 7, 40, 63}) {
 			o, size := inheritedLog(t)
 			file, err := o.FS.Open(testDir + "/" + fileName(n/inheritedPerSegment*inheritedPerSegment*3, logExt))
 			must(t, err)
@@ -115,7 +116,7 @@ func TestCompactionStopsAtAWrongOffset(t *testing.T) {
 }
 
 func TestOnlyTheOffsetsThatScrubNamesAreUnreadable(t *testing.T) {
-	for _, n := range []int64{0, 10, 11, 58, 59} {
+	for _, n := range shorttest.Sample([]int64{0, 10, 11, 58, 59}) {
 		for _, pos := range []int64{2, 7, 8, 10, 11, batch.MagicPos} {
 			for _, clean := range []bool{true, false} {
 				o, size := inheritedLog(t)

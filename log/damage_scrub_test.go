@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/compact"
@@ -98,7 +99,7 @@ func TestEveryFlippedBitIsFoundAndPatched(t *testing.T) {
 		l := newScrubLog(t, newFS(t), false, parts...)
 		for i, id := range l.SegmentIDs() {
 			size := len(parts[i]) / 3
-			for bit := range 8 * len(parts[i]) {
+			for bit := 0; bit < 8*len(parts[i]); bit += shorttest.Stride() {
 				if bit/8%size > batch.HeaderSize && bit%64 != 0 { // the checksum treats the records alike
 					continue
 				}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -126,7 +127,7 @@ func TestDeleteCutAtEachCall(t *testing.T) {
 			c.advance(time.Second)
 			l.Sweep()
 			seam.Observe(nil)
-			for i, disk := range cuts {
+			for i, disk := range shorttest.Sample(cuts) {
 				again := reopened(o, l, clean)
 				again.FS, again.LogStart = disk, -1
 				if clean {

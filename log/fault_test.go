@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -160,7 +161,7 @@ func TestFaults(t *testing.T) {
 		"eio":    {Err: syscall.EIO},
 		"short":  {Err: syscall.ENOSPC, Short: 20, Kind: faultfs.Write},
 	} {
-		for i := range planned {
+		for i := range shorttest.Sample(planned) {
 			if rule.Kind == faultfs.Write && planned[i].Kind != faultfs.Write {
 				continue
 			}

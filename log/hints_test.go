@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -67,7 +68,7 @@ func overwrite(t *testing.T, f vfs.File, b []byte) {
 
 // TestHintsAreNotTrusted damages every kind of file but the log, in every segment, and compares all reads with what was written.
 func TestHintsAreNotTrusted(t *testing.T) {
-	for _, clean := range []bool{true, false} {
+	for _, clean := range shorttest.Pick([]bool{true, false}, []bool{true}) {
 		for _, ext := range []string{indexExt, timeExt, snapshotExt, epochFile} {
 			for name, harm := range damage {
 				if ext == snapshotExt && name == "another segment's" {
@@ -196,7 +197,7 @@ func TestTornTail(t *testing.T) {
 	mem := o.FS.(*crashfs.FS)
 	must(t, mem.SyncAll("/"))
 	for _, fill := range []bool{false, true} {
-		for at := ends[0]; at <= ends[2]; at++ {
+		for at := ends[0]; at <= ends[2]; at += int64(shorttest.Stride()) {
 			disk := mem.CrashClone(rng(1), crashfs.KeepAll())
 			f, err := disk.Open(path)
 			must(t, err)

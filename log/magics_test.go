@@ -11,6 +11,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 )
 
@@ -254,7 +255,7 @@ func readAllMagics(t *testing.T, l *Log, offset int64) [][]byte {
 // TestMagics: logs of each format, and of all in turn, through appends, truncation, restarts, crashes and the loss of any index.
 func TestMagics(t *testing.T) {
 	kinds := allKinds()
-	for i := range len(kinds) + 6 {
+	for i := shorttest.Pick(0, len(kinds)+4); i < len(kinds)+6; i++ { // a short run has only mixed logs
 		name := "mixed"
 		if i < len(kinds) {
 			name = fmt.Sprintf("magic %d codec %d", kinds[i].magic, kinds[i].codec)

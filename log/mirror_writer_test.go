@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -261,7 +262,7 @@ func TestMirrorSurvivesAPowerCutAtEveryStep(t *testing.T) {
 			must(t, l.Flush())
 		}
 		finish(l, 1)
-		for _, o.FS = range cuts {
+		for _, o.FS = range shorttest.Sample(cuts) {
 			l := mustOpen(t, o)
 			finish(l, 2)
 			if n := len(readAll(t, l, 0, ToLastStable)); n != 7 {

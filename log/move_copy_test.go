@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -197,7 +198,7 @@ func TestMoveCutAtEachCall(t *testing.T) {
 		high = l.HighWatermark()
 	}
 	seam.Observe(nil)
-	for i, c := range cuts {
+	for i, c := range shorttest.Sample(cuts) {
 		best := int64(-1)
 		for _, dir := range []string{testDir, movedDir} {
 			if _, err := c.disk.Stat(dir); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -58,7 +59,7 @@ func cutPowerDuringRebuild(t *testing.T, renameErr error) {
 	mustFollow(t, f, leaders(t, 2, 66))
 	must(t, l.Close())
 
-	for i, cut := range cuts {
+	for i, cut := range shorttest.Sample(cuts) {
 		o.FS, o.RecoveryPoint, o.HighWatermark = cut, 18, 18
 		l := mustOpen(t, o)
 		got := stored(t, l)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
@@ -100,7 +101,7 @@ func wantRemoteHistory(t *testing.T, l *Log) {
 
 func TestACrashWhileCopiedSegmentsGoKeepsTheirHistory(t *testing.T) {
 	p := newTieredLog(t)
-	for _, cut := range p.cutsDuring(func() { p.offload(4).offload(tieredLocal) }) {
+	for _, cut := range shorttest.Sample(p.cutsDuring(func() { p.offload(4).offload(tieredLocal) })) {
 		wantRemoteHistory(t, p.openCut(cut))
 	}
 	wantRemoteHistory(t, p.Log)
@@ -227,7 +228,7 @@ func TestACrashDuringASeededRebuildLeavesOneWholeLog(t *testing.T) {
 		r.Discard()
 	})
 	p.o.Replicated, p.o.RecoveryPoint, p.o.HighWatermark = true, 5, 5
-	for i, cut := range cuts {
+	for i, cut := range shorttest.Sample(cuts) {
 		if l := p.openCut(cut); l.EndOffset() != 5 || l.localStart() != 3 || l.StartOffset() != tieredStart || i == len(cuts)-1 {
 			wantSeeded(t, l, leader)
 		}
@@ -243,7 +244,7 @@ func TestTruncationNeverRaisesTheStartOfATieredLog(t *testing.T) {
 		if p.EndOffset() != end || p.StartOffset() > tieredStart {
 			t.Fatalf("after a truncation to %d the log has the offsets %d to %d", offset, p.StartOffset(), p.EndOffset())
 		}
-		for i, cut := range cuts {
+		for i, cut := range shorttest.Sample(cuts) {
 			if l := p.openCut(cut); l.StartOffset() > tieredStart || l.localStart() > tieredLocal {
 				t.Fatalf("truncation to %d, cut %d: the log starts at %d, locally at %d", offset, i, l.StartOffset(), l.localStart())
 			}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -67,7 +68,7 @@ func txnDamage() map[string]func(t *testing.T, f vfs.File, size int64, other []b
 func TestTxnIndexIsNotTrusted(t *testing.T) {
 	damages := txnDamage()
 	damages["missing"] = nil
-	for _, clean := range []bool{true, false} {
+	for _, clean := range shorttest.Pick([]bool{true, false}, []bool{true}) {
 		for name, harm := range damages {
 			t.Run(fmt.Sprintf("clean=%v/%s", clean, name), func(t *testing.T) {
 				o, m := txnLog(t, clean)

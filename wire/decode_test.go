@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/shorttest"
 )
 
 // lie is a frame of the key and version whose body is filled and has a length at the given offset that uses up what is left.
@@ -41,7 +43,7 @@ func TestLyingLengths(t *testing.T) {
 		high := kmsg.RequestForKey(key).MaxVersion()
 		for _, version := range []int16{0, high} {
 			for _, size := range []int{20, 8 << 10} {
-				for at := range 16 {
+				for at := 0; at < 16; at += shorttest.Stride() {
 					for _, fill := range []byte{0, 1, 2} {
 						b := lie(key, version, size, at, fill, kmsgFlexible(key, version))
 						n := allocated(func() { c.parse(new(slot), b) })

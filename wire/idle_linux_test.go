@@ -63,6 +63,7 @@ func exchange(t *testing.T, fd int, f, buf []byte) {
 // TestIdleConnectionsAreSmall opens connections, uses each for a handshake and a larger request, and weighs them when idle.
 // Measured with 2,000: 7.6 kB each; the race detector makes it 48 kB.
 func TestIdleConnectionsAreSmall(t *testing.T) {
+	skipWeighingUnderRace(t)
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func TestIdleConnectionsAreSmall(t *testing.T) {
 	debug.FreeOSMemory()
 	each := (residentBytes(t) - before) / int64(count)
 	t.Logf("%d idle connections, %d bytes of RSS each", s.Stats().Connections, each)
-	if each > 20_000 && !raceEnabled {
+	if each > 20_000 {
 		t.Errorf("an idle connection takes %d bytes, want less than 20 kB", each)
 	}
 }

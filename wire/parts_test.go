@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/shorttest"
 )
 
 func TestParseHeader(t *testing.T) {
@@ -223,7 +226,9 @@ func TestNewRefuses(t *testing.T) {
 
 // TestLargeFrames goes through every way that a frame's buffer grows.
 func TestLargeFrames(t *testing.T) {
-	_, data := filled(t, 20<<20)
+	sizes := []int{1, chunkSize - 60, chunkSize, chunkSize + 1, 64 << 10, 1<<20 - 70, 1 << 20, 3 << 20}
+	sizes = shorttest.Pick(append(sizes, 16<<20, 9<<20, 20<<20), sizes)
+	_, data := filled(t, slices.Max(sizes))
 	same := make(chan bool, 1)
 	_, addr := running(t, Config{Handler: handlerFunc(func(ctx context.Context, req *Request) Reply {
 		records := req.Body.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records
@@ -231,7 +236,7 @@ func TestLargeFrames(t *testing.T) {
 		return echo(ctx, req)
 	})})
 	c := dial(t, addr)
-	for _, size := range []int{1, chunkSize - 60, chunkSize, chunkSize + 1, 64 << 10, 1<<20 - 70, 1 << 20, 3 << 20, 16 << 20, 9 << 20, 20 << 20} {
+	for _, size := range sizes {
 		r := produceRequest(9, -1, 0)
 		r.Topics[0].Partitions[0].Records = data[:size]
 		f := frame(r, 1)

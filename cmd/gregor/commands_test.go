@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/testkit/shorttest"
 )
 
 func TestTheHelpListsAtMostTwentyCommands(t *testing.T) {
@@ -31,20 +32,23 @@ func TestEveryReleasedSpellingRunsWithoutAWarning(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("no released commands: ", err)
 	}
+	var commands []string
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		clitest.Check(t, err)
-		for _, m := range regexp.MustCompile(`(?m)^gregor((?: [a-z][a-z-]*)+)$`).FindAllStringSubmatch(string(text), -1) {
-			words := strings.Fields(m[1])
-			root := rootCommand(streams{})
-			root.InitDefaultHelpCmd()
-			root.InitDefaultCompletionCmd()
-			if _, rest, err := root.Find(words); err != nil || len(rest) > 0 {
-				t.Errorf("%s is gone", m[0])
-			}
-			if code, _, errs := call(nil, append(words, "--help")...); code != 0 || errs != "" {
-				t.Errorf("%s --help: code %d, %s", m[0], code, errs)
-			}
+		commands = append(commands, regexp.MustCompile(`(?m)^gregor( [a-z][a-z-]*)+$`).FindAllString(string(text), -1)...)
+	}
+	slices.Sort(commands)
+	for _, command := range shorttest.Sample(slices.Compact(commands)) {
+		words := strings.Fields(command)[1:]
+		root := rootCommand(streams{})
+		root.InitDefaultHelpCmd()
+		root.InitDefaultCompletionCmd()
+		if _, rest, err := root.Find(words); err != nil || len(rest) > 0 {
+			t.Errorf("%s is gone", command)
+		}
+		if code, _, errs := call(nil, append(words, "--help")...); code != 0 || errs != "" {
+			t.Errorf("%s --help: code %d, %s", command, code, errs)
 		}
 	}
 }

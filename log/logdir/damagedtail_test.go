@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/internal/manifest"
@@ -217,7 +218,7 @@ func TestEveryBitOutsideTheChecksumIsCorrected(t *testing.T) {
 				h.must(h.set.Close())
 			}
 			for _, i := range []int{0, 2, 3} {
-				for bit := range 8 * batch.CRCPos {
+				for bit := 0; bit < 8*batch.CRCPos; bit += shorttest.Stride() {
 					c := h.cut(crashfs.KeepAll())
 					c.when = fmt.Sprintf("%s, with bit %d of byte %d of batch %d flipped", name, bit%8, bit/8, i)
 					h.edit(c, plainSegment(0), flipBit(at[i]+bit/8, bit%8))

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -111,7 +112,7 @@ func TestCrashWhileFilesAreEvicted(t *testing.T) {
 		}
 		must(t, d.Close())
 		fsys.Observe(nil)
-		for _, c := range cuts {
+		for _, c := range shorttest.Sample(cuts) {
 			o.FS = c.disk
 			after := mustOpen(t, o)
 			for i, p := range after.Partitions() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -134,7 +135,7 @@ func TestFollowerKeepsWhatItReports(t *testing.T) {
 			taken := cuts
 			cuts = nil
 			mu.Unlock()
-			for _, d := range taken {
+			for _, d := range shorttest.Sample(taken) {
 				f.verify(d, end)
 			}
 		}

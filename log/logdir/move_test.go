@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -211,7 +212,7 @@ func TestMoveCutAtEachCall(t *testing.T) {
 	if len(disks) < 60 {
 		t.Fatalf("only %d cuts", len(disks))
 	}
-	for i, cut := range disks {
+	for i, cut := range shorttest.Sample(disks) {
 		again := o
 		again.FS = cut
 		w := mustOpenSet(t, again)

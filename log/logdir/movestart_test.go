@@ -3,6 +3,7 @@ package logdir
 import (
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -23,7 +24,7 @@ func TestMoveKeepsLogStart(t *testing.T) {
 	c.mu.Lock()
 	disks := c.disks
 	c.mu.Unlock()
-	for i, cut := range disks {
+	for i, cut := range shorttest.Sample(disks) {
 		again := o
 		again.FS = cut
 		w := mustOpenSet(t, again)

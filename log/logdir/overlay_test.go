@@ -4,6 +4,7 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -33,7 +34,7 @@ func TestPartitionFromAnImageIsWholeOrGoneAfterAPowerCut(t *testing.T) {
 			if _, err := disk.Stat("/d1/a-0"); err == nil {
 				t.Fatal("the directory is still there")
 			}
-			for i, cut := range cuts.disks {
+			for i, cut := range shorttest.Sample(cuts.disks) {
 				o.FS = cut
 				s := mustOpenSet(t, o)
 				switch p, found := s.Get(a); {

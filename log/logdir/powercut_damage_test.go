@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/internal/commitlog"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -50,7 +51,7 @@ func (h *history) writeFrames() (file []byte, last int, promises []promise) {
 func TestDamageInEachBlockOfTheCommitLog(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		file, last, earlier := h.writeFrames()
-		for at := 0; at < len(file)+2*block; at += block {
+		for at := 0; at < len(file)+2*block; at += block * shorttest.Pick(1, 3) {
 			for name, damage := range map[string]func(powerCut){
 				"zeros":      func(c powerCut) { h.overwrite(c, at, make([]byte, block)) },
 				"first byte": func(c powerCut) { h.overwrite(c, at, []byte{flipped(file, at)}) },

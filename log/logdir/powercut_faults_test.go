@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -22,11 +23,8 @@ import (
 // gets the Match of its rule, which is true for that call, and with lasting for all later changes.
 func forEachCall(t *testing.T, selects func(faultfs.Op) bool, lasting bool, test func(*history, func(faultfs.Op) bool)) {
 	var calls atomic.Int64
-	n, stride := int64(0), int64(1)
-	if testing.Short() {
-		stride = 7
-	}
-	for ; calls.Load() >= n && !t.Failed(); n += stride {
+	n := int64(0)
+	for ; calls.Load() >= n && !t.Failed(); n += int64(shorttest.Stride()) {
 		calls.Store(0)
 		runHistory(t, 1, nil, func(h *history) {
 			h.unchecked.Store(true)

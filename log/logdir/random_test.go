@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -159,7 +160,7 @@ func TestRandomOperationsAndCuts(t *testing.T) {
 		}
 		must(t, w.dir.Close())
 		w.fsys.Observe(nil)
-		for _, c := range w.cuts {
+		for _, c := range shorttest.Sample(w.cuts) {
 			c.check(t)
 		}
 		cuts += len(w.cuts)

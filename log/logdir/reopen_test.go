@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/compact"
 	"gregor/log/vfs/crashfs"
@@ -70,7 +71,7 @@ func TestLogGoesOnAfterAFullDisk(t *testing.T) {
 		"compact":               {(*follower).compact, 8},
 		"delete records":        {func(f *follower) error { return f.log.AdvanceStart(7) }, 8},
 	} {
-		for n, failed := 0, true; failed && !t.Failed(); n++ {
+		for n, failed := 0, true; failed && !t.Failed(); n += shorttest.Stride() {
 			t.Run(fmt.Sprint(name, "/", n), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { failed = changeOnFullDisk(t, n, change.run, change.kept) })
 			})

@@ -78,6 +78,9 @@ func TestSmallLogsShareTheirRequests(t *testing.T) {
 }
 
 func TestLargeLogIsStoredInSteps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("copies 68 MB three times")
+	}
 	store := memstore.New()
 	c, want := newCopy(t, append(slices.Repeat([]int{1_000_003}, 57), 11<<20)...)
 	var list List

@@ -291,7 +291,7 @@ func (w *world) disturb(random *rand.Rand) {
 }
 
 func TestSeededCopyAndStop(t *testing.T) {
-	for seed := range seedtest.RangeShort(t, 30, 9) {
+	for seed := range seedtest.RangeShort(t, 30, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inWorld(t, 3, func(w *world) {
 				random := rand.New(rand.NewPCG(seed, 0))

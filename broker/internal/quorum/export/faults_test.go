@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/meta"
+	"gregor/internal/testkit/shorttest"
 )
 
 var errKilled = errors.New("killed")
@@ -80,7 +81,7 @@ func atEveryWrite(t *testing.T, play func(*testing.T, scene) bool) {
 	t.Parallel()
 	orders := [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 	logs := threeNodes(t)
-	for i, order := range orders {
+	for i, order := range shorttest.Pick(orders, orders[:1]) {
 		for j, second := range []bool{false, true} {
 			newTarget := []func(*testing.T) meta.Tree{emptyTarget, movedTarget}[(i+j)%2]
 			t.Run(fmt.Sprintf("order %v, second %v", order, second), func(t *testing.T) {

@@ -59,7 +59,7 @@ func (w *world) lock() (unlock func()) {
 // TestSimulation checks at each event that every replica has every record in one tier, and that every object has a
 // record. In the end all must be copied, and after the topic's deletion the store must be empty.
 func TestSimulation(t *testing.T) {
-	for seed := range seedtest.RangeShort(t, 24, 4) {
+	for seed := range seedtest.RangeShort(t, 24, 2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { simulate(t, seed) }) })
 	}
 }

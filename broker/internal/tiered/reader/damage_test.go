@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/internal/testkit/shorttest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -24,7 +25,7 @@ func TestNoFlippedBitReachesAReader(t *testing.T) {
 		p := f.upload(1, slices.Repeat([]int{12 << 10}, 9), nil)
 		key, size := p.segments[0].name.Log(), len(p.batches[0])
 		for _, victim := range []int{0, 2, 3, 4, 8} { // the first, the last and a middle batch of chunks
-			for bit := range 8 * (batch.HeaderSize + 1) {
+			for bit := 0; bit < 8*(batch.HeaderSize+1); bit += shorttest.Stride() {
 				at := bit / 8
 				if at >= batch.LeaderEpochPos && at < batch.MagicPos || at > batch.MagicPos && bit%29 != 0 {
 					continue // as on a disk, nothing protects the leader epoch

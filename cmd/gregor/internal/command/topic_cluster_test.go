@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/topic"
+	"gregor/internal/testkit/shorttest"
 )
 
 func TestTheNextCommandSeesAChangedTopicOnThreeNodes(t *testing.T) {
@@ -16,7 +17,7 @@ func TestTheNextCommandSeesAChangedTopicOnThreeNodes(t *testing.T) {
 	c := startThreeNodes(t)
 	c.await("three brokers", func(cluster *topology.Cluster) bool { return len(cluster.Brokers) == 3 })
 	addrs := c.Client.OptValue(kgo.SeedBrokers).([]string)
-	for i := range 12 {
+	for i := range shorttest.Pick(12, 3) {
 		name := fmt.Sprint("orders-", i)
 		topic := clitest.Command{T: t, Build: topic.Command, Flags: []string{"-b", addrs[i%len(addrs)]}}
 		topic.Output("create", name, "-p", "3", "-r", "3")
