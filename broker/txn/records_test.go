@@ -2,6 +2,7 @@ package txn
 
 import (
 	"encoding/binary"
+	"errors"
 	"testing"
 )
 
@@ -26,6 +27,14 @@ func TestValueVersion(t *testing.T) {
 		}
 		if read.producer != m.producer || read.client != m.client || read.nextID != m.nextID {
 			t.Errorf("%s: %+v is read as %+v", test.name, m, read)
+		}
+	}
+}
+
+func TestValueWithoutAWholeVersionIsRejected(t *testing.T) {
+	for size := range 2 {
+		if _, err := parseValue(make([]byte, size)); !errors.Is(err, ErrFormat) {
+			t.Errorf("%d bytes: got %v, want %v", size, err, ErrFormat)
 		}
 	}
 }

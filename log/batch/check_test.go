@@ -157,6 +157,7 @@ func TestCheckRefusesHeaders(t *testing.T) {
 		"empty":                {func(*testing.T, []byte) []byte { return nil }, []error{ErrInvalid, ErrShort}},
 		"cut in the header":    {func(_ *testing.T, b []byte) []byte { return b[:40] }, []error{ErrInvalid, ErrShort}},
 		"cut in the overhead":  {func(_ *testing.T, b []byte) []byte { return b[:10] }, []error{ErrInvalid, ErrShort}},
+		"cut before the magic": {func(_ *testing.T, b []byte) []byte { return b[:MagicPos] }, []error{ErrInvalid, ErrShort}},
 		"cut by a byte":        {func(_ *testing.T, b []byte) []byte { return b[:len(b)-1] }, []error{ErrInvalid, ErrShort}},
 		"two batches":          {func(_ *testing.T, b []byte) []byte { return append(b, b...) }, []error{ErrInvalid}},
 		"a byte follows":       {func(_ *testing.T, b []byte) []byte { return append(b, 0) }, []error{ErrInvalid}},
