@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,7 +20,8 @@ const idleAfter = 200 * time.Millisecond
 
 // heapBallast is allocated but never touched. kgo allocates every fetch response anew, and with a live heap of a few
 // responses the garbage collector would run after nearly each one. Unlike a higher GOGC, this adds a fixed amount.
-const heapBallast = 24 << 20
+// The readers of a process share it, because Go would clear the memory of a second one.
+var heapBallast = sync.OnceValue(func() []byte { return make([]byte, 24<<20) })
 
 // errStop is returned by a write function to end Run without an error. Its records do not count as written.
 var errStop = errors.New("the output takes no more records")
@@ -27,7 +29,7 @@ var errStop = errors.New("the output takes no more records")
 // Run passes records to write until the selection or ctx ends, neither of which is an error, and then disconnects.
 // The records are valid until write returns nil, and only then can their offsets be committed.
 func (r *Reader) Run(ctx context.Context, write func([]*kgo.Record) error) (err error) {
-	defer runtime.KeepAlive(make([]byte, heapBallast))
+	defer runtime.KeepAlive(heapBallast())
 	for err == nil && ctx.Err() == nil && !r.finished() {
 		r.client.AllowRebalance()
 		err = r.poll(ctx, write)
