@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/waittest"
 )
 
 func TestAnswersEveryKeyAndVersion(t *testing.T) {
@@ -278,24 +280,9 @@ func TestFramesBeforeTheEndAreHandled(t *testing.T) {
 // shut waits until a connection ended for the reason and then stops the server, so that what the handler wrote can be read.
 func shut(t *testing.T, s *Server, reason string) {
 	t.Helper()
-	until(t, func() bool { return s.Stats().Closed[reason] > 0 && s.Stats().Connections == 0 })
+	waittest.For(t, func() bool { return s.Stats().Closed[reason] > 0 && s.Stats().Connections == 0 })
 	if err := s.Shutdown(context.Background()); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// until polls for a condition that nothing signals.
-func until(t testing.TB, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	timeout := time.After(patience)
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-timeout:
-			t.Fatalf("condition not met in %v", patience)
-		}
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/waittest"
 )
 
 func TestConnections(t *testing.T) {
@@ -16,7 +18,7 @@ func TestConnections(t *testing.T) {
 		return echo(ctx, req)
 	})})
 	c := dial(t, addr)
-	until(t, func() bool { return len(s.Connections()) == 1 })
+	waittest.For(t, func() bool { return len(s.Connections()) == 1 })
 	if got := s.Connections()[0]; !got.LastRequest.IsZero() || got.ProduceVersion != -1 || got.FetchVersion != -1 ||
 		got.LoggingIn || got.Opened.IsZero() || got.Remote.String() != c.LocalAddr().String() {
 		t.Errorf("before the first request: %+v", got)
@@ -41,14 +43,14 @@ func TestConnections(t *testing.T) {
 	stop()
 	reader.Wait()
 
-	until(t, func() bool { return s.Connections()[0].BytesOut == out })
+	waittest.For(t, func() bool { return s.Connections()[0].BytesOut == out })
 	if got := s.Connections()[0]; got.BytesIn != in || got.ClientID != "tester" || got.SoftwareName != "soft" ||
 		got.SoftwareVersion != "1.2" || got.ProduceVersion != 7 || got.FetchVersion != 12 || got.Converted != 8 ||
 		got.LastKey != kmsg.Metadata.Int16() || got.LastRequest.UnixMilli() < got.Opened.UnixMilli() {
 		t.Errorf("after %d bytes: %+v", in, got)
 	}
 	c.Close()
-	until(t, func() bool { return len(s.Connections()) == 0 })
+	waittest.For(t, func() bool { return len(s.Connections()) == 0 })
 }
 
 type namedPassword struct{ password }
@@ -60,7 +62,7 @@ func TestConnectionHasUserAfterLogin(t *testing.T) {
 	c := dial(t, protect(t, s, &Protection{NewSession: func(*ConnInfo, *tls.ConnectionState) (Session, error) {
 		return &namedPassword{password{ExchangingTokens}}, nil
 	}}))
-	until(t, func() bool { return len(s.Connections()) == 1 })
+	waittest.For(t, func() bool { return len(s.Connections()) == 1 })
 	if got := s.Connections()[0]; !got.LoggingIn || got.User != "" {
 		t.Errorf("before the login: %+v", got)
 	}

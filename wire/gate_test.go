@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // essential returns a request that gated serves from the start. It gives its connection priority.
@@ -60,7 +62,7 @@ func TestRequestsWaitForServe(t *testing.T) {
 	}}, patience)
 	held := dial(t, addr)
 	held.send(frame(kmsg.NewPtrMetadataRequest(), 7))
-	until(t, func() bool { return s.Stats().BytesIn > 0 })
+	waittest.For(t, func() bool { return s.Stats().BytesIn > 0 })
 	dialWithPriority(t, addr)
 	ready = true
 	s.Serve()
@@ -87,7 +89,7 @@ func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	greeted.recvIDs(1)
 	busy.alive(1)
 	busy.send(frame(kmsg.NewPtrCreateTopicsRequest(), 2))
-	until(t, func() bool { return s.Stats().Requests[kmsg.CreateTopics.Int16()] == 1 })
+	waittest.For(t, func() bool { return s.Stats().Requests[kmsg.CreateTopics.Int16()] == 1 })
 	if err := s.Restrict(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -123,10 +125,10 @@ func TestPriorityIsFreeOfTheLimitsOfClients(t *testing.T) {
 	peer := dialWithPriority(t, addr)
 	stalled := dial(t, addr) // gets the only place, and then all the memory
 	stalled.send(frame(produceRequest(7, -1, 150<<10), 1)[:100<<10])
-	until(t, func() bool { return s.budget.Used() > 0 })
+	waittest.For(t, func() bool { return s.budget.Used() > 0 })
 	peer.send(frame(essential(1<<20), 2))
 	peer.recvIDs(2)
-	until(t, func() bool { return s.gate.budget.Used() == 0 })
+	waittest.For(t, func() bool { return s.gate.budget.Used() == 0 })
 }
 
 func TestExemptConnectionIsFreeOfTheLimitsOfClients(t *testing.T) {
@@ -141,16 +143,16 @@ func TestExemptConnectionIsFreeOfTheLimitsOfClients(t *testing.T) {
 	peer := dialWithPriority(t, addr)
 	stalled := dial(t, addr) // gets the only place, and then all the memory
 	stalled.send(frame(produceRequest(7, -1, 150<<10), 1)[:100<<10])
-	until(t, func() bool { return s.budget.Used() > 0 })
+	waittest.For(t, func() bool { return s.budget.Used() > 0 })
 	peer.send(frame(produceRequest(7, -1, 1<<20), 2))
 	peer.recvIDs(2)
-	until(t, func() bool { return s.peers.Used() == 0 })
+	waittest.For(t, func() bool { return s.peers.Used() == 0 })
 }
 
 func TestPriorityIsNeverIdle(t *testing.T) {
 	s, addr := gated(t, Config{IdleTimeout: 100 * time.Millisecond}, patience)
 	var peer client
-	until(t, func() bool { // on a starved machine, the first request may come too late
+	waittest.For(t, func() bool { // on a starved machine, the first request may come too late
 		peer = dial(t, addr)
 		peer.Write(frame(essential(0), 1))
 		_, err := peer.Read(make([]byte, 100))

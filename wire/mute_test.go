@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // TestMute: the answer comes at once and says how long the client has to be quiet; what it sent behind is handled when that is over, also when nothing
@@ -94,7 +96,7 @@ func TestMutedConnectionsEnd(t *testing.T) {
 		c.recvIDs(1)
 	}
 	leaver.Close()
-	until(t, func() bool { return s.Stats().Connections == 1 })
+	waittest.For(t, func() bool { return s.Stats().Connections == 1 })
 }
 
 // TestDelay: a connection that is made too soon after others is closed after a while, unanswered, and the server does not wait for it when it stops.
@@ -116,7 +118,7 @@ func TestDelay(t *testing.T) {
 		t.Errorf("%d bytes for a connection that was to be closed", n)
 	}
 	dial(t, addr)
-	until(t, func() bool { return asked.Load() == 3 })
+	waittest.For(t, func() bool { return asked.Load() == 3 })
 	if n := s.Stats().Closed[reasonRate.String()]; n < 1 {
 		t.Errorf("%d counted", n)
 	}
@@ -143,14 +145,14 @@ func mutedInAFrame(t *testing.T, budget int64) {
 	muted, other := dial(t, addr), dial(t, addr)
 	large := frame(produceRequest(9, -1, 100<<10), 2)
 	muted.send(frame(produceRequest(9, -1, 10), 1), large[:50<<10])
-	until(t, func() bool { return s.Stats().QueuedBytes > 10<<10 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes > 10<<10 })
 	(<-promises).complete(Reply{Body: Message(produceRequest(9, -1, 1).ResponseKind()), Mute: time.Hour})
 	muted.recvIDs(1)
 	muted.send(large[50<<10:], large)
 	other.send(large) // with the small budget it waits for that
 	other.recvIDs(2)
 	muted.recvIDs(2)
-	until(t, func() bool { return s.Stats().QueuedBytes == 0 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes == 0 })
 	if n := s.Stats().Requests[keyProduce]; n != 3 {
 		t.Errorf("%d requests were handled, want 3", n)
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // servingFile responds to every request with a whole file that fits a pipe, but not the buffers of a socket.
@@ -55,7 +57,7 @@ func TestStalledReadersKeepNobodyFromSending(t *testing.T) {
 func TestUnsentBytesReachNoOtherClient(t *testing.T) {
 	s, addr, _, data := servingFile(t)
 	stallInSection(t, addr).Close()
-	until(t, func() bool { return s.Stats().Connections == 0 })
+	waittest.For(t, func() bool { return s.Stats().Connections == 0 })
 	c := dial(t, addr)
 	c.send(frame(fetchRequest(), 1))
 	if _, got := c.recv(); !bytes.Equal(got[1:], data) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // announce is the start of a produce frame of size bytes: n of them.
@@ -76,8 +78,8 @@ func TestLiarsHinderNobody(t *testing.T) {
 		c.send(announce(90<<20, 1<<10))
 		sent += 1 << 10
 	}
-	until(t, func() bool { return s.Stats().BytesIn == sent })
-	until(t, func() bool { return s.Stats().QueuedBytes == 0 })
+	waittest.For(t, func() bool { return s.Stats().BytesIn == sent })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes == 0 })
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	if each := int64(after.HeapAlloc-before.HeapAlloc) / liars; each > 128<<10 { // clients and pools included
@@ -99,8 +101,8 @@ func TestSmallRequestsNeverWait(t *testing.T) {
 	for range 20 {
 		dial(t, addr).send(announce(90<<20, 200<<10))
 	}
-	until(t, func() bool { return s.budget.Waiting() >= 15 }) // a few have all they want, one is favored
-	c := dial(t, addr)                                        // a request that waits is not answered as long as the frames hold what they have
+	waittest.For(t, func() bool { return s.budget.Waiting() >= 15 }) // a few have all they want, one is favored
+	c := dial(t, addr)                                               // a request that waits is not answered as long as the frames hold what they have
 	for i := range int32(100) {
 		c.send(frame(produceRequest(9, -1, 15<<10), i))
 		c.recvIDs(i)
@@ -113,7 +115,7 @@ func TestQueuedBytesBoundsAndProgresses(t *testing.T) {
 	most := watch(s)
 	first, whole := dial(t, addr), frame(produceRequest(9, -1, 300<<10), 1)
 	first.send(whole[:200<<10])
-	until(t, func() bool { return most.most.Load() > 0 })
+	waittest.For(t, func() bool { return most.most.Load() > 0 })
 	first.send(whole[200<<10:])
 	first.recvIDs(1)
 	sizes := []int{300 << 10, 20 << 10, 1 << 20, 70 << 10} // some larger than the budget
@@ -154,7 +156,7 @@ func TestPartialFramesGoOn(t *testing.T) {
 		c.send(f[:40<<10]) // 64 KiB each
 		conns = append(conns, c)
 	}
-	until(t, func() bool { return s.Stats().QueuedBytes == limit })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes == limit })
 	for _, c := range conns {
 		go c.Write(f[40<<10:])
 	}
@@ -199,7 +201,7 @@ func TestStalledSenderEndsWhenOthersWait(t *testing.T) {
 	f := frame(produceRequest(9, -1, 50<<10), 1)
 	stalled, waiting := dial(t, addr), dial(t, addr)
 	stalled.send(f[:20<<10])
-	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	waiting.send(f)
 	waiting.recvIDs(1)
 	stalled.closed()
@@ -242,7 +244,7 @@ func TestFavoredMustSend(t *testing.T) {
 	s, addr := stalling(t, Config{Handler: handlerFunc(echo), QueuedBytes: 10 << 10, Logger: log.logger()}, 30*time.Millisecond)
 	trickle, waiting := dial(t, addr), dial(t, addr)
 	trickle.send(announce(90<<20, 20<<10))
-	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	go func() {
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()
@@ -256,7 +258,7 @@ func TestFavoredMustSend(t *testing.T) {
 	waiting.send(frame(produceRequest(9, -1, 50<<10), 1))
 	waiting.recvIDs(1)
 	// It is counted a moment after its memory is free.
-	until(t, func() bool { return s.Stats().Closed["stalled sender"] == 1 })
+	waittest.For(t, func() bool { return s.Stats().Closed["stalled sender"] == 1 })
 }
 
 // TestFavoredMustTakeAnswers has the connection that all wait for, and one that waits, be blocked by an answer that nobody reads.
@@ -306,12 +308,12 @@ func TestVanishedWaiterLeavesTheBudget(t *testing.T) {
 	f := frame(produceRequest(9, -1, 50<<10), 1)
 	holder, waiter := dial(t, addr), dial(t, addr)
 	holder.send(f[:20<<10])
-	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	waiter.send(f[:20<<10])
-	until(t, func() bool { return s.budget.Waiting() == 1 })
+	waittest.For(t, func() bool { return s.budget.Waiting() == 1 })
 	waiter.Conn.(*net.TCPConn).SetLinger(0)
 	waiter.Close()
-	until(t, func() bool { return s.budget.Waiting() == 0 })
+	waittest.For(t, func() bool { return s.budget.Waiting() == 0 })
 	holder.send(f[20<<10:])
 	holder.recvIDs(1)
 }
@@ -322,9 +324,9 @@ func TestVanishedHolderLetsOthersIn(t *testing.T) {
 	f := frame(produceRequest(9, -1, 50<<10), 1)
 	holder, waiter := dial(t, addr), dial(t, addr)
 	holder.send(f[:20<<10])
-	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
+	waittest.For(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	waiter.send(f)
-	until(t, func() bool { return s.budget.Waiting() == 1 })
+	waittest.For(t, func() bool { return s.budget.Waiting() == 1 })
 	holder.Close()
 	waiter.recvIDs(1)
 }

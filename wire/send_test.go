@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // parts is a Body of bytes and sections: positive numbers are bytes, negative ones sections of that length.
@@ -118,7 +120,7 @@ func TestSections(t *testing.T) {
 						t.Fatalf("answer %d differs from what was sent (%d bytes, want %d)", i, len(got)-1, b.len())
 					}
 				}
-				until(t, func() bool { return b.released.Load() == 3*b.sections() })
+				waittest.For(t, func() bool { return b.released.Load() == 3*b.sections() })
 				direct := s.Stats().SendfileBytes > 0
 				total := 0
 				for _, n := range sizes {
@@ -152,7 +154,7 @@ func TestTruncatedSectionEndsTheConnection(t *testing.T) {
 					t.Fatalf("got %d bytes: the answer was padded", len(got))
 				}
 				log.next(t)
-				until(t, func() bool { return b.released.Load() >= 1 })
+				waittest.For(t, func() bool { return b.released.Load() >= 1 })
 				if n := b.released.Load(); n > 2 {
 					t.Errorf("released %d times", n)
 				}
@@ -178,7 +180,7 @@ func TestSectionsAreReleasedWhenTheReaderLeaves(t *testing.T) {
 	})
 	s, addr := running(t, Config{IdleTimeout: 200 * time.Millisecond, Handler: handler})
 	untilSlow(t, s, addr, func(c client) { c.Write(frame(fetchRequest(), 1)) })
-	until(t, func() bool { return b.released.Load() == 1 })
+	waittest.For(t, func() bool { return b.released.Load() == 1 })
 
 	s, addr = running(t, Config{Handler: handler})
 	gone := dial(t, addr)
@@ -186,16 +188,16 @@ func TestSectionsAreReleasedWhenTheReaderLeaves(t *testing.T) {
 	gone.Read(make([]byte, 1000))
 	gone.Conn.(*net.TCPConn).SetLinger(0)
 	gone.Close()
-	until(t, func() bool { return b.released.Load() == 2 })
+	waittest.For(t, func() bool { return b.released.Load() == 2 })
 
 	behind := dial(t, addr)
 	behind.send(frame(produceRequest(9, -1, 1), 1), frame(produceRequest(9, -1, 1), 2))
 	p := h.next(t)
-	until(t, func() bool { return s.Stats().Requests[0] == 2 })
+	waittest.For(t, func() bool { return s.Stats().Requests[0] == 2 })
 	behind.Conn.(*net.TCPConn).SetLinger(0)
 	behind.Close()
 	waitFor(t, "Cancel", p.cancelled)
-	until(t, func() bool { return b.released.Load() == 3 })
+	waittest.For(t, func() bool { return b.released.Load() == 3 })
 }
 
 // TestSlowReaderThatMovesStays reads a large answer in small steps, each within the timeout, for longer than the timeout.

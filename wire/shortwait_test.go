@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // inShortWait completes fetches until one waits outside the socket, and returns that one.
@@ -21,7 +23,7 @@ func inShortWait(t *testing.T) (*Server, client, *promise) {
 		c.send(frame(fetchRequest(), 0))
 		p := h.next(t)
 		var short bool
-		until(t, func() bool {
+		waittest.For(t, func() bool {
 			short = served.Load().short.parked.Load()
 			return short || served.Load().parked.Load()
 		})
@@ -49,7 +51,7 @@ func TestShortWaitNoticesAHangup(t *testing.T) {
 func TestWakesDoNotProlongAShortWait(t *testing.T) {
 	s, c, p := inShortWait(t)
 	c.Close()
-	until(t, func() bool {
+	waittest.For(t, func() bool {
 		p.wake()
 		return s.Stats().Connections == 0
 	})

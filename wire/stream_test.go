@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // pieces is a Stream of data in pieces of a size; after the last it fails, or goes on for ever.
@@ -58,7 +60,7 @@ func TestStreams(t *testing.T) {
 					t.Fatalf("%s: answer %d, want %d, differs from what was sent (%d bytes, want %d)", name, id, i, len(got)-1, b.len())
 				}
 			}
-			until(t, func() bool { return b.released.Load() == 2*b.sections() })
+			waittest.For(t, func() bool { return b.released.Load() == 2*b.sections() })
 			inFiles := 0
 			for i, n := range b.sectionSizes() {
 				if i%2 == 1 {
@@ -94,7 +96,7 @@ func TestStreamFails(t *testing.T) {
 			if got, err := io.ReadAll(c); err == nil && len(got) >= 4+5+10-size {
 				t.Fatalf("got %d bytes: the answer was padded", len(got))
 			}
-			until(t, func() bool { return b.released.Load() == 1 })
+			waittest.For(t, func() bool { return b.released.Load() == 1 })
 			if line := log.next(t); !strings.Contains(line, "could not be made") {
 				t.Error(line)
 			}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // parking answers Metadata at once, Produce by a pipelined promise and everything else by one that blocks the connection.
@@ -151,7 +153,7 @@ func TestVanishedPeerCancelsParkedAnswer(t *testing.T) {
 			if p.ctx.Err() == nil {
 				t.Error("the context of the request has not ended")
 			}
-			until(t, func() bool { return s.Stats().Connections == 0 })
+			waittest.For(t, func() bool { return s.Stats().Connections == 0 })
 		})
 	}
 }
@@ -172,7 +174,7 @@ func TestFramesBehindAParkedAnswerAreHandled(t *testing.T) {
 	c.send(frame(fetchRequest(), 0), quiet, frame(produceRequest(9, -1, 10), 2), quiet, frame(metadataRequest(), 3), frame(fetchRequest(), 4), quiet)
 	c.CloseWrite()
 	c.closed() // no answer: the first was not ready
-	until(t, func() bool { return s.Stats().Connections == 0 })
+	waittest.For(t, func() bool { return s.Stats().Connections == 0 })
 	if n := silent.Load(); n != 3 {
 		t.Errorf("%d of 3 requests were handled", n)
 	}
@@ -201,7 +203,7 @@ func TestResetPeerCancels(t *testing.T) {
 	c.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
 	waitFor(t, "Cancel", p.cancelled)
-	until(t, func() bool { return s.Stats().Connections == 0 })
+	waittest.For(t, func() bool { return s.Stats().Connections == 0 })
 }
 
 func TestShutdown(t *testing.T) {
@@ -344,7 +346,7 @@ func TestIdleSocketEnds(t *testing.T) {
 	fetching := dial(t, addr)
 	for ended := int64(0); ; { // on a machine that stops now and then the time is over before the request is there
 		fetching.Write(frame(fetchRequest(), 1))
-		until(t, func() bool {
+		waittest.For(t, func() bool {
 			return len(h.promises) > 0 || s.Stats().Closed["idle"]+s.Stats().Closed["peer closed"] > ended
 		})
 		if len(h.promises) > 0 {
@@ -370,7 +372,7 @@ func untilSlow(t *testing.T, s *Server, addr string, ask func(client)) {
 	for ended := int64(0); s.Stats().Closed["slow reader"] == 0; ended++ {
 		c := dial(t, addr)
 		ask(c)
-		until(t, func() bool {
+		waittest.For(t, func() bool {
 			var closed int64
 			for _, n := range s.Stats().Closed {
 				closed += n
@@ -413,7 +415,7 @@ func TestConnectionLimits(t *testing.T) {
 	refused.closed()
 	log.next(t)
 	a.Close()
-	until(t, func() bool { return s.Stats().Connections == 1 })
+	waittest.For(t, func() bool { return s.Stats().Connections == 1 })
 	next := dial(t, addr)
 	next.send(frame(metadataRequest(), 1))
 	next.recvIDs(1)

@@ -4,22 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"gregor/broker"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 )
 
 // TestPartitionsCommand closes, lists and opens on a real broker.
 func TestPartitionsCommand(t *testing.T) {
-	b, err := broker.New(broker.Config{Settings: map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": t.TempDir()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	defer b.Shutdown(t.Context()) //nolint:errcheck // the test's directory goes with it
+	b := embedtest.StartBroker(t)
 	gregor := func(args ...string) (int, string) {
 		code, out, errs := call(nil, append([]string{"partitions", "--bootstrap-server", b.Addr()}, args...)...)
 		return code, out + errs
@@ -30,14 +20,7 @@ func TestPartitionsCommand(t *testing.T) {
 	if code, text := gregor("close", "nothing"); code != 1 || !strings.Contains(text, "topic nothing: UNKNOWN_TOPIC_OR_PARTITION") {
 		t.Errorf("a topic that is not there: code %d\n%s", code, text)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 8, 1, nil, "orders"); err != nil {
-		t.Fatal(err)
-	}
+	b.CreateTopic("orders", 8)
 	for _, step := range []struct {
 		args []string
 		want string

@@ -4,15 +4,16 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"gregor/internal/testkit/certtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // syncBuffer is written to by one goroutine and read by another.
@@ -33,6 +34,16 @@ func (s *syncBuffer) String() string {
 	return s.b.String()
 }
 
+func (s *syncBuffer) await(t *testing.T, text string) {
+	t.Helper()
+	waittest.Until(t, func() error {
+		if got := s.String(); !strings.Contains(got, text) {
+			return fmt.Errorf("no %q in\n%s", text, got)
+		}
+		return nil
+	})
+}
+
 // TestReload changes the file of a running broker: what can change does, what cannot is named, and a wrong file changes nothing.
 func TestReload(t *testing.T) {
 	dir := t.TempDir()
@@ -48,24 +59,16 @@ func TestReload(t *testing.T) {
 	go func() {
 		ended <- run([]string{"serve", "-c", file, "-d", data, "-l", "127.0.0.1:0"}, streams{out: &out, err: &errs, signals: sent(signals)})
 	}()
-	waitFor := func(b *syncBuffer, text string) {
-		t.Helper()
-		for limit := time.Now().Add(time.Minute); !strings.Contains(b.String(), text); {
-			if time.Now().After(limit) {
-				t.Fatalf("no %q in\n%s", text, b.String())
-			}
-		}
-	}
-	waitFor(&out, "listening on")
+	out.await(t, "listening on")
 	if pid, err := processOfAny(filepath.Join(dir, "new") + ", " + data); pid != os.Getpid() {
 		t.Errorf("process of a list of directories: %d, %v", pid, err)
 	}
 	write("num.partitions=2\nlog.segment.bytes=3000000\nqueued.max.request.bytes=2000000\nlog.cleaner.treads=4\n")
 	signals <- syscall.SIGHUP
-	waitFor(&errs, `"in force"=log.segment.bytes "need a restart"=queued.max.request.bytes "without effect"=log.cleaner.treads`)
+	errs.await(t, `"in force"=log.segment.bytes "need a restart"=queued.max.request.bytes "without effect"=log.cleaner.treads`)
 	write("log.segment.bytes=big\n")
 	signals <- syscall.SIGHUP
-	waitFor(&errs, "the settings cannot be used, nothing changes")
+	errs.await(t, "the settings cannot be used, nothing changes")
 	signals <- syscall.SIGTERM
 	if code := <-ended; code != 0 {
 		t.Errorf("code %d\n%s", code, errs.String())
@@ -89,13 +92,7 @@ func TestReloadFailsIfAFileIsRejected(t *testing.T) {
 	go func() {
 		ended <- run([]string{"serve", "-c", "server.properties"}, streams{out: &out, err: &out, signals: sent(signals)})
 	}()
-	for !strings.Contains(out.String(), "listening on") {
-		select {
-		case <-ended:
-			t.Fatal(out.String())
-		case <-time.After(time.Millisecond):
-		}
-	}
+	out.await(t, "listening on")
 	defer func() {
 		signals <- syscall.SIGTERM
 		<-ended

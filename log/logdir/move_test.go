@@ -2,13 +2,13 @@ package logdir
 
 import (
 	"errors"
-	"runtime"
 	"runtime/pprof"
 	"strings"
 	"syscall"
 	"testing"
 
 	"gregor/internal/testkit/shorttest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -315,13 +315,9 @@ func TestLookupsFindAPartitionThatMovesPastThem(t *testing.T) {
 		found <- ok
 	}()
 	go func() { found <- len(s.Partitions()) > 0 }()
-	for !waitsForRWMutex("(*Set).find") || !waitsForRWMutex("(*Set).Unsorted") {
-		runtime.Gosched()
-	}
+	waittest.For(t, func() bool { return waitsForRWMutex("(*Set).find") && waitsForRWMutex("(*Set).Unsorted") })
 	<-s.moves.slot
-	for s.moves.get(a) != nil && !waitsForRWMutex("(*Set).promote") {
-		runtime.Gosched()
-	}
+	waittest.For(t, func() bool { return s.moves.get(a) == nil || waitsForRWMutex("(*Set).promote") })
 	between.mu.Unlock()
 	for range 2 {
 		if !<-found {

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 )
 
@@ -187,7 +188,7 @@ func (m *machine) self() rpc.Member { return m.member.Identity.Self }
 
 func (m *machine) write(path string) {
 	m.cluster.t.Helper()
-	m.cluster.eventually("a write of "+path, func() bool {
+	waittest.For(m.cluster.t, func() bool {
 		_ = m.member.Node.Multi(context.Background(), meta.CreateOp(path, nil, meta.Persistent))
 		return m.has(path)
 	})
@@ -198,19 +199,10 @@ func (m *machine) has(path string) bool {
 	return err == nil
 }
 
-func (c *testCluster) eventually(what string, holds func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(10 * time.Minute); !holds(); <-time.After(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // expectVoters waits until exactly these machines vote, and checks that they have the node /kept.
 func (c *testCluster) expectVoters(machines ...*machine) {
 	c.t.Helper()
-	c.eventually("the voters", func() bool {
+	waittest.For(c.t, func() bool {
 		for _, observer := range machines {
 			voters := slices.DeleteFunc(observer.member.Node.Servers(), func(s rpc.Server) bool { return !s.Voter })
 			missing := func(m *machine) bool {

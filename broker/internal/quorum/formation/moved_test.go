@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/internal/testkit/waittest"
 )
 
 // move stops machines, and gives them the list and the addresses with a suffix.
@@ -99,7 +100,7 @@ func TestRemovedNodeAsksMembersThatItDoesNotList(t *testing.T) {
 		moved := c.add("a2", "a2,b,c")
 		moved.use(c.a.MetadataDir)
 		up(moved)
-		c.eventually("the new address", func() bool { return c.b.member.Node.Servers()[0].Address == "a2" })
+		waittest.For(c.t, func() bool { return c.b.member.Node.Servers()[0].Address == "a2" })
 		must(t, moved.member.Roster.Remove(t.Context(), 3))
 		c.c.expectFailure("node 3 was removed")
 		must(t, moved.member.Roster.Remove(t.Context(), 2))

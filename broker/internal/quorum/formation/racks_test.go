@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestQuorumSurvivesTheRackThatFoundedIt(t *testing.T) {
@@ -20,7 +21,7 @@ func TestQuorumSurvivesTheRackThatFoundedIt(t *testing.T) {
 		c.expectVoters(c.a, c.c, d)
 		c.a.kill()
 		c.b.kill()
-		c.eventually("a leader in another rack", func() bool { return d.member.Roster.Local().Leader > 2 })
+		waittest.For(c.t, func() bool { return d.member.Roster.Local().Leader > 2 })
 		d.write("/written")
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // copyAll stops the machines, and returns copies whose addresses end in 2. give is restore or rollBack.
@@ -111,7 +112,7 @@ func TestSeparationSurvivesAPowerCut(t *testing.T) {
 				for _, m := range copies {
 					m.launch()
 				}
-				c.eventually("the cut", func() bool { return sent.Load() > messages })
+				waittest.For(c.t, func() bool { return sent.Load() > messages })
 				for _, m := range copies {
 					m.kill()
 				}

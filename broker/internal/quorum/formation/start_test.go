@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )
 
@@ -166,7 +167,7 @@ func TestJoinerThatCrashesBeforeItHearsItsID(t *testing.T) {
 			return quorumtest.Fate{LoseResponse: m.Kind == rpc.Join && lose.Load()}
 		})
 		d := c.add("d", "a,b,c,d").launch()
-		c.eventually("a fourth member", func() bool { return len(c.a.member.Node.Servers()) == 4 })
+		waittest.For(c.t, func() bool { return len(c.a.member.Node.Servers()) == 4 })
 		d.kill()
 		d.launch()
 		pass(time.Second)
@@ -223,7 +224,7 @@ func TestOldMajorityStopsAfterARecoveryAndJoinsAgain(t *testing.T) {
 		c.a.recover()
 		up(c.a)
 		leader, follower := c.b, c.c
-		c.eventually("a leader", func() bool {
+		waittest.For(c.t, func() bool {
 			leader, follower = follower, leader
 			return leader.member.Node.IsLeader() || len(leader.member.Failed()) > 0
 		})
@@ -343,7 +344,7 @@ func TestVoterSupportsACandidateWhosePromotionItHasMissed(t *testing.T) {
 		c.b.kill()
 		d, e := c.add("d", "a,b,c,d"), c.add("e", "a,b,c,d,e")
 		up(d, e)
-		c.eventually("five voters", func() bool { return len(d.member.Node.Voters()) == 5 })
+		waittest.For(c.t, func() bool { return len(d.member.Node.Voters()) == 5 })
 		e.write("/later")
 		c.a.kill()
 		c.c.kill()

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/internal/testkit/certtest"
+	"gregor/internal/testkit/waittest"
 )
 
 const withAuthorizer = "authorizer.class.name=" + config.StandardAuthorizer
@@ -68,7 +69,7 @@ func TestCertificates(t *testing.T) {
 	must(t, from(ca.Issue(t, "node"), ca))
 	wantNotSent(t, from(ca.Issue(t, "app"), ca), rpc.ErrDenied, "add User:CN=app to super.users")
 	wantNotSent(t, from(ca.Issue(t, "node"), other), rpc.ErrDenied, "in this broker's ssl.truststore.location")
-	until(t, func() bool { // the alert can be lost to a reset
+	waittest.For(t, func() bool { // the alert can be lost to a reset
 		return errors.Is(from(other.Issue(t, "node"), ca), rpc.ErrDenied)
 	})
 	wantNotSent(t, listen(t, nil).hello(to.address), rpc.ErrNotSent, "has the protocol PLAINTEXT too")

@@ -117,14 +117,3 @@ func wantNotSent(t *testing.T, err, kind error, text string) {
 		t.Errorf("got %v, want %q with %q", err, kind, text)
 	}
 }
-
-func until(t *testing.T, done func() bool) {
-	t.Helper()
-	for tick, timeout := time.Tick(time.Millisecond), time.After(time.Minute); !done(); {
-		select {
-		case <-tick:
-		case <-timeout:
-			t.Fatal("the condition did not become true")
-		}
-	}
-}

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/peers"
+	"gregor/internal/testkit/waittest"
 	"gregor/wire"
 )
 
@@ -51,7 +52,7 @@ func TestStoppedNodeRefusesTheNextCall(t *testing.T) {
 	from, to := listen(t, nil), listen(t, nil)
 	must(t, from.hello(to.address))
 	to.stop()
-	until(t, from.network.nodes[to.address].idle[0].Broken)
+	waittest.For(t, from.network.nodes[to.address].idle[0].Broken)
 	err := from.hello(to.address)
 	wantNotSent(t, err, rpc.ErrRefused, to.address)
 }
@@ -76,7 +77,7 @@ func TestSlowCallsAreBoundedAndDelayNoOtherKind(t *testing.T) {
 			}
 		})
 	}
-	until(t, func() bool { return len(entered) == maxCalls })
+	waittest.For(t, func() bool { return len(entered) == maxCalls })
 	must(t, from.hello(to.address))
 	if n := to.server.Stats().Accepted; n != maxCalls+1 {
 		t.Errorf("the calls have used %d connections", n)
@@ -84,7 +85,7 @@ func TestSlowCallsAreBoundedAndDelayNoOtherKind(t *testing.T) {
 	cancel()
 	calls.Wait()
 	// The calls are cancelled one by one, so one that waited may still get the place of another.
-	until(t, func() bool { return len(left) >= maxCalls && len(left) == len(entered) })
+	waittest.For(t, func() bool { return len(left) >= maxCalls && len(left) == len(entered) })
 }
 
 // A former leader does not call its followers again.
@@ -125,7 +126,7 @@ func TestBrokerWithoutAQuorum(t *testing.T) {
 	addr, err := single.Listen("PLAINTEXT", "127.0.0.1:0")
 	must(t, err)
 	single.Serve()
-	until(t, func() bool { // on a starved machine, the question for its versions may time out
+	waittest.For(t, func() bool { // on a starved machine, the question for its versions may time out
 		err = from.hello(addr.String())
 		return errors.Is(err, rpc.ErrUnsupported)
 	})

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // divertLog makes the descriptor of a node's raft.db refer to a device, until restore is called.
@@ -41,10 +42,10 @@ func TestLeaderSurvivesElectionOnFullDisk(t *testing.T) {
 		register(t, c)
 		leader, other := c.Leader(), c.Node(c.Followers()[0])
 		restore := divertLog(t, c.Dir(leader), "/dev/full")
-		quorumtest.Await(t, "a write", func() bool { return other.Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return other.Sync(t.Context()) })
 		pass(5 * sessionTimeout)
 		restore()
-		quorumtest.Await(t, "the node's return", func() bool { return c.Node(leader).Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return c.Node(leader).Sync(t.Context()) })
 	})
 }
 
@@ -53,7 +54,7 @@ func TestFailedSyncStopsTheNode(t *testing.T) {
 		register(t, c)
 		leader, other := c.Leader(), c.Node(c.Followers()[0])
 		restore := divertLog(t, c.Dir(leader), "/dev/null") // takes writes, and fails fdatasync
-		quorumtest.Await(t, "a write", func() bool { return other.Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return other.Sync(t.Context()) })
 		restore()
 		if err := c.Node(leader).Sync(t.Context()); !errors.Is(err, meta.ErrFailed) || !isClosed(c.Node(leader).Done()) {
 			t.Errorf("got %v, want ErrFailed", err)

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // disk is a raft log whose writes can be slow, fail, or store something else.
@@ -86,7 +87,7 @@ func TestNodeWithBadDiskIsLeftBehindAndReturns(t *testing.T) {
 					victim = c.Leader()
 				}
 				fault.start(disks[victim])
-				if took := timeUntil(t, "a write", func() bool { return c.Node(other).Sync(t.Context()) == nil }); took > 4*sessionTimeout {
+				if took := timeUntil(t, func() bool { return c.Node(other).Sync(t.Context()) == nil }); took > 4*sessionTimeout {
 					t.Errorf("writes have paused for %v", took)
 				}
 				// With a session it could be a controller that never learns of a change.
@@ -94,7 +95,7 @@ func TestNodeWithBadDiskIsLeftBehindAndReturns(t *testing.T) {
 				create(t, c.Node(other), "/a")
 				disks[victim].full.Store(false)
 				disks[victim].delay.Store(0)
-				quorumtest.Await(t, "the node's return", func() bool { return c.Node(victim).Sync(t.Context()) == nil })
+				waittest.Until(t, func() error { return c.Node(victim).Sync(t.Context()) })
 				if !exists(t, c.Node(victim), "/a") {
 					t.Error("the node has not caught up")
 				}
@@ -118,7 +119,7 @@ func TestAllDisksFull(t *testing.T) {
 		for _, d := range disks {
 			d.full.Store(false)
 		}
-		quorumtest.Await(t, "a write", func() bool { return leader.Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return leader.Sync(t.Context()) })
 		requireRegistered(t, c, c.IDs()...)
 	})
 }
@@ -130,9 +131,9 @@ func TestChangeOfServersOnFullDiskLeavesNoTrace(t *testing.T) {
 		if err := c.Node(leader).DemoteVoter(t.Context(), other.Self()); err == nil {
 			t.Fatal("the change has succeeded")
 		}
-		quorumtest.Await(t, "a write", func() bool { return other.Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return other.Sync(t.Context()) })
 		disks[leader].full.Store(false)
-		quorumtest.Await(t, "the node's return", func() bool { return c.Node(leader).Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return c.Node(leader).Sync(t.Context()) })
 		if got, want := c.Node(leader).Servers(), other.Servers(); !slices.Equal(got, want) {
 			t.Errorf("the former leader has the servers %#v, and the others %#v", got, want)
 		}

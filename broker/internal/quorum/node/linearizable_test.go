@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/meta"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // TestLinearizable checks histories of concurrent calls under faults. A seed fixes the kinds of faults and calls, but
@@ -158,7 +159,7 @@ func (h *history) record(t *testing.T, seed uint64) {
 	c.Network.SetFaults(quorumtest.Faults{})
 	for _, id := range ids {
 		for key := range keys {
-			quorumtest.Await(t, "a read after the faults", func() bool {
+			waittest.For(t, func() bool {
 				return h.run(t.Context(), c.Node(id), call{read: true, keys: []int{key}}) == nil
 			})
 		}

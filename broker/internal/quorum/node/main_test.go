@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestMain(m *testing.M) {
@@ -40,10 +41,10 @@ func pass(d time.Duration) {
 func stall(d time.Duration) { time.Sleep(d) }
 
 // timeUntil returns how long a condition takes to hold.
-func timeUntil(t *testing.T, what string, holds func() bool) time.Duration {
+func timeUntil(t *testing.T, holds func() bool) time.Duration {
 	t.Helper()
 	start := time.Now()
-	quorumtest.Await(t, what, holds)
+	waittest.For(t, holds)
 	return time.Since(start)
 }
 

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
+	"gregor/internal/testkit/waittest"
 )
 
 // fork commits /acknowledged on two nodes, and then has the third elect a leader with an old copy of one of them.
@@ -71,7 +72,7 @@ func TestCommittedEntriesAreNeverGivenUp(t *testing.T) {
 				}
 				c.Network.Heal()
 				n := c.Node(witness)
-				quorumtest.Await(t, "the witness to stop", func() bool { return n.Err() != nil })
+				waittest.For(t, func() bool { return n.Err() != nil })
 				if err := n.Err(); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), "gregor cluster recover") {
 					t.Errorf("the witness has stopped with %v", err)
 				}

@@ -13,12 +13,13 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // timeUntilGone returns how long a node's ephemeral node stays visible to an observer.
 func timeUntilGone(t *testing.T, observer *node.Node, id int32) time.Duration {
 	t.Helper()
-	return timeUntil(t, "the end of the session", func() bool { return !exists(t, observer, ephemeral(id)) })
+	return timeUntil(t, func() bool { return !exists(t, observer, ephemeral(id)) })
 }
 
 func TestSessionOfSilentNodeExpires(t *testing.T) {
@@ -44,7 +45,7 @@ func TestSessionOfSilentNodeExpires(t *testing.T) {
 				} else {
 					term++ // the voter that reaches both takes over, once
 				}
-				quorumtest.Await(t, "Expired", func() bool { return isClosed(expired) })
+				waittest.For(t, func() bool { return isClosed(expired) })
 				must(t, c.Node(victim).Multi(t.Context(), meta.CreateOp(ephemeral(victim), nil, meta.Ephemeral)))
 				requireRegistered(t, c, leader, other, victim)
 				if now := c.Node(leader).Status().Term; now != term {

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func frequentSnapshots(c *node.Config) { c.SnapshotThreshold = 16 }
@@ -79,7 +80,7 @@ func TestSnapshotThatEndsInsideAStaleLog(t *testing.T) {
 			})
 		}
 		writes.Wait()
-		quorumtest.Await(t, "the leader to step down", func() bool { return !old.IsLeader() })
+		waittest.For(t, func() bool { return !old.IsLeader() })
 		leader := c.Node(c.Leader())
 		outgrowLog(t, leader, "/n")
 		if stale, last := old.Status().LastIndex, leader.Status().LastIndex; stale <= last {
@@ -90,7 +91,7 @@ func TestSnapshotThatEndsInsideAStaleLog(t *testing.T) {
 			return quorumtest.Fate{LoseRequest: installs(m) && snapshots.Add(1) > 10}
 		})
 		c.Network.Heal()
-		quorumtest.Await(t, "the old leader to catch up", func() bool { return old.Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return old.Sync(t.Context()) })
 		if snapshots.Load() != 1 || exists(t, old, "/stale0") || !exists(t, old, "/n0") {
 			t.Errorf("%d snapshots were sent, or the tree is wrong", snapshots.Load())
 		}

@@ -9,16 +9,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
+	"gregor/internal/testkit/waittest"
 )
-
-// patience is how long a test waits for a condition.
-const patience = time.Minute
 
 // Address returns the address of the node with an id.
 func Address(id int32) string { return fmt.Sprintf("node%d:9092", id) }
@@ -62,7 +59,7 @@ func StartOn(t testing.TB, network *Network, voters int, options ...func(*node.C
 	}
 	// A node that has not learned of the last promotion would not vote for the promoted node.
 	for _, id := range c.IDs() {
-		Await(t, "all nodes to know the voters", func() bool { return c.Node(id).Sync(t.Context()) == nil })
+		waittest.Until(t, func() error { return c.Node(id).Sync(t.Context()) })
 	}
 	return c
 }
@@ -142,7 +139,7 @@ func (c *Cluster) Restart(id int32) {
 // AwaitReady waits until nodes have their sessions.
 func (c *Cluster) AwaitReady(ids ...int32) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waittest.Timeout)
 	defer cancel()
 	for _, id := range ids {
 		c.must(c.Node(id).WaitReady(ctx))
@@ -153,7 +150,7 @@ func (c *Cluster) AwaitReady(ids ...int32) {
 func (c *Cluster) Leader() int32 {
 	c.t.Helper()
 	var leaders []int32
-	Await(c.t, "one leader", func() bool {
+	waittest.For(c.t, func() bool {
 		leaders = slices.DeleteFunc(c.IDs(), func(id int32) bool { return !c.Node(id).IsLeader() })
 		return len(leaders) == 1
 	})
@@ -170,22 +167,12 @@ func (c *Cluster) Followers() []int32 {
 // onLeader repeats a change of the configuration if an election interrupts it.
 func (c *Cluster) onLeader(change func(leader *node.Node) error) {
 	c.t.Helper()
-	Await(c.t, "a change of the configuration", func() bool { return change(c.Node(c.Leader())) == nil })
+	waittest.Until(c.t, func() error { return change(c.Node(c.Leader())) })
 }
 
 func (c *Cluster) must(err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)
-	}
-}
-
-// Await polls until a condition holds, and fails the test after a minute.
-func Await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/command/archives"
 	"gregor/cmd/gregor/internal/command/consume"
 	changes "gregor/internal/admin"
+	"gregor/internal/testkit/waittest"
 )
 
 type fixture struct {
@@ -49,14 +50,12 @@ func (f *fixture) expire() {
 	}
 	ends, err := f.Admin.ListEndOffsets(f.t.Context(), "orders")
 	clitest.Check(f.t, err)
-	for done, deadline := false, time.Now().Add(time.Minute); !done; {
+	waittest.For(f.t, func() bool {
 		set("0")
 		starts, err := f.Admin.ListStartOffsets(f.t.Context(), "orders")
 		clitest.Check(f.t, err)
-		if done = fmt.Sprint(starts.KOffsets()) == fmt.Sprint(ends.KOffsets()); time.Now().After(deadline) {
-			f.t.Fatal("the records do not expire")
-		}
-	}
+		return fmt.Sprint(starts.KOffsets()) == fmt.Sprint(ends.KOffsets())
+	})
 	set("-1")
 }
 

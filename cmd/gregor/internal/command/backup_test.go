@@ -23,6 +23,7 @@ import (
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 const quickBackups = "gregor.remote.backup.interval.ms=100"
@@ -37,16 +38,14 @@ func restoreTopic(s terminal.Streams) *cobra.Command {
 func awaitMoment(t *testing.T, b *embedtest.TieredBroker) string {
 	t.Helper()
 	began := time.Now()
-	for now := range time.Tick(50 * time.Millisecond) {
+	waittest.Until(t, func() error {
 		var status protocol.BackupStatus
 		out, _, err := b.Command(backup.Command).Run("status", "--format", "json")
 		if json.Unmarshal([]byte(out), &status) == nil && status.Newest.After(began) {
-			break
+			return nil
 		}
-		if now.Sub(began) > time.Minute {
-			t.Fatalf("no backup: %s, %v", out, err)
-		}
-	}
+		return fmt.Errorf("no backup: %s, %v", out, err)
+	})
 	return time.Now().Format(time.RFC3339Nano)
 }
 

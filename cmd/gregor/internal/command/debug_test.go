@@ -154,7 +154,7 @@ func TestBundleWithoutAMajority(t *testing.T) {
 	c.await("three brokers", func(cluster *topology.Cluster) bool { return len(cluster.Brokers) == 3 })
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	for _, node := range c.nodes[1:] {
+	for _, node := range c.Nodes[1:] {
 		_ = node.Shutdown(stopped) // without waiting for a quorum
 		_ = node.Shutdown(t.Context())
 	}
@@ -162,7 +162,7 @@ func TestBundleWithoutAMajority(t *testing.T) {
 		quorum, _ := cluster.ReadQuorum(t.Context(), c.Session)
 		return quorum != nil && quorum.Leader == nil
 	})
-	files := takeBundle(t, "-b", c.nodes[0].Addr())
+	files := takeBundle(t, "-b", c.Nodes[0].Addr())
 	contains(t, files["missing.txt"], "broker-2/", "broker-3/")
 	contains(t, files["broker-1/metrics.txt"], "gregor_quorum")
 	contains(t, files["cluster-status.json"], `"leader": null`)

@@ -23,6 +23,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/testkit/waittest"
 )
 
 var findRecords = flag.Int("records", 1_000_000, "records in the benchmarks")
@@ -156,7 +157,7 @@ func findProduce(b *testing.B, server *embedtest.Broker, topic string, more func
 func awaitIndex(b *testing.B, server *embedtest.Broker) {
 	defer http.DefaultClient.CloseIdleConnections()
 	unindexed := regexp.MustCompile(`gregor_key_index_unindexed_bytes{topic="t"} (\S+)`)
-	waitFor(b, "the index", func() bool {
+	waittest.For(b, func() bool {
 		resp, err := http.Get(fmt.Sprintf("http://%s/metrics", server.MetricsAddr()))
 		clitest.Check(b, err)
 		page, err := io.ReadAll(resp.Body)

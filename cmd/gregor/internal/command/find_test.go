@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/find"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestFind(t *testing.T) {
@@ -120,7 +121,7 @@ func TestFindTransactions(t *testing.T) {
 		return client
 	}
 	clitest.Check(t, begin("aborted").EndTransaction(t.Context(), kgo.TryAbort))
-	waitFor(t, "the marker", func() bool {
+	waittest.For(t, func() bool {
 		ends, err := b.Admin.ListCommittedOffsets(t.Context(), "t")
 		return err == nil && ends["t"][0].Offset == 2
 	})
@@ -140,19 +141,8 @@ func TestFindIndexFilesGoIfTheSettingWentWhileTheBrokerWasDown(t *testing.T) {
 	clitest.Check(t, os.WriteFile(index, []byte("stale"), 0o600))
 	clitest.Check(t, os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000000.log"), nil, 0o600))
 	embedtest.StartBroker(t, "log.dirs="+dir)
-	waitFor(t, "the removal", func() bool {
+	waittest.For(t, func() bool {
 		_, err := os.Stat(index)
 		return errors.Is(err, os.ErrNotExist)
 	})
-}
-
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.After(5 * time.Minute); !ok(); {
-		select {
-		case <-deadline:
-			t.Fatal("timed out waiting for " + what)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
 }

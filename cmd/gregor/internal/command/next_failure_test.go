@@ -16,7 +16,7 @@ import (
 func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
-	flags := []string{"-b", c.nodes[0].Addr(), "--timeout", "1m"}
+	flags := []string{"-b", c.Nodes[0].Addr(), "--timeout", "1m"}
 	check := clitest.Command{T: t, Build: health.Command, Flags: flags}
 	status := clitest.Command{T: t, Build: cluster.Command, Flags: flags}
 	awaitOutput := func(want string, command clitest.Command, args ...string) {
@@ -41,10 +41,10 @@ func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 
 	status.Output("maintenance", "3")
 	check.Output("--replicated", "--wait")
-	clitest.Check(t, c.nodes[2].Shutdown(t.Context()))
+	clitest.Check(t, c.Nodes[2].Shutdown(t.Context()))
 	awaitOutput("ready, but a node is away", check)
 	check.Fails("broker 3", "--replicated")
-	producer, err := kgo.NewClient(kgo.SeedBrokers(c.nodes[0].Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Nodes[0].Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RecordDeliveryTimeout(c.Connection.Timeout))
 	clitest.Check(t, err)
 	defer producer.Close()
@@ -52,6 +52,6 @@ func TestAdviceForTwoReplicasKeepsWritesGoing(t *testing.T) {
 		clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: p}).FirstErr())
 	}
 
-	c.start(3)
+	c.Start(3)
 	check.Output("--replicated", "--wait")
 }

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -16,22 +17,21 @@ import (
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/repair"
+	"gregor/internal/testkit/waittest"
 )
 
 // awaitText runs a command until its output and its warnings contain a text, and returns them.
-func awaitText(t *testing.T, run func(...string) (string, string, error), want string, args ...string) string {
+func awaitText(t *testing.T, run func(...string) (string, string, error), want string, args ...string) (got string) {
 	t.Helper()
-	tick := time.Tick(100 * time.Millisecond)
-	for deadline := time.Now().Add(time.Minute); ; <-tick {
+	waittest.Until(t, func() error {
 		stdout, stderr, err := run(args...)
-		got := strings.Join(strings.Fields(stdout+stderr), " ")
-		if strings.Contains(got, want) {
-			return got
+		got = strings.Join(strings.Fields(stdout+stderr), " ")
+		if !strings.Contains(got, want) {
+			return fmt.Errorf("%q printed %q, %v; want %q", args, got, err, want)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%q printed %q, %v; want %q", args, got, err, want)
-		}
-	}
+		return nil
+	})
+	return got
 }
 
 func TestQueueList(t *testing.T) {

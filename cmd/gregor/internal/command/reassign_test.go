@@ -6,10 +6,8 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,55 +15,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/testkit/waittest"
 )
 
 // threeNodes is a cluster with the brokers 1, 2 and 3, and a session with it.
 type threeNodes struct {
 	*admin.Session
-	t        *testing.T
-	nodes    []*broker.Broker
-	addrs    []string
-	settings []map[string]string
+	*embedtest.Cluster
+	t *testing.T
 }
 
 func startThreeNodes(t *testing.T) *threeNodes {
-	c := &threeNodes{t: t}
-	var listeners []net.Listener
-	var addrs []string
-	for range 3 {
-		l := clitest.Listen(t)
-		listeners, addrs = append(listeners, l), append(addrs, l.Addr().String())
-	}
-	c.addrs = addrs
-	var starts sync.WaitGroup
-	errs := make([]error, len(listeners))
-	for i, l := range listeners {
-		c.settings = append(c.settings, map[string]string{
-			"gregor.cluster": strings.Join(addrs, ","), "node.id": fmt.Sprint(i + 1), "log.dirs": t.TempDir(),
-			"controlled.shutdown.enable": "false", "auto.leader.rebalance.enable": "false",
-			// A busy machine must not look like a failed node.
-			"gregor.cluster.session.timeout.ms": "60000", "gregor.broker.heartbeat.timeout.ms": "60000",
-		})
-		node, err := broker.New(broker.Config{Listener: l, Settings: c.settings[i]})
-		clitest.Check(t, err)
-		t.Cleanup(func() { _ = node.Shutdown(context.Background()) }) // the last nodes have no quorum to leave
-		c.nodes = append(c.nodes, node)
-		starts.Go(func() { errs[i] = node.Start(t.Context()) })
-	}
-	starts.Wait()
-	for _, err := range errs {
-		clitest.Check(t, err)
-	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(10*time.Millisecond))
+	c := &threeNodes{Cluster: embedtest.StartCluster(t), t: t}
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs...), kgo.MetadataMinAge(10*time.Millisecond))
 	clitest.Check(t, err)
 	t.Cleanup(client.Close)
 	c.Session = &admin.Session{
@@ -75,26 +46,23 @@ func startThreeNodes(t *testing.T) *threeNodes {
 	for _, seed := range client.SeedBrokers() {
 		c.await("each node to know the others", func(*topology.Cluster) bool {
 			known, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), seed)
-			return err == nil && len(known.Brokers) == len(c.nodes)
+			return err == nil && len(known.Brokers) == len(c.Nodes)
 		})
 	}
 	return c
 }
 
 // await returns a survey of the cluster for which a condition holds. Each broker learns of a change at its own time.
-func (c *threeNodes) await(what string, holds func(*topology.Cluster) bool) *topology.Cluster {
+func (c *threeNodes) await(what string, holds func(*topology.Cluster) bool) (cluster *topology.Cluster) {
 	c.t.Helper()
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(c.Connection.Timeout); ; <-poll.C {
-		cluster, err := topology.Survey(c.t.Context(), c.Session)
-		if err == nil && holds(cluster) {
-			return cluster
+	waittest.Until(c.t, func() (err error) {
+		cluster, err = topology.Survey(c.t.Context(), c.Session)
+		if err != nil || !holds(cluster) {
+			return fmt.Errorf("waiting for %s: got %+v, error %v", what, cluster, err)
 		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("waiting for %s: got %+v, error %v", what, cluster, err)
-		}
-	}
+		return nil
+	})
+	return cluster
 }
 
 // awaitReplicas waits until the only partition has these replicas, all in sync, and the first as its leader.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,34 +17,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/repair"
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/internal/protocol"
 )
-
-// start starts nodes again that have been stopped.
-func (c *threeNodes) start(ids ...int) {
-	var starts sync.WaitGroup
-	errs := make([]error, len(ids))
-	for i, id := range ids {
-		l, err := net.Listen("tcp", c.addrs[id-1])
-		clitest.Check(c.t, err)
-		node, err := broker.New(broker.Config{Listener: l, Settings: c.settings[id-1]})
-		clitest.Check(c.t, err)
-		c.t.Cleanup(func() { _ = node.Shutdown(context.Background()) }) // the last nodes have no quorum to leave
-		c.nodes[id-1] = node
-		starts.Go(func() { errs[i] = node.Start(c.t.Context()) })
-	}
-	starts.Wait()
-	for _, err := range errs {
-		clitest.Check(c.t, err)
-	}
-}
-
-func (c *threeNodes) stop(id int) { clitest.Check(c.t, c.nodes[id-1].Shutdown(c.t.Context())) }
 
 // create creates a topic with one partition.
 func (c *threeNodes) create(name, segmentBytes string, replicas ...int32) {
@@ -74,7 +51,7 @@ func (c *threeNodes) produce(topic string, values ...string) {
 func (c *threeNodes) wantValues(topic string, want ...string) {
 	c.t.Helper()
 	c.produce(topic, "end")
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(c.addrs...), kgo.ConsumeTopics(topic))
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs...), kgo.ConsumeTopics(topic))
 	clitest.Check(c.t, err)
 	defer consumer.Close()
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
@@ -108,7 +85,7 @@ func (c *threeNodes) load(topic string) (stop func() []string) {
 }
 
 func (c *threeNodes) segment(topic string, base int) string {
-	return filepath.Join(c.settings[2]["log.dirs"], topic+"-0", fmt.Sprintf("%020d.log", base))
+	return filepath.Join(c.Dirs[2], topic+"-0", fmt.Sprintf("%020d.log", base))
 }
 
 func onlyItem(t *testing.T, gregor clitest.Command, args ...string) protocol.RepairItem {
@@ -124,7 +101,7 @@ func onlyItem(t *testing.T, gregor clitest.Command, args ...string) protocol.Rep
 func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
-	flags := []string{"-b", c.addrs[0]}
+	flags := []string{"-b", c.Addrs[0]}
 	gregor := clitest.Command{T: t, Build: repair.Command, Flags: flags}
 	c.create("load", "1048576", 1, 2, 3)
 	topics := map[string][]int32{"gap": {3}, "gap2": {3}, "trim": {3}, "cut": {3}, "last": {3, 2}, "elect": {3, 2}}
@@ -137,12 +114,12 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	gregor.Fails("is not an item", "../gap-0", "delete")
 	gregor.Fails("--topic is empty", "set_aside", "delete", "--topic=")
 
-	c.stop(2)
+	c.Stop(2)
 	awaitText(t, gregor.Run, "the list is not complete")
 	gregor.Fails("broker 2 may have more to repair")
 	c.produce("last", "fourth")
 	c.produce("elect", "fourth")
-	c.stop(3)
+	c.Stop(3)
 	for _, topic := range []string{"gap", "gap2", "last", "elect"} {
 		clitest.Check(t, os.Remove(c.segment(topic, 1)))
 	}
@@ -152,7 +129,7 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 		data = bytes.Replace(data, []byte("second"), []byte("broken"), 1)
 		clitest.Check(t, os.WriteFile(c.segment(topic, 1), data, 0o644))
 	}
-	c.start(2, 3)
+	c.Start(2, 3)
 	c.await("all brokers, and two partitions without a leader", func(cluster *topology.Cluster) bool {
 		offline := slices.DeleteFunc(cluster.Partitions, func(p topology.Partition) bool { return p.Leader >= 0 })
 		return len(cluster.Running()) == 3 && len(offline) == 2
@@ -160,7 +137,7 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 
 	awaitText(t, gregor.Run, "on all replicas", "missing_offsets", "--topic=last")
 	last := onlyItem(t, gregor, "missing_offsets", "--topic=last")
-	gregor.Prints("gregor repair -b "+c.addrs[0]+" "+last.ID+" accept", last.ID)
+	gregor.Prints("gregor repair -b "+c.Addrs[0]+" "+last.ID+" accept", last.ID)
 	gregor.Fails("choose accept", last.ID, "delete")
 	gregor.Previews(last.ID, "accept")
 	gregor.Prints("Done for 1 item", last.ID, "accept")
@@ -182,8 +159,8 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	gregor.Prints("before offset 2", "damaged_segment", "trim", "--topic=trim")
 	c.wantValues("trim", "third")
 	gregor.Prints("Restart the broker", "damaged_segment", "salvage", "--topic=cut")
-	c.stop(3)
-	c.start(3)
+	c.Stop(3)
+	c.Start(3)
 	awaitText(t, gregor.Run, "offsets 1 to 1 are missing", "missing_offsets", "accept", "--topic=cut")
 	c.wantValues("cut", "first", "third")
 	if item := onlyItem(t, gregor, "--topic=cut"); !strings.HasSuffix(item.Path, ".damaged") {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/topic"
@@ -16,10 +14,9 @@ func TestTheNextCommandSeesAChangedTopicOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	c.await("three brokers", func(cluster *topology.Cluster) bool { return len(cluster.Brokers) == 3 })
-	addrs := c.Client.OptValue(kgo.SeedBrokers).([]string)
 	for i := range shorttest.Pick(12, 3) {
 		name := fmt.Sprint("orders-", i)
-		topic := clitest.Command{T: t, Build: topic.Command, Flags: []string{"-b", addrs[i%len(addrs)]}}
+		topic := clitest.Command{T: t, Build: topic.Command, Flags: []string{"-b", c.Addrs[i%len(c.Addrs)]}}
 		topic.Output("create", name, "-p", "3", "-r", "3")
 		topic.Prints(name+" 3 3 0 ", "describe", name)
 		topic.Output("alter", name, "-p", "6")

@@ -1,25 +1,21 @@
 package command_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"gregor/broker"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/topic"
 )
 
 func TestRepeatedTrimFailsUntilItIsStored(t *testing.T) {
 	t.Parallel()
-	dir, listener := t.TempDir(), clitest.Listen(t)
-	b, err := broker.New(broker.Config{Listener: listener, Settings: map[string]string{"log.dirs": dir}})
-	clitest.Check(t, err)
-	clitest.Check(t, b.Start(t.Context()))
-	t.Cleanup(func() { clitest.Check(t, b.Shutdown(context.Background())) })
-	flags := []string{"-b", listener.Addr().String(), "--timeout", "2m"}
+	dir := t.TempDir()
+	b := embedtest.StartBroker(t, "log.dirs="+dir)
+	flags := []string{"-b", b.Addr(), "--timeout", "2m"}
 	topics := clitest.Command{T: t, Build: topic.Command, Flags: flags}
 	topics.Output("create", "orders", "-p", "1")
 	clitest.Command{T: t, Build: produce.Command, Flags: flags, Stdin: "a\nb\nc\n"}.Output("orders")

@@ -1,3 +1,3 @@
-// Package embedtest starts an embedded broker for the tests of commands. Each test binary that imports it links the
-// whole broker, so those tests are in package command.
+// Package embedtest starts embedded brokers for the tests of commands. Each test binary that imports it links the
+// whole broker, so those tests are in the packages command and main.
 package embedtest

@@ -1,15 +1,16 @@
 package embedtest
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/internal/testkit/waittest"
 )
 
 // TieredBroker is a Broker whose remote store is a folder.
@@ -41,16 +42,13 @@ func (b *TieredBroker) Offload(topic string) {
 	ends, err := b.Admin.ListEndOffsets(ctx, topic)
 	clitest.Check(b.t, err)
 	sameOffset := func(a, b kadm.ListedOffset) bool { return a.Offset == b.Offset }
-	deadline := time.Now().Add(time.Minute)
-	for now := range time.Tick(10 * time.Millisecond) {
+	waittest.Until(b.t, func() error {
 		local, err := b.Admin.ListLocalLogStartOffsets(ctx, topic)
 		if err == nil && maps.EqualFunc(local[topic], ends[topic], sameOffset) {
-			return
+			return nil
 		}
-		if now.After(deadline) {
-			b.t.Fatalf("topic %s was not offloaded: %v, %v", topic, local, err)
-		}
-	}
+		return fmt.Errorf("topic %s was not offloaded: %v, %v", topic, local, err)
+	})
 }
 
 // DuringOutage calls f while the store cannot be reached.
