@@ -1,6 +1,6 @@
 # `make help` lists the targets.
 .PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-build
-.PHONY: generate cross apidiff apidiff-record fuzz clean
+.PHONY: generate cross apidiff apidiff-record fuzz stress clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -68,6 +68,13 @@ test: $(if $(PKG)$(RUN)$(ARGS),,policy unit-short) ## Run policy, and the unit t
 	$(if $(COMPAT_PKG),$(COMPAT_TEST) -timeout 45m $(COMPAT_PKG) $(SELECTION))
 	$(if $(BENCH_PKG),go -C compat/bench test -vet=off -count=1 $(BENCH_PKG) $(SELECTION))
 
+# Without PKG and RUN, this selects the test functions that were added or edited since BASE, committed or not.
+BASE = main
+COUNT = 20
+stress: export STRESS_ARGS = $(ARGS)
+stress: ## Repeat the tests that differ from BASE=main, or those of PKG and RUN, COUNT=20 times under load
+	@MAKE='$(MAKE)' .ci/stress '$(BASE)' '$(COUNT)' '$(PKG)' '$(value RUN)' "$$STRESS_ARGS"
+
 generate: ## Update the generated pages of the manual; PKG=./cmd/gregor updates only that package's
 	go generate $(or $(PKG),./...)
 
@@ -97,12 +104,11 @@ simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
 	go -C compat test -vet=off -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
-# These start no goroutines, and their simulations are slow under the race detector.
-SEQUENTIAL = broker/group broker/metamove broker/txn internal/admin/placement log/batch \
-	$(addprefix broker/internal/,storage/archive replication/election replication/isr records/delivery/timetable \
-		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
-		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup streamsgroup task topology))
-RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
+# A race needs two goroutines. These are the packages whose code or tests start one, or import a package that runs
+# their code in one.
+CONCURRENT = ^[[:space:]]*go [[:alpha:]]|\.(Go|AfterFunc|Parallel)[(]|/(broker|wire|jobs|(broker|embed|quorum|tree|http)test)"$$
+RACE = $(patsubst ./%/,gregor/%,$(sort $(dir \
+	$(shell grep -lE '$(CONCURRENT)' $(addsuffix /*.go,$(patsubst gregor%,.%,$(shell go list ./...)))))))
 # In Go 1.26, all timers of a synctest bubble share one context of the race detector. Two threads that fire timers at
 # once corrupt it, and the test binary crashes. Packages with bubbles therefore run with -cpu 1. The detector still
 # finds their races, because it looks for missing synchronization and not for simultaneous accesses.
