@@ -39,9 +39,12 @@ TEST_TMPDIR ?= $(shell test -w /dev/shm && df -Pk /dev/shm | awk 'NR == 2 && $$4
 ONLY_TESTS = cmd/gregor/internal/command $(addprefix broker/internal/,.../integration testkit/conformance testkit/filefaults)
 UNOPTIMIZED = '-gcflags=./broker/internal/testkit/...=-dwarf=false -l' \
 	$(foreach pattern,$(ONLY_TESTS),'-gcflags=./$(pattern)=-dwarf=false -N -l')
+# The package virtualtime explains these flags. With VIRTUAL_TIME= the broker's tests use the real clock and sockets.
+VIRTUAL_TIME = $(if $(filter -race,$(ARGS)),,-tags virtualtime -ldflags=-checklinkname=0)
+race: VIRTUAL_TIME =
 # To cache a result, go test resolves every path that the tests have opened, which can cost as much as running them.
 # -count=1 prevents that. Many tests wait for timers, so more packages run at once than there are cores.
-TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) \
+TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) $(VIRTUAL_TIME) \
 	$(if $(TEST_TMPDIR),-exec 'env TMPDIR=$(TEST_TMPDIR)')
 
 run: build ## Run the broker on 127.0.0.1:9092, with its console on 9308, its registry on 8081 and its data in ./gregor-data
@@ -96,7 +99,6 @@ unit: ## Run the unit tests
 unit-short:
 	go test -short $(TESTFLAGS) ./...
 
-# mutex_test.go in the package explains the tag and the linker's flag.
 simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_SEEDS=50 runs other seeds
 	go test $(TESTFLAGS) -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 \
 		./broker/internal/testkit/simulation $(SIMULATION)

@@ -23,6 +23,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -145,7 +146,7 @@ func (s *kafkaState) verifyOffsets(t *testing.T, b *brokertest.Broker) {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Group, r.Topics = group, nil
 		var resp *kmsg.OffsetFetchResponse
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			resp = kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, r)
 			return resp.ErrorCode != 14 // COORDINATOR_LOAD_IN_PROGRESS
 		})

@@ -58,12 +58,12 @@ func TestDroppingAnEmptyDirectoryIsNoLoss(t *testing.T) {
 }
 
 func TestNewDiskReportsOnlyUnreplicatedPartitions(t *testing.T) {
-	c := brokertest.StartCluster(t, 2)
+	c := brokertest.NewCluster(t, 2).OnZooKeeper().StartAll()
 	c.CreateTopic("single", []int32{1})
 	c.CreateTopic("replicated", []int32{0, 1})
 	c.Brokers[1].Stop()
 	c.Dirs[1] = t.TempDir()
-	c.Start(1, broker.Config{}).AwaitStuck(problem.PartitionsLost, lostPartitionsFile)
+	c.StartWith(1, broker.Config{}).AwaitStuck(problem.PartitionsLost, lostPartitionsFile)
 	if listed, err := os.ReadFile(filepath.Join(c.Dirs[1], lostPartitionsFile)); string(listed) != "single-0\n" {
 		t.Errorf("the note has %q (%v)", listed, err)
 	}

@@ -11,14 +11,14 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // startRarelyBackedUp starts three nodes that store a moment only when they are asked to.
-func (s *site) startRarelyBackedUp() *brokertest.Quorum {
-	q := brokertest.StartQuorum(s.T, 3, s.settings("gregor.backup.scope", "all",
+func (s *site) startRarelyBackedUp() *brokertest.Cluster {
+	q := brokertest.StartCluster(s.TB, 3, s.settings("gregor.backup.scope", "all",
 		"gregor.remote.backup.interval.ms", "86400000", "min.insync.replicas", "1")...)
-	kafkatest.WaitFor(s.T, func() bool { return !brokertest.Part[*backup.Service](q.Brokers[0]).Status().Newest.IsZero() })
+	waittest.For(s.TB, func() bool { return !brokertest.Part[*backup.Service](q.Brokers[0]).Status().Newest.IsZero() })
 	return q
 }
 
@@ -32,14 +32,13 @@ func (s *site) keepProducing(b *brokertest.Broker, topic string) *atomic.Int64 {
 			}
 		}
 	}(s.Context())
-	kafkatest.WaitFor(s.T, func() bool { return end.Load() > 0 })
+	waittest.For(s.TB, func() bool { return end.Load() > 0 })
 	return end
 }
 
 func TestClusterStopsUnderLoad(t *testing.T) {
-	t.Parallel()
 	for _, order := range []string{"0+1+2", "0 1 2"} {
-		t.Run(order, func(t *testing.T) {
+		brokertest.Subtest(t, order, func(t testing.TB) {
 			s := newContinuousSite(t)
 			q := s.startRarelyBackedUp()
 			acknowledged := map[string]*atomic.Int64{}
@@ -66,33 +65,37 @@ func TestClusterStopsUnderLoad(t *testing.T) {
 }
 
 func TestStopThatLeavesTooFewReplicas(t *testing.T) {
-	s := newContinuousSite(t)
-	c := brokertest.StartCluster(t, 2, s.settings("gregor.backup.scope", "all", "gregor.remote.backup.interval.ms", "86400000")...)
-	c.CreateTopic("t", []int32{1, 0}, "min.insync.replicas", "2")
-	end := s.keepProducing(c.WaitForISR("t", 0, 0, 1), "t")
-	s.must(c.Brokers[1].Shutdown(t.Context()))
-	stored, _, err := backup.Load(t.Context(), s.store)
-	s.must(err)
-	s.want("missing records", max(0, end.Load()-storedLog(stored, "t").To), 0)
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		c := brokertest.NewCluster(t, 2, s.settings("gregor.backup.scope", "all", "gregor.remote.backup.interval.ms", "86400000")...).OnZooKeeper().StartAll()
+		c.CreateTopic("t", []int32{1, 0}, "min.insync.replicas", "2")
+		end := s.keepProducing(c.WaitForISR("t", 0, 0, 1), "t")
+		s.must(c.Brokers[1].Shutdown(t.Context()))
+		stored, _, err := backup.Load(t.Context(), s.store)
+		s.must(err)
+		s.want("missing records", max(0, end.Load()-storedLog(stored, "t").To), 0)
+	})
 }
 
 func TestNodeWithoutAMajorityFailsToStopIfTheBackupLacksItsRecords(t *testing.T) {
-	s := newContinuousSite(t)
-	q := s.startRarelyBackedUp()
-	q.CreateTopic("t", []int32{2})
-	b := q.WaitForISR("t", 0, 2)
-	q.Brokers[0].Stop()
-	q.Brokers[1].Stop()
-	q.Start(1)
-	s.keepProducing(b, "t") // the majority is back
-	q.Brokers[1].Kill()
-	end := s.keepProducing(b, "t").Load()
-	s.wantText(b.Shutdown(t.Context()), "t-0", "keep this broker's data until it has run again")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		q := s.startRarelyBackedUp()
+		q.CreateTopic("t", []int32{2})
+		b := q.WaitForISR("t", 0, 2)
+		q.Brokers[0].Stop()
+		q.Brokers[1].Stop()
+		q.Start(1)
+		s.keepProducing(b, "t") // the majority is back
+		q.Brokers[1].Kill()
+		end := s.keepProducing(b, "t").Load()
+		s.wantText(b.Shutdown(t.Context()), "t-0", "keep this broker's data until it has run again")
 
-	q.Start(1, 2)
-	kafkatest.WaitFor(t, func() bool {
-		stored, _, err := backup.Load(t.Context(), s.store)
-		return err == nil && storedLog(stored, "t").To >= end
+		q.Start(1, 2)
+		waittest.For(t, func() bool {
+			stored, _, err := backup.Load(t.Context(), s.store)
+			return err == nil && storedLog(stored, "t").To >= end
+		})
+		q.StopAll()
 	})
-	q.StopAll()
 }

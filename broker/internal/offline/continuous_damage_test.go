@@ -19,11 +19,11 @@ import (
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/testkit/waittest"
 )
 
 // startUnhurried starts a broker that stores a moment only when it is asked to.
@@ -54,147 +54,159 @@ func (s *site) advisedMoment(text string) time.Time {
 }
 
 func TestPlainTopicGetsAllThatTheBucketHas(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Dial().CreateTopic("t", 1)
-	old.Dial().CreateTopic("table", 1, "cleanup.policy", "compact")
-	packs := map[string]extents.Pack{}
-	for _, value := range []string{"a", "b", "c", "d", "e", "f"} {
-		s.put(old, "t", value)
-		s.put(old, "table", "k="+value)
-		packs[value] = s.flush(old, "t")
-	}
-	old.Stop()
-	for _, value := range []string{"b", "d", "f"} {
-		s.must(s.store.Delete(t.Context(), packs[value].Key()))
-	}
-	whole := s.advisedMoment(fmt.Sprint(restore.Run(t.Context(), s.config(t.TempDir()))))
-	s.want("the whole moment", s.values(s.restoreWith(restore.Options{ReadOnly: true, At: whole}), "t"), "[a]")
-
-	for i := range 2 { // the second has only the backup that the first has stored
-		b := s.restoreWith(restore.Options{AcceptMissing: true}, "gregor.remote.backup", "false")
-		if i == 0 {
-			s.wantText(&s.report, "t-0 lacks the offsets 1 to 1, 3 to 3, 5 to 5")
-			s.wantText(&s.report, "table-0 lacks the offsets 1 to 5", "compacted")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Dial().CreateTopic("t", 1)
+		old.Dial().CreateTopic("table", 1, "cleanup.policy", "compact")
+		packs := map[string]extents.Pack{}
+		for _, value := range []string{"a", "b", "c", "d", "e", "f"} {
+			s.put(old, "t", value)
+			s.put(old, "table", "k="+value)
+			packs[value] = s.flush(old, "t")
 		}
-		s.want("records", [][]string{s.values(b, "t"), s.values(b, "table")}, "[[a c e] [k=a]]")
-		s.want("the lost offsets stay unused", b.Partition("t", 0).Log.EndOffset() >= 6, true)
+		old.Stop()
+		for _, value := range []string{"b", "d", "f"} {
+			s.must(s.store.Delete(t.Context(), packs[value].Key()))
+		}
+		whole := s.advisedMoment(fmt.Sprint(restore.Run(t.Context(), s.config(t.TempDir()))))
+		s.want("the whole moment", s.values(s.restoreWith(restore.Options{ReadOnly: true, At: whole}), "t"), "[a]")
+
+		for i := range 2 { // the second has only the backup that the first has stored
+			b := s.restoreWith(restore.Options{AcceptMissing: true}, "gregor.remote.backup", "false")
+			if i == 0 {
+				s.wantText(&s.report, "t-0 lacks the offsets 1 to 1, 3 to 3, 5 to 5")
+				s.wantText(&s.report, "table-0 lacks the offsets 1 to 5", "compacted")
+			}
+			s.want("records", [][]string{s.values(b, "t"), s.values(b, "table")}, "[[a c e] [k=a]]")
+			s.want("the lost offsets stay unused", b.Partition("t", 0).Log.EndOffset() >= 6, true)
+			b.Stop()
+		}
+		b := s.restoreWith(restore.Options{AcceptMissing: true})
 		b.Stop()
-	}
-	b := s.restoreWith(restore.Options{AcceptMissing: true})
-	b.Stop()
-	b = s.start(b.DataDir())
-	s.put(b, "t", "g")
-	s.awaitBackup()
-	s.want("problems", brokertest.Part[*health.Checks](b).Problems(), "[]")
-	s.want("in the next backup", s.values(s.drill(), "t"), "[a c e g]")
-	s.want("for a consumer", s.read(b), "aceg")
+		b = s.start(b.DataDir())
+		s.put(b, "t", "g")
+		s.awaitBackup()
+		s.want("problems", brokertest.Part[*health.Checks](b).Problems(), "[]")
+		s.want("in the next backup", s.values(s.drill(), "t"), "[a c e g]")
+		s.want("for a consumer", s.read(b), "aceg")
+	})
 }
 
 func TestGapJoinsNoTransactionsAndIsNotCalledWhole(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Dial().CreateTopic("t", 1)
-	producer := s.client(old, kgo.TransactionalID("p"), kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0))
-	begin := func(value string) {
-		s.must(producer.BeginTransaction())
-		s.must(producer.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
-	}
-	begin("first")
-	s.must(producer.EndTransaction(t.Context(), kgo.TryCommit))
-	begin("aborted")
-	s.flush(old, "t")
-	s.must(producer.EndTransaction(t.Context(), kgo.TryAbort))
-	begin("last")
-	lost := s.flush(old, "t")
-	s.must(producer.EndTransaction(t.Context(), kgo.TryCommit))
-	kafkatest.WaitFor(t, func() bool { return len(s.values(old, "t")) == 2 })
-	old.Stop()
-	s.must(s.store.Delete(t.Context(), lost.Key()))
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Dial().CreateTopic("t", 1)
+		producer := s.client(old, kgo.TransactionalID("p"), kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0))
+		begin := func(value string) {
+			s.must(producer.BeginTransaction())
+			s.must(producer.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
+		}
+		begin("first")
+		s.must(producer.EndTransaction(t.Context(), kgo.TryCommit))
+		begin("aborted")
+		s.flush(old, "t")
+		s.must(producer.EndTransaction(t.Context(), kgo.TryAbort))
+		begin("last")
+		lost := s.flush(old, "t")
+		s.must(producer.EndTransaction(t.Context(), kgo.TryCommit))
+		waittest.For(t, func() bool { return len(s.values(old, "t")) == 2 })
+		old.Stop()
+		s.must(s.store.Delete(t.Context(), lost.Key()))
 
-	s.want("records", s.values(s.restoreWith(restore.Options{ReadOnly: true, AcceptMissing: true}), "t"), "[first]")
-	s.wantText(&s.report, "it has transactions", `may be incomplete if they wrote to "t-0"`)
-	s.want("a promise", strings.Contains(s.report.String(), "are whole"), false)
-	s.restoreWith(restore.Options{ReadOnly: true, At: s.advisedMoment(s.report.String())})
-	s.wantText(&s.report, "all others are whole")
+		s.want("records", s.values(s.restoreWith(restore.Options{ReadOnly: true, AcceptMissing: true}), "t"), "[first]")
+		s.wantText(&s.report, "it has transactions", `may be incomplete if they wrote to "t-0"`)
+		s.want("a promise", strings.Contains(s.report.String(), "are whole"), false)
+		s.restoreWith(restore.Options{ReadOnly: true, At: s.advisedMoment(s.report.String())})
+		s.wantText(&s.report, "all others are whole")
+	})
 }
 
 func TestSegmentsMakeUpForALostPack(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Dial().CreateTopic("t", 1, tiered()...)
-	var packs []extents.Pack
-	for _, value := range []string{"a", "b", "c", "d"} {
-		s.write(old, value)
-		packs = append(packs, s.flush(old, "t"))
-	}
-	old.Stop()
-	s.must(s.store.Delete(t.Context(), packs[1].Key()))
-	s.want("records", s.values(s.drill(), "t"), "[a b c d]")
-	s.must(s.store.Delete(t.Context(), packs[3].Key()))
-	for range 2 {
-		b := s.restoreWith(restore.Options{AcceptMissing: true}, "gregor.remote.backup", "false")
-		s.want("without the last", s.values(b, "t"), "[a b c]")
-		b.Stop()
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Dial().CreateTopic("t", 1, tiered()...)
+		var packs []extents.Pack
+		for _, value := range []string{"a", "b", "c", "d"} {
+			s.write(old, value)
+			packs = append(packs, s.flush(old, "t"))
+		}
+		old.Stop()
+		s.must(s.store.Delete(t.Context(), packs[1].Key()))
+		s.want("records", s.values(s.drill(), "t"), "[a b c d]")
+		s.must(s.store.Delete(t.Context(), packs[3].Key()))
+		for range 2 {
+			b := s.restoreWith(restore.Options{AcceptMissing: true}, "gregor.remote.backup", "false")
+			s.want("without the last", s.values(b, "t"), "[a b c]")
+			b.Stop()
+		}
+	})
 }
 
 func TestStopRepairsAnEmptiedBackup(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Dial().CreateTopic("t", 1)
-	for _, value := range []string{"a", "b"} {
-		s.put(old, "t", value)
-		s.flush(old, "t")
-	}
-	s.must(objectstore.DeleteAll(t.Context(), s.store, s.keys(backup.Prefix)))
-	s.must(old.Shutdown(t.Context()))
-	s.want("records", s.values(s.restore(), "t"), "[a b]")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Dial().CreateTopic("t", 1)
+		for _, value := range []string{"a", "b"} {
+			s.put(old, "t", value)
+			s.flush(old, "t")
+		}
+		s.must(objectstore.DeleteAll(t.Context(), s.store, s.keys(backup.Prefix)))
+		s.must(old.Shutdown(t.Context()))
+		s.want("records", s.values(s.restore(), "t"), "[a b]")
+	})
 }
 
 func TestEveryNodeRepairsItsShareOfAnEmptiedBackup(t *testing.T) {
-	s := newContinuousSite(t)
-	q := brokertest.StartQuorum(t, 3, s.settings()...)
-	for id := range int32(3) {
-		topic := fmt.Sprint("t", id)
-		q.CreateTopic(topic, []int32{id})
-		s.put(q.WaitForISR(topic, 0, id), topic, topic)
-	}
-	s.awaitBackup()
-	s.must(objectstore.DeleteAll(t.Context(), s.store, s.keys(backup.Prefix)))
-	follower := brokertest.Part[*backup.Service](q.Brokers[(q.Controller().NodeID()+1)%3])
-	kafkatest.WaitFor(t, func() bool { return follower.Flush(t.Context()) == nil })
-	b := s.drill()
-	s.want("records", [][]string{s.values(b, "t0"), s.values(b, "t1"), s.values(b, "t2")}, "[[t0] [t1] [t2]]")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		q := brokertest.StartCluster(t, 3, s.settings()...)
+		for id := range int32(3) {
+			topic := fmt.Sprint("t", id)
+			q.CreateTopic(topic, []int32{id})
+			s.put(q.WaitForISR(topic, 0, id), topic, topic)
+		}
+		s.awaitBackup()
+		s.must(objectstore.DeleteAll(t.Context(), s.store, s.keys(backup.Prefix)))
+		follower := brokertest.Part[*backup.Service](q.Brokers[(q.Controller().NodeID()+1)%3])
+		waittest.For(t, func() bool { return follower.Flush(t.Context()) == nil })
+		b := s.drill()
+		s.want("records", [][]string{s.values(b, "t0"), s.values(b, "t1"), s.values(b, "t2")}, "[[t0] [t1] [t2]]")
+	})
 }
 
 func TestDryRunChecksTheDirectories(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Dial().CreateTopic("t", 1)
-	old.Stop()
-	dryRun := func(dir string, more ...string) error {
-		c := s.config(dir, more...)
-		c.Confirm = func() error { return errors.New("passed") }
-		return restore.Run(t.Context(), c)
-	}
-	file := filepath.Join(t.TempDir(), "file")
-	s.must(os.WriteFile(file, nil, 0o600))
-	s.wantText(dryRun(filepath.Join(file, "data")), "not a directory")
-	s.wantText(dryRun(filepath.Join(t.TempDir(), "new", "data")), "passed")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Dial().CreateTopic("t", 1)
+		old.Stop()
+		dryRun := func(dir string, more ...string) error {
+			c := s.config(dir, more...)
+			c.Confirm = func() error { return errors.New("passed") }
+			return restore.Run(t.Context(), c)
+		}
+		file := filepath.Join(t.TempDir(), "file")
+		s.must(os.WriteFile(file, nil, 0o600))
+		s.wantText(dryRun(filepath.Join(file, "data")), "not a directory")
+		s.wantText(dryRun(filepath.Join(t.TempDir(), "new", "data")), "passed")
 
-	// No disk has room for this moment, whose extents all name the same bytes.
-	stored, _, err := backup.Load(t.Context(), s.store)
-	s.must(err)
-	l, pack := storedLog(stored, "t"), extents.Pack{Size: 1}
-	for ; l.To < 1<<17; l.To++ {
-		span := extents.Span{From: l.To, To: l.To + 1}
-		l.Extents = append(l.Extents, extents.Extent{Span: span, Pack: pack, Size: 1<<31 - 1})
-	}
-	stored.Partitions[l.Partition] = l
-	_, err = backup.BeginSeries(t.Context(), s.store, stored)
-	s.must(err, objectstore.PutBytes(t.Context(), s.store, pack.Key(), []byte{0}))
-	s.wantText(dryRun(t.TempDir()), "the restore needs 257 TiB")
+		// No disk has room for this moment, whose extents all name the same bytes.
+		stored, _, err := backup.Load(t.Context(), s.store)
+		s.must(err)
+		l, pack := storedLog(stored, "t"), extents.Pack{Size: 1}
+		for ; l.To < 1<<17; l.To++ {
+			span := extents.Span{From: l.To, To: l.To + 1}
+			l.Extents = append(l.Extents, extents.Extent{Span: span, Pack: pack, Size: 1<<31 - 1})
+		}
+		stored.Partitions[l.Partition] = l
+		_, err = backup.BeginSeries(t.Context(), s.store, stored)
+		s.must(err, objectstore.PutBytes(t.Context(), s.store, pack.Key(), []byte{0}))
+		s.wantText(dryRun(t.TempDir()), "the restore needs 257 TiB")
+	})
 }
 
 // undeletable refuses deletions, as a policy can.
@@ -203,29 +215,33 @@ type undeletable struct{ objectstore.Store }
 func (undeletable) Delete(context.Context, string) error { return objectstore.ErrRejected }
 
 func TestRestoreWithTooFewRightsLeavesTheOwner(t *testing.T) {
-	s := newContinuousSite(t)
-	old := s.startUnhurried()
-	old.Stop()
-	c := s.config(t.TempDir())
-	c.Store = undeletable{s.store}
-	s.wantText(restore.Run(t.Context(), c), objectstore.ErrRejected.Error())
-	o, err := owner.Read(t.Context(), s.store)
-	s.must(err)
-	s.want("owner", o.ClusterID, old.ClusterID())
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		old := s.startUnhurried()
+		old.Stop()
+		c := s.config(t.TempDir())
+		c.Store = undeletable{s.store}
+		s.wantText(restore.Run(t.Context(), c), objectstore.ErrRejected.Error())
+		o, err := owner.Read(t.Context(), s.store)
+		s.must(err)
+		s.want("owner", o.ClusterID, old.ClusterID())
+	})
 }
 
 func TestDryRunFindsArchivedPacks(t *testing.T) {
-	s, store := newContinuousSite(t), memstore.New()
-	b := tieredtest.Start(t, t.TempDir(), store, s.settings("gregor.remote.backup", "true")...)
-	b.Dial().CreateTopic("t", 1)
-	s.put(b, "t", "a")
-	b.Stop()
-	s.store = store
-	store.Archive(s.keys(extents.Prefix)[0])
-	ctx, c := t.Context(), s.config(t.TempDir())
-	c.Store = withoutClasses{store}
-	c.Confirm = func() error { return errors.New("passed") }
-	s.wantText(restore.Run(ctx, c), "--accept-missing")
+	brokertest.Run(t, func(t testing.TB) {
+		s, store := newContinuousSite(t), memstore.New()
+		b := tieredtest.Start(t, t.TempDir(), store, s.settings("gregor.remote.backup", "true")...)
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "a")
+		b.Stop()
+		s.store = store
+		store.Archive(s.keys(extents.Prefix)[0])
+		ctx, c := t.Context(), s.config(t.TempDir())
+		c.Store = withoutClasses{store}
+		c.Confirm = func() error { return errors.New("passed") }
+		s.wantText(restore.Run(ctx, c), "--accept-missing")
+	})
 }
 
 // withoutClasses lists no storage classes.

@@ -11,10 +11,11 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
-func replaceInFile(t *testing.T, name, old, with string) {
+func replaceInFile(t testing.TB, name, old, with string) {
 	t.Helper()
 	content, err := os.ReadFile(name)
 	if !bytes.Contains(content, []byte(old)) {
@@ -23,7 +24,7 @@ func replaceInFile(t *testing.T, name, old, with string) {
 	brokertest.Must(t, os.WriteFile(name, bytes.ReplaceAll(content, []byte(old), []byte(with)), 0o600))
 }
 
-func produceKept(t *testing.T, b *brokertest.Broker) {
+func produceKept(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
 	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", "kept", kafkatest.NowMillis()))
 	if code := b.Dial().Produce("t", 0, records).ErrorCode; code != 0 {
@@ -31,14 +32,14 @@ func produceKept(t *testing.T, b *brokertest.Broker) {
 	}
 }
 
-func wantKept(t *testing.T, b *brokertest.Broker) {
+func wantKept(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
 	c := b.Dial()
-	kafkatest.WaitFor(t, func() bool { return bytes.Contains(c.Fetch("t", 0, 0, 0).RecordBatches, []byte("kept")) })
+	waittest.For(t, func() bool { return bytes.Contains(c.Fetch("t", 0, 0, 0).RecordBatches, []byte("kept")) })
 }
 
 // startWithRecord starts broker 7 on the directories a and b, and gives it a record in topic t.
-func startWithRecord(t *testing.T) *brokertest.Broker {
+func startWithRecord(t testing.TB) *brokertest.Broker {
 	t.Chdir(t.TempDir())
 	b := brokertest.Start(t, "a,b", "broker.id", "7")
 	b.Dial().CreateTopic("t", 2, "retention.ms", "2592000000")
@@ -93,26 +94,30 @@ func TestDirectoryOfAnotherBrokerIsNotTakenForDamaged(t *testing.T) {
 }
 
 func TestBrokerOnZooKeeperRestoresItsIdentity(t *testing.T) {
-	zooKeeper, dir := brokertest.NewZooKeeper(t), t.TempDir()
-	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, dir, "broker.id", "1").MustStart().Stop()
-	replaceInFile(t, filepath.Join(dir, "meta.properties"), "broker.id=1", "broker.id=3")
-	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, dir, "broker.id", "1").MustStart()
+	brokertest.Run(t, func(t testing.TB) {
+		zooKeeper, dir := brokertest.NewZooKeeper(t), t.TempDir()
+		brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, dir, "broker.id", "1").MustStart().Stop()
+		replaceInFile(t, filepath.Join(dir, "meta.properties"), "broker.id=1", "broker.id=3")
+		brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, dir, "broker.id", "1").MustStart()
+	})
 }
 
 func TestNodeWithDamagedFilesReturns(t *testing.T) {
-	q := brokertest.StartQuorum(t, 3)
-	q.CreateTopic("t", []int32{0, 1, 2})
-	produceKept(t, q.WaitForISR("t", 0, 0, 1, 2))
-	dir := q.Dirs[2]
-	q.Brokers[2].Kill()
-	replaceInFile(t, filepath.Join(dir, "meta.properties"), "broker.id=2", "broker.id=0")
-	replaceInFile(t, filepath.Join(dir, "gregor-quorum/raft.db"), "/topics/t", "/topics/u")
-	brokertest.Must(t, os.WriteFile(filepath.Join(dir, meta.FileName), []byte(strings.Repeat("damage", 9)), 0o600))
-	q.Start(2)
-	wantKept(t, q.WaitForISR("t", 0, 0, 1, 2))
+	brokertest.Run(t, func(t testing.TB) {
+		q := brokertest.StartCluster(t, 3)
+		q.CreateTopic("t", []int32{0, 1, 2})
+		produceKept(t, q.WaitForISR("t", 0, 0, 1, 2))
+		dir := q.Dirs[2]
+		q.Brokers[2].Kill()
+		replaceInFile(t, filepath.Join(dir, "meta.properties"), "broker.id=2", "broker.id=0")
+		replaceInFile(t, filepath.Join(dir, "gregor-quorum/raft.db"), "/topics/t", "/topics/u")
+		brokertest.Must(t, os.WriteFile(filepath.Join(dir, meta.FileName), []byte(strings.Repeat("damage", 9)), 0o600))
+		q.Start(2)
+		wantKept(t, q.WaitForISR("t", 0, 0, 1, 2))
 
-	// This is the advice for a cluster that has neither intact metadata nor a backup.
-	q.StopAll()
-	brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "gregor-quorum")), os.Remove(filepath.Join(dir, meta.FileName)))
-	wantKept(t, brokertest.Start(t, dir))
+		// This is the advice for a cluster that has neither intact metadata nor a backup.
+		q.StopAll()
+		brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "gregor-quorum")), os.Remove(filepath.Join(dir, meta.FileName)))
+		wantKept(t, brokertest.Start(t, dir))
+	})
 }

@@ -36,7 +36,7 @@ const (
 
 var errKilled = errors.New("killed")
 
-func wantError(t *testing.T, err error, text string) {
+func wantError(t testing.TB, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("got %v, want an error with %q", err, text)
@@ -54,7 +54,7 @@ func content(replicas ...int32) []meta.Op {
 
 type zooKeeper struct{ *brokertest.ZooKeeper }
 
-func newZooKeeper(t *testing.T, ops ...meta.Op) zooKeeper {
+func newZooKeeper(t testing.TB, ops ...meta.Op) zooKeeper {
 	z := zooKeeper{brokertest.NewZooKeeper(t)}
 	if len(ops) > 0 {
 		brokertest.Must(t, meta.EnsureRoot(t.Context(), z, ops...))
@@ -75,13 +75,13 @@ func (z zooKeeper) intercept(tools offline.Tools, f func(brokertest.Call) error)
 }
 
 // usable reports whether a broker with data would start on z.
-func (z zooKeeper) usable(t *testing.T) bool { return usable(t, z) }
+func (z zooKeeper) usable(t testing.TB) bool { return usable(t, z) }
 
-func usable(t *testing.T, tree meta.Tree) bool {
+func usable(t testing.TB, tree meta.Tree) bool {
 	return has(t, tree, meta.ClusterIDPath) && metadatadir.CheckNotMoved(t.Context(), tree, "") == nil
 }
 
-func has(t *testing.T, tree meta.Tree, path string) bool {
+func has(t testing.TB, tree meta.Tree, path string) bool {
 	_, _, err := tree.Get(t.Context(), path)
 	return err == nil
 }
@@ -92,14 +92,14 @@ type dataDir struct {
 	id   int32
 }
 
-func newDataDir(t *testing.T, id int32) dataDir {
+func newDataDir(t testing.TB, id int32) dataDir {
 	d := dataDir{t.TempDir(), id}
 	brokertest.Must(t, logdir.WriteIdentity(vfs.OS(), d.path, logdir.Identity{BrokerID: id, ClusterID: clusterID}, time.Now()))
 	return d
 }
 
 // newNode returns the directory of the only node of a cluster.
-func newNode(t *testing.T, ops ...meta.Op) dataDir {
+func newNode(t testing.TB, ops ...meta.Op) dataDir {
 	d, seed := newDataDir(t, 1), newZooKeeper(t, ops...)
 	machine, err := state.FromTree(t.Context(), seed)
 	brokertest.Must(t, err, store.CreateFounder(d.path, d.identity(), "a.invalid:9092", machine))
@@ -107,7 +107,7 @@ func newNode(t *testing.T, ops ...meta.Op) dataDir {
 }
 
 // newJoiner returns the directory of a node of newNode's quorum that has received nothing.
-func newJoiner(t *testing.T) dataDir {
+func newJoiner(t testing.TB) dataDir {
 	d := newDataDir(t, 2)
 	brokertest.Must(t, store.CreateJoiner(d.path, d.identity()))
 	return d
@@ -126,7 +126,7 @@ func (d dataDir) tools(settings ...string) offline.Tools {
 }
 
 // embedded calls do with the embedded metadata, if there is any.
-func (d dataDir) embedded(t *testing.T, do func(meta.Tree)) {
+func (d dataDir) embedded(t testing.TB, do func(meta.Tree)) {
 	file := filepath.Join(d.path, meta.FileName)
 	if _, err := os.Stat(file); err != nil {
 		return
@@ -138,7 +138,7 @@ func (d dataDir) embedded(t *testing.T, do func(meta.Tree)) {
 }
 
 // canFound reports whether the broker has metadata to found a quorum with.
-func (d dataDir) canFound(t *testing.T) (can bool) {
+func (d dataDir) canFound(t testing.TB) (can bool) {
 	d.embedded(t, func(tree meta.Tree) { can = usable(t, tree) })
 	return can
 }
@@ -150,14 +150,14 @@ func (d dataDir) canResume() bool {
 }
 
 // checkSingle returns what a start as a single broker says of the embedded metadata.
-func (d dataDir) checkSingle(t *testing.T) error {
+func (d dataDir) checkSingle(t testing.TB) error {
 	err := errors.New("no embedded metadata")
 	d.embedded(t, func(tree meta.Tree) { err = metadatadir.CheckSingle(t.Context(), tree, "the file") })
 	return err
 }
 
 // subdirectories returns what Apache Kafka would take for partitions.
-func (d dataDir) subdirectories(t *testing.T) (names []string) {
+func (d dataDir) subdirectories(t testing.TB) (names []string) {
 	entries, err := os.ReadDir(d.path)
 	brokertest.Must(t, err)
 	for _, e := range entries {

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/testkit/waittest"
 )
 
 func (s *site) recall(dir string, topics ...string) error {
@@ -39,7 +40,7 @@ func (s *site) startOffloaded(dir string) *brokertest.Broker {
 			tieredtest.Roll(b, "t")
 		case '!':
 			s.must(aborting.EndTransaction(s.Context(), kgo.TryAbort))
-			kafkatest.WaitFor(s.T, func() bool { return b.Partition("t", 0).Log.LastStable() == 8 })
+			waittest.For(s.TB, func() bool { return b.Partition("t", 0).Log.LastStable() == 8 })
 		case 'X':
 			s.must(aborting.ProduceSync(s.Context(), record).FirstErr())
 		default:
@@ -61,56 +62,62 @@ func (s *site) rewrite(offset int64, change func([]byte) []byte) {
 }
 
 func TestRecallMakesTheExportWhole(t *testing.T) {
-	s, dir := newSite(t), t.TempDir()
-	b := s.startOffloaded(dir)
-	kafkatest.Do[kmsg.Response](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
-	s.wantText(s.recall(dir), "in use")
-	b.Stop()
-	export := func() []string {
-		left, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}})
-		s.must(err)
-		return slices.DeleteFunc(left.Changed, func(text string) bool { return !strings.Contains(text, "topic t ") })
-	}
-	s.wantText(export(), "run gregor data recall")
-	s.wantText(s.recall(dir, "u"), `no topic "u"`)
-	s.must(s.recall(dir), s.recall(dir))
-	s.want("warnings", export(), "[]")
-	b = brokertest.Start(t, dir) // without a store
-	s.want("records", s.read(b), "bcde-f")
-	s.want("problems", brokertest.Part[*health.Checks](b).Problems(), "[]")
-	b.Kill()
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		b := s.startOffloaded(dir)
+		kafkatest.Do[kmsg.Response](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
+		s.wantText(s.recall(dir), "in use")
+		b.Stop()
+		export := func() []string {
+			left, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}})
+			s.must(err)
+			return slices.DeleteFunc(left.Changed, func(text string) bool { return !strings.Contains(text, "topic t ") })
+		}
+		s.wantText(export(), "run gregor data recall")
+		s.wantText(s.recall(dir, "u"), `no topic "u"`)
+		s.must(s.recall(dir), s.recall(dir))
+		s.want("warnings", export(), "[]")
+		b = brokertest.Start(t, dir) // without a store
+		s.want("records", s.read(b), "bcde-f")
+		s.want("problems", brokertest.Part[*health.Checks](b).Problems(), "[]")
+		b.Kill()
 
-	b = s.start(dir, "log.initial.task.delay.ms", "0")
-	b.Dial().SetTopicConfig("t", "remote.log.delete.on.disable", "true")
-	kafkatest.WaitFor(t, func() bool { return len(s.keys("t-")) == 0 })
-	s.want("records without the objects", s.read(b), "bcde-f.")
+		b = s.start(dir, "log.initial.task.delay.ms", "0")
+		b.Dial().SetTopicConfig("t", "remote.log.delete.on.disable", "true")
+		waittest.For(t, func() bool { return len(s.keys("t-")) == 0 })
+		s.want("records without the objects", s.read(b), "bcde-f.")
+	})
 }
 
 func TestRecallRefusesDamageAndContinues(t *testing.T) {
-	s, dir := newSite(t), t.TempDir()
-	s.startOffloaded(dir).Stop()
-	bringBack := s.lose(4)
-	s.wantText(s.recall(dir), "no readable copy of offset 7", "--before 8")
-	bringBack()
-	flip := func(data []byte) []byte { data[len(data)-2] ^= 1; return data }
-	s.rewrite(0, flip)
-	s.wantText(s.recall(dir), "--before 4")
-	s.rewrite(0, flip)
-	b := s.start(dir)
-	s.want("records after half a recall", s.read(b), "abcde-f")
-	b.Stop()
-	s.must(s.recall(dir))
-	s.want("records", s.read(brokertest.Start(t, dir)), "abcde-f.")
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		s.startOffloaded(dir).Stop()
+		bringBack := s.lose(4)
+		s.wantText(s.recall(dir), "no readable copy of offset 7", "--before 8")
+		bringBack()
+		flip := func(data []byte) []byte { data[len(data)-2] ^= 1; return data }
+		s.rewrite(0, flip)
+		s.wantText(s.recall(dir), "--before 4")
+		s.rewrite(0, flip)
+		b := s.start(dir)
+		s.want("records after half a recall", s.read(b), "abcde-f")
+		b.Stop()
+		s.must(s.recall(dir))
+		s.want("records", s.read(brokertest.Start(t, dir)), "abcde-f.")
+	})
 }
 
 func TestDryRunFailsForADamagedBucket(t *testing.T) {
-	s := newSite(t)
-	s.startOffloaded(t.TempDir())
-	s.awaitBackup()
-	c := s.config(t.TempDir())
-	c.Confirm = func() error { return io.EOF }
-	s.rewrite(4, func(data []byte) []byte { return data[1:] })
-	s.wantText(restore.Run(t.Context(), c), "put it back")
-	s.lose(4)
-	s.wantText(restore.Run(t.Context(), c), "lacks segments")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newSite(t)
+		s.startOffloaded(t.TempDir())
+		s.awaitBackup()
+		c := s.config(t.TempDir())
+		c.Confirm = func() error { return io.EOF }
+		s.rewrite(4, func(data []byte) []byte { return data[1:] })
+		s.wantText(restore.Run(t.Context(), c), "put it back")
+		s.lose(4)
+		s.wantText(restore.Run(t.Context(), c), "lacks segments")
+	})
 }

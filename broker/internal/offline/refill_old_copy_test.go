@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
 
@@ -22,93 +23,99 @@ func (s *site) snapshot(dir string) (putBack func()) {
 }
 
 func TestOldCopyOfAPartitionCatchesUpFromTheBucket(t *testing.T) {
-	s, dir := newContinuousSite(t), t.TempDir()
-	b := s.start(dir)
-	b.Dial().CreateTopic("t", 1)
-	s.put(b, "t", "a")
-	b.Stop()
-	putBack := s.snapshot(filepath.Join(dir, "t-0"))
-	b = s.start(dir)
-	s.put(b, "t", "b")
-	b.Stop()
-	putBack()
-	s.want("records", s.values(s.start(dir), "t"), "[a b]")
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newContinuousSite(t), t.TempDir()
+		b := s.start(dir)
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "a")
+		b.Stop()
+		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+		b = s.start(dir)
+		s.put(b, "t", "b")
+		b.Stop()
+		putBack()
+		s.want("records", s.values(s.start(dir), "t"), "[a b]")
+	})
 }
 
 func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
-	s := newContinuousSite(t)
-	c := brokertest.NewCluster(t, 2, s.settings()...)
-	c.Start(0, broker.Config{})
-	b := c.Start(1, broker.Config{})
-	topics := []string{"short", "empty", "trimmed"}
-	for _, topic := range topics {
-		c.CreateTopic(topic, []int32{1})
-	}
-	for _, topic := range []string{"unsynced", "never-synced"} {
-		c.CreateTopic(topic, []int32{1}, "flush.messages", "1000")
-		topics = append(topics, topic)
-	}
-	s.put(c.WaitForISR("unsynced", 0, 1), "unsynced", "a")
-	start := func() {
-		b = c.Start(1, broker.Config{})
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		c := brokertest.NewCluster(t, 2, s.settings()...).OnZooKeeper()
+		c.Start(0)
+		b := c.StartWith(1, broker.Config{})
+		topics := []string{"short", "empty", "trimmed"}
 		for _, topic := range topics {
-			c.WaitForISR(topic, 0, 1)
+			c.CreateTopic(topic, []int32{1})
 		}
-	}
-	s.put(c.WaitForISR("short", 0, 1), "short", "a")
-	s.put(c.WaitForISR("trimmed", 0, 1), "trimmed", "a")
-	b.Stop()
-	putBack := s.snapshot(b.DataDir())
-	start()
-	for _, topic := range topics {
-		s.put(b, topic, "b", "c")
-	}
-	kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 2))
-	s.awaitBackup()
-	b.Stop()
-	putBack()
+		for _, topic := range []string{"unsynced", "never-synced"} {
+			c.CreateTopic(topic, []int32{1}, "flush.messages", "1000")
+			topics = append(topics, topic)
+		}
+		s.put(c.WaitForISR("unsynced", 0, 1), "unsynced", "a")
+		start := func() {
+			b = c.StartWith(1, broker.Config{})
+			for _, topic := range topics {
+				c.WaitForISR(topic, 0, 1)
+			}
+		}
+		s.put(c.WaitForISR("short", 0, 1), "short", "a")
+		s.put(c.WaitForISR("trimmed", 0, 1), "trimmed", "a")
+		b.Stop()
+		putBack := s.snapshot(b.DataDir())
+		start()
+		for _, topic := range topics {
+			s.put(b, topic, "b", "c")
+		}
+		kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 2))
+		s.awaitBackup()
+		b.Stop()
+		putBack()
 
-	start()
-	s.put(b, "short", "d")
-	s.want("short", s.values(b, "short"), "[a b c d]")
-	s.want("unsynced", s.values(b, "unsynced"), "[a b c]")
-	s.want("losses that a power cut explains", b.Partition("unsynced", 0).Log.Losses(), "[]")
-	s.want("never synced", []any{s.values(b, "never-synced"), b.Partition("never-synced", 0).Log.Losses()}, "[[b c] []]")
-	s.want("empty", s.values(b, "empty"), "[b c]")
-	s.awaitProblem(b, "offsets from 3 on may be missing (the log was an old copy")
-	s.awaitProblem(b, "stop the broker and run gregor repair")
-	b.Stop()
-	brokertest.Repair(t, b.DataDir(), "old_log", "use-backup")
-	start()
-	s.want("trimmed", s.values(b, "trimmed"), "[c]")
+		start()
+		s.put(b, "short", "d")
+		s.want("short", s.values(b, "short"), "[a b c d]")
+		s.want("unsynced", s.values(b, "unsynced"), "[a b c]")
+		s.want("losses that a power cut explains", b.Partition("unsynced", 0).Log.Losses(), "[]")
+		s.want("never synced", []any{s.values(b, "never-synced"), b.Partition("never-synced", 0).Log.Losses()}, "[[b c] []]")
+		s.want("empty", s.values(b, "empty"), "[b c]")
+		s.awaitProblem(b, "offsets from 3 on may be missing (the log was an old copy")
+		s.awaitProblem(b, "stop the broker and run gregor repair")
+		b.Stop()
+		brokertest.Repair(t, b.DataDir(), "old_log", "use-backup")
+		start()
+		s.want("trimmed", s.values(b, "trimmed"), "[c]")
+	})
 }
 
 func TestInternalTopicOnANewDiskLoadsOnceItsLossIsAccepted(t *testing.T) {
-	s := newContinuousSite(t)
-	q := brokertest.StartQuorum(t, 3, s.settings("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
-	q.CreateTopic("t", []int32{0, 1, 2})
-	for _, b := range q.Running() { // any of them may become the coordinator
-		kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0) != nil })
-	}
-	s.commit(q.Controller(), "g", "t", 7)
-	id := q.Leader(systemtopic.Offsets, 0).NodeID()
-	s.awaitBackup()
-	q.Brokers[id].Stop()
-	q.Dirs[id] = t.TempDir()
-	q.Start(id)
-	b := q.WaitForISR(systemtopic.Offsets, 0, id)
-	file := filepath.Join(q.Dirs[id], systemtopic.Offsets+"-0", log.LossFile)
-	s.awaitProblem(b, "whatever needs this partition waits")
-	s.awaitProblem(b, "gregor repair missing_offsets")
-	fetched := kafkatest.Do[*kmsg.OffsetFetchResponse](b.Dial(), 5, &kmsg.OffsetFetchRequest{Group: "g"})
-	s.want("refused", fetched.ErrorCode != 0, true)
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		q := brokertest.StartCluster(t, 3, s.settings("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
+		q.CreateTopic("t", []int32{0, 1, 2})
+		for _, b := range q.Running() { // any of them may become the coordinator
+			waittest.For(t, func() bool { return b.Partition("t", 0) != nil })
+		}
+		s.commit(q.Controller(), "g", "t", 7)
+		id := q.Leader(systemtopic.Offsets, 0).NodeID()
+		s.awaitBackup()
+		q.Brokers[id].Stop()
+		q.Dirs[id] = t.TempDir()
+		q.Start(id)
+		b := q.WaitForISR(systemtopic.Offsets, 0, id)
+		file := filepath.Join(q.Dirs[id], systemtopic.Offsets+"-0", log.LossFile)
+		s.awaitProblem(b, "whatever needs this partition waits")
+		s.awaitProblem(b, "gregor repair missing_offsets")
+		fetched := kafkatest.Do[*kmsg.OffsetFetchResponse](b.Dial(), 5, &kmsg.OffsetFetchRequest{Group: "g"})
+		s.want("refused", fetched.ErrorCode != 0, true)
 
-	s.must(os.Remove(file))
-	b.Stop()
-	q.Start(id)
-	b = q.WaitForISR(systemtopic.Offsets, 0, id)
-	s.want("offset", s.committed(b, "g", "t"), 7)
-	b.AwaitUnstuck(problem.MissingOffsets)
-	s.commit(b, "g", "t", 8)
-	s.awaitBackup()
+		s.must(os.Remove(file))
+		b.Stop()
+		q.Start(id)
+		b = q.WaitForISR(systemtopic.Offsets, 0, id)
+		s.want("offset", s.committed(b, "g", "t"), 7)
+		b.AwaitUnstuck(problem.MissingOffsets)
+		s.commit(b, "g", "t", 8)
+		s.awaitBackup()
+	})
 }

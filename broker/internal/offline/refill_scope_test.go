@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/problem"
 )
 
 func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
 	for scope, want := range map[string]string{setting.ScopeTiered: "out-1\nt-1\n", setting.ScopeAll: "out-1\n"} {
-		t.Run(scope, func(t *testing.T) {
+		brokertest.Subtest(t, scope, func(t testing.TB) {
 			s, kept := newSite(t), t.TempDir()
 			s.scope = scope
 			b := s.start(kept + "," + t.TempDir())
@@ -30,11 +31,13 @@ func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
 }
 
 func TestRestoreOfATopicWithoutRecordsIsNoLostDirectory(t *testing.T) {
-	s := newSite(t)
-	b := s.start(t.TempDir())
-	b.Dial().CreateTopic("t", 1)
-	s.put(b, "t", "a")
-	s.awaitBackup()
-	b.Stop()
-	s.restore().AwaitUnstuck(problem.PartitionsLost)
+	brokertest.Run(t, func(t testing.TB) {
+		s := newSite(t)
+		b := s.start(t.TempDir())
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "a")
+		s.awaitBackup()
+		b.Stop()
+		s.restore().AwaitUnstuck(problem.PartitionsLost)
+	})
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // wantItems checks what gregor repair lists for a stopped node, as kinds with their choices.
-func wantItems(t *testing.T, dirs, want string) {
+func wantItems(t testing.TB, dirs, want string) {
 	t.Helper()
 	node, err := brokertest.OpenForRepair(dirs)
 	brokertest.Must(t, err)
@@ -133,29 +133,31 @@ func TestRepairOfLoginsFromTheFuture(t *testing.T) {
 }
 
 func TestRepairOfAQuorumDirectory(t *testing.T) {
-	q := brokertest.StartQuorum(t, 3, "controlled.shutdown.enable", "false")
-	dir := q.Dirs[0]
-	q.CreateTopic("t", []int32{0})
-	produceKept(t, q.WaitForISR("t", 0, 0))
-	q.StopAll()
-	wantItems(t, dir, "")
+	brokertest.Run(t, func(t testing.TB) {
+		q := brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "false")
+		dir := q.Dirs[0]
+		q.CreateTopic("t", []int32{0})
+		produceKept(t, q.WaitForISR("t", 0, 0))
+		q.StopAll()
+		wantItems(t, dir, "")
 
-	brokertest.Repair(t, dir, "restored_snapshot", "mark")
-	wantItems(t, dir, "copied_quorum vote")
-	brokertest.Repair(t, dir, "copied_quorum", "vote")
-	wantItems(t, dir, "")
-	q.Start(0, 1) // a majority only with its vote
-	wantKept(t, q.Brokers[0])
-	q.StopAll()
-	brokertest.Repair(t, dir, "restored_snapshot", "mark")
-	q.StartAll()
-	wantKept(t, q.Brokers[0])
-	q.StopAll()
+		brokertest.Repair(t, dir, "restored_snapshot", "mark")
+		wantItems(t, dir, "copied_quorum vote")
+		brokertest.Repair(t, dir, "copied_quorum", "vote")
+		wantItems(t, dir, "")
+		q.Start(0, 1) // a majority only with its vote
+		wantKept(t, q.Brokers[0])
+		q.StopAll()
+		brokertest.Repair(t, dir, "restored_snapshot", "mark")
+		q.StartAll()
+		wantKept(t, q.Brokers[0])
+		q.StopAll()
 
-	brokertest.Must(t, os.Remove(store.DatabasePath(dir)))
-	brokertest.Repair(t, dir, "damaged_quorum", "rebuild")
-	wantItems(t, dir, "set_aside set_aside") // one from joining again
-	wantKept(t, brokertest.Start(t, dir))
+		brokertest.Must(t, os.Remove(store.DatabasePath(dir)))
+		brokertest.Repair(t, dir, "damaged_quorum", "rebuild")
+		wantItems(t, dir, "set_aside set_aside") // one from joining again
+		wantKept(t, brokertest.Start(t, dir))
+	})
 }
 
 func TestDrainedDirectoryWithTheMetadataIsCopied(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 )
 
 // crashed returns a directory in which the last records are only in the commit log.
-func crashed(t *testing.T) string {
+func crashed(t testing.TB) string {
 	stored, err := zip.OpenReader("../../../testdata/format5/data.zip")
 	brokertest.Must(t, err)
 	defer stored.Close()
@@ -26,7 +26,7 @@ func crashed(t *testing.T) string {
 	return filepath.Join(root, "data")
 }
 
-func wantReplayed(t *testing.T, dir string, want bool) {
+func wantReplayed(t testing.TB, dir string, want bool) {
 	t.Helper()
 	segment, err := os.ReadFile(filepath.Join(dir, "acked-0", "00000000000000000000.log"))
 	brokertest.Must(t, err)
@@ -37,13 +37,14 @@ func wantReplayed(t *testing.T, dir string, want bool) {
 }
 
 func TestFormat5MetaExportReplays(t *testing.T) {
-	t.Parallel()
-	d := dataDir{path: crashed(t)}
-	for _, carryOut := range []bool{false, true} {
-		_, err := newZooKeeper(t).serve(d.tools(zkSetting)).Export(t.Context(), carryOut)
-		brokertest.Must(t, err)
-		wantReplayed(t, d.path, carryOut)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		d := dataDir{path: crashed(t)}
+		for _, carryOut := range []bool{false, true} {
+			_, err := newZooKeeper(t).serve(d.tools(zkSetting)).Export(t.Context(), carryOut)
+			brokertest.Must(t, err)
+			wantReplayed(t, d.path, carryOut)
+		}
+	})
 }
 
 func TestFormat5ImportReplays(t *testing.T) {

@@ -21,85 +21,93 @@ import (
 )
 
 func (s *site) startError(dir string, more ...string) error {
-	return brokertest.New(s.T, broker.Config{}, dir, s.settings(more...)...).Start(s.Context())
+	return brokertest.New(s.TB, broker.Config{}, dir, s.settings(more...)...).Start(s.Context())
 }
 
 func TestEmptyDiskBesideAFullBucket(t *testing.T) {
-	s, dir := newSite(t), t.TempDir()
-	old := s.startWith(t.TempDir(), "abc")
-	s.awaitBackup()
-	old.Kill()
-	s.wantText(s.startError(dir), "run gregor backup restore")
-	s.must(restore.Run(t.Context(), s.config(dir)))
-	s.wantText(s.read(s.start(dir)), "ab")
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		old := s.startWith(t.TempDir(), "abc")
+		s.awaitBackup()
+		old.Kill()
+		s.wantText(s.startError(dir), "run gregor backup restore")
+		s.must(restore.Run(t.Context(), s.config(dir)))
+		s.wantText(s.read(s.start(dir)), "ab")
+	})
 }
 
 func TestRestoreSeesAnOwnerThatMakesNoBackups(t *testing.T) {
-	s, dir := newSite(t), t.TempDir()
-	b := s.startWith(dir, "ab")
-	outdated := s.awaitBackup()
-	b.Stop()
-	hourAgo := time.Now().Add(-time.Hour)
-	outdated.AliveUntil = hourAgo
-	_, err := backup.BeginSeries(t.Context(), s.store, outdated)
-	s.must(err)
-	age := func() {
-		for _, key := range s.keys("gregor-") {
-			s.must(os.Chtimes(filepath.Join(s.folder, key), hourAgo, hourAgo))
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		b := s.startWith(dir, "ab")
+		outdated := s.awaitBackup()
+		b.Stop()
+		hourAgo := time.Now().Add(-time.Hour)
+		outdated.AliveUntil = hourAgo
+		_, err := backup.BeginSeries(t.Context(), s.store, outdated)
+		s.must(err)
+		age := func() {
+			for _, key := range s.keys("gregor-") {
+				s.must(os.Chtimes(filepath.Join(s.folder, key), hourAgo, hourAgo))
+			}
 		}
-	}
-	age()
-	b = s.start(dir, "gregor.remote.backup", "false")
-	c := s.config(t.TempDir())
-	c.Force = false
-	s.wantText(restore.Run(t.Context(), c), "may still run")
-	b.Stop()
-	age()
-	s.must(restore.Run(t.Context(), c))
+		age()
+		b = s.start(dir, "gregor.remote.backup", "false")
+		c := s.config(t.TempDir())
+		c.Force = false
+		s.wantText(restore.Run(t.Context(), c), "may still run")
+		b.Stop()
+		age()
+		s.must(restore.Run(t.Context(), c))
+	})
 }
 
 func TestDrillLeavesTheLiveClusterAlone(t *testing.T) {
-	s, dir, archive := newSite(t), t.TempDir(), filepath.Join(t.TempDir(), "archive")
-	live := s.startWith(t.TempDir(), "abc")
-	s.awaitBackup()
-	segments := s.keys("t-")
-	c := s.config(dir)
-	c.Force, c.ReadOnly = false, true
-	s.must(restore.Run(t.Context(), c))
-	s.wantText(s.startError(dir, "advertised.listeners", "PLAINTEXT://"+live.Addr()), "to the live cluster")
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir, archive := newSite(t), t.TempDir(), filepath.Join(t.TempDir(), "archive")
+		live := s.startWith(t.TempDir(), "abc")
+		s.awaitBackup()
+		segments := s.keys("t-")
+		c := s.config(dir)
+		c.Force, c.ReadOnly = false, true
+		s.must(restore.Run(t.Context(), c))
+		s.wantText(s.startError(dir, "advertised.listeners", "PLAINTEXT://"+live.Addr()), "to the live cluster")
 
-	drill := s.start(dir, "gregor.archive.dir", archive, "log.initial.task.delay.ms", "0")
-	s.awaitProblem(drill, "--read-only")
-	s.wantText(s.read(drill), "ab")
-	link := &peers.QuestionRequest{Name: mirrorapi.Create, Body: []byte("{}")}
-	s.want("a new link", kafkatest.Do[*peers.QuestionResponse](drill.Dial(), 0, link).ErrorCode, kerr.PolicyViolation.Code)
-	tieredtest.Fill(drill, "t", 1)
-	drill.DeleteTopic("t")
-	s.want("cluster of the backup", s.awaitBackup().ClusterID, live.ClusterID())
-	drill.Stop()
-	s.want("segments", s.keys("t-"), segments)
-	if _, err := os.Stat(archive); err == nil {
-		t.Error("the drill has used the archive")
-	}
-	s.write(live, "d")
+		drill := s.start(dir, "gregor.archive.dir", archive, "log.initial.task.delay.ms", "0")
+		s.awaitProblem(drill, "--read-only")
+		s.wantText(s.read(drill), "ab")
+		link := &peers.QuestionRequest{Name: mirrorapi.Create, Body: []byte("{}")}
+		s.want("a new link", kafkatest.Do[*peers.QuestionResponse](drill.Dial(), 0, link).ErrorCode, kerr.PolicyViolation.Code)
+		tieredtest.Fill(drill, "t", 1)
+		drill.DeleteTopic("t")
+		s.want("cluster of the backup", s.awaitBackup().ClusterID, live.ClusterID())
+		drill.Stop()
+		s.want("segments", s.keys("t-"), segments)
+		if _, err := os.Stat(archive); err == nil {
+			t.Error("the drill has used the archive")
+		}
+		s.write(live, "d")
+	})
 }
 
 func TestImportTakesItsOwnBucketAgain(t *testing.T) {
-	s, dir := newSite(t), t.TempDir()
-	b := s.startWith(dir, "ab")
-	s.awaitBackup()
-	b.Stop()
-	_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}})
-	s.must(err, os.Remove(filepath.Join(dir, meta.FileName)))
-	data, err := os.ReadFile(filepath.Join(dir, "gregor-remote-store.json"))
-	var saved map[string]any
-	s.must(err, json.Unmarshal(data, &saved))
-	s.want("saved cluster", saved["cluster_id"], b.ClusterID())
-	s.wantText(saved["nodes"], "/gregor/backup:", `/gregor/remote-store:{"token"`)
-	_, err = broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}})
-	s.must(err)
-	b = s.start(dir)
-	s.write(b, "cd")
-	s.awaitBackup()
-	s.want("records", s.read(b), "abcd")
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		b := s.startWith(dir, "ab")
+		s.awaitBackup()
+		b.Stop()
+		_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}})
+		s.must(err, os.Remove(filepath.Join(dir, meta.FileName)))
+		data, err := os.ReadFile(filepath.Join(dir, "gregor-remote-store.json"))
+		var saved map[string]any
+		s.must(err, json.Unmarshal(data, &saved))
+		s.want("saved cluster", saved["cluster_id"], b.ClusterID())
+		s.wantText(saved["nodes"], "/gregor/backup:", `/gregor/remote-store:{"token"`)
+		_, err = broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}})
+		s.must(err)
+		b = s.start(dir)
+		s.write(b, "cd")
+		s.awaitBackup()
+		s.want("records", s.read(b), "abcd")
+	})
 }

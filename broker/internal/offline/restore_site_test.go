@@ -23,21 +23,21 @@ import (
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // site is a folder that serves as the bucket of one cluster after another.
 type site struct {
-	*testing.T
+	testing.TB
 	folder string
 	scope  string
 	store  objectstore.Store
 	report strings.Builder
 }
 
-func newSite(t *testing.T) *site {
-	t.Parallel()
-	s := &site{T: t, folder: t.TempDir(), scope: setting.ScopeTiered}
+func newSite(t testing.TB) *site {
+	s := &site{TB: t, folder: t.TempDir(), scope: setting.ScopeTiered}
 	store, err := bucket.Open(t.Context(), setting.Store{Dir: s.folder})
 	s.must(err)
 	t.Cleanup(func() { store.Close() })
@@ -71,7 +71,7 @@ func (s *site) settings(more ...string) []string {
 }
 
 func (s *site) start(dir string, more ...string) *brokertest.Broker {
-	return brokertest.Start(s.T, dir, s.settings(more...)...)
+	return brokertest.Start(s.TB, dir, s.settings(more...)...)
 }
 
 func (s *site) config(dir string, more ...string) restore.Config {
@@ -115,16 +115,13 @@ func (s *site) write(b *brokertest.Broker, values string) {
 	s.Helper()
 	for _, v := range values {
 		record := kafkatest.NewRecord("", padded(string(v)), kafkatest.NowMillis())
-		s.want("produce", b.Dial().Produce("t", 0, kafkatest.Batch(s.T, batch.None, record)).ErrorCode, 0)
+		s.want("produce", b.Dial().Produce("t", 0, kafkatest.Batch(s.TB, batch.None, record)).ErrorCode, 0)
 	}
 	tieredtest.AwaitCopied(b, "t", b.Partition("t", 0).Log.EndOffset()-1)
 }
 
 func (s *site) client(b *brokertest.Broker, options ...kgo.Opt) *kgo.Client {
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(b.Addr()), kgo.MetadataMinAge(10*time.Millisecond))...)
-	s.must(err)
-	s.Cleanup(c.Close)
-	return c
+	return brokertest.NewClient(s, append(options, kgo.SeedBrokers(b.Addr()), kgo.MetadataMinAge(10*time.Millisecond))...)
 }
 
 // read appends a full stop to topic t, and returns the committed values up to it.
@@ -169,7 +166,7 @@ func (s *site) committed(b *brokertest.Broker, group, topic string) int64 {
 func (s *site) awaitBackup() (b *backup.Backup) {
 	s.Helper()
 	now := time.Now()
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.TB, func() bool {
 		var err error
 		b, _, err = backup.Load(s.Context(), s.store)
 		return err == nil && b.Time.After(now) && (b.Moment == nil || b.Moment.Behind == nil)
@@ -202,5 +199,5 @@ func (s *site) lose(offset int64) (bringBack func()) {
 func (s *site) awaitProblem(b *brokertest.Broker, text string) {
 	s.Helper()
 	checks := brokertest.Part[*health.Checks](b)
-	kafkatest.WaitFor(s.T, func() bool { return strings.Contains(fmt.Sprint(checks.Problems()), text) })
+	waittest.For(s.TB, func() bool { return strings.Contains(fmt.Sprint(checks.Problems()), text) })
 }

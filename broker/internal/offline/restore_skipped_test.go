@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
 
@@ -41,7 +42,7 @@ func askBroker[In, Out any](s *site, c *kafkatest.Client, q protocol.Question[In
 func (s *site) wantPositionKept(b *brokertest.Broker, position int64) {
 	s.Helper()
 	l := b.Partition("t", 0).Log
-	kafkatest.WaitFor(s.T, func() bool { return l.HighWatermark() == l.EndOffset() })
+	waittest.For(s.TB, func() bool { return l.HighWatermark() == l.EndOffset() })
 	s.want("offsets are skipped", l.EndOffset() > 1<<20, true)
 	_, err := l.Retain(s.Context(), log.Retention{Ms: -1, Bytes: 0})
 	s.must(err)
@@ -54,7 +55,7 @@ func (s *site) wantPositionKept(b *brokertest.Broker, position int64) {
 }
 
 func TestPositionBeforeSkippedOffsetsOutlastsRetention(t *testing.T) {
-	t.Run("restore", func(t *testing.T) {
+	brokertest.Subtest(t, "restore", func(t testing.TB) {
 		s := newContinuousSite(t)
 		b := s.start(t.TempDir())
 		b.Dial().CreateTopic("t", 1)
@@ -65,9 +66,9 @@ func TestPositionBeforeSkippedOffsetsOutlastsRetention(t *testing.T) {
 		b.Kill()
 		s.wantPositionKept(s.start(b.DataDir()), 1)
 	})
-	t.Run("new disk", func(t *testing.T) {
+	brokertest.Subtest(t, "new disk", func(t testing.TB) {
 		s := newContinuousSite(t)
-		q := brokertest.StartQuorum(t, 3, s.settings()...)
+		q := brokertest.StartCluster(t, 3, s.settings()...)
 		id := (q.Controller().NodeID() + 1) % 3
 		q.CreateTopic("t", []int32{id})
 		s.put(q.WaitForISR("t", 0, id), "t", "a")
@@ -80,67 +81,75 @@ func TestPositionBeforeSkippedOffsetsOutlastsRetention(t *testing.T) {
 }
 
 func TestRestoreUnderTheOldNameUsesNoOffsetAgain(t *testing.T) {
-	s := newContinuousSite(t)
-	b := s.start(t.TempDir())
-	b.Dial().CreateTopic("t", 1)
-	s.put(b, "t", "a")
-	past := s.awaitBackup().At()
-	for _, id := range []string{"first", "second"} {
-		s.put(b, "t", "undone")
-		s.awaitBackup()
-		used := endOf(b, "t")
-		kafkatest.Do[*kmsg.DeleteTopicsResponse](b.Dial(), 4, kafkatest.DeleteTopicsRequest("t"))
-		s.awaitBackup()
-		s.restoreTopic(b, protocol.BackupTask{ID: id, Topic: "t", As: "t", At: past})
-		s.want("after the "+id+" restore", []any{s.values(b, "t"), endOf(b, "t") > used}, "[[a] true]")
-	}
-	s.wantPositionKept(b, 1)
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		b := s.start(t.TempDir())
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "a")
+		past := s.awaitBackup().At()
+		for _, id := range []string{"first", "second"} {
+			s.put(b, "t", "undone")
+			s.awaitBackup()
+			used := endOf(b, "t")
+			kafkatest.Do[*kmsg.DeleteTopicsResponse](b.Dial(), 4, kafkatest.DeleteTopicsRequest("t"))
+			s.awaitBackup()
+			s.restoreTopic(b, protocol.BackupTask{ID: id, Topic: "t", As: "t", At: past})
+			s.want("after the "+id+" restore", []any{s.values(b, "t"), endOf(b, "t") > used}, "[[a] true]")
+		}
+		s.wantPositionKept(b, 1)
+	})
 }
 
 func TestReportNamesOffsetsThatMayBeUsedAgain(t *testing.T) {
-	s := newContinuousSite(t)
-	b := s.start(t.TempDir())
-	b.Dial().CreateTopic("cache", 1, "gregor.backup.enable", "false")
-	past := s.awaitBackup().At()
-	kafkatest.WaitFor(t, func() bool { return time.Since(past) > time.Millisecond })
-	b.Dial().CreateTopic("late", 1)
-	b.Stop()
-	b = s.restoreWith(restore.Options{At: past})
-	s.want("the end of a topic without a backup", endOf(b, "cache"), 1<<29)
-	s.wantText(&s.report, `does not know where these topics ended: "cache".`, `newer than the moment: "late".`)
-	b.Stop()
-	s.restore()
-	s.wantText(&s.report, "unless it has run since without reaching the bucket")
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		b := s.start(t.TempDir())
+		b.Dial().CreateTopic("cache", 1, "gregor.backup.enable", "false")
+		past := s.awaitBackup().At()
+		waittest.For(t, func() bool { return time.Since(past) > time.Millisecond })
+		b.Dial().CreateTopic("late", 1)
+		b.Stop()
+		b = s.restoreWith(restore.Options{At: past})
+		s.want("the end of a topic without a backup", endOf(b, "cache"), 1<<29)
+		s.wantText(&s.report, `does not know where these topics ended: "cache".`, `newer than the moment: "late".`)
+		b.Stop()
+		s.restore()
+		s.wantText(&s.report, "unless it has run since without reaching the bucket")
+	})
 }
 
 func TestRepeatedRestoreRemembersTheCleanStop(t *testing.T) {
-	s := newContinuousSite(t)
-	b := s.startUnhurried()
-	b.Dial().CreateTopic("t", 1)
-	s.put(b, "t", "intact")
-	pack := filepath.Join(s.folder, s.flush(b, "t").Key())
-	b.Stop()
-	dir := t.TempDir()
-	replaceInFile(t, pack, "intact", "broken")
-	s.wantText(restore.Run(t.Context(), s.config(dir)), "run it again")
-	replaceInFile(t, pack, "broken", "intact")
-	s.must(restore.Run(t.Context(), s.config(dir)))
-	s.want("the end", endOf(s.start(dir), "t"), 1)
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		b := s.startUnhurried()
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "intact")
+		pack := filepath.Join(s.folder, s.flush(b, "t").Key())
+		b.Stop()
+		dir := t.TempDir()
+		replaceInFile(t, pack, "intact", "broken")
+		s.wantText(restore.Run(t.Context(), s.config(dir)), "run it again")
+		replaceInFile(t, pack, "broken", "intact")
+		s.must(restore.Run(t.Context(), s.config(dir)))
+		s.want("the end", endOf(s.start(dir), "t"), 1)
+	})
 }
 
 func TestMissingRecordsHoldBackOnlyTheGroupsOfTheirPartition(t *testing.T) {
-	s := newContinuousSite(t)
-	b := s.startUnhurried()
-	b.Dial().CreateTopic("t", 1)
-	b.Dial().CreateTopic("damaged", 1)
-	s.put(b, "damaged", "a")
-	pack := s.flush(b, "damaged")
-	s.put(b, "t", "a")
-	s.commit(b, "g", "t", 1)
-	s.flush(b, "t")
-	b.Kill()
-	s.must(s.store.Delete(t.Context(), pack.Key()))
-	b = s.restoreWith(restore.Options{AcceptMissing: true})
-	s.wantText(&s.report, "damaged-0 lacks")
-	s.want("the group's offset", s.committed(b, "g", "t"), endOf(b, "t"))
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		b := s.startUnhurried()
+		b.Dial().CreateTopic("t", 1)
+		b.Dial().CreateTopic("damaged", 1)
+		s.put(b, "damaged", "a")
+		pack := s.flush(b, "damaged")
+		s.put(b, "t", "a")
+		s.commit(b, "g", "t", 1)
+		s.flush(b, "t")
+		b.Kill()
+		s.must(s.store.Delete(t.Context(), pack.Key()))
+		b = s.restoreWith(restore.Options{AcceptMissing: true})
+		s.wantText(&s.report, "damaged-0 lacks")
+		s.want("the group's offset", s.committed(b, "g", "t"), endOf(b, "t"))
+	})
 }

@@ -32,7 +32,7 @@ func inSyncRequest(version int16, id [16]byte, epoch, partitionEpoch int32, isr 
 // codes.
 func TestAlterPartition(t *testing.T) {
 	for version := range int16(4) {
-		t.Run(fmt.Sprint("v", version), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("v", version), func(t testing.TB) {
 			b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 			b.Change(brokertest.UnreachableBroker(7))
 			b.Change(brokertest.UnreachableBroker(8))
@@ -84,19 +84,21 @@ func TestAlterPartition(t *testing.T) {
 
 // Who is not registered, what does not exist, and a broker that is not the controller.
 func TestAlterPartitionRefused(t *testing.T) {
-	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
-	c := b.Dial()
-	request := func(version int16, brokerEpoch int64) *kmsg.AlterPartitionResponse {
-		r := inSyncRequest(version, [16]byte{1}, 0, 0, 7)
-		r.BrokerEpoch = brokerEpoch
-		return kafkatest.Do[*kmsg.AlterPartitionResponse](c, version, r)
-	}
-	kafkatest.WantCode(t, "not registered", request(3, -1).ErrorCode, kerr.BrokerIDNotRegistered)
-	b.Change(brokertest.UnreachableBroker(7))
-	b.Until("it lives", func() bool { return b.Cluster().Snapshot().IsLive(7) })
-	kafkatest.WantCode(t, "an earlier registration", request(3, 1<<60).ErrorCode, kerr.StaleBrokerEpoch)
-	kafkatest.WantCode(t, "unknown id", request(2, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicID)
-	kafkatest.WantCode(t, "unknown name", request(1, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicOrPartition)
-	b.Controller().Resign()
-	kafkatest.WantCode(t, "not the controller", request(3, -1).ErrorCode, kerr.NotController)
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
+		c := b.Dial()
+		request := func(version int16, brokerEpoch int64) *kmsg.AlterPartitionResponse {
+			r := inSyncRequest(version, [16]byte{1}, 0, 0, 7)
+			r.BrokerEpoch = brokerEpoch
+			return kafkatest.Do[*kmsg.AlterPartitionResponse](c, version, r)
+		}
+		kafkatest.WantCode(t, "not registered", request(3, -1).ErrorCode, kerr.BrokerIDNotRegistered)
+		b.Change(brokertest.UnreachableBroker(7))
+		b.Until("it lives", func() bool { return b.Cluster().Snapshot().IsLive(7) })
+		kafkatest.WantCode(t, "an earlier registration", request(3, 1<<60).ErrorCode, kerr.StaleBrokerEpoch)
+		kafkatest.WantCode(t, "unknown id", request(2, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicID)
+		kafkatest.WantCode(t, "unknown name", request(1, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicOrPartition)
+		b.Controller().Resign()
+		kafkatest.WantCode(t, "not the controller", request(3, -1).ErrorCode, kerr.NotController)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -22,9 +23,21 @@ import (
 type testCluster struct{ *brokertest.Cluster }
 
 // startCluster starts brokers that move no leader unasked, and topic a with one record.
-func startCluster(t *testing.T, n int, replicas []int32, settings ...string) testCluster {
+func startCluster(t testing.TB, n int, replicas []int32, settings ...string) testCluster {
 	t.Helper()
-	c := testCluster{brokertest.StartCluster(t, n, append([]string{"auto.leader.rebalance.enable", "false"}, settings...)...)}
+	settings = append([]string{"auto.leader.rebalance.enable", "false"}, settings...)
+	return testCluster{brokertest.StartCluster(t, n, settings...)}.withTopic(replicas)
+}
+
+// startOnZooKeeper is startCluster for a test that controls sessions or runs without a majority.
+func startOnZooKeeper(t testing.TB, n int, replicas []int32, settings ...string) testCluster {
+	t.Helper()
+	settings = append([]string{"auto.leader.rebalance.enable", "false"}, settings...)
+	return testCluster{brokertest.NewCluster(t, n, settings...).OnZooKeeper().StartAll()}.withTopic(replicas)
+}
+
+func (c testCluster) withTopic(replicas []int32) testCluster {
+	c.T.Helper()
 	c.CreateTopic("a", replicas)
 	c.produce("first")
 	return c
@@ -32,7 +45,7 @@ func startCluster(t *testing.T, n int, replicas []int32, settings ...string) tes
 
 func (c testCluster) produce(value string) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		client := c.Leader("a", 0).Dial()
 		defer client.Conn.Close()
 		record := kafkatest.NewRecord("", value, kafkatest.NowMillis())
@@ -44,7 +57,7 @@ func (c testCluster) produce(value string) {
 func (c testCluster) waitForLeader(id int32, values ...string) {
 	c.T.Helper()
 	client := c.Brokers[id].Dial()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		return c.Leader("a", 0).NodeID() == id &&
 			slices.Equal(kafkatest.Values(c.T, client.Fetch("a", 0, 0, 0).RecordBatches, 0), values)
 	})
@@ -53,7 +66,7 @@ func (c testCluster) waitForLeader(id int32, values ...string) {
 // assignment returns the stored replicas, adding replicas and removing replicas.
 func (c testCluster) assignment() string {
 	c.T.Helper()
-	data, _, err := c.ZooKeeper.Get(c.T.Context(), meta.TopicPath("a"))
+	data, _, err := c.Tree().Get(c.T.Context(), meta.TopicPath("a"))
 	brokertest.Must(c.T, err)
 	node, err := meta.DecodeTopic(data)
 	brokertest.Must(c.T, err)
@@ -72,13 +85,13 @@ func (c testCluster) isOnlyOn(replicas ...int32) bool {
 
 func (c testCluster) waitUntilOnlyOn(replicas ...int32) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool { return c.isOnlyOn(replicas...) })
+	waittest.For(c.T, func() bool { return c.isOnlyOn(replicas...) })
 }
 
 // admin returns a client of the controller once that is ready.
 func (c testCluster) admin() *kafkatest.Client {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool { return c.active().Ready() })
+	waittest.For(c.T, func() bool { return c.active().Ready() })
 	return c.Controller().Dial()
 }
 
@@ -117,7 +130,7 @@ func (c testCluster) change(ops ...meta.Op) {
 
 func (c testCluster) waitUntilGone(path string) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool { return !c.Running()[0].Exists(path) })
+	waittest.For(c.T, func() bool { return !c.Running()[0].Exists(path) })
 }
 
 // addStalledBroker registers broker 9, which never catches up.
@@ -127,5 +140,5 @@ func (c testCluster) addStalledBroker() {
 	c.T.Cleanup(func() { // a controller that stops would wait for it
 		_ = c.ZooKeeper.Multi(context.Background(), meta.DeleteOp(meta.BrokerPath(9), meta.AnyVersion))
 	})
-	kafkatest.WaitFor(c.T, func() bool { return c.Controller().Cluster().Snapshot().IsLive(9) })
+	waittest.For(c.T, func() bool { return c.Controller().Cluster().Snapshot().IsLive(9) })
 }

@@ -16,31 +16,33 @@ import (
 
 // By the controller only, for brokers that live as the controller knows them.
 func TestControlledShutdown(t *testing.T) {
-	b := brokertest.StartControlled(t, broker.Config{}, t.TempDir())
-	v := *b.Cluster().Snapshot()
-	v.Brokers = append(v.Brokers[:1:1], cluster.Broker{ID: brokertest.Neighbour, Epoch: 50})
-	b.Cluster().Set(&v)
-	c := b.Dial()
-	shut := func(version int16, id int32, epoch int64) int16 {
-		r := kmsg.NewPtrControlledShutdownRequest()
-		r.BrokerID, r.BrokerEpoch = id, epoch
-		return kafkatest.Do[*kmsg.ControlledShutdownResponse](c, version, r).ErrorCode
-	}
-	for version := range int16(4) {
-		kafkatest.WantCode(t, "lives", shut(version, brokertest.Neighbour, 50), nil)
-		kafkatest.WantCode(t, "unknown", shut(version, 8, 50), kerr.BrokerNotAvailable)
-	}
-	kafkatest.WantCode(t, "no epoch", shut(3, brokertest.Neighbour, -1), nil)
-	kafkatest.WantCode(t, "old epoch", shut(3, brokertest.Neighbour, 49), kerr.StaleBrokerEpoch)
-	kafkatest.WantCode(t, "epoch of another cluster", shut(3, brokertest.Neighbour, 51), kerr.StaleBrokerEpoch)
-	b.Controller().Resign()
-	kafkatest.WantCode(t, "no controller", shut(3, brokertest.Neighbour, 50), kerr.StaleControllerEpoch)
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartControlled(t, broker.Config{}, t.TempDir())
+		v := *b.Cluster().Snapshot()
+		v.Brokers = append(v.Brokers[:1:1], cluster.Broker{ID: brokertest.Neighbour, Epoch: 50})
+		b.Cluster().Set(&v)
+		c := b.Dial()
+		shut := func(version int16, id int32, epoch int64) int16 {
+			r := kmsg.NewPtrControlledShutdownRequest()
+			r.BrokerID, r.BrokerEpoch = id, epoch
+			return kafkatest.Do[*kmsg.ControlledShutdownResponse](c, version, r).ErrorCode
+		}
+		for version := range int16(4) {
+			kafkatest.WantCode(t, "lives", shut(version, brokertest.Neighbour, 50), nil)
+			kafkatest.WantCode(t, "unknown", shut(version, 8, 50), kerr.BrokerNotAvailable)
+		}
+		kafkatest.WantCode(t, "no epoch", shut(3, brokertest.Neighbour, -1), nil)
+		kafkatest.WantCode(t, "old epoch", shut(3, brokertest.Neighbour, 49), kerr.StaleBrokerEpoch)
+		kafkatest.WantCode(t, "epoch of another cluster", shut(3, brokertest.Neighbour, 51), kerr.StaleBrokerEpoch)
+		b.Controller().Resign()
+		kafkatest.WantCode(t, "no controller", shut(3, brokertest.Neighbour, 50), kerr.StaleControllerEpoch)
+	})
 }
 
 // The broker goes on running here, so that the test sees what it has been told.
 func TestControlledShutdownDrainsTheBroker(t *testing.T) {
 	for _, ids := range [][]int32{{1, 2, 0}, {0, 1, 2}} { // the second is the controller's own
-		t.Run(fmt.Sprint("broker ", ids[0]), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("broker ", ids[0]), func(t testing.TB) {
 			id, next := ids[0], ids[1]
 			c := startCluster(t, 3, ids)
 			c.CreateTopic("followed", []int32{next, id})
@@ -70,21 +72,23 @@ func TestControlledShutdownDrainsTheBroker(t *testing.T) {
 			kafkatest.WantCode(t, "joining the ISR", got.ErrorCode, kerr.IneligibleReplica)
 
 			c.Brokers[id].Stop()
-			c.Start(id, broker.Config{})
+			c.Start(id)
 			c.WaitForISR("a", 0, ids...)
 		})
 	}
 }
 
 func TestControlledShutdownNamesWhatRemains(t *testing.T) {
-	c := startCluster(t, 3, []int32{1, 2})
-	c.Brokers[2].Stop()
-	r := kmsg.NewPtrControlledShutdownRequest()
-	r.BrokerID, r.BrokerEpoch = 1, -1
-	resp := kafkatest.Do[*kmsg.ControlledShutdownResponse](c.admin(), 3, r)
-	if len(resp.PartitionsRemaining) != 1 || resp.PartitionsRemaining[0].Topic != "a" {
-		t.Errorf("%+v", resp)
-	}
-	c.waitForLeader(1, "first")
-	c.Brokers[1].Kill()
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 3, []int32{1, 2})
+		c.Brokers[2].Stop()
+		r := kmsg.NewPtrControlledShutdownRequest()
+		r.BrokerID, r.BrokerEpoch = 1, -1
+		resp := kafkatest.Do[*kmsg.ControlledShutdownResponse](c.admin(), 3, r)
+		if len(resp.PartitionsRemaining) != 1 || resp.PartitionsRemaining[0].Topic != "a" {
+			t.Errorf("%+v", resp)
+		}
+		c.waitForLeader(1, "first")
+		c.Brokers[1].Kill()
+	})
 }

@@ -15,45 +15,52 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )
 
 func TestPreferredElection(t *testing.T) {
-	c := startCluster(t, 3, []int32{1, 2, 0})
-	c.elect(2, 0, kerr.ElectionNotNeeded)
-	c.Brokers[1].Kill()
-	c.waitForLeader(2, "first")
-	c.elect(2, 0, kerr.PreferredLeaderNotAvailable)
-	if got, want := c.active().Stats(), (activecontroller.Stats{Elections: 1, PreferredImbalance: 1}); got != want {
-		t.Errorf("stats are %+v, want %+v", got, want)
-	}
-	c.produce("second")
-	c.Start(1, broker.Config{})
-	c.WaitForISR("a", 0, 0, 1, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 3, []int32{1, 2, 0})
+		c.elect(2, 0, kerr.ElectionNotNeeded)
+		c.Brokers[1].Kill()
+		c.waitForLeader(2, "first")
+		c.elect(2, 0, kerr.PreferredLeaderNotAvailable)
+		if got, want := c.active().Stats(), (activecontroller.Stats{Elections: 1, PreferredImbalance: 1}); got != want {
+			t.Errorf("stats are %+v, want %+v", got, want)
+		}
+		c.produce("second")
+		c.Start(1)
+		c.WaitForISR("a", 0, 0, 1, 2)
 
-	r := kmsg.NewPtrElectLeadersRequest()
-	other := kafkatest.Do[*kmsg.ElectLeadersResponse](c.Brokers[2].Dial(), 0, r)
-	kafkatest.WantCode(t, "all partitions, at another broker", other.Topics[0].Partitions[0].ErrorCode, nil)
-	c.waitForLeader(1, "first", "second")
+		r := kmsg.NewPtrElectLeadersRequest()
+		other := kafkatest.Do[*kmsg.ElectLeadersResponse](c.Brokers[2].Dial(), 0, r)
+		kafkatest.WantCode(t, "all partitions, at another broker", other.Topics[0].Partitions[0].ErrorCode, nil)
+		c.waitForLeader(1, "first", "second")
+	})
 }
 
 func TestPreferredElectionByTool(t *testing.T) {
-	c := startCluster(t, 2, []int32{0, 1})
-	c.reassign(nil, 1, 0)
-	c.waitForLeader(0, "first")
-	wanted := meta.EncodePreferredElection([]meta.TopicPartition{{Topic: "a"}, {Topic: "unknown"}})
-	c.change(meta.CreateOp(meta.PreferredElectionPath, wanted, meta.Persistent))
-	c.waitUntilGone(meta.PreferredElectionPath)
-	if leader := c.State("a", 0).Leader; leader != 1 {
-		t.Errorf("the node is gone, and broker %d leads", leader)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0, 1})
+		c.reassign(nil, 1, 0)
+		c.waitForLeader(0, "first")
+		wanted := meta.EncodePreferredElection([]meta.TopicPartition{{Topic: "a"}, {Topic: "unknown"}})
+		c.change(meta.CreateOp(meta.PreferredElectionPath, wanted, meta.Persistent))
+		c.waitUntilGone(meta.PreferredElectionPath)
+		if leader := c.State("a", 0).Leader; leader != 1 {
+			t.Errorf("the node is gone, and broker %d leads", leader)
+		}
+	})
 }
 
 func TestAutomaticBalance(t *testing.T) {
-	c := startCluster(t, 2, []int32{0, 1},
-		"auto.leader.rebalance.enable", "true", "leader.imbalance.check.interval.seconds", "1")
-	c.reassign(nil, 1, 0)
-	c.waitForLeader(1, "first")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0, 1},
+			"auto.leader.rebalance.enable", "true", "leader.imbalance.check.interval.seconds", "1")
+		c.reassign(nil, 1, 0)
+		c.waitForLeader(1, "first")
+	})
 }
 
 func TestUncleanElection(t *testing.T) {
@@ -65,8 +72,8 @@ func TestUncleanElection(t *testing.T) {
 			c.Brokers[2].Dial().IncrementalAlter(kmsg.ConfigResourceTypeBroker, "", false, kafkatest.Set(key, "true"))
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			c := startCluster(t, 3, []int32{1, 2})
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := startOnZooKeeper(t, 3, []int32{1, 2})
 			c.CreateTopic(systemtopic.Offsets, []int32{1, 2})
 			c.elect(2, 1, kerr.ElectionNotNeeded)
 			c.Brokers[2].Stop()
@@ -74,9 +81,9 @@ func TestUncleanElection(t *testing.T) {
 			c.WaitForISR("a", 0, 1)
 			c.produce("lost")
 			c.Brokers[1].Kill()
-			kafkatest.WaitFor(t, func() bool { return c.active().Stats().OfflinePartitions == 2 })
+			waittest.For(t, func() bool { return c.active().Stats().OfflinePartitions == 2 })
 			c.elect(2, 1, kerr.EligibleLeadersNotAvailable)
-			c.Start(2, broker.Config{})
+			c.Start(2)
 			if state := c.State("a", 0); state.Leader != -1 {
 				t.Fatalf("unasked, the state is %+v", state)
 			}
@@ -89,7 +96,7 @@ func TestUncleanElection(t *testing.T) {
 			if state := c.State(systemtopic.Offsets, 0); state.Leader != -1 {
 				t.Errorf("the state of the internal topic is %+v", state)
 			}
-			c.Start(1, broker.Config{})
+			c.Start(1)
 			c.WaitForISR("a", 0, 1, 2)
 			if state := c.State("a", 0); state.LeaderRecoveryState != 0 {
 				t.Errorf("after a change of the ISR, the state is %+v", state)
@@ -100,67 +107,75 @@ func TestUncleanElection(t *testing.T) {
 
 // The last member of the ISR has restarted between two readings of the brokers, so nothing needs to be lost.
 func TestRestartIsNoReasonForUncleanElection(t *testing.T) {
-	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir(), "unclean.leader.election.enable", "true")
-	b.Change(brokertest.UnreachableBroker(7), brokertest.ToolTopic("a", `"0":[8,7]`))
-	b.Until("it is led", func() bool { return b.Cluster().Snapshot().IsLive(7) && b.Shows("a", "7:0:0")() })
-	b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion), brokertest.UnreachableBroker(7),
-		brokertest.UnreachableBroker(8))
-	b.Until("it is led again", b.Shows("a", "7:2:0"))
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartPaused(t, broker.Config{}, t.TempDir(), "unclean.leader.election.enable", "true")
+		b.Change(brokertest.UnreachableBroker(7), brokertest.ToolTopic("a", `"0":[8,7]`))
+		b.Until("it is led", func() bool { return b.Cluster().Snapshot().IsLive(7) && b.Shows("a", "7:0:0")() })
+		b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion), brokertest.UnreachableBroker(7),
+			brokertest.UnreachableBroker(8))
+		b.Until("it is led again", b.Shows("a", "7:2:0"))
+	})
 }
 
 // A failure is one transaction and one line, however many partitions it concerns. A write in between is not lost.
 func TestFailureIsOneBatch(t *testing.T) {
-	var logged kafkatest.LogBuffer
-	b := brokertest.StartPaused(t, broker.Config{Logger: textLogger(&logged)}, t.TempDir())
-	b.Change(brokertest.UnreachableBroker(7), brokertest.UnreachableBroker(8), brokertest.UnreachableBroker(9))
-	for _, name := range strings.Split("abcdefghijklmnopqrstuvwxyz", "") {
-		b.Change(brokertest.ToolTopic(name, `"0":[7,8,9]`))
-	}
-	b.Until("all are led", b.Shows("z", "7:0:0"))
+	brokertest.Run(t, func(t testing.TB) {
+		var logged kafkatest.LogBuffer
+		b := brokertest.StartPaused(t, broker.Config{Logger: textLogger(&logged)}, t.TempDir())
+		b.Change(brokertest.UnreachableBroker(7), brokertest.UnreachableBroker(8), brokertest.UnreachableBroker(9))
+		for _, name := range strings.Split("abcdefghijklmnopqrstuvwxyz", "") {
+			b.Change(brokertest.ToolTopic(name, `"0":[7,8,9]`))
+		}
+		b.Until("all are led", b.Shows("z", "7:0:0"))
 
-	writes := 0
-	b.Session.Intercept(func(c brokertest.Call) error {
-		if c.Ops == nil {
+		writes := 0
+		b.Session.Intercept(func(c brokertest.Call) error {
+			if c.Ops == nil {
+				return nil
+			}
+			if writes++; writes == 1 {
+				without8 := meta.PartitionState{Leader: 7, LeaderEpoch: 1, ISR: []int32{7, 9}}
+				b.Change(meta.SetOp(meta.PartitionStatePath("a", 0), without8.Encode(), 0))
+			}
 			return nil
+		})
+		b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion))
+		brokertest.Must(t, b.HandleEvent(meta.BrokersPath))
+		if writes != 2 || !b.Shows("a", "9:2:0")() || !b.Shows("z", "8:1:0")() {
+			t.Errorf("%d writes; a is %s", writes, b.Dial().TopicMetadata("a"))
 		}
-		if writes++; writes == 1 {
-			without8 := meta.PartitionState{Leader: 7, LeaderEpoch: 1, ISR: []int32{7, 9}}
-			b.Change(meta.SetOp(meta.PartitionStatePath("a", 0), without8.Encode(), 0))
+		want := `msg="partitions changed" reason="broker 7 is offline" partitions=26 "new leaders"=26`
+		if text := logged.String(); !strings.Contains(text, want) || strings.Contains(text, `"partition changed"`) {
+			t.Errorf("the log is\n%s", text)
 		}
-		return nil
 	})
-	b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion))
-	brokertest.Must(t, b.HandleEvent(meta.BrokersPath))
-	if writes != 2 || !b.Shows("a", "9:2:0")() || !b.Shows("z", "8:1:0")() {
-		t.Errorf("%d writes; a is %s", writes, b.Dial().TopicMetadata("a"))
-	}
-	want := `msg="partitions changed" reason="broker 7 is offline" partitions=26 "new leaders"=26`
-	if text := logged.String(); !strings.Contains(text, want) || strings.Contains(text, `"partition changed"`) {
-		t.Errorf("the log is\n%s", text)
-	}
 }
 
 func TestRequestTimesOutWithoutZooKeeper(t *testing.T) {
-	c := startCluster(t, 2, []int32{0})
-	c.Sessions[0].Intercept(func(brokertest.Call) error { return context.DeadlineExceeded })
-	r := reassignRequest([]int32{1})
-	r.TimeoutMillis = 1
-	resp := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.admin(), 0, r)
-	kafkatest.WantCode(t, "reassignment", resp.Topics[0].Partitions[0].ErrorCode, kerr.RequestTimedOut)
-	c.Sessions[0].Intercept(nil)
-	c.reassign(kerr.NoReassignmentInProgress)
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0})
+		c.Sessions[0].Intercept(func(brokertest.Call) error { return context.DeadlineExceeded })
+		r := reassignRequest([]int32{1})
+		r.TimeoutMillis = 1
+		resp := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.admin(), 0, r)
+		kafkatest.WantCode(t, "reassignment", resp.Topics[0].Partitions[0].ErrorCode, kerr.RequestTimedOut)
+		c.Sessions[0].Intercept(nil)
+		c.reassign(kerr.NoReassignmentInProgress)
+	})
 }
 
 // The leader cannot be asked to have its acknowledged records replicated, so a planned move could lose them.
 func TestUnpreparedLeaderStays(t *testing.T) {
-	c := startCluster(t, 1, []int32{0})
-	c.addStalledBroker()
-	c.change(brokertest.ToolTopic("b", `"0":[9,0]`))
-	kafkatest.WaitFor(t, c.Brokers[0].Shows("b", "9:0:0"))
-	errs, err := c.active().Reassign(t.Context(), []meta.Reassignment{{Topic: "b", Replicas: []int32{0, 9}}}, true)
-	brokertest.Must(t, append(errs, err)...)
-	errs, err = c.active().Elect(t.Context(), false, []logdir.TopicPartition{{Topic: "b"}})
-	if err != nil || !errors.Is(errs[0], kerr.RequestTimedOut) || c.State("b", 0).Leader != 9 {
-		t.Errorf("%v, %v; state %+v", errs, err, c.State("b", 0))
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 1, []int32{0})
+		c.addStalledBroker()
+		c.change(brokertest.ToolTopic("b", `"0":[9,0]`))
+		waittest.For(t, c.Brokers[0].Shows("b", "9:0:0"))
+		errs, err := c.active().Reassign(t.Context(), []meta.Reassignment{{Topic: "b", Replicas: []int32{0, 9}}}, true)
+		brokertest.Must(t, append(errs, err)...)
+		errs, err = c.active().Elect(t.Context(), false, []logdir.TopicPartition{{Topic: "b"}})
+		if err != nil || !errors.Is(errs[0], kerr.RequestTimedOut) || c.State("b", 0).Leader != 9 {
+			t.Errorf("%v, %v; state %+v", errs, err, c.State("b", 0))
+		}
+	})
 }

@@ -12,14 +12,14 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
 // withNeighbour starts a controller and a second broker, which has a tree of its own.
-func withNeighbour(t *testing.T) (here *brokertest.Paused, there *brokertest.Broker) {
+func withNeighbour(t testing.TB) (here *brokertest.Paused, there *brokertest.Broker) {
 	here = brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 	dir := dirInClusterOf(here.Broker, brokertest.Neighbour)
 	there = brokertest.StartControlled(t, broker.Config{}, dir, "broker.id", strconv.Itoa(brokertest.Neighbour))
@@ -38,7 +38,7 @@ func dirInClusterOf(b *brokertest.Broker, id int32) string {
 
 // tellEpoch gives a broker with a tree of its own the epoch of its registration in the controller's.
 func tellEpoch(b *brokertest.Paused, other *brokertest.Broker) {
-	kafkatest.WaitFor(b.T, func() bool { // a test may make the session fail
+	waittest.For(b.T, func() bool { // a test may make the session fail
 		epoch, err := b.Session.Born(b.T.Context(), meta.BrokerPath(other.NodeID()))
 		brokertest.Part[*controlapi.Fence](other).SetBrokerEpoch(epoch)
 		return err == nil
@@ -61,7 +61,7 @@ func register(b *brokertest.Paused, other *brokertest.Broker) {
 // awaitEvent waits for one event and handles it. It drops all others.
 func awaitEvent(b *brokertest.Paused, path string) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return slices.Contains(b.Events().Take(), path) })
+	waittest.For(b.T, func() bool { return slices.Contains(b.Events().Take(), path) })
 	if err := b.HandleEvent(path); err != nil {
 		b.T.Fatal(err)
 	}

@@ -44,43 +44,51 @@ func recordTopicCalls(b *brokertest.Paused) func() []string {
 }
 
 func TestISRChangeTouchesOnlyItsPartition(t *testing.T) {
-	here, there := withNeighbour(t)
-	here.Change(brokertest.ToolTopic("a", `"0":[7,0],"1":[7,0],"2":[7,0]`))
-	here.Until("the topic is led", func() bool { return there.Topic("a") != nil && len(there.Topic("a").Announced()) == 3 })
-	settle(here)
-	active := brokertest.Part[*activecontroller.Controller](here.Broker)
+	brokertest.Run(t, func(t testing.TB) {
+		here, there := withNeighbour(t)
+		here.Change(brokertest.ToolTopic("a", `"0":[7,0],"1":[7,0],"2":[7,0]`))
+		here.Until("the topic is led", func() bool { return there.Topic("a") != nil && len(there.Topic("a").Announced()) == 3 })
+		// Announcements of the whole topic may still be in flight. Requests arrive in order, so they have been applied
+		// when two later ones have arrived.
+		for _, later := range []string{"y", "z"} {
+			settle(here)
+			here.Change(brokertest.ToolTopic(later, `"0":[7]`))
+			here.Until("a later topic is announced", func() bool { return there.Topic(later) != nil })
+		}
+		active := brokertest.Part[*activecontroller.Controller](here.Broker)
 
-	for n, change := range []func(){
-		func() {
-			r := inSyncRequest(3, here.Topic("a").ID, 0, 0, 7)
-			if p := active.AlterPartition(t.Context(), r).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.PartitionEpoch != 1 {
-				t.Fatalf("the response is %+v", p)
+		for n, change := range []func(){
+			func() {
+				r := inSyncRequest(3, here.Topic("a").ID, 0, 0, 7)
+				if p := active.AlterPartition(t.Context(), r).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.PartitionEpoch != 1 {
+					t.Fatalf("the response is %+v", p)
+				}
+			},
+			func() { // as a leader does that cannot reach the controller
+				state := meta.PartitionState{Leader: 7, ISR: []int32{7}, ControllerEpoch: here.Controller().Epoch()}
+				here.Change(meta.SetOp(meta.PartitionStatePath("a", 1), state.Encode(), 0),
+					meta.SequentialOp(meta.ISRChangePrefix, meta.EncodeISRChange([]meta.TopicPartition{{Topic: "a", Partition: 1}})))
+			},
+		} {
+			untouched := there.Partition("a", 2).Leadership()
+			calls := recordTopicCalls(here)
+			change()
+			here.Until("both brokers know of it", func() bool {
+				return here.Partition("a", int32(n)).Leadership().PartitionEpoch > 0 &&
+					there.Partition("a", int32(n)).Leadership().PartitionEpoch > 0
+			})
+			settle(here)
+			if !slices.Contains(calls(), meta.PartitionStatePath("a", int32(n))) {
+				t.Errorf("change %d: the controller has not read the state", n)
 			}
-		},
-		func() { // as a leader does that cannot reach the controller
-			state := meta.PartitionState{Leader: 7, ISR: []int32{7}, ControllerEpoch: here.Controller().Epoch()}
-			here.Change(meta.SetOp(meta.PartitionStatePath("a", 1), state.Encode(), 0),
-				meta.SequentialOp(meta.ISRChangePrefix, meta.EncodeISRChange([]meta.TopicPartition{{Topic: "a", Partition: 1}})))
-		},
-	} {
-		untouched := there.Partition("a", 2).Leadership()
-		calls := recordTopicCalls(here)
-		change()
-		here.Until("both brokers know of it", func() bool {
-			return here.Partition("a", int32(n)).Leadership().PartitionEpoch > 0 &&
-				there.Partition("a", int32(n)).Leadership().PartitionEpoch > 0
-		})
-		settle(here)
-		if !slices.Contains(calls(), meta.PartitionStatePath("a", int32(n))) {
-			t.Errorf("change %d: the controller has not read the state", n)
-		}
-		for _, path := range calls() {
-			if !strings.HasSuffix(path, "/state") || path == meta.PartitionStatePath("a", 2) {
-				t.Errorf("change %d: the controller has used %s", n, path)
+			for _, path := range calls() {
+				if !strings.HasSuffix(path, "/state") || path == meta.PartitionStatePath("a", 2) {
+					t.Errorf("change %d: the controller has used %s", n, path)
+				}
+			}
+			if there.Partition("a", 2).Leadership() != untouched {
+				t.Errorf("change %d: another partition was announced", n)
 			}
 		}
-		if there.Partition("a", 2).Leadership() != untouched {
-			t.Errorf("change %d: another partition was announced", n)
-		}
-	}
+	})
 }

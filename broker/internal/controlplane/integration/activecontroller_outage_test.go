@@ -45,14 +45,14 @@ func TestOutageAtAnyPoint(t *testing.T) {
 			first := 1 + (2*i+length%2)*none.calls.Load()/(2*points)
 			o := &outage{first: first, end: first + length, responseLost: i%2 == 0}
 			name := fmt.Sprintf("calls %d to %d responses lost %v", o.first, o.end-1, o.responseLost)
-			t.Run(name, func(t *testing.T) { runCluster(t, o) })
+			brokertest.Subtest(t, name, func(t testing.TB) { runCluster(t, o) })
 		}
 	}
 }
 
 // runCluster has tools make, grow and delete topics on two brokers, one of which leaves and comes back, and the
 // controller's session end.
-func runCluster(t *testing.T, o *outage) {
+func runCluster(t testing.TB, o *outage) {
 	here, there := withNeighbour(t)
 	here.Session.Intercept(func(c brokertest.Call) error { return o.intercept(here.Session, c) })
 	here.Controller().Resign()
@@ -112,15 +112,14 @@ func TestOutageDuringReassignment(t *testing.T) {
 		o := &outage{first: first, end: first + 1 + i%3*4, responseLost: i%2 == 0}
 		resign := i%4 == 1
 		name := fmt.Sprintf("calls %d to %d responses lost %v resign %v", o.first, o.end-1, o.responseLost, resign)
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			runReassignment(t, o, resign)
 		})
 	}
 }
 
-func runReassignment(t *testing.T, o *outage, resign bool) {
-	c := testCluster{brokertest.NewCluster(t, 3)}
+func runReassignment(t testing.TB, o *outage, resign bool) {
+	c := testCluster{brokertest.NewCluster(t, 3).OnZooKeeper()}
 	here := brokertest.StartPausedOn(t, c.ZooKeeper.Session(), broker.Config{}, c.Dirs[0])
 	c.Brokers[0] = here.Broker
 	for id := int32(1); id < 3; id++ {
@@ -148,24 +147,26 @@ func runReassignment(t *testing.T, o *outage, resign bool) {
 // A leader on the controller's own broker learns the outcome of a write that has timed out by asking again, and puts
 // it into the catalog. The other brokers must hear of it all the same.
 func TestLostResponseToISRChangeOfTheController(t *testing.T) {
-	here, there := withNeighbour(t)
-	here.Change(brokertest.ToolTopic("a", `"0":[0,7]`))
-	here.Until("the topic is led", func() bool { return here.Shows("a", "0:0:0")() && there.Shows("a", "0:0:0")() })
-	settle(here)
-	here.Session.Intercept(func(c brokertest.Call) error {
-		if c.Writes(meta.PartitionStatePath("a", 0)) {
-			return cmp.Or(here.Session.Commit(c), context.DeadlineExceeded)
-		}
-		return nil
-	})
-	active := brokertest.Part[*activecontroller.Controller](here.Broker)
-	shrink := inSyncRequest(3, here.Topic("a").ID, 0, 0, 0)
-	shrink.BrokerID = 0
-	kafkatest.WantCode(t, "first attempt", active.AlterPartition(t.Context(), shrink).ErrorCode, kerr.RequestTimedOut)
-	stored := active.AlterPartition(t.Context(), shrink).Topics[0].Partitions[0]
-	here.Partition("a", 0).SetISR(stored.LeaderEpoch, stored.PartitionEpoch, stored.ISR)
+	brokertest.Run(t, func(t testing.TB) {
+		here, there := withNeighbour(t)
+		here.Change(brokertest.ToolTopic("a", `"0":[0,7]`))
+		here.Until("the topic is led", func() bool { return here.Shows("a", "0:0:0")() && there.Shows("a", "0:0:0")() })
+		settle(here)
+		here.Session.Intercept(func(c brokertest.Call) error {
+			if c.Writes(meta.PartitionStatePath("a", 0)) {
+				return cmp.Or(here.Session.Commit(c), context.DeadlineExceeded)
+			}
+			return nil
+		})
+		active := brokertest.Part[*activecontroller.Controller](here.Broker)
+		shrink := inSyncRequest(3, here.Topic("a").ID, 0, 0, 0)
+		shrink.BrokerID = 0
+		kafkatest.WantCode(t, "first attempt", active.AlterPartition(t.Context(), shrink).ErrorCode, kerr.RequestTimedOut)
+		stored := active.AlterPartition(t.Context(), shrink).Topics[0].Partitions[0]
+		here.Partition("a", 0).SetISR(stored.LeaderEpoch, stored.PartitionEpoch, stored.ISR)
 
-	here.Until("the other broker knows the ISR", func() bool {
-		return slices.Equal(there.Partition("a", 0).Leadership().ISR, []int32{0})
+		here.Until("the other broker knows the ISR", func() bool {
+			return slices.Equal(there.Partition("a", 0).Leadership().ISR, []int32{0})
+		})
 	})
 }

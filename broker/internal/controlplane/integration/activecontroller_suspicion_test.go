@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // lingering is a session that outlives its broker, as after kill -9.
@@ -35,13 +36,13 @@ func (w gatedWriter) Write(p []byte) (int, error) {
 	return w.Writer.Write(p)
 }
 
-func (p *proxy) forward(to string) {
+func (p *proxy) forward(t testing.TB, to string) {
 	for {
 		in, err := p.Accept()
 		if err != nil {
 			return
 		}
-		out, err := net.Dial("tcp", to)
+		out, err := kafkatest.Connect(t, to)
 		if err != nil {
 			in.Close()
 			continue
@@ -57,44 +58,45 @@ func (p *proxy) forward(to string) {
 }
 
 // startWithSuspect starts three brokers, of which 2 leads topic a, is reached through the proxy, and keeps its session.
-func startWithSuspect(t *testing.T) (testCluster, *proxy) {
+func startWithSuspect(t testing.TB) (testCluster, *proxy) {
 	settings := []string{"gregor.broker.heartbeat.timeout.ms", "500", "controlled.shutdown.enable", "false"}
-	c := testCluster{brokertest.NewCluster(t, 3, settings...)}
-	c.Start(0, broker.Config{})
-	c.Start(1, broker.Config{})
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	brokertest.Must(t, err)
-	t.Cleanup(func() { listener.Close() })
-	p := &proxy{Listener: listener}
+	c := testCluster{brokertest.NewCluster(t, 3, settings...).OnZooKeeper()}
+	c.Start(0)
+	c.Start(1)
+	p := &proxy{Listener: kafkatest.Listen(t)}
 	settings = append(settings, "broker.id", "2", "advertised.listeners", fmt.Sprint("PLAINTEXT://", p.Addr()))
 	c.Brokers[2] = brokertest.NewMember(t, lingering{c.ZooKeeper.Session()}, broker.Config{}, c.Dirs[2], settings...).MustStart()
-	go p.forward(c.Brokers[2].Addr())
-	kafkatest.WaitFor(t, func() bool { return c.Brokers[0].Cluster().Snapshot().IsLive(2) })
+	go p.forward(t, c.Brokers[2].Addr())
+	waittest.For(t, func() bool { return c.Brokers[0].Cluster().Snapshot().IsLive(2) })
 	c.CreateTopic("a", []int32{2, 1, 0})
 	c.produce("first")
 	return c, p
 }
 
 func TestKilledLeaderIsReplacedWhileItsSessionLives(t *testing.T) {
-	c, p := startWithSuspect(t)
-	c.CreateTopic("single", []int32{2})
-	p.Close()
-	c.Brokers[2].Kill()
-	c.WaitForISR("a", 0, 0, 1)
-	c.produce("second")
-	if state := c.State("single", 0); state.Leader != 2 || !c.Brokers[0].Exists(meta.BrokerPath(2)) {
-		t.Errorf("a partition without another replica has %+v", state)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c, p := startWithSuspect(t)
+		c.CreateTopic("single", []int32{2})
+		p.Close()
+		c.Brokers[2].Kill()
+		c.WaitForISR("a", 0, 0, 1)
+		c.produce("second")
+		if state := c.State("single", 0); state.Leader != 2 || !c.Brokers[0].Exists(meta.BrokerPath(2)) {
+			t.Errorf("a partition without another replica has %+v", state)
+		}
+	})
 }
 
 func TestWronglySuspectedLeaderFollows(t *testing.T) {
-	c, p := startWithSuspect(t)
-	func() {
-		p.gate.Lock()
-		defer p.gate.Unlock()
-		c.WaitForISR("a", 0, 0, 1)
-		c.produce("second")
-	}()
-	c.WaitForISR("a", 0, 0, 1, 2)
-	kafkatest.WaitFor(t, func() bool { return c.Brokers[2].Partition("a", 0).Log.HighWatermark() >= 2 })
+	brokertest.Run(t, func(t testing.TB) {
+		c, p := startWithSuspect(t)
+		func() {
+			p.gate.Lock()
+			defer p.gate.Unlock()
+			c.WaitForISR("a", 0, 0, 1)
+			c.produce("second")
+		}()
+		c.WaitForISR("a", 0, 0, 1, 2)
+		waittest.For(t, func() bool { return c.Brokers[2].Partition("a", 0).Log.HighWatermark() >= 2 })
+	})
 }

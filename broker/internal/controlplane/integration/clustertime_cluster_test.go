@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -43,19 +44,19 @@ type fixture struct {
 	probes int
 }
 
-func newFixture(t *testing.T, n int, first *wallClock) *fixture {
+func newFixture(t testing.TB, n int, first *wallClock) *fixture {
 	f := &fixture{Cluster: brokertest.NewCluster(t, n,
 		"log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20",
 		"offsets.retention.check.interval.ms", "20", "producer.id.expiration.check.interval.ms", "20",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms", "20", "auto.leader.rebalance.enable", "false",
 		"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",
-	)}
-	f.Start(0, first.config())
+	).OnZooKeeper()}
+	f.StartWith(0, first.config())
 	for id := int32(1); id < int32(n); id++ {
-		f.Start(id, broker.Config{})
+		f.Start(id)
 	}
 	for _, b := range f.Brokers {
-		kafkatest.WaitFor(t, func() bool { return len(clockOf(b).Offsets()) == n })
+		waittest.For(t, func() bool { return len(clockOf(b).Offsets()) == n })
 	}
 	return f
 }
@@ -76,7 +77,7 @@ func (f *fixture) awaitRetention(b *brokertest.Broker) {
 	f.CreateTopic(topic, []int32{b.NodeID()})
 	for end := range int64(3) {
 		f.produce(b, topic, kafkatest.OldTime)
-		kafkatest.WaitFor(f.T, func() bool { return b.Partition(topic, 0).Log.StartOffset() > end })
+		waittest.For(f.T, func() bool { return b.Partition(topic, 0).Log.StartOffset() > end })
 	}
 }
 
@@ -103,7 +104,7 @@ func (f *fixture) coordinator() *kafkatest.Client {
 	b := f.Leader(replica.OffsetsTopic, 0)
 	f.Leader(replica.TransactionsTopic, 0)
 	c := b.Dial()
-	kafkatest.WaitFor(f.T, func() bool {
+	waittest.For(f.T, func() bool {
 		states := kafkatest.Do[*kmsg.DescribeTransactionsResponse](c, 0, &kmsg.DescribeTransactionsRequest{
 			TransactionalIDs: []string{"none"},
 		}).TransactionStates
@@ -121,7 +122,7 @@ func (f *fixture) awaitOffsetExpiry(c *kafkatest.Client) {
 		r.Topics[0].Partitions[0].Timestamp = kafkatest.OldTime
 		resp := kafkatest.Do[*kmsg.OffsetCommitResponse](c, 1, r)
 		kafkatest.WantCode(f.T, "commit", resp.Topics[0].Partitions[0].ErrorCode, nil)
-		kafkatest.WaitFor(f.T, func() bool { return c.FetchOffset("probe", "t").Offset == -1 })
+		waittest.For(f.T, func() bool { return c.FetchOffset("probe", "t").Offset == -1 })
 	}
 }
 
@@ -142,7 +143,7 @@ func TestOneWrongClockDeletesNothing(t *testing.T) {
 		"behind of two":             {brokers: 2, atStart: -eightDays},
 		"jumps and the other stops": {brokers: 2, jump: eightDays, takesOver: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			wall, order := shifted(tc.atStart), replicas(tc.brokers)
 			if tc.takesOver {
 				order[0], order[1] = 1, 0
@@ -186,21 +187,23 @@ func TestOneWrongClockDeletesNothing(t *testing.T) {
 }
 
 func TestBrokerThatStartsAloneWaitsForASecondClock(t *testing.T) {
-	f := newFixture(t, 2, shifted(0))
-	f.CreateTopic("t", []int32{0, 1})
-	f.produce(f.Brokers[0], "t", kafkatest.NowMillis())
-	f.Brokers[1].Stop()
-	f.Brokers[0].Stop()
+	brokertest.Run(t, func(t testing.TB) {
+		f := newFixture(t, 2, shifted(0))
+		f.CreateTopic("t", []int32{0, 1})
+		f.produce(f.Brokers[0], "t", kafkatest.NowMillis())
+		f.Brokers[1].Stop()
+		f.Brokers[0].Stop()
 
-	b := f.Start(0, shifted(eightDays).config())
-	f.Leader("t", 0)
-	f.CreateTopic("by-size", []int32{0}, "retention.bytes", "0")
-	for end := range int64(3) {
-		f.produce(b, "by-size", kafkatest.NowMillis())
-		kafkatest.WaitFor(t, func() bool { return b.Partition("by-size", 0).Log.StartOffset() > end })
-	}
-	f.Start(1, broker.Config{})
-	f.wantRecords("t")
+		b := f.StartWith(0, shifted(eightDays).config())
+		f.Leader("t", 0)
+		f.CreateTopic("by-size", []int32{0}, "retention.bytes", "0")
+		for end := range int64(3) {
+			f.produce(b, "by-size", kafkatest.NowMillis())
+			waittest.For(t, func() bool { return b.Partition("by-size", 0).Log.StartOffset() > end })
+		}
+		f.Start(1)
+		f.wantRecords("t")
+	})
 }
 
 // stampingSession is a ZooKeeper with the right time.
@@ -209,67 +212,73 @@ type stampingSession struct{ *brokertest.Session }
 func (stampingSession) CreatedAt(context.Context, string) (time.Time, error) { return time.Now(), nil }
 
 func TestZooKeeperOutvotesABrokerThatStartsAlone(t *testing.T) {
-	f := newFixture(t, 2, shifted(0))
-	f.CreateTopic("t", []int32{0, 1})
-	f.produce(f.Brokers[0], "t", kafkatest.NowMillis())
-	f.Brokers[1].Stop()
-	f.Brokers[0].Stop()
+	brokertest.Run(t, func(t testing.TB) {
+		f := newFixture(t, 2, shifted(0))
+		f.CreateTopic("t", []int32{0, 1})
+		f.produce(f.Brokers[0], "t", kafkatest.NowMillis())
+		f.Brokers[1].Stop()
+		f.Brokers[0].Stop()
 
-	// A clock that stands still makes the reading count, however slow the registration is.
-	ahead := time.Now().Add(eightDays + time.Hour).Round(0)
-	b := brokertest.NewMember(t, stampingSession{f.ZooKeeper.Session()}, broker.Config{Now: func() time.Time { return ahead }},
-		f.Dirs[0], "log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20").MustStart()
-	f.Brokers[0] = b
-	f.Leader("t", 0)
-	f.wantRecords("t")
-	if got := clockOf(b).Differences(); len(got) != 1 || !strings.Contains(got[0].String(), "ahead of that of ZooKeeper") {
-		t.Errorf("differences: %v", got)
-	}
+		// A clock that stands still makes the reading count, however slow the registration is.
+		ahead := time.Now().Add(eightDays + time.Hour).Round(0)
+		b := brokertest.NewMember(t, stampingSession{f.ZooKeeper.Session()}, broker.Config{Now: func() time.Time { return ahead }},
+			f.Dirs[0], "log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20").MustStart()
+		f.Brokers[0] = b
+		f.Leader("t", 0)
+		f.wantRecords("t")
+		if got := clockOf(b).Differences(); len(got) != 1 || !strings.Contains(got[0].String(), "ahead of that of ZooKeeper") {
+			t.Errorf("differences: %v", got)
+		}
+	})
 }
 
 func TestFollowerDeletesByAgeOnlyAfterItsLeader(t *testing.T) {
-	f := newFixture(t, 2, shifted(0))
-	f.Brokers[1].Stop()
-	follower := f.Start(1, broker.Config{}, "log.retention.ms", "1")
-	f.CreateTopic("t", []int32{0, 1})
-	f.produce(f.Brokers[0], "t", kafkatest.NowMillis()-time.Hour.Milliseconds())
-	l := follower.Partition("t", 0).Log
-	kafkatest.WaitFor(t, func() bool { return l.HighWatermark() == 1 })
-	f.wantRecords("t")
+	brokertest.Run(t, func(t testing.TB) {
+		f := newFixture(t, 2, shifted(0))
+		f.Brokers[1].Stop()
+		follower := f.StartWith(1, broker.Config{}, "log.retention.ms", "1")
+		f.CreateTopic("t", []int32{0, 1})
+		f.produce(f.Brokers[0], "t", kafkatest.NowMillis()-time.Hour.Milliseconds())
+		l := follower.Partition("t", 0).Log
+		waittest.For(t, func() bool { return l.HighWatermark() == 1 })
+		f.wantRecords("t")
 
-	kafkatest.WantCode(t, "alter", f.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "1"), nil)
-	kafkatest.WaitFor(t, func() bool { return l.StartOffset() == 1 && l.Size() == 0 })
+		kafkatest.WantCode(t, "alter", f.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "1"), nil)
+		waittest.For(t, func() bool { return l.StartOffset() == 1 && l.Size() == 0 })
+	})
 }
 
 func TestWrongClockIsReported(t *testing.T) {
-	const want = "the clock of broker 0 is 8 d ahead of the cluster's time"
-	var log kafkatest.LogBuffer
-	c := brokertest.NewCluster(t, 3)
-	c.Start(0, shifted(eightDays+time.Minute).config())
-	c.Start(1, broker.Config{})
-	b := c.Start(2, broker.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
-		"gregor.metrics.listener", "127.0.0.1:0")
-	for _, b := range c.Brokers {
-		kafkatest.WaitFor(t, func() bool {
-			problems := brokertest.Part[*health.Checks](b).Problems()
-			return len(problems) == 1 && strings.Contains(problems[0].String(), want)
-		})
-	}
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(log.String(), "clocks differ") })
-	if metrics := b.Scrape(); !strings.Contains(metrics, `gregor_clock_offset_seconds{broker="0"} 6912`) {
-		t.Errorf("no offset in:\n%s", metrics)
-	}
-	wantReady := func(status int, text string) {
-		t.Helper()
-		client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-		resp, err := client.Get("http://" + b.MetricsAddr() + "/health/ready")
-		brokertest.Must(t, err)
-		defer resp.Body.Close()
-		if body, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(string(body), text) {
-			t.Errorf("status %d: %s", resp.StatusCode, body)
+	brokertest.Run(t, func(t testing.TB) {
+		const want = "the clock of broker 0 is 8 d ahead of the cluster's time"
+		var log kafkatest.LogBuffer
+		c := brokertest.NewCluster(t, 3).OnZooKeeper()
+		c.StartWith(0, shifted(eightDays+time.Minute).config())
+		c.Start(1)
+		b := c.StartWith(2, broker.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))},
+			"gregor.metrics.listener", "127.0.0.1:0")
+		for _, b := range c.Brokers {
+			waittest.For(t, func() bool {
+				problems := brokertest.Part[*health.Checks](b).Problems()
+				return len(problems) == 1 && strings.Contains(problems[0].String(), want)
+			})
 		}
-	}
-	wantReady(http.StatusOK, "ready\nwarning: "+want)
-	brokertest.Part[*health.Checks](b).Add(func() []problem.Problem { return []problem.Problem{{Fails: true, Cause: "broken"}} })
-	wantReady(http.StatusServiceUnavailable, "broken")
+		waittest.For(t, func() bool { return strings.Contains(log.String(), "clocks differ") })
+		if metrics := b.Scrape(); !strings.Contains(metrics, `gregor_clock_offset_seconds{broker="0"} 6912`) {
+			t.Errorf("no offset in:\n%s", metrics)
+		}
+		wantReady := func(status int, text string) {
+			t.Helper()
+			client := kafkatest.HTTPClient(t)
+			resp, err := client.Get("http://" + b.MetricsAddr() + "/health/ready")
+			brokertest.Must(t, err)
+			defer resp.Body.Close()
+			if body, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(string(body), text) {
+				t.Errorf("status %d: %s", resp.StatusCode, body)
+			}
+		}
+		wantReady(http.StatusOK, "ready\nwarning: "+want)
+		brokertest.Part[*health.Checks](b).Add(func() []problem.Problem { return []problem.Problem{{Fails: true, Cause: "broken"}} })
+		wantReady(http.StatusServiceUnavailable, "broken")
+	})
 }

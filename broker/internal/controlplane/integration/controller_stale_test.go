@@ -11,7 +11,7 @@ import (
 )
 
 // startPair returns the controller of a cluster and another broker's view of it, with their sessions.
-func startPair(t *testing.T) (active, other *controller.Controller, activeSession, otherSession *brokertest.Lagging) {
+func startPair(t testing.TB) (active, other *controller.Controller, activeSession, otherSession *brokertest.Lagging) {
 	t.Helper()
 	z := brokertest.NewZooKeeper(t)
 	activeSession, otherSession = z.Lagging(), z.Lagging()
@@ -25,41 +25,45 @@ func startPair(t *testing.T) (active, other *controller.Controller, activeSessio
 
 // Coordinators drop the committed offsets and the transaction markers of a partition that is not counted.
 func TestPartitionCountIsCurrent(t *testing.T) {
-	active, other, _, session := startPair(t)
-	want := func(count int) {
-		t.Helper()
-		if got, err := other.PartitionCount(t.Context(), "a"); got != count || err != nil {
-			t.Errorf("got %d partitions, %v; want %d", got, err, count)
+	brokertest.Run(t, func(t testing.TB) {
+		active, other, _, session := startPair(t)
+		want := func(count int) {
+			t.Helper()
+			if got, err := other.PartitionCount(t.Context(), "a"); got != count || err != nil {
+				t.Errorf("got %d partitions, %v; want %d", got, err, count)
+			}
 		}
-	}
-	session.Lag(t)
-	_, err := active.CreateTopic(t.Context(), "a", 1, 1, nil)
-	brokertest.Must(t, err)
-	want(1)
+		session.Lag(t)
+		_, err := active.CreateTopic(t.Context(), "a", 1, 1, nil)
+		brokertest.Must(t, err)
+		want(1)
 
-	session.Lag(t)
-	_, err = active.CreatePartitions(t.Context(), "a", 2, nil, false)
-	brokertest.Must(t, err)
-	want(2)
+		session.Lag(t)
+		_, err = active.CreatePartitions(t.Context(), "a", 2, nil, false)
+		brokertest.Must(t, err)
+		want(2)
 
-	session.Intercept(func(brokertest.Call) error { return context.DeadlineExceeded })
-	session.Lag(t)
-	if _, err := other.PartitionCount(t.Context(), "b"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("without a majority: %v", err)
-	}
+		session.Intercept(func(brokertest.Call) error { return context.DeadlineExceeded })
+		session.Lag(t)
+		if _, err := other.PartitionCount(t.Context(), "b"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("without a majority: %v", err)
+		}
+	})
 }
 
 func TestDeletingConfigThatHasNotArrivedYet(t *testing.T) {
-	active, other, _, session := startPair(t)
-	path, value := "/config/groups/g", "earliest"
-	session.Lag(t)
-	_, err := active.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": &value})
-	brokertest.Must(t, err)
-	_, err = other.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": nil})
-	brokertest.Must(t, err)
-	if keys, err := active.EntityConfig(t.Context(), path); len(keys) > 0 || err != nil {
-		t.Errorf("the deletion has succeeded, and left %v, %v", keys, err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		active, other, _, session := startPair(t)
+		path, value := "/config/groups/g", "earliest"
+		session.Lag(t)
+		_, err := active.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": &value})
+		brokertest.Must(t, err)
+		_, err = other.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": nil})
+		brokertest.Must(t, err)
+		if keys, err := active.EntityConfig(t.Context(), path); len(keys) > 0 || err != nil {
+			t.Errorf("the deletion has succeeded, and left %v, %v", keys, err)
+		}
+	})
 }
 
 // No watch covers partition states, so a controller that missed its own write would never announce it.
@@ -69,7 +73,7 @@ func TestLoadSeesWriteThatTimedOut(t *testing.T) {
 		"Load":       func(c *controller.Controller) ([]controller.Topic, error) { return c.Load(ctx) },
 		"LoadTopics": func(c *controller.Controller) ([]controller.Topic, error) { return c.LoadTopics(ctx, "a") },
 	} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			active, _, session, _ := startPair(t)
 			topic, err := active.CreateTopic(ctx, "a", 1, 1, nil)
 			brokertest.Must(t, err)

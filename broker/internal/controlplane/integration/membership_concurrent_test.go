@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )
 
@@ -24,8 +25,7 @@ import (
 // moves. The seed fixes the operations, but not how they interleave.
 func TestConcurrentChangesConverge(t *testing.T) {
 	for seed := range seedtest.RangeShort(t, 3, 1) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, fmt.Sprint("seed ", seed), func(t testing.TB) {
 			c := &memberCluster{t: t, server: brokertest.NewZooKeeper(t)}
 			for id := range 3 {
 				c.nodes = append(c.nodes, startNode(t, c.server, id, t.TempDir()))
@@ -48,7 +48,7 @@ func TestConcurrentChangesConverge(t *testing.T) {
 					})
 				}
 				after := random.Int64N(16)
-				kafkatest.WaitFor(t, func() bool { return sent.Load() >= after })
+				waittest.For(t, func() bool { return sent.Load() >= after })
 				c.disturb(round%4, active, (active+1+random.IntN(2))%3)
 				clients.Wait()
 				if round%3 == 2 {
@@ -78,13 +78,13 @@ func randomChange(c *kafkatest.Client, random *rand.Rand) int16 {
 }
 
 type memberCluster struct {
-	t      *testing.T
+	t      testing.TB
 	server *brokertest.ZooKeeper
 	nodes  []node
 }
 
 func (c *memberCluster) awaitController() (id int) {
-	kafkatest.WaitFor(c.t, func() bool {
+	waittest.For(c.t, func() bool {
 		id = slices.IndexFunc(c.nodes, func(n node) bool { return n.Controller().Seated() })
 		return id >= 0
 	})
@@ -117,7 +117,7 @@ func (c *memberCluster) awaitAgreement() {
 			c.t.Log(difference)
 		}
 	}()
-	kafkatest.WaitFor(c.t, func() bool {
+	waittest.For(c.t, func() bool {
 		difference = c.compare()
 		return difference == nil
 	})

@@ -10,17 +10,19 @@ import (
 )
 
 func TestNewBrokersStartAtTheSameTime(t *testing.T) {
-	c := brokertest.NewCluster(t, 2)
-	session := c.ZooKeeper.Session()
-	var overtake sync.Once
-	session.Intercept(func(call brokertest.Call) error {
-		if call.Writes(meta.ClusterIDPath) {
-			overtake.Do(func() { c.Start(1, broker.Config{}) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2).OnZooKeeper()
+		session := c.ZooKeeper.Session()
+		var overtake sync.Once
+		session.Intercept(func(call brokertest.Call) error {
+			if call.Writes(meta.ClusterIDPath) {
+				overtake.Do(func() { c.StartWith(1, broker.Config{}) })
+			}
+			return nil
+		})
+		slower := brokertest.NewMember(t, session, broker.Config{}, c.Dirs[0]).MustStart()
+		if got, want := slower.ClusterID(), c.Brokers[1].ClusterID(); got != want {
+			t.Errorf("cluster id is %s, want %s", got, want)
 		}
-		return nil
 	})
-	slower := brokertest.NewMember(t, session, broker.Config{}, c.Dirs[0]).MustStart()
-	if got, want := slower.ClusterID(), c.Brokers[1].ClusterID(); got != want {
-		t.Errorf("cluster id is %s, want %s", got, want)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -28,13 +29,13 @@ type stopping struct {
 	followers *faultfs.FS
 }
 
-func startStopping(t *testing.T, leader int32, settings ...string) *stopping {
-	s := &stopping{Cluster: brokertest.NewCluster(t, 3, settings...), followers: faultfs.New(vfs.OS())}
+func startStopping(t testing.TB, leader int32, settings ...string) *stopping {
+	s := &stopping{Cluster: brokertest.NewCluster(t, 3, settings...).OnZooKeeper(), followers: faultfs.New(vfs.OS())}
 	for id := range int32(3) {
 		if id == leader {
-			s.leader = s.Start(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&s.log, nil))})
+			s.leader = s.StartWith(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&s.log, nil))})
 		} else {
-			s.Start(id, broker.Config{FS: s.followers})
+			s.StartWith(id, broker.Config{FS: s.followers})
 		}
 	}
 	return s
@@ -64,7 +65,7 @@ func (s *stopping) wantLogged(want string) {
 
 func TestShutdownLosesNoAcknowledgedRecord(t *testing.T) {
 	for _, id := range []int32{0, 1} { // 0 is the controller
-		t.Run(fmt.Sprint("broker ", id), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("broker ", id), func(t testing.TB) {
 			s := startStopping(t, id).createTopic()
 			release := make(chan struct{})
 			s.followers.Add(faultfs.Rule{Kind: faultfs.Write, Path: "*.log", Block: release})
@@ -73,7 +74,7 @@ func TestShutdownLosesNoAcknowledgedRecord(t *testing.T) {
 			p := s.leader.Partition("t", 0)
 			var stopped sync.WaitGroup
 			stopped.Go(s.leader.Stop)
-			kafkatest.WaitFor(t, func() bool { return !p.Acknowledge(0) })
+			waittest.For(t, func() bool { return !p.Acknowledge(0) })
 			close(release)
 			stopped.Wait()
 
@@ -89,58 +90,63 @@ func TestShutdownLosesNoAcknowledgedRecord(t *testing.T) {
 }
 
 func TestNoControlledShutdown(t *testing.T) {
-	t.Run("killed", func(t *testing.T) {
+	brokertest.Subtest(t, "killed", func(t testing.TB) {
 		s := startStopping(t, 1).createTopic()
 		s.leader.Kill()
 		s.wantLogged("")
 	})
-	t.Run("disabled", func(t *testing.T) {
+	brokertest.Subtest(t, "disabled", func(t testing.TB) {
 		s := startStopping(t, 1, "controlled.shutdown.enable", "false").createTopic()
 		s.leader.Stop()
 		s.wantLogged("")
 	})
-	t.Run("one replica", func(t *testing.T) {
+	brokertest.Subtest(t, "one replica", func(t testing.TB) {
 		s := startStopping(t, 1)
 		s.CreateTopic("t", []int32{1})
 		s.leader.Stop()
 		s.wantLogged("")
 	})
-	t.Run("last broker", func(t *testing.T) {
+	brokertest.Subtest(t, "last broker", func(t testing.TB) {
 		s := startStopping(t, 0).createTopic()
 		s.Brokers[1].Stop()
 		s.Brokers[2].Stop()
-		kafkatest.WaitFor(t, func() bool { return len(s.leader.Cluster().Snapshot().Brokers) == 1 })
+		waittest.For(t, func() bool { return len(s.leader.Cluster().Snapshot().Brokers) == 1 })
 		s.leader.Stop()
 		s.wantLogged("")
 	})
 }
 
 func TestShutdownGivesUpWithoutZooKeeper(t *testing.T) {
-	t.Parallel() // it takes the whole limit
-	s := startStopping(t, 1, "controlled.shutdown.retry.backoff.ms", "1").createTopic()
-	s.Sessions[0].Intercept(func(brokertest.Call) error { return errors.New("ZooKeeper is unreachable") })
-	s.leader.Stop()
-	s.Sessions[0].Intercept(func(brokertest.Call) error { return nil })
-	s.wantLogged("has failed")
+	brokertest.Run(t, func(t testing.TB) {
+		s := startStopping(t, 1, "controlled.shutdown.retry.backoff.ms", "1").createTopic()
+		s.Sessions[0].Intercept(func(brokertest.Call) error { return errors.New("ZooKeeper is unreachable") })
+		s.leader.Stop()
+		s.Sessions[0].Intercept(func(brokertest.Call) error { return nil })
+		s.wantLogged("has failed")
+	})
 }
 
 func TestShutdownWaitsForTheNextController(t *testing.T) {
-	s := startStopping(t, 1, "controlled.shutdown.max.retries", "1").createTopic()
-	s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = -1 })
-	p := s.leader.Partition("t", 0)
-	var stopped sync.WaitGroup
-	stopped.Go(s.leader.Stop)
-	kafkatest.WaitFor(t, func() bool { return !p.Acknowledge(0) })
-	s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = 0 })
-	stopped.Wait()
-	s.wantLogged(`is complete" moved=1`)
+	brokertest.Run(t, func(t testing.TB) {
+		s := startStopping(t, 1, "controlled.shutdown.max.retries", "1").createTopic()
+		s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = -1 })
+		p := s.leader.Partition("t", 0)
+		var stopped sync.WaitGroup
+		stopped.Go(s.leader.Stop)
+		waittest.For(t, func() bool { return !p.Acknowledge(0) })
+		s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = 0 })
+		stopped.Wait()
+		s.wantLogged(`is complete" moved=1`)
+	})
 }
 
 func TestWholeClusterStopsAtOnce(t *testing.T) {
-	s := startStopping(t, 1).createTopic()
-	var stopped sync.WaitGroup
-	for _, b := range s.Brokers {
-		stopped.Go(b.Stop)
-	}
-	stopped.Wait()
+	brokertest.Run(t, func(t testing.TB) {
+		s := startStopping(t, 1).createTopic()
+		var stopped sync.WaitGroup
+		for _, b := range s.Brokers {
+			stopped.Go(b.Stop)
+		}
+		stopped.Wait()
+	})
 }

@@ -16,8 +16,7 @@ import (
 func TestStartSurvivesTimeoutOfAnyWrite(t *testing.T) {
 	for n := range restartWithTimeout(t, -1, false) {
 		for _, made := range []bool{false, true} {
-			t.Run(fmt.Sprintf("write %d made %v", n, made), func(t *testing.T) {
-				t.Parallel()
+			brokertest.Subtest(t, fmt.Sprintf("write %d made %v", n, made), func(t testing.TB) {
 				restartWithTimeout(t, n, made)
 			})
 		}
@@ -26,8 +25,8 @@ func TestStartSurvivesTimeoutOfAnyWrite(t *testing.T) {
 
 // restartWithTimeout kills both replicas of a partition and starts them again. One write or Sync of the first start
 // times out. It returns how many that start has made.
-func restartWithTimeout(t *testing.T, failing int64, made bool) int64 {
-	c := startCluster(t, 2, []int32{0, 1})
+func restartWithTimeout(t testing.TB, failing int64, made bool) int64 {
+	c := startOnZooKeeper(t, 2, []int32{0, 1})
 	c.WaitForISR("a", 0, 0, 1)
 	for _, session := range c.Sessions {
 		session.Intercept(func(brokertest.Call) error { return context.Canceled }) // so that neither sees the other die
@@ -57,7 +56,7 @@ func restartWithTimeout(t *testing.T, failing int64, made bool) int64 {
 	if !c.Brokers[0].Exists(meta.BrokerPath(0)) {
 		t.Fatal("the broker has started without a registration")
 	}
-	c.Start(1, broker.Config{})
+	c.Start(1)
 	c.waitForLeader(c.WaitForISR("a", 0, 0, 1).NodeID(), "first")
 	return count
 }

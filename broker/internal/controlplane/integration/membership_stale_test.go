@@ -8,31 +8,33 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // With its old epoch, the broker could never again change an ISR through the controller or shut down in order.
 func TestRegistrationThatTimedOutIsCompleted(t *testing.T) {
-	session, path := brokertest.NewZooKeeper(t).Lagging(), meta.BrokerPath(0)
-	b := &brokertest.Paused{Broker: brokertest.NewMember(t, session, broker.Config{}, t.TempDir()), Session: session.Session}
-	brokertest.Replace(b.Broker, func(testhook.Cluster) testhook.Cluster { return testhook.Cluster{Paused: true} })
-	b.MustStart()
-	b.ExpireSession()
-	session.TimeOutWrite(t, path)
-	if err := b.HandleEvent(path); err == nil {
-		t.Fatal("the registration has not timed out")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		session, path := brokertest.NewZooKeeper(t).Lagging(), meta.BrokerPath(0)
+		b := &brokertest.Paused{Broker: brokertest.NewMember(t, session, broker.Config{}, t.TempDir()), Session: session.Session}
+		brokertest.Replace(b.Broker, func(testhook.Cluster) testhook.Cluster { return testhook.Cluster{Paused: true} })
+		b.MustStart()
+		b.ExpireSession()
+		session.TimeOutWrite(t, path)
+		if err := b.HandleEvent(path); err == nil {
+			t.Fatal("the registration has not timed out")
+		}
 
-	if err := b.HandleEvent(path); err != nil {
-		t.Errorf("the next attempt: %v", err)
-		brokertest.Must(t, b.HandleEvent(path))
-	}
-	want, err := session.Born(t.Context(), path)
-	brokertest.Must(t, err)
-	if got := brokertest.Part[*controlapi.Fence](b.Broker).BrokerEpoch(); got != want {
-		t.Errorf("the broker epoch is %d, want %d", got, want)
-	}
+		if err := b.HandleEvent(path); err != nil {
+			t.Errorf("the next attempt: %v", err)
+			brokertest.Must(t, b.HandleEvent(path))
+		}
+		want, err := session.Born(t.Context(), path)
+		brokertest.Must(t, err)
+		if got := brokertest.Part[*controlapi.Fence](b.Broker).BrokerEpoch(); got != want {
+			t.Errorf("the broker epoch is %d, want %d", got, want)
+		}
+	})
 }
 
 // lateExpiry is a session whose end has not woken the goroutine that waits for it.
@@ -51,13 +53,15 @@ func (s *lateExpiry) Expired() <-chan struct{} {
 // A node that returns from a long partition gets the end of its session and all changes at once. The notification of a
 // topic's longer retention may be gone by then, and that of a shorter default must not be applied without it.
 func TestFirstNotificationOfNewSessionReadsAllConfigs(t *testing.T) {
-	session := &lateExpiry{Session: brokertest.NewZooKeeper(t).Session()}
-	b := brokertest.NewMember(t, session, broker.Config{}, t.TempDir()).MustStart()
-	b.Change(brokertest.ToolTopic("a", `"0":[0]`))
-	kafkatest.WaitFor(t, func() bool { return b.Topic("a") != nil })
+	brokertest.Run(t, func(t testing.TB) {
+		session := &lateExpiry{Session: brokertest.NewZooKeeper(t).Session()}
+		b := brokertest.NewMember(t, session, broker.Config{}, t.TempDir()).MustStart()
+		b.Change(brokertest.ToolTopic("a", `"0":[0]`))
+		waittest.For(t, func() bool { return b.Topic("a") != nil })
 
-	session.next.Store(new(make(chan struct{})))
-	b.StoreConfig(meta.TopicConfigPath("a"), map[string]string{"retention.ms": "-1"})
-	b.Change(brokertest.ConfigNotification("brokers/<default>"))
-	kafkatest.WaitFor(t, func() bool { return b.Topic("a").Overrides()["retention.ms"] == "-1" })
+		session.next.Store(new(make(chan struct{})))
+		b.StoreConfig(meta.TopicConfigPath("a"), map[string]string{"retention.ms": "-1"})
+		b.Change(brokertest.ConfigNotification("brokers/<default>"))
+		waittest.For(t, func() bool { return b.Topic("a").Overrides()["retention.ms"] == "-1" })
+	})
 }

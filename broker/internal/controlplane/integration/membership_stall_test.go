@@ -13,11 +13,12 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // stall blocks the next call of the session that matches, until release is called or the test ends. It starts change,
 // and returns once the call is blocked.
-func stall(t *testing.T, s *brokertest.Session, match func(brokertest.Call) bool, change func()) (release func()) {
+func stall(t testing.TB, s *brokertest.Session, match func(brokertest.Call) bool, change func()) (release func()) {
 	t.Helper()
 	var stalled atomic.Bool
 	released := make(chan struct{})
@@ -34,7 +35,7 @@ func stall(t *testing.T, s *brokertest.Session, match func(brokertest.Call) bool
 		running.Wait()
 	})
 	t.Cleanup(release)
-	kafkatest.WaitFor(t, stalled.Load)
+	waittest.For(t, stalled.Load)
 	return release
 }
 
@@ -52,7 +53,7 @@ type node struct {
 	session *brokertest.Session
 }
 
-func startNode(t *testing.T, server *brokertest.ZooKeeper, id int, dir string) node {
+func startNode(t testing.TB, server *brokertest.ZooKeeper, id int, dir string) node {
 	t.Helper()
 	s := server.Session()
 	return node{brokertest.NewMember(t, s, broker.Config{}, dir, "broker.id", strconv.Itoa(id)).MustStart(), s}
@@ -115,27 +116,27 @@ func (n node) allocateProducerIDs(string) {
 
 func (n node) createByTool(name string) {
 	n.Change(brokertest.ToolTopic(name, `"0":[0]`))
-	kafkatest.WaitFor(n.T, n.Shows(name, "0:0:0"))
+	waittest.For(n.T, n.Shows(name, "0:0:0"))
 }
 
 func (n node) alterByTool(name string) {
 	keys := meta.EncodeConfig(map[string]string{"retention.ms": "9000"})
 	n.Change(meta.SetOp(meta.TopicConfigPath(name), keys, meta.AnyVersion), brokertest.ConfigNotification("topics/"+name))
-	kafkatest.WaitFor(n.T, func() bool { return n.Topic(name).Config().RetentionMs == 9000 })
+	waittest.For(n.T, func() bool { return n.Topic(name).Config().RetentionMs == 9000 })
 }
 
 // failOver ends the registration of broker 9, which leads the topic.
 func (n node) failOver(name string) {
 	n.Change(meta.DeleteOp(meta.BrokerPath(9), meta.AnyVersion))
-	kafkatest.WaitFor(n.T, n.Shows(name, "-1:1:5"))
+	waittest.For(n.T, n.Shows(name, "-1:1:5"))
 }
 
-func startController(t *testing.T) node {
+func startController(t testing.TB) node {
 	n := startNode(t, brokertest.NewZooKeeper(t), 0, t.TempDir())
 	n.Change(brokertest.UnreachableBroker(7), brokertest.UnreachableBroker(8), brokertest.UnreachableBroker(9),
 		brokertest.ToolTopic("isr", `"0":[7,8]`), brokertest.ToolTopic("other-isr", `"0":[7,8]`),
 		brokertest.ToolTopic("on-9", `"0":[9]`))
-	kafkatest.WaitFor(t, n.Shows("on-9", "9:0:0"))
+	waittest.For(t, n.Shows("on-9", "9:0:0"))
 	n.createByTool("last") // once this is there, the events for the others are over
 	n.create("old")
 	return n
@@ -165,8 +166,7 @@ func TestStalledMetadataCallBlocksNoUnrelatedChange(t *testing.T) {
 		{"failover", node.failOver, "on-9", writes(meta.PartitionStatePath("on-9", 0)), events},
 		{"alter by tool", node.alterByTool, "old", reads(meta.TopicConfigPath("old")), configEvents},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, tc.name, func(t testing.TB) {
 			n := startController(t)
 			defer stall(t, n.session, tc.call, func() { tc.change(n, tc.of) })()
 			n.create("other")
@@ -191,21 +191,25 @@ func TestStalledMetadataCallBlocksNoUnrelatedChange(t *testing.T) {
 }
 
 func TestBrokerLeavesDuringCreation(t *testing.T) {
-	n := startController(t)
-	release := stall(t, n.session, writes(meta.TopicPath("new")), func() { n.createOn("new", 9) })
-	n.failOver("on-9")
-	release()
-	kafkatest.WaitFor(t, n.Shows("new", "-1:1:5"))
+	brokertest.Run(t, func(t testing.TB) {
+		n := startController(t)
+		release := stall(t, n.session, writes(meta.TopicPath("new")), func() { n.createOn("new", 9) })
+		n.failOver("on-9")
+		release()
+		waittest.For(t, n.Shows("new", "-1:1:5"))
+	})
 }
 
 // The partition gets a new leader epoch although its broker is back by the time that the topic is free.
 func TestBrokerRestartsWhileItsTopicIsLocked(t *testing.T) {
-	n := startController(t)
-	n.createOn("new", 9)
-	release := stall(t, n.session, writes(meta.TopicConfigPath("new")), func() { n.alter("new") })
-	n.failOver("on-9")
-	n.Change(brokertest.UnreachableBroker(9))
-	kafkatest.WaitFor(t, n.Shows("on-9", "9:2:0"))
-	release()
-	kafkatest.WaitFor(t, n.Shows("new", "9:2:0"))
+	brokertest.Run(t, func(t testing.TB) {
+		n := startController(t)
+		n.createOn("new", 9)
+		release := stall(t, n.session, writes(meta.TopicConfigPath("new")), func() { n.alter("new") })
+		n.failOver("on-9")
+		n.Change(brokertest.UnreachableBroker(9))
+		waittest.For(t, n.Shows("on-9", "9:2:0"))
+		release()
+		waittest.For(t, n.Shows("new", "9:2:0"))
+	})
 }

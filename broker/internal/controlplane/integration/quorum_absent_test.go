@@ -14,99 +14,106 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
-func tombstones(t *testing.T, q *brokertest.Quorum, node int32) int {
+func tombstones(t testing.TB, q *brokertest.Cluster, node int32) int {
 	all, err := metanode.Tombstones(t.Context(), q.Controller().Tree(), node)
 	brokertest.Must(t, err)
 	return len(all)
 }
 
-func deleteTopics(t *testing.T, q *brokertest.Quorum, names ...string) {
+func deleteTopics(t testing.TB, q *brokertest.Cluster, names ...string) {
 	t.Helper()
 	deleted, err := kadm.NewClient(connect(t, q)).DeleteTopics(limited(t), names...)
 	brokertest.Must(t, err, deleted.Error())
 }
 
-func awaitFreeName(t *testing.T, q *brokertest.Quorum, name string) {
+func awaitFreeName(t testing.TB, q *brokertest.Cluster, name string) {
 	t.Helper()
-	kafkatest.WaitFor(t, func() bool { return !q.Controller().Exists(meta.DeleteTopicPath(name)) })
+	waittest.For(t, func() bool { return !q.Controller().Exists(meta.DeleteTopicPath(name)) })
 }
 
 func TestEverythingIsCreatedWithTheControllerKilled(t *testing.T) {
-	q := start(t)
-	dead := q.Controller()
-	dead.Kill()
-	client := q.Controller().Dial()
-	for keyType, topic := range []string{"__consumer_offsets", "__transaction_state"} {
-		kafkatest.WaitFor(t, func() bool { _, _, code := client.Coordinator(3, int8(keyType), "k"); return code == 0 })
-		wantReplicated(t, q, topic)
-	}
-	createTopic(t, q, "u", nil)
-	producer := connect(t, q)
-	grown, err := kadm.NewClient(producer).UpdatePartitions(limited(t), 6, "u")
-	brokertest.Must(t, err, grown.Error())
-	quorumProduce(t, producer, "u", "written")
+	brokertest.Run(t, func(t testing.TB) {
+		q := start(t)
+		dead := q.Controller()
+		dead.Kill()
+		client := q.Controller().Dial()
+		for keyType, topic := range []string{"__consumer_offsets", "__transaction_state"} {
+			waittest.For(t, func() bool { _, _, code := client.Coordinator(3, int8(keyType), "k"); return code == 0 })
+			wantReplicated(t, q, topic)
+		}
+		createTopic(t, q, "u", nil)
+		producer := connect(t, q)
+		grown, err := kadm.NewClient(producer).UpdatePartitions(limited(t), 6, "u")
+		brokertest.Must(t, err, grown.Error())
+		quorumProduce(t, producer, "u", "written")
 
-	q.Start(dead.NodeID())
-	for n := range int32(6) {
-		q.WaitForISR("u", n, 0, 1, 2)
-	}
-	q.WaitForISR("__consumer_offsets", 0, 0, 1, 2)
+		q.Start(dead.NodeID())
+		for n := range int32(6) {
+			q.WaitForISR("u", n, 0, 1, 2)
+		}
+		q.WaitForISR("__consumer_offsets", 0, 0, 1, 2)
+	})
 }
 
 func TestAbsentNodeCleansUpAfterDeletions(t *testing.T) {
-	q := start(t)
-	createTopic(t, q, "gone", nil)
-	quorumProduce(t, connect(t, q), "t", "old")
-	quorumProduce(t, connect(t, q), "gone", "old")
-	absent := (q.Controller().NodeID() + 1) % 3
-	q.Brokers[absent].Kill()
-	// The metadata does not know this one either, but nothing says that it was deleted.
-	byHand := filepath.Join(q.Dirs[absent], "brought-0")
-	brokertest.Must(t, os.Mkdir(byHand, 0o755))
+	brokertest.Run(t, func(t testing.TB) {
+		q := start(t)
+		createTopic(t, q, "gone", nil)
+		quorumProduce(t, connect(t, q), "t", "old")
+		quorumProduce(t, connect(t, q), "gone", "old")
+		absent := (q.Controller().NodeID() + 1) % 3
+		q.Brokers[absent].Kill()
+		// The metadata does not know this one either, but nothing says that it was deleted.
+		byHand := filepath.Join(q.Dirs[absent], "brought-0")
+		brokertest.Must(t, os.Mkdir(byHand, 0o755))
 
-	deleteTopics(t, q, "t", "gone")
-	awaitFreeName(t, q, "t")
-	awaitFreeName(t, q, "gone")
-	createTopic(t, q, "t", nil)
-	quorumProduce(t, connect(t, q), "t", "new")
-	q.StopAll() // no controller remembers anything
-	q.StartAll()
+		deleteTopics(t, q, "t", "gone")
+		awaitFreeName(t, q, "t")
+		awaitFreeName(t, q, "gone")
+		createTopic(t, q, "t", nil)
+		quorumProduce(t, connect(t, q), "t", "new")
+		q.StopAll() // no controller remembers anything
+		q.StartAll()
 
-	q.WaitForISR("t", 0, 0, 1, 2)
-	if end := q.Brokers[absent].Partition("t", 0).Log.EndOffset(); end != 1 {
-		t.Errorf("the replica has %d records", end)
-	}
-	wantValues(t, connect(t, q, kgo.ConsumeTopics("t")), "new")
-	kafkatest.WaitFor(t, func() bool { return tombstones(t, q, absent) == 0 })
-	for pattern, want := range map[string]int{"gone-0": 0, "*-stray": 0, "brought-0": 1} {
-		if found, _ := filepath.Glob(filepath.Join(q.Dirs[absent], pattern)); len(found) != want {
-			t.Errorf("%s: found %v", pattern, found)
+		q.WaitForISR("t", 0, 0, 1, 2)
+		if end := q.Brokers[absent].Partition("t", 0).Log.EndOffset(); end != 1 {
+			t.Errorf("the replica has %d records", end)
 		}
-	}
+		wantValues(t, connect(t, q, kgo.ConsumeTopics("t")), "new")
+		waittest.For(t, func() bool { return tombstones(t, q, absent) == 0 })
+		for pattern, want := range map[string]int{"gone-0": 0, "*-stray": 0, "brought-0": 1} {
+			if found, _ := filepath.Glob(filepath.Join(q.Dirs[absent], pattern)); len(found) != want {
+				t.Errorf("%s: found %v", pattern, found)
+			}
+		}
+	})
 }
 
 func TestDeletionWaitsForAnOlderNodeUntilItIsRemoved(t *testing.T) {
-	q := start(t)
-	controller := q.Controller()
-	old := (controller.NodeID() + 1) % 3
-	q.Brokers[old].Stop()
-	kafkatest.WaitFor(t, func() bool {
-		return !slices.ContainsFunc(q.Running(), func(b *brokertest.Broker) bool { return b.Exists(meta.BrokerPath(old)) })
-	})
-	controller.Change(meta.SetOp(metanode.KnownBrokersPath, []byte("{}"), meta.AnyVersion)) // it has never registered the capability
+	brokertest.Run(t, func(t testing.TB) {
+		q := start(t)
+		controller := q.Controller()
+		old := (controller.NodeID() + 1) % 3
+		q.Brokers[old].Stop()
+		waittest.For(t, func() bool {
+			return !slices.ContainsFunc(q.Running(), func(b *brokertest.Broker) bool { return b.Exists(meta.BrokerPath(old)) })
+		})
+		controller.Change(meta.SetOp(metanode.KnownBrokersPath, []byte("{}"), meta.AnyVersion)) // it has never registered the capability
 
-	deleteTopics(t, q, "t")
-	createTopic(t, q, "u", nil) // which continues all deletions that can go on
-	if !controller.Exists(meta.TopicPath("t")) || tombstones(t, q, old) > 0 {
-		t.Fatal("the deletion has not waited")
-	}
-	deleteTopics(t, q, "u")
-	client := controller.Dial()
-	kafkatest.WaitFor(t, func() bool {
-		return kafkatest.Do[*kmsg.UnregisterBrokerResponse](client, 0, &kmsg.UnregisterBrokerRequest{BrokerID: old}).ErrorCode == 0
+		deleteTopics(t, q, "t")
+		createTopic(t, q, "u", nil) // which continues all deletions that can go on
+		if !controller.Exists(meta.TopicPath("t")) || tombstones(t, q, old) > 0 {
+			t.Fatal("the deletion has not waited")
+		}
+		deleteTopics(t, q, "u")
+		client := controller.Dial()
+		waittest.For(t, func() bool {
+			return kafkatest.Do[*kmsg.UnregisterBrokerResponse](client, 0, &kmsg.UnregisterBrokerRequest{BrokerID: old}).ErrorCode == 0
+		})
+		awaitFreeName(t, q, "t")
+		awaitFreeName(t, q, "u")
 	})
-	awaitFreeName(t, q, "t")
-	awaitFreeName(t, q, "u")
 }

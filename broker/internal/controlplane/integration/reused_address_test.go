@@ -17,30 +17,29 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestNothingIsSentToAnotherBrokerAtANodesAddress(t *testing.T) {
-	t.Parallel()
 	for name, sameCluster := range map[string]bool{"another cluster": false, "another node id": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel() // the follower logs only a failure that has lasted some seconds
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			logs := new(kafkatest.LogBuffer)
 			config := broker.Config{Logger: slog.New(slog.NewTextHandler(logs, nil))}
-			ours := brokertest.NewCluster(t, 3)
-			controller := ours.Start(0, config)
+			ours := brokertest.NewCluster(t, 3).OnZooKeeper()
+			controller := ours.StartWith(0, config)
 			var stranger *brokertest.Broker
 			if sameCluster {
-				stranger = ours.Start(2, config)
+				stranger = ours.StartWith(2, config)
 			} else {
-				stranger = brokertest.NewCluster(t, 2).Start(1, config)
+				stranger = brokertest.NewCluster(t, 2).OnZooKeeper().StartWith(1, config)
 			}
 			controller.Change(meta.CreateOp(meta.BrokerPath(1), stranger.BrokerNode().Encode(), meta.Persistent))
-			kafkatest.WaitFor(t, func() bool { return controller.Cluster().IsPeer(1) })
+			waittest.For(t, func() bool { return controller.Cluster().IsPeer(1) })
 			controller.Change(brokertest.ToolTopic("a", `"0":[1,0]`))
 
 			for _, sender := range []string{"cannot reach the broker", "cannot fetch from the leader"} {
 				refusal := regexp.MustCompile(sender + ".* is not node 1 of cluster " + controller.ClusterID())
-				kafkatest.WaitFor(t, func() bool { return refusal.MatchString(logs.String()) })
+				waittest.For(t, func() bool { return refusal.MatchString(logs.String()) })
 			}
 			want := fmt.Sprintf("expected_cluster=%s expected_node=1 cluster=%s node=%d",
 				controller.ClusterID(), stranger.ClusterID(), stranger.NodeID())
@@ -52,7 +51,7 @@ func TestNothingIsSentToAnotherBrokerAtANodesAddress(t *testing.T) {
 			}
 
 			controller.Change(meta.DeleteOp(meta.BrokerPath(1), meta.AnyVersion))
-			ours.Start(1, config)
+			ours.StartWith(1, config)
 			ours.WaitForISR("a", 0, 0, 1)
 		})
 	}
@@ -60,29 +59,30 @@ func TestNothingIsSentToAnotherBrokerAtANodesAddress(t *testing.T) {
 
 // Apache Kafka and gregor 0.5 do not check which broker they have reached.
 func TestControlRequestsForAnotherRegistrationAreNotAnswered(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 1)
-	c.CreateTopic("a", []int32{0})
-	b := c.Brokers[0]
-	fence := brokertest.Part[*controlapi.Fence](b)
-	own := fence.BrokerEpoch()
-	stop := kafkatest.StopReplicaRequest(4, "a", 0, replica.EpochDeleting, true)
-	stop.Version, stop.ControllerEpoch, stop.BrokerEpoch = 4, 99, own+1
-	for _, r := range []kmsg.Request{
-		stop,
-		&kmsg.LeaderAndISRRequest{Version: 7, ControllerEpoch: 99, BrokerEpoch: own + 1},
-		&kmsg.UpdateMetadataRequest{Version: 8, ControllerEpoch: 99, BrokerEpoch: own + 1},
-	} {
-		foreign := b.Dial()
-		foreign.Send(r)
-		if _, err := foreign.Conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-			t.Errorf("after a %T: got %v, want a closed connection", r, err)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll()
+		c.CreateTopic("a", []int32{0})
+		b := c.Brokers[0]
+		fence := brokertest.Part[*controlapi.Fence](b)
+		own := fence.BrokerEpoch()
+		stop := kafkatest.StopReplicaRequest(4, "a", 0, replica.EpochDeleting, true)
+		stop.Version, stop.ControllerEpoch, stop.BrokerEpoch = 4, 99, own+1
+		for _, r := range []kmsg.Request{
+			stop,
+			&kmsg.LeaderAndISRRequest{Version: 7, ControllerEpoch: 99, BrokerEpoch: own + 1},
+			&kmsg.UpdateMetadataRequest{Version: 8, ControllerEpoch: 99, BrokerEpoch: own + 1},
+		} {
+			foreign := b.Dial()
+			foreign.Send(r)
+			if _, err := foreign.Conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+				t.Errorf("after a %T: got %v, want a closed connection", r, err)
+			}
 		}
-	}
-	kafkatest.WantCode(t, "produce", produce(b.Dial(), "a", 0), nil)
+		kafkatest.WantCode(t, "produce", produce(b.Dial(), "a", 0), nil)
 
-	fence.SetBrokerEpoch(own - 1) // as just after a new registration
-	controller := b.Dial().AsController()
-	controller.BrokerEpoch = own
-	kafkatest.WantCode(t, "its own registration", controller.StopReplica(4, "a", 0, replica.NoEpoch, false), nil)
+		fence.SetBrokerEpoch(own - 1) // as just after a new registration
+		controller := b.Dial().AsController()
+		controller.BrokerEpoch = own
+		kafkatest.WantCode(t, "its own registration", controller.StopReplica(4, "a", 0, replica.NoEpoch, false), nil)
+	})
 }

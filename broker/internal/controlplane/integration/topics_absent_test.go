@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -25,7 +26,7 @@ func (c testCluster) recreate() {
 	c.T.Helper()
 	controller := c.Controller()
 	controller.DeleteTopic("a")
-	kafkatest.WaitFor(c.T, func() bool { return !controller.Exists(meta.DeleteTopicPath("a")) })
+	waittest.For(c.T, func() bool { return !controller.Exists(meta.DeleteTopicPath("a")) })
 	create := kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 1, 2))
 	kafkatest.WantCode(c.T, "creation", kafkatest.Do[*kmsg.CreateTopicsResponse](controller.Dial(), 7, create).Topics[0].ErrorCode, nil)
 }
@@ -39,70 +40,72 @@ func (c testCluster) wantRecords(id int32, want int64) {
 
 // The broker keeps running without a session, and gets the new topic before it has heard of its tombstone.
 func TestRunningBrokerReplacesATopicThatWasDeletedWithoutIt(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2, []int32{0, 1})
-	c.CreateTopic("keeps-the-broker-known", []int32{0, 1})
-	c.produce("old")
-	c.produce("old")
-	var away atomic.Bool
-	away.Store(true)
-	c.Sessions[1].Intercept(func(call brokertest.Call) error {
-		if away.Load() && (call.Writes(meta.BrokerPath(1)) || call.Path == metanode.TombstonesPath(1)) {
-			return syscall.ECONNREFUSED
-		}
-		return nil
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0, 1})
+		c.CreateTopic("keeps-the-broker-known", []int32{0, 1})
+		c.produce("old")
+		c.produce("old")
+		var away atomic.Bool
+		away.Store(true)
+		c.Sessions[1].Intercept(func(call brokertest.Call) error {
+			if away.Load() && (call.Writes(meta.BrokerPath(1)) || call.Path == metanode.TombstonesPath(1)) {
+				return syscall.ECONNREFUSED
+			}
+			return nil
+		})
+		brokertest.Must(t, c.Sessions[1].Expire())
+		c.WaitForISR("a", 0, 0)
+		c.recreate()
+		c.produce("new")
+		away.Store(false)
+		c.WaitForISR("a", 0, 0, 1)
+		c.wantRecords(1, 1)
 	})
-	brokertest.Must(t, c.Sessions[1].Expire())
-	c.WaitForISR("a", 0, 0)
-	c.recreate()
-	c.produce("new")
-	away.Store(false)
-	c.WaitForISR("a", 0, 0, 1)
-	c.wantRecords(1, 1)
 }
 
 func TestDirectoryWithoutIDIsNotTakenForTheNextTopic(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2, []int32{0, 1})
-	c.CreateTopic("keeps-the-broker-known", []int32{0, 1})
-	c.produce("old")
-	c.Brokers[1].Stop()
-	brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[1], "a-0", "partition.metadata")))
-	c.recreate()
-	c.Start(1, broker.Config{})
-	c.WaitForISR("a", 0, 0, 1)
-	c.wantRecords(1, 0)
-	if found, _ := filepath.Glob(filepath.Join(c.Dirs[1], "a-0.*-stray")); len(found) != 1 {
-		t.Errorf("set aside: %v", found)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0, 1})
+		c.CreateTopic("keeps-the-broker-known", []int32{0, 1})
+		c.produce("old")
+		c.Brokers[1].Stop()
+		brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[1], "a-0", "partition.metadata")))
+		c.recreate()
+		c.Start(1)
+		c.WaitForISR("a", 0, 0, 1)
+		c.wantRecords(1, 0)
+		if found, _ := filepath.Glob(filepath.Join(c.Dirs[1], "a-0.*-stray")); len(found) != 1 {
+			t.Errorf("set aside: %v", found)
+		}
+	})
 }
 
 func TestReplicaThatCannotBeCreatedIsTriedAgain(t *testing.T) {
-	t.Parallel()
-	faults := faultfs.New(vfs.OS())
-	c := testCluster{brokertest.NewCluster(t, 3)}
-	c.Start(0, broker.Config{FS: faults}) // the controller
-	c.Start(1, broker.Config{FS: faults})
-	c.Start(2, broker.Config{})
-	heal := faults.Add(faultfs.Rule{Path: "a-0", Err: syscall.EMFILE})
-	create := kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 1, 3))
-	kafkatest.WantCode(t, "creation", kafkatest.Do[*kmsg.CreateTopicsResponse](c.Brokers[0].Dial(), 7, create).Topics[0].ErrorCode, nil)
-	c.WaitForISR("a", 0, 2)
-	c.produce("first")
-	heal()
-	c.WaitForISR("a", 0, 0, 1, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		faults := faultfs.New(vfs.OS())
+		c := testCluster{brokertest.NewCluster(t, 3).OnZooKeeper()}
+		c.StartWith(0, broker.Config{FS: faults}) // the controller
+		c.StartWith(1, broker.Config{FS: faults})
+		c.Start(2)
+		heal := faults.Add(faultfs.Rule{Path: "a-0", Err: syscall.EMFILE})
+		create := kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 1, 3))
+		kafkatest.WantCode(t, "creation", kafkatest.Do[*kmsg.CreateTopicsResponse](c.Brokers[0].Dial(), 7, create).Topics[0].ErrorCode, nil)
+		c.WaitForISR("a", 0, 2)
+		c.produce("first")
+		heal()
+		c.WaitForISR("a", 0, 0, 1, 2)
+	})
 }
 
 // The replica is the only one in sync, so the partition has no leader until it can be opened.
 func TestReplicaThatOpensLateLeads(t *testing.T) {
 	for name, path := range map[string]string{"log directory": "second", "partition": "a-0"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := testCluster{brokertest.NewCluster(t, 3)}
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := testCluster{brokertest.NewCluster(t, 3).OnZooKeeper()}
 			base := c.Dirs[1]
 			c.Dirs[1] = filepath.Join(base, "first") + "," + filepath.Join(base, "second")
 			for id := range int32(3) {
-				c.Start(id, broker.Config{})
+				c.Start(id)
 			}
 			c.CreateTopic("fills-the-first", []int32{1, 2})
 			c.CreateTopic("a", []int32{1, 2})
@@ -113,9 +116,9 @@ func TestReplicaThatOpensLateLeads(t *testing.T) {
 
 			faults := faultfs.New(vfs.OS())
 			heal := faults.Add(faultfs.Rule{Path: string(filepath.Separator) + path, Err: fs.ErrPermission})
-			c.Start(1, broker.Config{FS: faults})
-			c.Start(2, broker.Config{})
-			kafkatest.WaitFor(t, func() bool { return slices.Contains(c.Brokers[0].Partition("a", 0).Leadership().Offline, 1) })
+			c.StartWith(1, broker.Config{FS: faults})
+			c.Start(2)
+			waittest.For(t, func() bool { return slices.Contains(c.Brokers[0].Partition("a", 0).Leadership().Offline, 1) })
 			heal()
 			c.WaitForISR("a", 0, 1, 2)
 			c.wantRecords(2, 1)

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -54,16 +55,18 @@ func TestChangingOneTopicDoesNotVisitTheOthers(t *testing.T) {
 }
 
 func TestDeletedLogLeavesTheHeap(t *testing.T) {
-	dir := t.TempDir()
-	b := brokertest.Start(t, dir)
-	b.Dial().CreateTopic("t", 1)
-	b.Stop()
-	b = brokertest.Start(t, dir, "log.initial.task.delay.ms", "86400000")
-	deleted := weak.Make(b.Partition("t", 0).Log)
-	b.DeleteTopic("t")
-	kafkatest.WaitFor(t, func() bool {
-		runtime.GC()
-		return deleted.Value() == nil
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b := brokertest.Start(t, dir)
+		b.Dial().CreateTopic("t", 1)
+		b.Stop()
+		b = brokertest.Start(t, dir, "log.initial.task.delay.ms", "86400000")
+		deleted := weak.Make(b.Partition("t", 0).Log)
+		b.DeleteTopic("t")
+		waittest.For(t, func() bool {
+			runtime.GC()
+			return deleted.Value() == nil
+		})
 	})
 }
 

@@ -23,13 +23,13 @@ import (
 )
 
 // startWithAllFeatures starts a broker on which every row of the table is protected.
-func startWithAllFeatures(t *testing.T, dir, store string, settings ...string) *brokertest.Broker {
+func startWithAllFeatures(t testing.TB, dir, store string, settings ...string) *brokertest.Broker {
 	return brokertest.Start(t, dir, tieredtest.Settings(store, append(settings,
 		"gregor.registry.listener", "127.0.0.1:0", "offsets.topic.num.partitions", "1",
 		"transaction.state.log.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1")...)...)
 }
 
-func ensureInternalTopics(t *testing.T, b *brokertest.Broker) {
+func ensureInternalTopics(t testing.TB, b *brokertest.Broker) {
 	for _, row := range systemtopic.All() {
 		definition := coordinator.Definition(row.Name, b.Settings())
 		brokertest.Must(t, brokertest.Part[*topics.Admin](b).Ensure(t.Context(), definition))
@@ -114,72 +114,75 @@ func harmfulDefaults() []string {
 }
 
 func TestNewInternalTopicsInheritNothingHarmful(t *testing.T) {
-	t.Parallel()
-	for _, byHand := range []bool{false, true} {
-		b := startWithAllFeatures(t, t.TempDir(), t.TempDir(), harmfulDefaults()...)
-		for _, row := range systemtopic.All() {
-			if byHand {
-				b.Dial().CreateTopic(row.Name, 1)
+	brokertest.Run(t, func(t testing.TB) {
+		for _, byHand := range []bool{false, true} {
+			b := startWithAllFeatures(t, t.TempDir(), t.TempDir(), harmfulDefaults()...)
+			for _, row := range systemtopic.All() {
+				if byHand {
+					b.Dial().CreateTopic(row.Name, 1)
+				}
+			}
+			ensureInternalTopics(t, b)
+			if problems := problemsOfKind(b, "internal_topic_settings"); len(problems) > 0 {
+				t.Errorf("created by hand: %v: %v", byHand, problems)
 			}
 		}
-		ensureInternalTopics(t, b)
-		if problems := problemsOfKind(b, "internal_topic_settings"); len(problems) > 0 {
-			t.Errorf("created by hand: %v: %v", byHand, problems)
-		}
-	}
+	})
 }
 
 func TestWrongInternalTopicsOpenAndAreReported(t *testing.T) {
-	t.Parallel()
-	dir, store := t.TempDir(), t.TempDir()
-	b := startWithAllFeatures(t, dir, store)
-	ensureInternalTopics(t, b)
-	for _, row := range systemtopic.All() {
-		b.Change(meta.SetOp(meta.TopicConfigPath(row.Name), meta.EncodeConfig(map[string]string{"retention.ms": "5"}), -1))
-	}
-	b.Stop()
+	brokertest.Run(t, func(t testing.TB) {
+		dir, store := t.TempDir(), t.TempDir()
+		b := startWithAllFeatures(t, dir, store)
+		ensureInternalTopics(t, b)
+		for _, row := range systemtopic.All() {
+			b.Change(meta.SetOp(meta.TopicConfigPath(row.Name), meta.EncodeConfig(map[string]string{"retention.ms": "5"}), -1))
+		}
+		b.Stop()
 
-	b = startWithAllFeatures(t, dir, store, harmfulDefaults()...)
-	problems := problemsOfKind(b, "internal_topic_settings")
-	if len(problems) != len(systemtopic.All()) {
-		t.Fatalf("got %v, want one for each topic", problems)
-	}
-	for _, problem := range problems {
-		_, advice, _ := strings.Cut(problem.String(), "gregor config set ")
-		settings, name, _ := strings.Cut(advice, " --topic ")
-		f, err := brokertest.Part[*maintenance.Manager](b).Forecast(t.Context(), b.Partition(name, 0))
-		brokertest.Must(t, err)
-		if c := f.Config; c.RetentionMs != -1 || c.RetentionBytes != -1 || c.CleanupPolicy.Compact == c.CleanupPolicy.Delete {
-			t.Errorf("%s is cleaned up by %+v", name, c)
+		b = startWithAllFeatures(t, dir, store, harmfulDefaults()...)
+		problems := problemsOfKind(b, "internal_topic_settings")
+		if len(problems) != len(systemtopic.All()) {
+			t.Fatalf("got %v, want one for each topic", problems)
 		}
-		for setting := range strings.FieldsSeq(settings) { // one by one, so that the others are still wrong
-			key, value, _ := strings.Cut(setting, "=")
-			b.Dial().IncrementalAlter(kafkatest.TopicResource, name, false, kafkatest.Set(key, value))
+		for _, problem := range problems {
+			_, advice, _ := strings.Cut(problem.String(), "gregor config set ")
+			settings, name, _ := strings.Cut(advice, " --topic ")
+			f, err := brokertest.Part[*maintenance.Manager](b).Forecast(t.Context(), b.Partition(name, 0))
+			brokertest.Must(t, err)
+			if c := f.Config; c.RetentionMs != -1 || c.RetentionBytes != -1 || c.CleanupPolicy.Compact == c.CleanupPolicy.Delete {
+				t.Errorf("%s is cleaned up by %+v", name, c)
+			}
+			for setting := range strings.FieldsSeq(settings) { // one by one, so that the others are still wrong
+				key, value, _ := strings.Cut(setting, "=")
+				b.Dial().IncrementalAlter(kafkatest.TopicResource, name, false, kafkatest.Set(key, value))
+			}
 		}
-	}
-	if problems := problemsOfKind(b, "internal_topic_settings"); len(problems) > 0 {
-		t.Errorf("after following the advice: %v", problems)
-	}
+		if problems := problemsOfKind(b, "internal_topic_settings"); len(problems) > 0 {
+			t.Errorf("after following the advice: %v", problems)
+		}
+	})
 }
 
 func TestGrownInternalTopicIsReported(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	b, c := brokertest.StartGroups(t, dir)
-	c.AutoCreate("t")
-	kafkatest.Retry(t, func() int16 { return c.CommitOffset("g", "t", 1) })
-	wantAfterRestart := func(count int) {
-		t.Helper()
-		b.Stop()
-		b, c = brokertest.StartGroups(t, dir)
-		b.AwaitCoordinators()
-		if problems := problemsOfKind(b, "internal_topic_grown"); len(problems) != count {
-			t.Fatalf("got %v, want %d", problems, count)
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b, c := brokertest.StartGroups(t, dir)
+		c.AutoCreate("t")
+		kafkatest.Retry(t, func() int16 { return c.CommitOffset("g", "t", 1) })
+		wantAfterRestart := func(count int) {
+			t.Helper()
+			b.Stop()
+			b, c = brokertest.StartGroups(t, dir)
+			b.AwaitCoordinators()
+			if problems := problemsOfKind(b, "internal_topic_grown"); len(problems) != count {
+				t.Fatalf("got %v, want %d", problems, count)
+			}
 		}
-	}
-	wantAfterRestart(0)
-	_, err := b.Controller().CreatePartitions(t.Context(), systemtopic.Offsets, 7, nil, false)
-	brokertest.Must(t, err)
-	wantAfterRestart(1)
-	kafkatest.WantCode(t, "reset", c.CommitOffset("g", "t", 1), nil)
+		wantAfterRestart(0)
+		_, err := b.Controller().CreatePartitions(t.Context(), systemtopic.Offsets, 7, nil, false)
+		brokertest.Must(t, err)
+		wantAfterRestart(1)
+		kafkatest.WantCode(t, "reset", c.CommitOffset("g", "t", 1), nil)
+	})
 }

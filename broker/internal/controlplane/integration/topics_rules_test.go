@@ -17,6 +17,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 )
 
 const validationKey = "gregor.value.schema.validation"
@@ -65,14 +66,14 @@ func (s settingPaths) register(zk *brokertest.ZooKeeper, capabilities []string) 
 		Capabilities: capabilities,
 	}
 	brokertest.Must(t, session.Multi(t.Context(), meta.CreateOp(meta.BrokerPath(7), node.Encode(), meta.Ephemeral)))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		known, err := metanode.KnownBrokers(t.Context(), session)
 		return err == nil && slices.Equal(known[7].Capabilities, capabilities)
 	})
 	return session
 }
 
-func wantRefusal(t *testing.T, what, got, want string) {
+func wantRefusal(t testing.TB, what, got, want string) {
 	t.Helper()
 	if !strings.Contains(got, want) || want == "" && got != "" {
 		t.Errorf("%s: got %q, want %q", what, got, want)
@@ -92,7 +93,7 @@ func TestEveryRuleOnEveryPath(t *testing.T) {
 			keys["gregor.mirror"] = "old/paused/AAAAAAAAAAAAAAAAAAAAAQ/7/1"
 		}))
 	b.Change(brokertest.ToolTopic("replicated", `"0":[0,7]`)) // makes broker 7 a member
-	kafkatest.WaitFor(t, func() bool { return b.Topic("replicated") != nil })
+	waittest.For(t, func() bool { return b.Topic("replicated") != nil })
 
 	t.Run("checks", func(t *testing.T) { tryChecks(t, s) })
 	live, err := b.Controller().Brokers(t.Context())
@@ -106,7 +107,7 @@ func TestEveryRuleOnEveryPath(t *testing.T) {
 	}
 }
 
-func tryChecks(t *testing.T, s settingPaths) {
+func tryChecks(t testing.TB, s settingPaths) {
 	for _, row := range []struct{ keys, user, link string }{
 		{"gregor.archive true", "needs a folder", "needs a folder"},
 		{"gregor.deliver.to absent gregor.deliver.after.ms 1", "does not exist", "not a mirror of the same link"},
@@ -134,7 +135,7 @@ func tryChecks(t *testing.T, s settingPaths) {
 }
 
 // tryCapabilities expects a refusal only where a setting needs the capability that broker 7 lacks.
-func tryCapabilities(t *testing.T, s settingPaths, lacking, state string) {
+func tryCapabilities(t testing.TB, s settingPaths, lacking, state string) {
 	const all, older = "create alter link", "broker 7 runs Apache Kafka or an older gregor"
 	for _, row := range []struct{ capability, keys, paths, refusal string }{
 		{topics.DeliveryCapability, "gregor.deliver.to target gregor.deliver.after.ms 1", all, "would not deliver"},
@@ -168,36 +169,38 @@ func tryCapabilities(t *testing.T, s settingPaths, lacking, state string) {
 }
 
 func TestNodeThatRestartsWithoutTheRegistry(t *testing.T) {
-	registry := []string{"gregor.registry.listener", "127.0.0.1:0"}
-	q := brokertest.NewQuorum(t, 3)
-	q.Settings = [][]string{registry, registry, registry}
-	q.StartAll()
-	q.CreateTopic("orders", []int32{0, 1, 2}, validationKey, "true")
-	q.CreateTopic("plain", []int32{0})
-	s := settingPaths{q.Brokers[0], q.Brokers[0].Dial()}
-	missing := func() problem.List {
-		question := &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")}
-		var all problem.List
-		brokertest.Must(t, json.Unmarshal(kafkatest.Do[*peers.QuestionResponse](s.client, 0, question).Body, &all))
-		return all.Where(func(p problem.Problem) bool { return p.Kind == problem.RegistryMissing })
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		registry := []string{"gregor.registry.listener", "127.0.0.1:0"}
+		q := brokertest.NewCluster(t, 3)
+		q.Settings = [][]string{registry, registry, registry}
+		q.StartAll()
+		q.CreateTopic("orders", []int32{0, 1, 2}, validationKey, "true")
+		q.CreateTopic("plain", []int32{0})
+		s := settingPaths{q.Brokers[0], q.Brokers[0].Dial()}
+		missing := func() problem.List {
+			question := &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")}
+			var all problem.List
+			brokertest.Must(t, json.Unmarshal(kafkatest.Do[*peers.QuestionResponse](s.client, 0, question).Body, &all))
+			return all.Where(func(p problem.Problem) bool { return p.Kind == problem.RegistryMissing })
+		}
 
-	q.Brokers[2].Stop()
-	q.Settings[2] = nil
-	q.Start(2)
-	kafkatest.WaitFor(t, func() bool { return len(missing()) > 0 })
-	if p := missing()[0]; !p.Fails || (problem.List{p}).For(problem.Readiness)[0].Fails || p.Subject != problem.Broker(2) || p.Detail != "orders" {
-		t.Errorf("another broker reports %#v", p)
-	}
+		q.Brokers[2].Stop()
+		q.Settings[2] = nil
+		q.Start(2)
+		waittest.For(t, func() bool { return len(missing()) > 0 })
+		if p := missing()[0]; !p.Fails || (problem.List{p}).For(problem.Readiness)[0].Fails || p.Subject != problem.Broker(2) || p.Detail != "orders" {
+			t.Errorf("another broker reports %#v", p)
+		}
 
-	q.Brokers[2].Stop()
-	kafkatest.WaitFor(t, func() bool { return !s.broker.Cluster().Snapshot().IsLive(2) })
-	wantRefusal(t, "while the node is down", s.alter("plain", []string{validationKey, "true"}), "off on broker 2")
+		q.Brokers[2].Stop()
+		waittest.For(t, func() bool { return !s.broker.Cluster().Snapshot().IsLive(2) })
+		wantRefusal(t, "while the node is down", s.alter("plain", []string{validationKey, "true"}), "off on broker 2")
 
-	q.Settings[2] = registry
-	q.Start(2)
-	kafkatest.WaitFor(t, func() bool { return s.alter("plain", []string{validationKey, "true"}) == "" })
-	if left := missing(); len(left) > 0 {
-		t.Errorf("after the fix: %v", left)
-	}
+		q.Settings[2] = registry
+		q.Start(2)
+		waittest.For(t, func() bool { return s.alter("plain", []string{validationKey, "true"}) == "" })
+		if left := missing(); len(left) > 0 {
+			t.Errorf("after the fix: %v", left)
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -29,10 +30,10 @@ const (
 type leader struct {
 	*brokertest.Replicated
 	*kafkatest.Client
-	t *testing.T
+	t testing.TB
 }
 
-func startLeader(t *testing.T) *leader {
+func startLeader(t testing.TB) *leader {
 	b := brokertest.StartReplicated(t, broker.Config{}, kafkatest.QuickGroups("offsets.topic.num.partitions", "2",
 		"transaction.state.log.num.partitions", "1", "offsets.commit.timeout.ms", "3600000")...)
 	l := &leader{b, b.Dial(), t}
@@ -65,7 +66,7 @@ func (l *leader) replicate(topic string, n int32) {
 		claim := isr.Fetch{Replica: id, BrokerEpoch: -1, LeaderEpoch: p.LeaderEpoch(), Offset: end}
 		brokertest.Must(l.t, p.NoteFetch(claim, time.Now()))
 	}
-	kafkatest.WaitFor(l.t, func() bool { return p.Log.HighWatermark() >= end })
+	waittest.For(l.t, func() bool { return p.Log.HighWatermark() >= end })
 }
 
 func (l *leader) startCommit(group string, offset int64) *brokertest.Exchange {
@@ -106,122 +107,136 @@ func (l *leader) wantOffset(group string, want int64, err *kerr.Error) {
 
 func (l *leader) awaitOffset(group string, want int64) {
 	l.t.Helper()
-	kafkatest.WaitFor(l.t, func() bool { got := l.FetchOffset(group, "t"); return got.ErrorCode == 0 && got.Offset == want })
+	waittest.For(l.t, func() bool { got := l.FetchOffset(group, "t"); return got.ErrorCode == 0 && got.Offset == want })
 }
 
 func TestCommitWaitsForFollowersAcrossEpochs(t *testing.T) {
-	l := startLeader(t)
-	l.CommitOffset("a", "t", 1)
-	shard := l.Groups().At("a")
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	commit := l.startCommit("a", 2).WantWaiting("no follower has it")
-	l.elect(offsets, partitionOfA, 0, 2, 0, 1)
-	l.wantOffset("a", 1, nil)
-	l.replicate(offsets, partitionOfA)
-	l.want("commit", commit, nil)
-	l.wantOffset("a", 2, nil)
-	if l.Groups().At("a") != shard {
-		t.Error("the shard was loaded again")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.CommitOffset("a", "t", 1)
+		shard := l.Groups().At("a")
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		commit := l.startCommit("a", 2).WantWaiting("no follower has it")
+		l.elect(offsets, partitionOfA, 0, 2, 0, 1)
+		l.wantOffset("a", 1, nil)
+		l.replicate(offsets, partitionOfA)
+		l.want("commit", commit, nil)
+		l.wantOffset("a", 2, nil)
+		if l.Groups().At("a") != shard {
+			t.Error("the shard was loaded again")
+		}
+	})
 }
 
 func TestFollowersHighWatermarkCompletesNoWrite(t *testing.T) {
-	l := startLeader(t)
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	resume := make(chan struct{})
-	l.Groups().Stall(resume) // the runtime first looks at the write when the high watermark has passed it
-	commit := l.startCommit("a", 2).WantWaiting("no follower has it")
-	l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
-	p := l.Topic(offsets).Partition(partitionOfA)
-	kafkatest.WaitFor(t, func() bool { return p.Log.DurableEnd() == 1 })
-	brokertest.Must(t, p.Leadership().Follower.SetHighWatermark(1))
-	close(resume)
-	l.want("commit", commit, kerr.NotCoordinator)
-	l.wantOffset("a", 0, kerr.NotCoordinator)
-	if l.AwaitCoordinators(); l.Groups().At("a") != nil {
-		t.Error("a follower has a shard")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		resume := make(chan struct{})
+		l.Groups().Stall(resume) // the runtime first looks at the write when the high watermark has passed it
+		commit := l.startCommit("a", 2).WantWaiting("no follower has it")
+		l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
+		p := l.Topic(offsets).Partition(partitionOfA)
+		waittest.For(t, func() bool { return p.Log.DurableEnd() == 1 })
+		brokertest.Must(t, p.Leadership().Follower.SetHighWatermark(1))
+		close(resume)
+		l.want("commit", commit, kerr.NotCoordinator)
+		l.wantOffset("a", 0, kerr.NotCoordinator)
+		if l.AwaitCoordinators(); l.Groups().At("a") != nil {
+			t.Error("a follower has a shard")
+		}
+	})
 }
 
 func TestCommitThatTimedOutTakesEffectLater(t *testing.T) {
-	l := startLeader(t)
-	l.CommitOffset("a", "t", 1)
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	commit := l.startCommit("a", 2)
-	l.elect(offsets, partitionOfA, 0, 2, 0)
-	l.Groups().AwaitLoop()
-	l.want("commit before the ISR shrank", commit.Expire(), kerr.CoordinatorNotAvailable)
-
-	end := l.log(offsets, partitionOfA).EndOffset()
-	l.want("commit with too few replicas", l.startCommit("a", 3), kerr.CoordinatorNotAvailable)
-	if got := l.log(offsets, partitionOfA).EndOffset(); got != end {
-		t.Errorf("the rejected commit moved the log end from %d to %d", end, got)
-	}
-	l.wantOffset("a", 1, nil)
-
-	l.elect(offsets, partitionOfA, 0, 3, 0, 1)
-	l.replicate(offsets, partitionOfA)
-	l.awaitOffset("a", 2)
-}
-
-func TestDeletionsTimeOutAndTakeEffectLater(t *testing.T) {
-	removeOffset := kmsg.NewPtrOffsetDeleteRequest()
-	removeOffset.Group = "a"
-	removeOffset.Topics = []kmsg.OffsetDeleteRequestTopic{
-		{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}}
-	for _, r := range []kmsg.Request{&kmsg.DeleteGroupsRequest{Groups: []string{"a"}}, removeOffset} {
+	brokertest.Run(t, func(t testing.TB) {
 		l := startLeader(t)
 		l.CommitOffset("a", "t", 1)
 		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-		l.want(kmsg.NameForKey(r.Key()), l.Call(0, r).Expire(), kerr.CoordinatorNotAvailable)
+		commit := l.startCommit("a", 2)
+		l.elect(offsets, partitionOfA, 0, 2, 0)
+		l.Groups().AwaitLoop()
+		l.want("commit before the ISR shrank", commit.Expire(), kerr.CoordinatorNotAvailable)
+
+		end := l.log(offsets, partitionOfA).EndOffset()
+		l.want("commit with too few replicas", l.startCommit("a", 3), kerr.CoordinatorNotAvailable)
+		if got := l.log(offsets, partitionOfA).EndOffset(); got != end {
+			t.Errorf("the rejected commit moved the log end from %d to %d", end, got)
+		}
+		l.wantOffset("a", 1, nil)
+
+		l.elect(offsets, partitionOfA, 0, 3, 0, 1)
 		l.replicate(offsets, partitionOfA)
-		l.awaitOffset("a", -1)
-	}
+		l.awaitOffset("a", 2)
+	})
+}
+
+func TestDeletionsTimeOutAndTakeEffectLater(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		removeOffset := kmsg.NewPtrOffsetDeleteRequest()
+		removeOffset.Group = "a"
+		removeOffset.Topics = []kmsg.OffsetDeleteRequestTopic{
+			{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}}
+		for _, r := range []kmsg.Request{&kmsg.DeleteGroupsRequest{Groups: []string{"a"}}, removeOffset} {
+			l := startLeader(t)
+			l.CommitOffset("a", "t", 1)
+			l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+			l.want(kmsg.NameForKey(r.Key()), l.Call(0, r).Expire(), kerr.CoordinatorNotAvailable)
+			l.replicate(offsets, partitionOfA)
+			l.awaitOffset("a", -1)
+		}
+	})
 }
 
 // A leader whose SyncGroup timed out may come back with another assignment. The members must get the one that the next
 // coordinator loads.
 func TestRepeatedAssignment(t *testing.T) {
-	l := startLeader(t)
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	joined := l.Join(3, kafkatest.JoinRequest("a", ""))
-	l.want("first sync", l.Call(3, kafkatest.SyncRequest(joined, "a", "first")).Expire(), kerr.CoordinatorNotAvailable)
-	again := l.Call(3, kafkatest.SyncRequest(joined, "a", "second")).WantWaiting("no follower has the assignment")
-	l.replicate(offsets, partitionOfA)
-	told := again.Response().(*kmsg.SyncGroupResponse)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		joined := l.Join(3, kafkatest.JoinRequest("a", ""))
+		l.want("first sync", l.Call(3, kafkatest.SyncRequest(joined, "a", "first")).Expire(), kerr.CoordinatorNotAvailable)
+		again := l.Call(3, kafkatest.SyncRequest(joined, "a", "second")).WantWaiting("no follower has the assignment")
+		l.replicate(offsets, partitionOfA)
+		told := again.Response().(*kmsg.SyncGroupResponse)
 
-	l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
-	l.elect(offsets, partitionOfA, 0, 3, 0, 1, 2)
-	l.AwaitCoordinators()
-	loaded := l.DescribeGroup("a", 0).Members[0].MemberAssignment
-	if told.ErrorCode != 0 || string(told.MemberAssignment) != string(loaded) {
-		t.Errorf("the member was told %q (error %d), the log has %q", told.MemberAssignment, told.ErrorCode, loaded)
-	}
+		l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
+		l.elect(offsets, partitionOfA, 0, 3, 0, 1, 2)
+		l.AwaitCoordinators()
+		loaded := l.DescribeGroup("a", 0).Members[0].MemberAssignment
+		if told.ErrorCode != 0 || string(told.MemberAssignment) != string(loaded) {
+			t.Errorf("the member was told %q (error %d), the log has %q", told.MemberAssignment, told.ErrorCode, loaded)
+		}
+	})
 }
 
 func TestJoinOutlastsTheCommitTimeout(t *testing.T) {
-	l := startLeader(t)
-	l.Member("a")
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	l.Call(3, kafkatest.JoinRequest("a", "")).Expire().Expire().WantWaiting("the other member has not joined again")
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.Member("a")
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		l.Call(3, kafkatest.JoinRequest("a", "")).Expire().Expire().WantWaiting("the other member has not joined again")
+	})
 }
 
 func TestLoadWaitsForFollowersAndDelaysNoOtherShard(t *testing.T) {
-	l := startLeader(t)
-	l.CommitOffset("b", "t", 7)
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	commit := l.startCommit("a", 2)
-	l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
-	l.elect(offsets, partitionOfA, 0, 3, 0, 1, 2)
-	l.want("commit", commit, kerr.NotCoordinator)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.CommitOffset("b", "t", 7)
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		commit := l.startCommit("a", 2)
+		l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
+		l.elect(offsets, partitionOfA, 0, 3, 0, 1, 2)
+		l.want("commit", commit, kerr.NotCoordinator)
 
-	l.elect(offsets, partitionOfB, 1, 1, 0, 1, 2)
-	l.elect(offsets, partitionOfB, 0, 2, 0, 1, 2)
-	l.awaitOffset("b", 7)
-	l.wantOffset("a", 0, kerr.CoordinatorLoadInProgress)
+		l.elect(offsets, partitionOfB, 1, 1, 0, 1, 2)
+		l.elect(offsets, partitionOfB, 0, 2, 0, 1, 2)
+		l.awaitOffset("b", 7)
+		l.wantOffset("a", 0, kerr.CoordinatorLoadInProgress)
 
-	l.replicate(offsets, partitionOfA)
-	l.awaitOffset("a", 2)
+		l.replicate(offsets, partitionOfA)
+		l.awaitOffset("a", 2)
+	})
 }
 
 func endRequest(p *kafkatest.TxnClient, commit bool) *kmsg.EndTxnRequest {
@@ -243,110 +258,122 @@ func (l *leader) txnState() string {
 }
 
 func TestDecisionThatTimedOutStands(t *testing.T) {
-	l := startLeader(t)
-	p := l.beginTxn()
-	l.elect(txnLog, 0, 0, 1, 0, 1, 2)
-	commit := l.Call(4, endRequest(p, true))
-	l.elect(txnLog, 0, 0, 2, 0)
-	l.Transactions().AwaitLoop()
-	l.want("commit", commit.Expire(), kerr.CoordinatorNotAvailable)
-	l.want("abort with too few replicas", l.Call(4, endRequest(p, false)), kerr.CoordinatorNotAvailable)
-	l.elect(txnLog, 0, 0, 3, 0, 1)
-	l.want("abort while the commit is in flight", l.Call(4, endRequest(p, false)), kerr.ConcurrentTransactions)
-	if end := l.log("t", 0).EndOffset(); end != 1 {
-		t.Errorf("a marker was written before the decision was committed: log end %d", end)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		p := l.beginTxn()
+		l.elect(txnLog, 0, 0, 1, 0, 1, 2)
+		commit := l.Call(4, endRequest(p, true))
+		l.elect(txnLog, 0, 0, 2, 0)
+		l.Transactions().AwaitLoop()
+		l.want("commit", commit.Expire(), kerr.CoordinatorNotAvailable)
+		l.want("abort with too few replicas", l.Call(4, endRequest(p, false)), kerr.CoordinatorNotAvailable)
+		l.elect(txnLog, 0, 0, 3, 0, 1)
+		l.want("abort while the commit is in flight", l.Call(4, endRequest(p, false)), kerr.ConcurrentTransactions)
+		if end := l.log("t", 0).EndOffset(); end != 1 {
+			t.Errorf("a marker was written before the decision was committed: log end %d", end)
+		}
 
-	l.replicate(txnLog, 0)
-	kafkatest.WantCode(t, "abort", p.End(false), kerr.InvalidTxnState)
-	stored := l.log(txnLog, 0).EndOffset()
-	again := l.Call(4, endRequest(p, true))
-	kafkatest.WaitFor(t, func() bool { return l.log(txnLog, 0).EndOffset() > stored })
-	again.WantWaiting("the coordinator has not shown that it still leads")
-	l.replicate(txnLog, 0)
-	l.want("commit again", again, nil)
-	if epoch := l.log("t", 0).Producers()[0].CoordinatorEpoch; epoch != 3 || l.LastStable("t", 0) != 2 {
-		t.Errorf("coordinator epoch %d, last stable offset %d", epoch, l.LastStable("t", 0))
-	}
+		l.replicate(txnLog, 0)
+		kafkatest.WantCode(t, "abort", p.End(false), kerr.InvalidTxnState)
+		stored := l.log(txnLog, 0).EndOffset()
+		again := l.Call(4, endRequest(p, true))
+		waittest.For(t, func() bool { return l.log(txnLog, 0).EndOffset() > stored })
+		again.WantWaiting("the coordinator has not shown that it still leads")
+		l.replicate(txnLog, 0)
+		l.want("commit again", again, nil)
+		if epoch := l.log("t", 0).Producers()[0].CoordinatorEpoch; epoch != 3 || l.LastStable("t", 0) != 2 {
+			t.Errorf("coordinator epoch %d, last stable offset %d", epoch, l.LastStable("t", 0))
+		}
+	})
 }
 
 func TestAddPartitionsTimesOut(t *testing.T) {
-	l := startLeader(t)
-	p := l.InitTxn("x", false)
-	l.elect(txnLog, 0, 0, 1, 0, 1, 2)
-	add := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.Producer.ID,
-		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
-	l.want("add", l.Call(3, add).Expire(), kerr.CoordinatorNotAvailable)
-	l.replicate(txnLog, 0)
-	kafkatest.WantCode(t, "add again", p.AddPartitions("t", 0), nil)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		p := l.InitTxn("x", false)
+		l.elect(txnLog, 0, 0, 1, 0, 1, 2)
+		add := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.Producer.ID,
+			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
+		l.want("add", l.Call(3, add).Expire(), kerr.CoordinatorNotAvailable)
+		l.replicate(txnLog, 0)
+		kafkatest.WantCode(t, "add again", p.AddPartitions("t", 0), nil)
+	})
 }
 
 func TestMarkersCountWhenReplicated(t *testing.T) {
-	l := startLeader(t)
-	p := l.beginTxn()
-	kafkatest.WantCode(t, "add offsets", p.AddOffsets("a"), nil)
-	kafkatest.WantCode(t, "offset commit", p.CommitTxnOffset(3, "a", "t", 5), nil)
-	l.elect("t", 0, 0, 1, 0)
-	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
-	kafkatest.WantCode(t, "commit", p.End(true), nil)
-	kafkatest.WaitFor(t, func() bool { return l.log(offsets, partitionOfA).DurableEnd() == 2 })
-	l.wantOffset("a", -1, nil)
-	l.replicate(offsets, partitionOfA)
-	l.awaitOffset("a", 5)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		p := l.beginTxn()
+		kafkatest.WantCode(t, "add offsets", p.AddOffsets("a"), nil)
+		kafkatest.WantCode(t, "offset commit", p.CommitTxnOffset(3, "a", "t", 5), nil)
+		l.elect("t", 0, 0, 1, 0)
+		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
+		kafkatest.WantCode(t, "commit", p.End(true), nil)
+		waittest.For(t, func() bool { return l.log(offsets, partitionOfA).DurableEnd() == 2 })
+		l.wantOffset("a", -1, nil)
+		l.replicate(offsets, partitionOfA)
+		l.awaitOffset("a", 5)
 
-	l.elect("t", 0, 0, 2, 0, 1) // until now it had too few replicas for the marker
-	kafkatest.WaitFor(t, func() bool { return l.log("t", 0).DurableEnd() == 2 })
-	if state := l.txnState(); state != "PrepareCommit" {
-		t.Errorf("state %s while a marker is on the leader alone", state)
-	}
-	l.replicate("t", 0)
-	kafkatest.WaitFor(t, func() bool { return l.txnState() == "CompleteCommit" })
+		l.elect("t", 0, 0, 2, 0, 1) // until now it had too few replicas for the marker
+		waittest.For(t, func() bool { return l.log("t", 0).DurableEnd() == 2 })
+		if state := l.txnState(); state != "PrepareCommit" {
+			t.Errorf("state %s while a marker is on the leader alone", state)
+		}
+		l.replicate("t", 0)
+		waittest.For(t, func() bool { return l.txnState() == "CompleteCommit" })
+	})
 }
 
 func TestWriteTxnMarkersOnReplicatedPartition(t *testing.T) {
-	l := startLeader(t)
-	mark := func() *brokertest.Exchange { return l.Call(1, kafkatest.MarkerRequest("t", 1, 0, 0, true)) }
-	l.elect("t", 0, 0, 1, 0, 1, 2)
-	e := mark().Expire().Expire().WantWaiting("no follower has it")
-	l.replicate("t", 0)
-	l.want("replicated", e, nil)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		mark := func() *brokertest.Exchange { return l.Call(1, kafkatest.MarkerRequest("t", 1, 0, 0, true)) }
+		l.elect("t", 0, 0, 1, 0, 1, 2)
+		e := mark().Expire().Expire().WantWaiting("no follower has it")
+		l.replicate("t", 0)
+		l.want("replicated", e, nil)
 
-	e = mark()
-	l.elect("t", 0, 0, 2, 0)
-	l.want("ISR shrank", e.Expire(), kerr.NotEnoughReplicasAfterAppend)
-	l.want("too few replicas", mark(), kerr.NotEnoughReplicas)
+		e = mark()
+		l.elect("t", 0, 0, 2, 0)
+		l.want("ISR shrank", e.Expire(), kerr.NotEnoughReplicasAfterAppend)
+		l.want("too few replicas", mark(), kerr.NotEnoughReplicas)
 
-	l.elect("t", 0, 0, 3, 0, 1)
-	e = mark()
-	l.elect("t", 0, 1, 4, 0, 1)
-	l.want("leader moved", e, kerr.NotLeaderForPartition)
+		l.elect("t", 0, 0, 3, 0, 1)
+		e = mark()
+		l.elect("t", 0, 1, 4, 0, 1)
+		l.want("leader moved", e, kerr.NotLeaderForPartition)
+	})
 }
 
 func TestStuckMarkerDoesNotHoldBackTheResponse(t *testing.T) {
-	l := startLeader(t)
-	l.AutoCreate("healthy")
-	l.elect("t", 0, 0, 1, 0, 1, 2)
-	r := kafkatest.MarkerRequest("t", 1, 0, 0, true)
-	r.Markers = append(r.Markers, kafkatest.MarkerRequest("healthy", 2, 0, 0, true).Markers...)
-	resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](l.Client, 1, r) // the commit timeout is an hour
-	kafkatest.WantCode(t, "stuck", resp.Markers[0].Topics[0].Partitions[0].ErrorCode, kerr.RequestTimedOut)
-	kafkatest.WantCode(t, "healthy", resp.Markers[1].Topics[0].Partitions[0].ErrorCode, nil)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t)
+		l.AutoCreate("healthy")
+		l.elect("t", 0, 0, 1, 0, 1, 2)
+		r := kafkatest.MarkerRequest("t", 1, 0, 0, true)
+		r.Markers = append(r.Markers, kafkatest.MarkerRequest("healthy", 2, 0, 0, true).Markers...)
+		resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](l.Client, 1, r) // the commit timeout is an hour
+		kafkatest.WantCode(t, "stuck", resp.Markers[0].Topics[0].Partitions[0].ErrorCode, kerr.RequestTimedOut)
+		kafkatest.WantCode(t, "healthy", resp.Markers[1].Topics[0].Partitions[0].ErrorCode, nil)
+	})
 }
 
 func TestNewLeaderLoadsWhatItHasFetched(t *testing.T) {
-	from, l := startLeader(t), startLeader(t)
-	from.Replicas().Forget(from.Topic("t"))
-	announceTopic(from.Broker, l.Topic("t").ID) // as in one cluster
-	from.CommitOffset("a", "t", 9)
-	records := from.Fetch(offsets, partitionOfA, 0, 0).RecordBatches
-	if _, err := batch.ReadHeader(records); err != nil {
-		t.Fatal(err)
-	}
-	l.elect(offsets, partitionOfA, 1, 1, 0, 1, 2)
-	_, err := l.Topic(offsets).Partition(partitionOfA).Leadership().Follower.Append(records)
-	brokertest.Must(t, err)
-	l.elect(offsets, partitionOfA, 0, 2, 0, 2)
-	l.wantOffset("a", 0, kerr.CoordinatorLoadInProgress) // the old leader may have acknowledged it
-	l.replicate(offsets, partitionOfA)
-	l.awaitOffset("a", 9)
+	brokertest.Run(t, func(t testing.TB) {
+		from, l := startLeader(t), startLeader(t)
+		from.Replicas().Forget(from.Topic("t"))
+		announceTopic(from.Broker, l.Topic("t").ID) // as in one cluster
+		from.CommitOffset("a", "t", 9)
+		records := from.Fetch(offsets, partitionOfA, 0, 0).RecordBatches
+		if _, err := batch.ReadHeader(records); err != nil {
+			t.Fatal(err)
+		}
+		l.elect(offsets, partitionOfA, 1, 1, 0, 1, 2)
+		_, err := l.Topic(offsets).Partition(partitionOfA).Leadership().Follower.Append(records)
+		brokertest.Must(t, err)
+		l.elect(offsets, partitionOfA, 0, 2, 0, 2)
+		l.wantOffset("a", 0, kerr.CoordinatorLoadInProgress) // the old leader may have acknowledged it
+		l.replicate(offsets, partitionOfA)
+		l.awaitOffset("a", 9)
+	})
 }

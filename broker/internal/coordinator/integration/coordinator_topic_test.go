@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -96,53 +97,55 @@ func partitionByUnits(units ...int32) int {
 // TestOffsetsTopicFromElsewhere: another controller made the topic and told this broker of the one partition that it
 // leads.
 func TestOffsetsTopicFromElsewhere(t *testing.T) {
-	b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
-	c := b.Dial()
-	c.AutoCreate("t")
-	made, err := b.Controller().CreateTopics(t.Context(), []controller.NewTopic{b.Groups().Definition()}, false)
-	if err != nil || made[0].Err != nil {
-		t.Fatal(err, made)
-	}
-	pl := replica.UpdateOf(&made[0].Topic)
-	for n, p := range pl.Partitions {
-		if n != 1 {
-			p.Leader, p.Replicas, p.ISR = brokertest.Neighbour, []int32{brokertest.Neighbour}, []int32{brokertest.Neighbour}
-			pl.Partitions[n] = p
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
+		c := b.Dial()
+		c.AutoCreate("t")
+		made, err := b.Controller().CreateTopics(t.Context(), []controller.NewTopic{b.Groups().Definition()}, false)
+		if err != nil || made[0].Err != nil {
+			t.Fatal(err, made)
 		}
-	}
-	// First only its own partition, which is less than the topic has.
-	b.Apply(replica.Update{Name: pl.Name, ID: pl.ID, Partitions: map[int32]replica.PartitionUpdate{1: pl.Partitions[1]}, Lead: true})
-	here, there := keyIn(1, 4), keyIn(3, 4)
-	kafkatest.WaitFor(t, func() bool { return b.Groups().At(here) != nil })
-	b.AwaitCoordinators()
-	if got := c.CommitOffset(here, "t", 3); got != 0 {
-		t.Errorf("commit: error %d", got)
-	}
-	if got := c.CommitOffset(there, "t", 3); got != kerr.NotCoordinator.Code {
-		t.Errorf("commit of a group that lives elsewhere: error %d", got)
-	}
-	if _, _, code := c.Coordinator(4, coordinator.GroupKey, there); code != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("coordinator that is not known: error %d", code)
-	}
-	b.AddNeighbour()
-	b.Apply(pl)
-	if node, _, code := c.Coordinator(4, coordinator.GroupKey, there); node != brokertest.Neighbour || code != 0 {
-		t.Errorf("coordinator is %d, error %d", node, code)
-	}
-	if node, _, code := c.Coordinator(4, coordinator.GroupKey, here); node != b.NodeID() || code != 0 {
-		t.Errorf("coordinator is %d, error %d", node, code)
-	}
-	// The partition of "there" moves here: its replica is opened then.
-	moved := pl.Partitions[3]
-	moved.Leader, moved.Replicas, moved.ISR, moved.LeaderEpoch = b.NodeID(), []int32{b.NodeID()}, []int32{b.NodeID()}, 1
-	b.Apply(replica.Update{Name: pl.Name, ID: pl.ID, Partitions: map[int32]replica.PartitionUpdate{3: moved}, Lead: true})
-	b.AwaitCoordinators()
-	if got := c.CommitOffset(there, "t", 4); got != 0 {
-		t.Errorf("commit of the group that moved here: error %d", got)
-	}
-	if got := c.FetchOffset(here, "t").Offset; got != 3 {
-		t.Errorf("offset is %d", got)
-	}
+		pl := replica.UpdateOf(&made[0].Topic)
+		for n, p := range pl.Partitions {
+			if n != 1 {
+				p.Leader, p.Replicas, p.ISR = brokertest.Neighbour, []int32{brokertest.Neighbour}, []int32{brokertest.Neighbour}
+				pl.Partitions[n] = p
+			}
+		}
+		// First only its own partition, which is less than the topic has.
+		b.Apply(replica.Update{Name: pl.Name, ID: pl.ID, Partitions: map[int32]replica.PartitionUpdate{1: pl.Partitions[1]}, Lead: true})
+		here, there := keyIn(1, 4), keyIn(3, 4)
+		waittest.For(t, func() bool { return b.Groups().At(here) != nil })
+		b.AwaitCoordinators()
+		if got := c.CommitOffset(here, "t", 3); got != 0 {
+			t.Errorf("commit: error %d", got)
+		}
+		if got := c.CommitOffset(there, "t", 3); got != kerr.NotCoordinator.Code {
+			t.Errorf("commit of a group that lives elsewhere: error %d", got)
+		}
+		if _, _, code := c.Coordinator(4, coordinator.GroupKey, there); code != kerr.CoordinatorNotAvailable.Code {
+			t.Errorf("coordinator that is not known: error %d", code)
+		}
+		b.AddNeighbour()
+		b.Apply(pl)
+		if node, _, code := c.Coordinator(4, coordinator.GroupKey, there); node != brokertest.Neighbour || code != 0 {
+			t.Errorf("coordinator is %d, error %d", node, code)
+		}
+		if node, _, code := c.Coordinator(4, coordinator.GroupKey, here); node != b.NodeID() || code != 0 {
+			t.Errorf("coordinator is %d, error %d", node, code)
+		}
+		// The partition of "there" moves here: its replica is opened then.
+		moved := pl.Partitions[3]
+		moved.Leader, moved.Replicas, moved.ISR, moved.LeaderEpoch = b.NodeID(), []int32{b.NodeID()}, []int32{b.NodeID()}, 1
+		b.Apply(replica.Update{Name: pl.Name, ID: pl.ID, Partitions: map[int32]replica.PartitionUpdate{3: moved}, Lead: true})
+		b.AwaitCoordinators()
+		if got := c.CommitOffset(there, "t", 4); got != 0 {
+			t.Errorf("commit of the group that moved here: error %d", got)
+		}
+		if got := c.FetchOffset(here, "t").Offset; got != 3 {
+			t.Errorf("offset is %d", got)
+		}
+	})
 }
 
 // keyIn finds a key that hashes to a partition.
@@ -157,46 +160,50 @@ func keyIn(partition, partitions int) string {
 // TestOffsetsTopicMadeByHand: who made it for somebody else coordinates its groups, though nobody looked for a
 // coordinator here.
 func TestOffsetsTopicMadeByHand(t *testing.T) {
-	b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
-	c := b.Dial()
-	c.AutoCreate("t")
-	r := kafkatest.CreateTopicsRequest(kafkatest.NewTopic(replica.OffsetsTopic, 4, 1, "cleanup.policy", "compact"))
-	if got := kafkatest.Do[*kmsg.CreateTopicsResponse](c, 5, r).Topics[0].ErrorCode; got != 0 {
-		t.Fatalf("create: error %d", got)
-	}
-	if got := c.CommitOffset("a", "t", 1); got != 0 {
-		t.Errorf("commit: error %d", got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
+		c := b.Dial()
+		c.AutoCreate("t")
+		r := kafkatest.CreateTopicsRequest(kafkatest.NewTopic(replica.OffsetsTopic, 4, 1, "cleanup.policy", "compact"))
+		if got := kafkatest.Do[*kmsg.CreateTopicsResponse](c, 5, r).Topics[0].ErrorCode; got != 0 {
+			t.Fatalf("create: error %d", got)
+		}
+		if got := c.CommitOffset("a", "t", 1); got != 0 {
+			t.Errorf("commit: error %d", got)
+		}
+	})
 }
 
 // TestOffsetsTopicDeleted: the groups are gone with it, parked members are told, and it comes again.
 func TestOffsetsTopicDeleted(t *testing.T) {
-	b, c := brokertest.StartGroups(t, t.TempDir())
-	c.AutoCreate("t")
-	j := c.Member("g")
-	c.CommitOffset("g", "t", 5)
-	again, parked := b.Dial(), kafkatest.JoinRequest("g", "")
-	parked.SetVersion(3)
-	again.Send(parked)
-	kafkatest.WaitFor(t, func() bool { return len(c.DescribeGroup("g", 0).Members) == 2 })
-	// Clients are refused, but the controller of Apache Kafka deletes it.
-	brokertest.Must(t, brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic(replica.OffsetsTopic)))
-	if got := again.Receive(parked, again.CorrelationID).(*kmsg.JoinGroupResponse).ErrorCode; got != kerr.NotCoordinator.Code {
-		t.Errorf("parked join: error %d", got)
-	}
-	h := kmsg.NewPtrHeartbeatRequest()
-	h.Group, h.Generation, h.MemberID = "g", j.Generation, j.MemberID
-	if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != kerr.NotCoordinator.Code {
-		t.Errorf("heartbeat: error %d", got)
-	}
-	c.FindCoordinator("g")
-	if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != kerr.UnknownMemberID.Code {
-		t.Errorf("heartbeat: error %d", got)
-	}
-	if got := c.FetchOffset("g", "t"); got.Offset != -1 || got.ErrorCode != 0 {
-		t.Errorf("offset: %+v", got)
-	}
-	if got := c.Produce("t", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.ErrorCode != 0 {
-		t.Errorf("produce: error %d", got.ErrorCode)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := brokertest.StartGroups(t, t.TempDir())
+		c.AutoCreate("t")
+		j := c.Member("g")
+		c.CommitOffset("g", "t", 5)
+		again, parked := b.Dial(), kafkatest.JoinRequest("g", "")
+		parked.SetVersion(3)
+		again.Send(parked)
+		waittest.For(t, func() bool { return len(c.DescribeGroup("g", 0).Members) == 2 })
+		// Clients are refused, but the controller of Apache Kafka deletes it.
+		brokertest.Must(t, brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic(replica.OffsetsTopic)))
+		if got := again.Receive(parked, again.CorrelationID).(*kmsg.JoinGroupResponse).ErrorCode; got != kerr.NotCoordinator.Code {
+			t.Errorf("parked join: error %d", got)
+		}
+		h := kmsg.NewPtrHeartbeatRequest()
+		h.Group, h.Generation, h.MemberID = "g", j.Generation, j.MemberID
+		if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != kerr.NotCoordinator.Code {
+			t.Errorf("heartbeat: error %d", got)
+		}
+		c.FindCoordinator("g")
+		if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != kerr.UnknownMemberID.Code {
+			t.Errorf("heartbeat: error %d", got)
+		}
+		if got := c.FetchOffset("g", "t"); got.Offset != -1 || got.ErrorCode != 0 {
+			t.Errorf("offset: %+v", got)
+		}
+		if got := c.Produce("t", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.ErrorCode != 0 {
+			t.Errorf("produce: error %d", got.ErrorCode)
+		}
+	})
 }

@@ -21,7 +21,7 @@ import (
 	"gregor/log/vfs/faultfs"
 )
 
-func startFaultyConsumers(t *testing.T) (*brokertest.Broker, *kafkatest.Client, *faultfs.FS) {
+func startFaultyConsumers(t testing.TB) (*brokertest.Broker, *kafkatest.Client, *faultfs.FS) {
 	b, faults := brokertest.StartFaulty(t, t.TempDir(), quickConsumers()...)
 	c := b.Dial()
 	c.FindCoordinator("g")
@@ -51,126 +51,138 @@ func classicHeartbeat(c *kafkatest.Client, j *kmsg.JoinGroupResponse) int16 {
 }
 
 func TestConsumerGroupOnFullDisk(t *testing.T) {
-	b, c, faults := startFaultyConsumers(t)
-	one, two := newConsumer(c, "one"), newConsumer(c, "two")
-	makeRoom := fillDisk(faults)
-	kafkatest.WantCode(t, "first join", one.heartbeat(), kerr.NotCoordinator)
-	wantGroups(c, "")
-	makeRoom()
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, faults := startFaultyConsumers(t)
+		one, two := newConsumer(c, "one"), newConsumer(c, "two")
+		makeRoom := fillDisk(faults)
+		kafkatest.WantCode(t, "first join", one.heartbeat(), kerr.NotCoordinator)
+		wantGroups(c, "")
+		makeRoom()
 
-	one.await(4)
-	makeRoom = fillDisk(faults)
-	kafkatest.WantCode(t, "second join", two.heartbeat(), kerr.NotCoordinator)
-	kafkatest.WantCode(t, "leave", one.leave(), kerr.NotCoordinator)
-	wantUndisturbed(b, one)
-	makeRoom()
-	settle(one, two)
+		one.await(4)
+		makeRoom = fillDisk(faults)
+		kafkatest.WantCode(t, "second join", two.heartbeat(), kerr.NotCoordinator)
+		kafkatest.WantCode(t, "leave", one.leave(), kerr.NotCoordinator)
+		wantUndisturbed(b, one)
+		makeRoom()
+		settle(one, two)
+	})
 }
 
 func TestConversionsOnFullDisk(t *testing.T) {
-	b, c, faults := startFaultyConsumers(t)
-	j, modern := classicConsumer(c), newConsumer(c, "modern")
-	makeRoom := fillDisk(faults)
-	kafkatest.WantCode(t, "upgrade", modern.heartbeat(), kerr.NotCoordinator)
-	wantGroups(c, "g classic Stable")
-	kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), nil)
-	makeRoom()
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, faults := startFaultyConsumers(t)
+		j, modern := classicConsumer(c), newConsumer(c, "modern")
+		makeRoom := fillDisk(faults)
+		kafkatest.WantCode(t, "upgrade", modern.heartbeat(), kerr.NotCoordinator)
+		wantGroups(c, "g classic Stable")
+		kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), nil)
+		makeRoom()
 
-	kafkatest.WantCode(t, "upgrade", modern.heartbeat(), nil)
-	j = c.Join(9, kafkatest.JoinRequest("g", j.MemberID))
-	makeRoom = fillDisk(faults)
-	kafkatest.WantCode(t, "downgrade", modern.leave(), kerr.NotCoordinator)
-	wantGroups(c, "g consumer Reconciling")
-	makeRoom()
+		kafkatest.WantCode(t, "upgrade", modern.heartbeat(), nil)
+		j = c.Join(9, kafkatest.JoinRequest("g", j.MemberID))
+		makeRoom = fillDisk(faults)
+		kafkatest.WantCode(t, "downgrade", modern.leave(), kerr.NotCoordinator)
+		wantGroups(c, "g consumer Reconciling")
+		makeRoom()
 
-	kafkatest.WantCode(t, "downgrade", modern.leave(), nil)
-	wantGroups(c, "g classic PreparingRebalance")
-	kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), kerr.RebalanceInProgress)
-	// The rebalance that was due must not be lost with the coordinator.
-	reload(b)
-	kafkatest.WantCode(t, "classic heartbeat after a load", classicHeartbeat(c, j), kerr.IllegalGeneration)
+		kafkatest.WantCode(t, "downgrade", modern.leave(), nil)
+		wantGroups(c, "g classic PreparingRebalance")
+		kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), kerr.RebalanceInProgress)
+		// The rebalance that was due must not be lost with the coordinator.
+		reload(b)
+		kafkatest.WantCode(t, "classic heartbeat after a load", classicHeartbeat(c, j), kerr.IllegalGeneration)
+	})
 }
 
 func TestRejectedHeartbeatConvertsNothing(t *testing.T) {
-	b, c := startConsumers(t, "group.consumer.max.size", "1")
-	j, end := classicConsumer(c), offsetsEnd(b)
-	kafkatest.WantCode(t, "join", newConsumer(c, "modern").heartbeat(), kerr.GroupMaxSizeReached)
-	kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), nil)
-	if wantGroups(c, "g classic Stable"); offsetsEnd(b) != end {
-		t.Error("records were written")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startConsumers(t, "group.consumer.max.size", "1")
+		j, end := classicConsumer(c), offsetsEnd(b)
+		kafkatest.WantCode(t, "join", newConsumer(c, "modern").heartbeat(), kerr.GroupMaxSizeReached)
+		kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), nil)
+		if wantGroups(c, "g classic Stable"); offsetsEnd(b) != end {
+			t.Error("records were written")
+		}
+	})
 }
 
 func TestOversizedChangeIsTakenBack(t *testing.T) {
-	b, c := startConsumers(t, "offsets.topic.segment.bytes", "1000")
-	one, large := newConsumer(c, "one").await(4), newConsumer(c, "large")
-	for i := range 10 {
-		large.topics = append(large.topics, fmt.Sprint(strings.Repeat("t", 200), i))
-	}
-	resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](c, 1, large.request())
-	if !strings.Contains(kafkatest.Text(resp.ErrorMessage), "segment.bytes") {
-		t.Errorf("response is %+v", resp)
-	}
-	wantUndisturbed(b, one)
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startConsumers(t, "offsets.topic.segment.bytes", "1000")
+		one, large := newConsumer(c, "one").await(4), newConsumer(c, "large")
+		for i := range 10 {
+			large.topics = append(large.topics, fmt.Sprint(strings.Repeat("t", 200), i))
+		}
+		resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](c, 1, large.request())
+		if !strings.Contains(kafkatest.Text(resp.ErrorMessage), "segment.bytes") {
+			t.Errorf("response is %+v", resp)
+		}
+		wantUndisturbed(b, one)
+	})
 }
 
 // Nothing that a change has caused may be told before the followers have it, not even to a member that writes nothing.
 func TestHeartbeatsWaitForFollowers(t *testing.T) {
-	b := brokertest.StartReplicated(t, broker.Config{}, quickConsumers("offsets.commit.timeout.ms", "3600000")...)
-	c := b.Dial()
-	c.FindCoordinator("g")
-	c.CreateTopic("t", 4, "min.insync.replicas", "1")
-	one := newConsumer(c, "one").await(4)
-	b.SetTopicConfig(replica.OffsetsTopic, "min.insync.replicas", "2")
-	elect := func(leader, epoch int32, isr ...int32) {
-		state := controller.Partition{Replicas: []int32{0, 1, 2}, Leader: leader, LeaderEpoch: epoch, ISR: isr}
-		state.Version = epoch
-		b.Apply(replica.Update{
-			Name: replica.OffsetsTopic, ID: b.Topic(replica.OffsetsTopic).ID, Lead: true,
-			Partitions: map[int32]replica.PartitionUpdate{0: {Partition: state}},
-		})
-	}
-	code := func(e *brokertest.Exchange) int16 {
-		return e.Response().(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartReplicated(t, broker.Config{}, quickConsumers("offsets.commit.timeout.ms", "3600000")...)
+		c := b.Dial()
+		c.FindCoordinator("g")
+		c.CreateTopic("t", 4, "min.insync.replicas", "1")
+		one := newConsumer(c, "one").await(4)
+		b.SetTopicConfig(replica.OffsetsTopic, "min.insync.replicas", "2")
+		elect := func(leader, epoch int32, isr ...int32) {
+			state := controller.Partition{Replicas: []int32{0, 1, 2}, Leader: leader, LeaderEpoch: epoch, ISR: isr}
+			state.Version = epoch
+			b.Apply(replica.Update{
+				Name: replica.OffsetsTopic, ID: b.Topic(replica.OffsetsTopic).ID, Lead: true,
+				Partitions: map[int32]replica.PartitionUpdate{0: {Partition: state}},
+			})
+		}
+		code := func(e *brokertest.Exchange) int16 {
+			return e.Response().(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
+		}
 
-	elect(0, 1, 0)
-	kafkatest.WantCode(t, "join below min ISR", newConsumer(c, "two").heartbeat(), kerr.CoordinatorNotAvailable)
-	wantUndisturbed(b.Broker, one)
+		elect(0, 1, 0)
+		kafkatest.WantCode(t, "join below min ISR", newConsumer(c, "two").heartbeat(), kerr.CoordinatorNotAvailable)
+		wantUndisturbed(b.Broker, one)
 
-	elect(0, 2, 0, 1, 2)
-	two := newConsumer(c, "two")
-	join := b.Call(1, two.request()).WantWaiting("the join is not replicated")
-	retry := b.Call(1, two.request()).WantWaiting("the retry depends on the first join")
-	kafkatest.WantCode(t, "retry that times out", code(retry.Expire()), kerr.CoordinatorNotAvailable)
-	elect(1, 3, 0, 1, 2)
-	kafkatest.WantCode(t, "join when the leadership ends", code(join), kerr.NotCoordinator)
+		elect(0, 2, 0, 1, 2)
+		two := newConsumer(c, "two")
+		join := b.Call(1, two.request()).WantWaiting("the join is not replicated")
+		retry := b.Call(1, two.request()).WantWaiting("the retry depends on the first join")
+		kafkatest.WantCode(t, "retry that times out", code(retry.Expire()), kerr.CoordinatorNotAvailable)
+		elect(1, 3, 0, 1, 2)
+		kafkatest.WantCode(t, "join when the leadership ends", code(join), kerr.NotCoordinator)
+	})
 }
 
 // Members of both protocols come and go at the same time, while the disk is full now and then. Whatever the group is
 // afterwards, the log must give the same.
 func TestMemoryNeverDepartsFromTheLog(t *testing.T) {
-	for seed := range seedtest.Range(t, 2) {
-		b, c, faults := startFaultyConsumers(t)
-		classicConsumer(c)
-		for round := range uint64(5) {
-			var running sync.WaitGroup
-			for i := range uint64(4) {
-				m := newConsumer(b.Dial(), fmt.Sprint(round, "-", i))
-				running.Go(func() { m.misbehave(rand.New(rand.NewPCG(seed, round*4+i)), faults) })
+	brokertest.Run(t, func(t testing.TB) {
+		for seed := range seedtest.Range(t, 2) {
+			b, c, faults := startFaultyConsumers(t)
+			classicConsumer(c)
+			for round := range uint64(5) {
+				var running sync.WaitGroup
+				for i := range uint64(4) {
+					m := newConsumer(b.Dial(), fmt.Sprint(round, "-", i))
+					running.Go(func() { m.misbehave(rand.New(rand.NewPCG(seed, round*4+i)), faults) })
+				}
+				running.Wait()
+				before := describeAll(c)
+				if round%2 == 1 {
+					brokertest.Must(t, b.Groups().Shards()[0].Compact(t.Context()))
+				}
+				reload(b)
+				if after := describeAll(c); after != before {
+					t.Fatalf("seed %d: the group was\n%s\nand the log gives\n%s", seed, before, after)
+				}
 			}
-			running.Wait()
-			before := describeAll(c)
-			if round%2 == 1 {
-				brokertest.Must(t, b.Groups().Shards()[0].Compact(t.Context()))
-			}
-			reload(b)
-			if after := describeAll(c); after != before {
-				t.Fatalf("seed %d: the group was\n%s\nand the log gives\n%s", seed, before, after)
-			}
+			b.Stop()
 		}
-		b.Stop()
-	}
+	})
 }
 
 func (m *consumer) misbehave(r *rand.Rand, faults *faultfs.FS) {

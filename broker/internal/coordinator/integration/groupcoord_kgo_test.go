@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -42,14 +43,11 @@ func (y *tally) of(m *groupMember) int {
 }
 
 // consume starts a member that polls and commits until it is stopped.
-func (y *tally) consume(t *testing.T, b *brokertest.Broker, opts ...kgo.Opt) *groupMember {
+func (y *tally) consume(t testing.TB, b *brokertest.Broker, opts ...kgo.Opt) *groupMember {
 	t.Helper()
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("kgo"), kgo.ConsumeTopics("work"),
+	client := brokertest.NewClient(t, append([]kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup("kgo"), kgo.ConsumeTopics("work"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.HeartbeatInterval(50 * time.Millisecond),
 		kgo.SessionTimeout(time.Minute), kgo.FetchMaxWait(50 * time.Millisecond)}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &groupMember{client: client, done: make(chan struct{}), cancel: cancel}
 	go func() {
@@ -82,11 +80,11 @@ func (m *groupMember) stop() {
 // was committed.
 func TestGroupOfClients(t *testing.T) {
 	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
-		t.Run(balancer.ProtocolName(), func(t *testing.T) { groupOfClients(t, kgo.Balancers(balancer)) })
+		brokertest.Subtest(t, balancer.ProtocolName(), func(t testing.TB) { groupOfClients(t, kgo.Balancers(balancer)) })
 	}
 }
 
-func groupOfClients(t *testing.T, opts ...kgo.Opt) {
+func groupOfClients(t testing.TB, opts ...kgo.Opt) {
 	dir := t.TempDir()
 	settings := kafkatest.QuickGroups("num.partitions", "6")
 	b := brokertest.Start(t, dir, settings...)
@@ -103,17 +101,17 @@ func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 	}
 	y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 	one, two := y.consume(t, b, opts...), y.consume(t, b, opts...)
-	kafkatest.WaitFor(t, func() bool { d := c.DescribeGroup("kgo", 0); return d.State == "Stable" && len(d.Members) == 2 })
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool { d := c.DescribeGroup("kgo", 0); return d.State == "Stable" && len(d.Members) == 2 })
+	waittest.For(t, func() bool {
 		send(c, 6)
 		return y.of(one) > 0 && y.of(two) > 0
 	})
-	kafkatest.WaitFor(t, func() bool { return y.values() == sent })
+	waittest.For(t, func() bool { return y.values() == sent })
 	two.stop()
 	send(c, 60)
-	kafkatest.WaitFor(t, func() bool { return y.values() == sent && committed(c, "kgo", "work", 6) == int64(sent) })
+	waittest.For(t, func() bool { return y.values() == sent && committed(c, "kgo", "work", 6) == int64(sent) })
 	one.stop()
-	kafkatest.WaitFor(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Empty" })
+	waittest.For(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Empty" })
 	b.Stop()
 
 	b = brokertest.Start(t, dir, settings...)
@@ -121,7 +119,7 @@ func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 	send(c, 60)
 	after := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 	after.consume(t, b, opts...)
-	kafkatest.WaitFor(t, func() bool { return after.values() >= 60 })
+	waittest.For(t, func() bool { return after.values() >= 60 })
 	for value, n := range after.seen {
 		if y.seen[value] > 0 || n != 1 {
 			t.Errorf("record %s came %d times after it was committed", value, n+y.seen[value])
@@ -139,23 +137,25 @@ func committed(c *kafkatest.Client, group, topic string, n int32) (sum int64) {
 
 // TestStaticClient: a static member that is restarted within its session timeout comes back without a rebalance.
 func TestStaticClient(t *testing.T) {
-	b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups("num.partitions", "2")...)
-	c := b.Dial()
-	c.AutoCreate("work")
-	y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
-	first := y.consume(t, b, kgo.InstanceID("i"))
-	kafkatest.WaitFor(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Stable" })
-	before := c.DescribeGroup("kgo", 0).Members[0]
-	first.stop()
-	if d := c.DescribeGroup("kgo", 0); d.State != "Stable" || len(d.Members) != 1 {
-		t.Fatalf("after the member stopped: %s, %d members", d.State, len(d.Members))
-	}
-	y.consume(t, b, kgo.InstanceID("i"))
-	kafkatest.WaitFor(t, func() bool {
-		d := c.DescribeGroup("kgo", 0)
-		return d.State == "Stable" && d.Members[0].MemberID != before.MemberID
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups("num.partitions", "2")...)
+		c := b.Dial()
+		c.AutoCreate("work")
+		y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
+		first := y.consume(t, b, kgo.InstanceID("i"))
+		waittest.For(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Stable" })
+		before := c.DescribeGroup("kgo", 0).Members[0]
+		first.stop()
+		if d := c.DescribeGroup("kgo", 0); d.State != "Stable" || len(d.Members) != 1 {
+			t.Fatalf("after the member stopped: %s, %d members", d.State, len(d.Members))
+		}
+		y.consume(t, b, kgo.InstanceID("i"))
+		waittest.For(t, func() bool {
+			d := c.DescribeGroup("kgo", 0)
+			return d.State == "Stable" && d.Members[0].MemberID != before.MemberID
+		})
+		if after := c.DescribeGroup("kgo", 0).Members[0]; string(after.MemberAssignment) != string(before.MemberAssignment) {
+			t.Errorf("assignment is %x, was %x", after.MemberAssignment, before.MemberAssignment)
+		}
 	})
-	if after := c.DescribeGroup("kgo", 0).Members[0]; string(after.MemberAssignment) != string(before.MemberAssignment) {
-		t.Errorf("assignment is %x, was %x", after.MemberAssignment, before.MemberAssignment)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -46,66 +47,76 @@ func wantRecords(b *brokertest.Broker, from int64, want ...int) {
 
 // Versions that did not know consumer groups let a classic group take the id of one that Kafka had left.
 func TestClassicGroupWinsOverLeftovers(t *testing.T) {
-	b, c := startConsumers(t)
-	j, end := classicConsumer(c), offsetsEnd(b)
-	key := grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "g"}
-	storeRecords(b, key.Record(grouprecord.ConsumerGroup{}))
-	kafkatest.WantCode(t, "heartbeat", classicHeartbeat(c, j), nil)
-	// Kafka fails on a tombstone of a consumer group while the id belongs to a classic group.
-	wantRecords(b, end, 3, -2, -6, -4, -3, 2)
-	reload(b)
-	kafkatest.WantCode(t, "heartbeat after the next load", classicHeartbeat(c, j), nil)
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startConsumers(t)
+		j, end := classicConsumer(c), offsetsEnd(b)
+		key := grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "g"}
+		storeRecords(b, key.Record(grouprecord.ConsumerGroup{}))
+		kafkatest.WantCode(t, "heartbeat", classicHeartbeat(c, j), nil)
+		// Kafka fails on a tombstone of a consumer group while the id belongs to a classic group.
+		wantRecords(b, end, 3, -2, -6, -4, -3, 2)
+		reload(b)
+		kafkatest.WantCode(t, "heartbeat after the next load", classicHeartbeat(c, j), nil)
+	})
 }
 
 // When Kafka replays an offset, it creates a classic group that only a tombstone of type 2 removes. If that group is
 // still there at the first record of a share group, the partition fails to load.
 func TestShareGroupClearsItsIDForKafka(t *testing.T) {
-	c := startShares(t)
-	c.CommitOffset("g", "t", 1)
-	c.want(c.deleteGroup(), "ok")
-	c.heartbeat("m", 0, "t")
-	if got := recordTypes(c.broker, 0); !slices.Equal(got[:4], []int{1, -1, -2, 10}) {
-		t.Errorf("the types of the records are %v", got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startShares(t)
+		c.CommitOffset("g", "t", 1)
+		c.want(c.deleteGroup(), "ok")
+		c.heartbeat("m", 0, "t")
+		if got := recordTypes(c.broker, 0); !slices.Equal(got[:4], []int{1, -1, -2, 10}) {
+			t.Errorf("the types of the records are %v", got)
+		}
+	})
 }
 
 func TestUnreadableValueIsKept(t *testing.T) {
-	b, c := startConsumers(t)
-	one := newConsumer(c, "one").await(4)
-	key := grouprecord.Key{Type: grouprecord.ConsumerMemberType, Group: "g", Name: "future"}
-	storeRecords(b, group.Record{Key: key.Encode(), Value: []byte{0, 99}})
-	if wantUndisturbed(b, one); !b.Groups().Shards()[0].Foreign() {
-		t.Error("the partition would be rewritten")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startConsumers(t)
+		one := newConsumer(c, "one").await(4)
+		key := grouprecord.Key{Type: grouprecord.ConsumerMemberType, Group: "g", Name: "future"}
+		storeRecords(b, group.Record{Key: key.Encode(), Value: []byte{0, 99}})
+		if wantUndisturbed(b, one); !b.Groups().Shards()[0].Foreign() {
+			t.Error("the partition would be rewritten")
+		}
+	})
 }
 
 // Kafka loads a partition only if the records of a conversion come in this order.
 func TestRecordsOfConversions(t *testing.T) {
-	b, c := startConsumers(t)
-	classicConsumer(c)
-	end, modern := offsetsEnd(b), newConsumer(c, "modern")
-	modern.heartbeat()
-	wantRecords(b, end, -2, 5, 3, 7, 6, 8, 5, 3, 7, 7, 6, 8)
-	end = offsetsEnd(b)
-	modern.leave()
-	wantRecords(b, end, -8, -8, -7, -7, -6, -5, -5, -4, -3, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startConsumers(t)
+		classicConsumer(c)
+		end, modern := offsetsEnd(b), newConsumer(c, "modern")
+		modern.heartbeat()
+		wantRecords(b, end, -2, 5, 3, 7, 6, 8, 5, 3, 7, 7, 6, 8)
+		end = offsetsEnd(b)
+		modern.leave()
+		wantRecords(b, end, -8, -8, -7, -7, -6, -5, -5, -4, -3, 2)
+	})
 }
 
 func TestConversionsAreLogged(t *testing.T) {
-	_, c, lines := startLogged(t, nil)
-	c.Join(9, kafkatest.JoinRequest("g", ""))
-	lines.expect(`"group rebalanced" group=g generation=1`)
-	modern := newConsumer(c, "modern")
-	modern.heartbeat()
-	lines.expect(`"group rebalanced" group=g generation=2 reason="member modern joined" members=2`,
-		`"group changed its protocol" group=g protocol=consumer members=1`)
-	modern.leave()
-	lines.expect(`"group changed its protocol" group=g protocol=classic members=1`)
+	brokertest.Run(t, func(t testing.TB) {
+		_, c, lines := startLogged(t, nil)
+		c.Join(9, kafkatest.JoinRequest("g", ""))
+		lines.expect(`"group rebalanced" group=g generation=1`)
+		modern := newConsumer(c, "modern")
+		modern.heartbeat()
+		lines.expect(`"group rebalanced" group=g generation=2 reason="member modern joined" members=2`,
+			`"group changed its protocol" group=g protocol=consumer members=1`)
+		modern.leave()
+		lines.expect(`"group changed its protocol" group=g protocol=classic members=1`)
+	})
 }
 
 // ownership checks that no partition has two owners, going by the callbacks of the clients.
 type ownership struct {
-	t      *testing.T
+	t      testing.TB
 	mu     sync.Mutex
 	owners map[int32]*kgo.Client
 }
@@ -147,15 +158,14 @@ func (o *ownership) sharedBy(members []*groupMember, partitions int) bool {
 
 func TestLiveMigration(t *testing.T) {
 	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
-		t.Run(balancer.ProtocolName(), func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, balancer.ProtocolName(), func(t testing.TB) {
 			migrate(t, balancer)
 		})
 	}
 }
 
 // migrate replaces the two members of a classic group one by one with members of the consumer protocol, and back.
-func migrate(t *testing.T, balancer kgo.GroupBalancer) {
+func migrate(t testing.TB, balancer kgo.GroupBalancer) {
 	const partitions = 6
 	b, c := brokertest.StartGroups(t, t.TempDir(), quickConsumers(
 		"group.consumer.min.heartbeat.interval.ms", "10", "group.consumer.heartbeat.interval.ms", "10")...)
@@ -180,14 +190,14 @@ func migrate(t *testing.T, balancer kgo.GroupBalancer) {
 			members[0].stop()
 			members = members[1:]
 		}
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			return owners.sharedBy(members, partitions) && listGroups(c) == "kgo "+step.want+" Stable"
 		})
 		for p := range int32(partitions) {
 			c.Produce("work", p, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(sent), 1)))
 			sent++
 		}
-		kafkatest.WaitFor(t, func() bool { return committed(c, "kgo", "work", partitions) == int64(sent) })
+		waittest.For(t, func() bool { return committed(c, "kgo", "work", partitions) == int64(sent) })
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()

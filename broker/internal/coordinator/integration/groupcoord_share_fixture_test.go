@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -74,7 +75,7 @@ func (f *faultyShareState) Delete(ctx context.Context, keys []sharestate.Key) []
 }
 
 // openShares starts a broker on dir, and waits for its group coordinator.
-func openShares(t *testing.T, dir string, settings ...string) *shareClient {
+func openShares(t testing.TB, dir string, settings ...string) *shareClient {
 	b, state := brokertest.New(t, broker.Config{}, dir, quickShares(settings...)...), new(faultyShareState)
 	brokertest.Replace(b, func(real groupcoord.ShareState) groupcoord.ShareState { state.ShareState = real; return state })
 	c := &shareClient{b.MustStart().Dial(), b, state}
@@ -84,8 +85,7 @@ func openShares(t *testing.T, dir string, settings ...string) *shareClient {
 }
 
 // startShares starts a broker with the topic "t", which has two partitions.
-func startShares(t *testing.T, settings ...string) *shareClient {
-	t.Parallel()
+func startShares(t testing.TB, settings ...string) *shareClient {
 	c := openShares(t, t.TempDir(), settings...)
 	c.CreateTopic("t", 2)
 	return c
@@ -115,7 +115,7 @@ func (c *shareClient) heartbeat(member string, epoch int32, topics ...string) *k
 // join subscribes a member to "t" and waits until it has n partitions. It returns the last response.
 func (c *shareClient) join(member string, n int) (resp *kmsg.ShareGroupHeartbeatResponse) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		resp = c.heartbeat(member, 0, "t")
 		a := resp.Assignment
 		return a != nil && len(a.TopicPartitions) == 1 && len(a.TopicPartitions[0].Partitions) == n

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // quickStreams returns settings under which a streams group assigns at once, and soon asks for its topics again.
@@ -80,14 +81,14 @@ func (m *streamThread) commit(epoch int32, offset int64) int16 {
 // awaitStatus sends heartbeats until one is answered with a text.
 func (m *streamThread) awaitStatus(text string) {
 	m.T.Helper()
-	kafkatest.WaitFor(m.T, func() bool { m.heartbeat(); return strings.Contains(m.status, text) })
+	waittest.For(m.T, func() bool { m.heartbeat(); return strings.Contains(m.status, text) })
 }
 
 // settleThreads sends heartbeats until the group is stable.
 func settleThreads(members ...*streamThread) {
 	c := members[0].Client
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		accepted := true
 		for _, m := range members {
 			accepted = m.heartbeat() == 0 && accepted
@@ -115,7 +116,7 @@ func wantSameStreams(b *brokertest.Broker, before kmsg.StreamsGroupDescribeRespo
 }
 
 // startStreams starts a broker with the topic "t" of four partitions, and a group whose only member has its tasks.
-func startStreams(t *testing.T) (*brokertest.Broker, *kafkatest.Client, *streamThread) {
+func startStreams(t testing.TB) (*brokertest.Broker, *kafkatest.Client, *streamThread) {
 	b, c := brokertest.StartTxns(t, t.TempDir(), quickStreams()...)
 	c.CreateTopic("t", 4)
 	one := newThread(c, "one")

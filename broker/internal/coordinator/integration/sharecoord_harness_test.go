@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
 
@@ -28,7 +29,7 @@ type node struct {
 
 func nodeOf(b *brokertest.Broker) node { return node{b, brokertest.Part[*sharecoord.Client](b)} }
 
-func start(t *testing.T, dir string, more ...string) node {
+func start(t testing.TB, dir string, more ...string) node {
 	t.Helper()
 	return nodeOf(brokertest.Start(t, dir, settings(more...)...))
 }
@@ -43,7 +44,7 @@ func (n node) stateLog() *log.Log { return n.Partition(replica.ShareStateTopic, 
 func (n node) newKeys(topic string, partitions int32) (keys []sharestate.Key) {
 	n.T.Helper()
 	id := n.Dial().CreateTopic(topic, partitions).TopicID
-	kafkatest.WaitFor(n.T, func() bool { return n.Partition(topic, partitions-1) != nil })
+	waittest.For(n.T, func() bool { return n.Partition(topic, partitions-1) != nil })
 	for p := range partitions {
 		keys = append(keys, sharestate.Key{Group: "g", TopicID: id, Partition: p})
 	}
@@ -94,7 +95,7 @@ func (n node) wantAccepted(key sharestate.Key, last int64) {
 	}
 }
 
-func await(t *testing.T, done <-chan *kerr.Error) *kerr.Error {
+func await(t testing.TB, done <-chan *kerr.Error) *kerr.Error {
 	t.Helper()
 	select {
 	case err := <-done:
@@ -105,7 +106,7 @@ func await(t *testing.T, done <-chan *kerr.Error) *kerr.Error {
 	}
 }
 
-func wantError(t *testing.T, what string, got, want *kerr.Error) {
+func wantError(t testing.TB, what string, got, want *kerr.Error) {
 	t.Helper()
 	if got != want {
 		t.Fatalf("%s: error %v, want %v", what, got, want)

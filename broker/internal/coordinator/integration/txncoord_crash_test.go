@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -26,7 +27,7 @@ import (
 func TestTransactionsSurviveCrashes(t *testing.T) {
 	var commits, unknown int
 	for seed := range seedtest.Range(t, 6) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint(seed), func(t testing.TB) {
 			w := &crashWorld{t: t, r: rand.New(rand.NewPCG(seed, 3)), dir: t.TempDir(), fs: crashfs.New()}
 			for range 4 {
 				w.round()
@@ -49,7 +50,7 @@ const crashPartitions = 3
 
 // crashWorld is a disk that brokers run on one after another.
 type crashWorld struct {
-	t      *testing.T
+	t      testing.TB
 	r      *rand.Rand
 	dir    string // of the metadata, which has a file system of its own
 	fs     *crashfs.FS
@@ -191,7 +192,7 @@ func (w *crashWorld) check() {
 	var seen [crashPartitions][]string
 	for p := range int32(crashPartitions) {
 		log := b.Topic("out").Partition(p).Log
-		kafkatest.WaitFor(w.t, func() bool { return log.LastStable() == log.EndOffset() })
+		waittest.For(w.t, func() bool { return log.LastStable() == log.EndOffset() })
 		seen[p] = c.CommittedValues("out", p)
 	}
 	offsets := map[string]int64{}
@@ -202,7 +203,7 @@ func (w *crashWorld) check() {
 		}
 	}
 	for id, n := range offsets {
-		kafkatest.WaitFor(w.t, func() bool { return c.FetchOffset(id, "out").Offset == n })
+		waittest.For(w.t, func() bool { return c.FetchOffset(id, "out").Offset == n })
 	}
 	w.checkOrder(&seen)
 	// The disk that the broker used meanwhile is the next one's.

@@ -23,11 +23,11 @@ func TestKgoTransactions(t *testing.T) {
 		versions *kversion.Versions
 		level    int16
 	}{"3.8": {kversion.V3_8_0(), 2}, "newest": {nil, 2}, "newest at level 1": {nil, 1}} {
-		t.Run(name, func(t *testing.T) { runEtl(t, as.versions, as.level) })
+		brokertest.Subtest(t, name, func(t testing.TB) { runEtl(t, as.versions, as.level) })
 	}
 }
 
-func runEtl(t *testing.T, versions *kversion.Versions, level int16) {
+func runEtl(t testing.TB, versions *kversion.Versions, level int16) {
 	const inputs, perTxn = 300, 10
 	b, c := brokertest.StartTxns(t, t.TempDir(), "num.partitions", "3")
 	features := kmsg.NewPtrUpdateFeaturesRequest()
@@ -39,15 +39,11 @@ func runEtl(t *testing.T, versions *kversion.Versions, level int16) {
 	c.AutoCreate("out")
 	ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Timeout)
 	defer cancel()
-	opts := []kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50 * time.Millisecond)}
+	opts := []kgo.Opt{kgo.Dialer(kafkatest.Network(t).DialContext), kgo.SeedBrokers(b.Addr()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50 * time.Millisecond)}
 	if versions != nil {
 		opts = append(opts, kgo.MaxVersions(versions))
 	}
-	fill, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("in"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer fill.Close()
+	fill := brokertest.NewClient(t, append(opts, kgo.DefaultProduceTopic("in"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	var records []*kgo.Record
 	for i := range inputs {
 		records = append(records, kgo.StringRecord(fmt.Sprint(i)))
@@ -68,7 +64,7 @@ func runEtl(t *testing.T, versions *kversion.Versions, level int16) {
 }
 
 // etl copies in to out, in transactions of which every third is aborted.
-func etl(ctx context.Context, t *testing.T, opts []kgo.Opt, inputs, perTxn int) {
+func etl(ctx context.Context, t testing.TB, opts []kgo.Opt, inputs, perTxn int) {
 	t.Helper()
 	s, err := kgo.NewGroupTransactSession(append(opts, kgo.TransactionalID("etl"), kgo.ConsumerGroup("etl"), kgo.ConsumeTopics("in"),
 		kgo.DefaultProduceTopic("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
@@ -96,13 +92,9 @@ func etl(ctx context.Context, t *testing.T, opts []kgo.Opt, inputs, perTxn int) 
 }
 
 // readCommitted counts the values of the topic out that a read_committed consumer sees, until there are n.
-func readCommitted(ctx context.Context, t *testing.T, opts []kgo.Opt, n int) map[string]int {
+func readCommitted(ctx context.Context, t testing.TB, opts []kgo.Opt, n int) map[string]int {
 	t.Helper()
-	c, err := kgo.NewClient(append(opts, kgo.ConsumeTopics("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := brokertest.NewClient(t, append(opts, kgo.ConsumeTopics("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	seen := map[string]int{}
 	for got := 0; got < n && ctx.Err() == nil; {
 		c.PollFetches(ctx).EachRecord(func(r *kgo.Record) {

@@ -14,12 +14,13 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // scriptedPeers hands each request to the test. A request that the test leaves alone is to a paused broker.
 type scriptedPeers struct {
 	cluster.Client
-	t     *testing.T
+	t     testing.TB
 	calls chan *peerCall
 }
 
@@ -81,7 +82,7 @@ func (c *peerCall) respond(err *kerr.Error) {
 }
 
 // startScripted starts a coordinator, and gives each of the topics to the broker that leaders names.
-func startScripted(t *testing.T, leaders map[string]int32) (*brokertest.Broker, *kafkatest.Client, *scriptedPeers) {
+func startScripted(t testing.TB, leaders map[string]int32) (*brokertest.Broker, *kafkatest.Client, *scriptedPeers) {
 	peers := &scriptedPeers{t: t, calls: make(chan *peerCall, 100)}
 	b := brokertest.New(t, broker.Config{}, t.TempDir(),
 		kafkatest.QuickGroups("transaction.state.log.num.partitions", "1")...)
@@ -110,109 +111,123 @@ func commitIn(c *kafkatest.Client, id string, topics ...string) {
 
 func awaitComplete(c *kafkatest.Client, id string) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		r := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{id}}
 		return kafkatest.Do[*kmsg.DescribeTransactionsResponse](c, 0, r).TransactionStates[0].State == "CompleteCommit"
 	})
 }
 
 func TestMarkerLeavesAPausedLeader(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"out": 1})
-	commitIn(c, "t", "out")
-	paused := peers.next(1)
-	b.SetLeader("out", 0, 2, 2)
-	peers.next(2).respond(nil)
-	awaitComplete(c, "t")
-	<-paused.ctx.Done()
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"out": 1})
+		commitIn(c, "t", "out")
+		paused := peers.next(1)
+		b.SetLeader("out", 0, 2, 2)
+		peers.next(2).respond(nil)
+		awaitComplete(c, "t")
+		<-paused.ctx.Done()
+	})
 }
 
 func TestMarkerIsRetriedWhileAnotherOfItsTransactionIsStuck(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"stuck": 1, "flaky": replica.NoLeader})
-	commitIn(c, "t", "stuck", "flaky")
-	stuck := peers.next(1)
-	b.SetLeader("flaky", 0, 2, 2)
-	close(peers.next(2).response)
-	for _, err := range []*kerr.Error{kerr.NotLeaderForPartition, kerr.NotEnoughReplicas, kerr.RequestTimedOut, nil} {
-		peers.next(2).respond(err)
-	}
-	stuck.respond(nil)
-	awaitComplete(c, "t")
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"stuck": 1, "flaky": replica.NoLeader})
+		commitIn(c, "t", "stuck", "flaky")
+		stuck := peers.next(1)
+		b.SetLeader("flaky", 0, 2, 2)
+		close(peers.next(2).response)
+		for _, err := range []*kerr.Error{kerr.NotLeaderForPartition, kerr.NotEnoughReplicas, kerr.RequestTimedOut, nil} {
+			peers.next(2).respond(err)
+		}
+		stuck.respond(nil)
+		awaitComplete(c, "t")
+	})
 }
 
 func TestStuckPartitionDelaysOnlyItsOwnMarkers(t *testing.T) {
-	_, c, peers := startScripted(t, map[string]int32{"stuck": 1, "healthy": 1})
-	commitIn(c, "first", "stuck")
-	stuck := peers.next(1)
-	commitIn(c, "second", "stuck")
-	commitIn(c, "third", "healthy")
-	healthy := peers.next(1)
-	if m := healthy.markers(); len(m) != 1 || m[0].Topics[0].Topic != "healthy" {
-		t.Fatalf("markers %+v", m)
-	}
-	healthy.respond(nil)
-	awaitComplete(c, "third")
-	stuck.respond(nil)
-	peers.next(1).respond(nil)
-	awaitComplete(c, "second")
+	brokertest.Run(t, func(t testing.TB) {
+		_, c, peers := startScripted(t, map[string]int32{"stuck": 1, "healthy": 1})
+		commitIn(c, "first", "stuck")
+		stuck := peers.next(1)
+		commitIn(c, "second", "stuck")
+		commitIn(c, "third", "healthy")
+		healthy := peers.next(1)
+		if m := healthy.markers(); len(m) != 1 || m[0].Topics[0].Topic != "healthy" {
+			t.Fatalf("markers %+v", m)
+		}
+		healthy.respond(nil)
+		awaitComplete(c, "third")
+		stuck.respond(nil)
+		peers.next(1).respond(nil)
+		awaitComplete(c, "second")
+	})
 }
 
 func TestRetryHasTheNewCoordinatorEpoch(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"out": 1})
-	commitIn(c, "t", "out")
-	first := peers.next(1)
-	b.SetLeader(replica.TransactionsTopic, 0, b.NodeID(), 4)
-	first.respond(kerr.NotLeaderForPartition)
-	if m := peers.next(1).markers(); m[0].CoordinatorEpoch != 4 {
-		t.Errorf("markers %+v", m)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"out": 1})
+		commitIn(c, "t", "out")
+		first := peers.next(1)
+		b.SetLeader(replica.TransactionsTopic, 0, b.NodeID(), 4)
+		first.respond(kerr.NotLeaderForPartition)
+		if m := peers.next(1).markers(); m[0].CoordinatorEpoch != 4 {
+			t.Errorf("markers %+v", m)
+		}
+	})
 }
 
 func TestVerificationLeavesAPausedCoordinator(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"out": 0})
-	p := c.InitTxn("t", false)
-	b.AddNeighbour()
-	b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
-	write := b.Call(9, p.BatchRequest("out", 0, "v"))
-	paused := peers.next(brokertest.Neighbour)
-	b.SetLeader(replica.TransactionsTopic, 0, replica.NoLeader, 2)
-	code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
-	kafkatest.WantCode(t, "write", code, kerr.NotEnoughReplicas)
-	if err := paused.ctx.Err(); err != context.Canceled {
-		t.Errorf("the verification ended with %v", err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"out": 0})
+		p := c.InitTxn("t", false)
+		b.AddNeighbour()
+		b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
+		write := b.Call(9, p.BatchRequest("out", 0, "v"))
+		paused := peers.next(brokertest.Neighbour)
+		b.SetLeader(replica.TransactionsTopic, 0, replica.NoLeader, 2)
+		code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+		kafkatest.WantCode(t, "write", code, kerr.NotEnoughReplicas)
+		if err := paused.ctx.Err(); err != context.Canceled {
+			t.Errorf("the verification ended with %v", err)
+		}
+	})
 }
 
 // The controller moves the partition if its leader cannot reach the coordinator.
 func TestVerificationEndsWhenThePartitionMoves(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"out": 0})
-	p := c.InitTxn("t", false)
-	b.AddNeighbour()
-	b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
-	write := b.Call(9, p.BatchRequest("out", 0, "v"))
-	unanswered := peers.next(brokertest.Neighbour)
-	b.SetLeader("out", 0, brokertest.Neighbour, 2)
-	code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
-	kafkatest.WantCode(t, "write", code, kerr.NotLeaderForPartition)
-	if err := unanswered.ctx.Err(); err != context.Canceled {
-		t.Errorf("the verification ended with %v", err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"out": 0})
+		p := c.InitTxn("t", false)
+		b.AddNeighbour()
+		b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
+		write := b.Call(9, p.BatchRequest("out", 0, "v"))
+		unanswered := peers.next(brokertest.Neighbour)
+		b.SetLeader("out", 0, brokertest.Neighbour, 2)
+		code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+		kafkatest.WantCode(t, "write", code, kerr.NotLeaderForPartition)
+		if err := unanswered.ctx.Err(); err != context.Canceled {
+			t.Errorf("the verification ended with %v", err)
+		}
+	})
 }
 
 // While another broker led the partition, it may have written the marker, which a follower copies unseen.
 func TestVerificationDoesNotOutliveTheLeaderEpoch(t *testing.T) {
-	b, c, peers := startScripted(t, map[string]int32{"out": 0})
-	p := c.InitTxn("t", false)
-	b.AddNeighbour()
-	b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
-	write := b.Call(9, p.BatchRequest("out", 0, "v"))
-	verification := peers.next(brokertest.Neighbour)
-	b.SetLeader("out", 0, brokertest.Neighbour, 2)
-	b.SetLeader("out", 0, b.NodeID(), 3)
-	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
-	resp.Transactions = []kmsg.AddPartitionsToTxnResponseTransaction{{
-		Topics: []kmsg.AddPartitionsToTxnResponseTransactionTopic{
-			{Topic: "out", Partitions: make([]kmsg.AddPartitionsToTxnResponseTransactionTopicPartition, 1)}}}}
-	verification.response <- resp
-	code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
-	kafkatest.WantCode(t, "write", code, kerr.NotEnoughReplicas)
+	brokertest.Run(t, func(t testing.TB) {
+		b, c, peers := startScripted(t, map[string]int32{"out": 0})
+		p := c.InitTxn("t", false)
+		b.AddNeighbour()
+		b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
+		write := b.Call(9, p.BatchRequest("out", 0, "v"))
+		verification := peers.next(brokertest.Neighbour)
+		b.SetLeader("out", 0, brokertest.Neighbour, 2)
+		b.SetLeader("out", 0, b.NodeID(), 3)
+		resp := kmsg.NewPtrAddPartitionsToTxnResponse()
+		resp.Transactions = []kmsg.AddPartitionsToTxnResponseTransaction{{
+			Topics: []kmsg.AddPartitionsToTxnResponseTransactionTopic{
+				{Topic: "out", Partitions: make([]kmsg.AddPartitionsToTxnResponseTransactionTopicPartition, 1)}}}}
+		verification.response <- resp
+		code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+		kafkatest.WantCode(t, "write", code, kerr.NotEnoughReplicas)
+	})
 }

@@ -14,15 +14,16 @@ import (
 )
 
 func TestProducerRetriesIfAShutdownInterruptsTheAllocationOfItsID(t *testing.T) {
-	t.Parallel()
-	session := brokertest.NewZooKeeper(t).Session()
-	b := brokertest.NewMember(t, session, broker.Config{}, t.TempDir()).MustStart()
-	session.Intercept(func(c brokertest.Call) error {
-		if c.Writes(meta.ProducerIDBlockPath) {
-			return context.Canceled
-		}
-		return nil
+	brokertest.Run(t, func(t testing.TB) {
+		session := brokertest.NewZooKeeper(t).Session()
+		b := brokertest.NewMember(t, session, broker.Config{}, t.TempDir()).MustStart()
+		session.Intercept(func(c brokertest.Call) error {
+			if c.Writes(meta.ProducerIDBlockPath) {
+				return context.Canceled
+			}
+			return nil
+		})
+		resp := kafkatest.Do[*kmsg.InitProducerIDResponse](b.Dial(), 4, kafkatest.InitProducerIDRequest(nil, -1, -1))
+		kafkatest.WantCode(t, "InitProducerId", resp.ErrorCode, kerr.CoordinatorLoadInProgress)
 	})
-	resp := kafkatest.Do[*kmsg.InitProducerIDResponse](b.Dial(), 4, kafkatest.InitProducerIDRequest(nil, -1, -1))
-	kafkatest.WantCode(t, "InitProducerId", resp.ErrorCode, kerr.CoordinatorLoadInProgress)
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
+	"gregor/internal/testkit/waittest"
 )
 
 // tappedClient counts what is asked, and may hold or fail it.
@@ -37,7 +38,7 @@ func (a *tappedClient) Request(ctx context.Context, id int32, req kmsg.Request) 
 }
 
 // apart has transactions coordinated by one broker, and topic "out" and all groups led by the other.
-func apart(t *testing.T) (here, there *brokertest.Broker, tap *tappedClient) {
+func apart(t testing.TB) (here, there *brokertest.Broker, tap *tappedClient) {
 	t.Helper()
 	here, there, tap = twoBrokers(t)
 	for _, b := range []*brokertest.Broker{here, there} {
@@ -58,136 +59,144 @@ func apart(t *testing.T) (here, there *brokertest.Broker, tap *tappedClient) {
 // TestVerifiedElsewhere: a broker that does not coordinate a transaction asks about its first batch in a partition, and
 // about no others.
 func TestVerifiedElsewhere(t *testing.T) {
-	here, there, tap := apart(t)
-	p := here.Dial().InitTxn("t", false)
-	q := *p
-	q.Client = there.Dial()
-	if got := q.Write(9, "out", 0, "early"); got != kerr.InvalidTxnState.Code {
-		t.Errorf("write to a partition that is not in the transaction: error %d", got)
-	}
-	if got := q.Write(11, "out", 0, "early"); got != kerr.TransactionAbortable.Code {
-		t.Errorf("v11 write to a partition that is not in the transaction: error %d", got)
-	}
-	if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.InvalidTxnState.Code {
-		t.Errorf("offset commit without its partition: error %d", got)
-	}
-	for round := range int64(3) {
-		if got := p.AddPartitions("out", 0); got != 0 {
-			t.Fatalf("add: error %d", got)
+	brokertest.Run(t, func(t testing.TB) {
+		here, there, tap := apart(t)
+		p := here.Dial().InitTxn("t", false)
+		q := *p
+		q.Client = there.Dial()
+		if got := q.Write(9, "out", 0, "early"); got != kerr.InvalidTxnState.Code {
+			t.Errorf("write to a partition that is not in the transaction: error %d", got)
 		}
-		before := tap.asked.Load()
-		for range 3 {
-			if got := q.Write(9, "out", 0, "a"); got != 0 {
-				t.Fatalf("write: error %d", got)
+		if got := q.Write(11, "out", 0, "early"); got != kerr.TransactionAbortable.Code {
+			t.Errorf("v11 write to a partition that is not in the transaction: error %d", got)
+		}
+		if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.InvalidTxnState.Code {
+			t.Errorf("offset commit without its partition: error %d", got)
+		}
+		for round := range int64(3) {
+			if got := p.AddPartitions("out", 0); got != 0 {
+				t.Fatalf("add: error %d", got)
 			}
-			q.Producer.Sequence++
+			before := tap.asked.Load()
+			for range 3 {
+				if got := q.Write(9, "out", 0, "a"); got != 0 {
+					t.Fatalf("write: error %d", got)
+				}
+				q.Producer.Sequence++
+			}
+			if got := tap.asked.Load() - before; got != 1 {
+				t.Errorf("round %d: %d questions for three batches", round, got)
+			}
+			if got := p.AddOffsets("g"); got != 0 {
+				t.Fatalf("add offsets: error %d", got)
+			}
+			if got := q.CommitTxnOffset(3, "g", "out", round+1); got != 0 {
+				t.Fatalf("offset commit: error %d", got)
+			}
+			if got := p.End(round != 1); got != 0 {
+				t.Fatalf("end: error %d", got)
+			}
+			waittest.For(t, func() bool { return there.LastStable("out", 0) == 4*(round+1) })
+			want := round + 1
+			if round == 1 {
+				want = 1 // aborted
+			}
+			waittest.For(t, func() bool { return q.FetchOffset("g", "out").Offset == want })
 		}
-		if got := tap.asked.Load() - before; got != 1 {
-			t.Errorf("round %d: %d questions for three batches", round, got)
+		if got := q.Write(9, "out", 0, "late"); got != kerr.InvalidTxnState.Code && got != kerr.NotEnoughReplicas.Code {
+			t.Errorf("write after the end: error %d", got)
 		}
-		if got := p.AddOffsets("g"); got != 0 {
-			t.Fatalf("add offsets: error %d", got)
-		}
-		if got := q.CommitTxnOffset(3, "g", "out", round+1); got != 0 {
-			t.Fatalf("offset commit: error %d", got)
-		}
-		if got := p.End(round != 1); got != 0 {
-			t.Fatalf("end: error %d", got)
-		}
-		kafkatest.WaitFor(t, func() bool { return there.LastStable("out", 0) == 4*(round+1) })
-		want := round + 1
-		if round == 1 {
-			want = 1 // aborted
-		}
-		kafkatest.WaitFor(t, func() bool { return q.FetchOffset("g", "out").Offset == want })
-	}
-	if got := q.Write(9, "out", 0, "late"); got != kerr.InvalidTxnState.Code && got != kerr.NotEnoughReplicas.Code {
-		t.Errorf("write after the end: error %d", got)
-	}
-	noVerifications(t, there, "out")
+		noVerifications(t, there, "out")
+	})
 }
 
 // noVerifications: none is left behind.
-func noVerifications(t *testing.T, b *brokertest.Broker, topic string) {
+func noVerifications(t testing.TB, b *brokertest.Broker, topic string) {
 	t.Helper()
 	v := &b.Topic(topic).Partition(0).Verifications
-	kafkatest.WaitFor(t, func() bool { return v.Len() == 0 })
+	waittest.For(t, func() bool { return v.Len() == 0 })
 }
 
 // TestAddedElsewhere: for a client of transaction version 2 the partition is put into the transaction at its
 // coordinator.
 func TestAddedElsewhere(t *testing.T) {
-	here, there, _ := apart(t)
-	p := here.Dial().InitTxn("t", true)
-	other := there.Dial()
-	for round := range int64(3) {
-		q := *p
-		q.Client = other
-		if got := kafkatest.Retry(t, func() int16 { return q.Write(12, "out", 0, "a") }); got != 0 {
-			t.Fatalf("write: error %d", got)
+	brokertest.Run(t, func(t testing.TB) {
+		here, there, _ := apart(t)
+		p := here.Dial().InitTxn("t", true)
+		other := there.Dial()
+		for round := range int64(3) {
+			q := *p
+			q.Client = other
+			if got := kafkatest.Retry(t, func() int16 { return q.Write(12, "out", 0, "a") }); got != 0 {
+				t.Fatalf("write: error %d", got)
+			}
+			if got := q.CommitTxnOffset(5, "g", "out", round); got != 0 {
+				t.Fatalf("offset commit: error %d", got)
+			}
+			if got := p.End(true); got != 0 {
+				t.Fatalf("end: error %d", got)
+			}
+			waittest.For(t, func() bool { return there.LastStable("out", 0) == 2*(round+1) })
+			waittest.For(t, func() bool { return other.FetchOffset("g", "out").Offset == round })
 		}
-		if got := q.CommitTxnOffset(5, "g", "out", round); got != 0 {
-			t.Fatalf("offset commit: error %d", got)
-		}
-		if got := p.End(true); got != 0 {
-			t.Fatalf("end: error %d", got)
-		}
-		kafkatest.WaitFor(t, func() bool { return there.LastStable("out", 0) == 2*(round+1) })
-		kafkatest.WaitFor(t, func() bool { return other.FetchOffset("g", "out").Offset == round })
-	}
+	})
 }
 
 // TestCoordinatorNotReached: what cannot be verified is refused with an error that clients retry on; a coordinator too
 // old to be asked lets it pass.
 func TestCoordinatorNotReached(t *testing.T) {
-	here, there, tap := apart(t)
-	p := here.Dial().InitTxn("t", false)
-	q := *p
-	q.Client = there.Dial()
-	if got := p.AddPartitions("out", 0); got != 0 {
-		t.Fatalf("add: error %d", got)
-	}
-	tap.do(func() error { return errors.New("no route") })
-	for _, version := range []int16{9, 12} {
-		if got := q.Write(version, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
-			t.Errorf("v%d write: error %d", version, got)
+	brokertest.Run(t, func(t testing.TB) {
+		here, there, tap := apart(t)
+		p := here.Dial().InitTxn("t", false)
+		q := *p
+		q.Client = there.Dial()
+		if got := p.AddPartitions("out", 0); got != 0 {
+			t.Fatalf("add: error %d", got)
 		}
-	}
-	if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.CoordinatorLoadInProgress.Code && got != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("offset commit: error %d", got)
-	}
-	tap.do(func() error { return peers.ErrUnsupported })
-	if got := q.Write(9, "out", 0, "a"); got != 0 {
-		t.Errorf("write: error %d", got)
-	}
-	noVerifications(t, there, "out")
+		tap.do(func() error { return errors.New("no route") })
+		for _, version := range []int16{9, 12} {
+			if got := q.Write(version, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
+				t.Errorf("v%d write: error %d", version, got)
+			}
+		}
+		if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.CoordinatorLoadInProgress.Code && got != kerr.CoordinatorNotAvailable.Code {
+			t.Errorf("offset commit: error %d", got)
+		}
+		tap.do(func() error { return peers.ErrUnsupported })
+		if got := q.Write(9, "out", 0, "a"); got != 0 {
+			t.Errorf("write: error %d", got)
+		}
+		noVerifications(t, there, "out")
+	})
 }
 
 // TestMarkerOvertakes: a batch whose transaction was ended while its coordinator was asked is not written, and the
 // client tries again.
 func TestMarkerOvertakes(t *testing.T) {
-	here, there, tap := apart(t)
-	p := here.Dial().InitTxn("t", false)
-	q := *p
-	q.Client = there.Dial()
-	if got := p.AddPartitions("out", 0); got != 0 {
-		t.Fatalf("add: error %d", got)
-	}
-	part := there.Topic("out").Partition(0)
-	other := there.Dial()
-	tap.do(func() error { return kerr.ErrorForCode(other.WriteMarker("out", p.Producer.ID, false)) })
-	if got := q.Write(9, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
-		t.Errorf("write: error %d", got)
-	}
-	if part.Log.HasOpenTxn(p.Producer.ID, p.Producer.Epoch) {
-		t.Error("the transaction hangs")
-	}
-	if got := part.Log.EndOffset(); got != 1 {
-		t.Errorf("log end is %d, want the marker only", got)
-	}
-	tap.do(func() error { return nil })
-	if got := q.Write(9, "out", 0, "a"); got != 0 {
-		t.Errorf("write again: error %d", got)
-	}
-	noVerifications(t, there, "out")
+	brokertest.Run(t, func(t testing.TB) {
+		here, there, tap := apart(t)
+		p := here.Dial().InitTxn("t", false)
+		q := *p
+		q.Client = there.Dial()
+		if got := p.AddPartitions("out", 0); got != 0 {
+			t.Fatalf("add: error %d", got)
+		}
+		part := there.Topic("out").Partition(0)
+		other := there.Dial()
+		tap.do(func() error { return kerr.ErrorForCode(other.WriteMarker("out", p.Producer.ID, false)) })
+		if got := q.Write(9, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
+			t.Errorf("write: error %d", got)
+		}
+		if part.Log.HasOpenTxn(p.Producer.ID, p.Producer.Epoch) {
+			t.Error("the transaction hangs")
+		}
+		if got := part.Log.EndOffset(); got != 1 {
+			t.Errorf("log end is %d, want the marker only", got)
+		}
+		tap.do(func() error { return nil })
+		if got := q.Write(9, "out", 0, "a"); got != 0 {
+			t.Errorf("write again: error %d", got)
+		}
+		noVerifications(t, there, "out")
+	})
 }

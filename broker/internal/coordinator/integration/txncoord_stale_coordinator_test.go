@@ -12,13 +12,14 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // successorEpoch is the epoch of a coordinator whose election the brokers have not heard of.
 const successorEpoch = 3
 
 // commitAsSuccessor writes the marker of that coordinator.
-func commitAsSuccessor(t *testing.T, b *brokertest.Broker, p *kafkatest.TxnClient, topic string, partition int32) {
+func commitAsSuccessor(t testing.TB, b *brokertest.Broker, p *kafkatest.TxnClient, topic string, partition int32) {
 	t.Helper()
 	r := kafkatest.MarkerRequest(topic, p.Producer.ID, p.Producer.Epoch, successorEpoch, true)
 	r.Markers[0].Topics[0].Partitions = []int32{partition}
@@ -30,7 +31,7 @@ func commitAsSuccessor(t *testing.T, b *brokertest.Broker, p *kafkatest.TxnClien
 
 func TestStaleCoordinatorAdmitsNothingAfterTheMarker(t *testing.T) {
 	for _, where := range []string{"local", "remote"} {
-		t.Run(where, func(t *testing.T) {
+		brokertest.Subtest(t, where, func(t testing.TB) {
 			var stale, leader *brokertest.Broker
 			if where == "remote" {
 				stale, leader, _ = apart(t)
@@ -80,30 +81,32 @@ func TestStaleCoordinatorAdmitsNothingAfterTheMarker(t *testing.T) {
 // With transaction version 1, a replaced coordinator takes the end of a later transaction for a repetition. It cannot
 // commit a write, so it must make one before it answers.
 func TestRepeatedEndWaitsForTheFollowers(t *testing.T) {
-	b := brokertest.StartReplicated(t, broker.Config{}, "transaction.state.log.num.partitions", "1")
-	c := b.Dial()
-	c.FindTxnCoordinator("t")
-	c.AutoCreate("out")
-	p := c.InitTxn("t", false)
-	kafkatest.WantCode(t, "add", p.AddPartitions("out", 0), nil)
-	kafkatest.WantCode(t, "commit", p.End(true), nil)
-	kafkatest.WantCode(t, "repeated commit", p.End(true), nil)
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartReplicated(t, broker.Config{}, "transaction.state.log.num.partitions", "1")
+		c := b.Dial()
+		c.FindTxnCoordinator("t")
+		c.AutoCreate("out")
+		p := c.InitTxn("t", false)
+		kafkatest.WantCode(t, "add", p.AddPartitions("out", 0), nil)
+		kafkatest.WantCode(t, "commit", p.End(true), nil)
+		kafkatest.WantCode(t, "repeated commit", p.End(true), nil)
 
-	state := b.Topic(replica.TransactionsTopic)
-	elect := func(leader, epoch int32) {
-		all := []int32{0, 1, 2}
-		part := controller.Partition{Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch, Version: epoch}
-		b.Apply(replica.Update{
-			Name: state.Name, ID: state.ID, Lead: true, Partitions: map[int32]replica.PartitionUpdate{0: {Partition: part}},
-		})
-	}
-	elect(b.NodeID(), 1) // with followers that never fetch
-	stored := state.Partition(0).Log
-	end, result := stored.EndOffset(), make(chan int16, 1)
-	go func() { result <- p.End(true) }()
-	kafkatest.WaitFor(t, func() bool { return stored.EndOffset() > end || len(result) > 0 })
-	elect(1, 2)
-	if got := <-result; !kerr.IsRetriable(kerr.ErrorForCode(got)) {
-		t.Errorf("commit at a replaced coordinator: error %d, want one that clients retry", got)
-	}
+		state := b.Topic(replica.TransactionsTopic)
+		elect := func(leader, epoch int32) {
+			all := []int32{0, 1, 2}
+			part := controller.Partition{Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch, Version: epoch}
+			b.Apply(replica.Update{
+				Name: state.Name, ID: state.ID, Lead: true, Partitions: map[int32]replica.PartitionUpdate{0: {Partition: part}},
+			})
+		}
+		elect(b.NodeID(), 1) // with followers that never fetch
+		stored := state.Partition(0).Log
+		end, result := stored.EndOffset(), make(chan int16, 1)
+		go func() { result <- p.End(true) }()
+		waittest.For(t, func() bool { return stored.EndOffset() > end || len(result) > 0 })
+		elect(1, 2)
+		if got := <-result; !kerr.IsRetriable(kerr.ErrorForCode(got)) {
+			t.Errorf("commit at a replaced coordinator: error %d, want one that clients retry", got)
+		}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -31,13 +32,13 @@ type side struct {
 	log    *kafkatest.LogBuffer
 }
 
-func start(t *testing.T, settings ...string) *side { return startIn(t, t.TempDir(), settings...) }
+func start(t testing.TB, settings ...string) *side { return startIn(t, t.TempDir(), settings...) }
 
-func startIn(t *testing.T, dir string, settings ...string) *side {
+func startIn(t testing.TB, dir string, settings ...string) *side {
 	return startWith(t, dir, func(*control.Config) {}, settings...)
 }
 
-func startWith(t *testing.T, dir string, edit func(*control.Config), settings ...string) *side {
+func startWith(t testing.TB, dir string, edit func(*control.Config), settings ...string) *side {
 	t.Helper()
 	log := new(kafkatest.LogBuffer)
 	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}, dir,
@@ -58,7 +59,7 @@ func startWith(t *testing.T, dir string, edit func(*control.Config), settings ..
 func sideOf(b *brokertest.Broker) *side { return &side{Client: b.Dial(), broker: b} }
 
 // linked returns a source whose topic t has the records a, b and c, and a mirror that has copied them.
-func linked(t *testing.T) (source, mirror *side) {
+func linked(t testing.TB) (source, mirror *side) {
 	t.Helper()
 	source, mirror = start(t), start(t)
 	source.fill("t")
@@ -108,7 +109,7 @@ func (s *side) await(ok func(mirrorapi.Link) bool) (l mirrorapi.Link) {
 			s.T.Logf("last status: %+v, %v", l, err)
 		}
 	}()
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		var report mirrorapi.Report
 		if report, err = ask[mirrorapi.Report](s, mirrorapi.Status, mirrorapi.StatusRequest{Partitions: true}); err != nil {
 			return false
@@ -152,7 +153,7 @@ func (s *side) promoteUntil(waiting string, topics ...string) (r mirrorapi.Resul
 			s.T.Logf("last result: %+v", r)
 		}
 	}()
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		var err error
 		r, err = ask[mirrorapi.Result](s, mirrorapi.Promote, mirrorapi.StopRequest{Selection: named(topics...), QuietMs: 1})
 		if err != nil || waiting != "" && len(r.Waiting) == 0 {
@@ -176,13 +177,13 @@ func (s *side) tryWrite(topic, value string) int16 {
 func (s *side) write(topic string, values ...string) {
 	s.T.Helper()
 	for _, value := range values {
-		kafkatest.WaitFor(s.T, func() bool { return s.tryWrite(topic, value) == 0 })
+		waittest.For(s.T, func() bool { return s.tryWrite(topic, value) == 0 })
 	}
 }
 
 func (s *side) awaitValues(topic string, values ...string) {
 	s.T.Helper()
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		return s.Fetch(topic, 0, 0, 0).ErrorCode == 0 && slices.Equal(s.CommittedValues(topic, 0), values)
 	})
 }
@@ -192,14 +193,14 @@ func (s *side) commit(group string, offset int64) {
 	s.FindCoordinator(group)
 	r := kafkatest.OffsetCommitRequest(group, "t", 0, offset)
 	r.Topics[0].Partitions[0].LeaderEpoch, r.Topics[0].Partitions[0].Metadata = 7, new("note")
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		return kafkatest.Do[*kmsg.OffsetCommitResponse](s.Client, 8, r).Topics[0].Partitions[0].ErrorCode == 0
 	})
 }
 
 func (s *side) awaitOffset(group string, offset int64) {
 	s.T.Helper()
-	kafkatest.WaitFor(s.T, func() bool { return s.FetchOffset(group, "t").Offset == offset })
+	waittest.For(s.T, func() bool { return s.FetchOffset(group, "t").Offset == offset })
 }
 
 func (s *side) wantClosed(topic string) {
@@ -207,7 +208,7 @@ func (s *side) wantClosed(topic string) {
 	kafkatest.WantCode(s.T, "writing to a mirror", s.tryWrite(topic, "local"), kerr.NotLeaderForPartition)
 }
 
-func wantText(t *testing.T, got string, parts ...string) {
+func wantText(t testing.TB, got string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(got, part) {

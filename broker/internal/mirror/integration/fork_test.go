@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -23,7 +24,7 @@ func (s *side) writeFirstBatch(value string) int64 {
 	w.Append(kafkatest.NowMillis(), nil, []byte(value))
 	b, _ := w.Finish(nil)
 	var offset int64
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		r := s.Produce("t", 0, b)
 		offset = r.BaseOffset
 		return r.ErrorCode == 0
@@ -33,7 +34,7 @@ func (s *side) writeFirstBatch(value string) int64 {
 
 func (s *side) awaitEnd(topic string, end int64) {
 	s.T.Helper()
-	kafkatest.WaitFor(s.T, func() bool { return s.Fetch(topic, 0, 0, 0).HighWatermark == end })
+	waittest.For(s.T, func() bool { return s.Fetch(topic, 0, 0, 0).HighWatermark == end })
 }
 
 func (s *side) failOver() mirrorapi.Partition {
@@ -49,64 +50,70 @@ func adoptionFrom(source *side) mirrorapi.LinkRequest {
 }
 
 func TestEachMirrorInAChainForgetsProducersWithoutAMarker(t *testing.T) {
-	source := start(t)
-	source.CreateTopic("t", 1)
-	source.writeFirstBatch("first")
-	for fork := int64(1); fork <= 2; fork++ {
-		dir := t.TempDir()
-		mirror := startIn(t, dir)
-		mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
-		mirror.awaitEnd("t", fork)
-		mirror.failOver()
-		mirror.must(mirrorapi.Delete, named())
-		const topic = kmsg.ConfigResourceTypeTopic
-		wantText(t, mirror.AlterConfigs(topic, "t", false, setting.MirrorForks.Name, "0@0"), "leave it out")
-		mirror.AlterConfigs(topic, "t", false, "retention.ms", "-1")
-		described := kafkatest.Do[*kmsg.DescribeConfigsResponse](mirror.Client, 4, kafkatest.DescribeConfigsRequest(topic, "t"))
-		for _, entry := range described.Resources[0].Configs {
-			if entry.Name == setting.MirrorForks.Name || entry.Name == "retention.ms" && *entry.Value != "-1" {
-				t.Errorf("the topic shows %s=%s", entry.Name, *entry.Value)
+	brokertest.Run(t, func(t testing.TB) {
+		source := start(t)
+		source.CreateTopic("t", 1)
+		source.writeFirstBatch("first")
+		for fork := int64(1); fork <= 2; fork++ {
+			dir := t.TempDir()
+			mirror := startIn(t, dir)
+			mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+			mirror.awaitEnd("t", fork)
+			mirror.failOver()
+			mirror.must(mirrorapi.Delete, named())
+			const topic = kmsg.ConfigResourceTypeTopic
+			wantText(t, mirror.AlterConfigs(topic, "t", false, setting.MirrorForks.Name, "0@0"), "leave it out")
+			mirror.AlterConfigs(topic, "t", false, "retention.ms", "-1")
+			described := kafkatest.Do[*kmsg.DescribeConfigsResponse](mirror.Client, 4, kafkatest.DescribeConfigsRequest(topic, "t"))
+			for _, entry := range described.Resources[0].Configs {
+				if entry.Name == setting.MirrorForks.Name || entry.Name == "retention.ms" && *entry.Value != "-1" {
+					t.Errorf("the topic shows %s=%s", entry.Name, *entry.Value)
+				}
 			}
-		}
-		for range 2 { // the second is a retry
-			mirror.broker.Kill()
-			mirror = startIn(t, dir)
-			if got := mirror.writeFirstBatch("next"); got != fork {
-				t.Fatalf("the first local batch has offset %d, want %d", got, fork)
+			for range 2 { // the second is a retry
+				mirror.broker.Kill()
+				mirror = startIn(t, dir)
+				if got := mirror.writeFirstBatch("next"); got != fork {
+					t.Fatalf("the first local batch has offset %d, want %d", got, fork)
+				}
 			}
+			source = mirror
 		}
-		source = mirror
-	}
-	source.IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set(setting.MirrorForks.Name, ""))
-	if keys := source.broker.Topic("t").Overrides(); len(keys) != 1 {
-		t.Errorf("before a downgrade, the topic has %v", keys)
-	}
+		source.IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set(setting.MirrorForks.Name, ""))
+		if keys := source.broker.Topic("t").Overrides(); len(keys) != 1 {
+			t.Errorf("before a downgrade, the topic has %v", keys)
+		}
+	})
 }
 
 func TestAStopWritesTheMarkerForAnOlderBroker(t *testing.T) {
-	source, mirror := start(t), sideOf(brokertest.StartCluster(t, 1).Brokers[0])
-	source.fill("t")
-	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
-	mirror.awaitEnd("t", 3)
-	mirror.broker.Change(brokertest.UnreachableBroker(brokertest.Neighbour))
-	mirror.failOver()
-	mirror.awaitEnd("t", 4)
-	if forks, set := mirror.broker.Topic("t").Overrides()[setting.MirrorForks.Name]; set {
-		t.Errorf("the older broker would not accept the forks %q", forks)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := start(t), sideOf(brokertest.NewCluster(t, 1).OnZooKeeper().StartAll().Brokers[0])
+		source.fill("t")
+		mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+		mirror.awaitEnd("t", 3)
+		mirror.broker.Change(brokertest.UnreachableBroker(brokertest.Neighbour))
+		mirror.failOver()
+		mirror.awaitEnd("t", 4)
+		if forks, set := mirror.broker.Topic("t").Overrides()[setting.MirrorForks.Name]; set {
+			t.Errorf("the older broker would not accept the forks %q", forks)
+		}
+	})
 }
 
 func TestCompactedTopicWithUncopiedRecordsIsNotAdopted(t *testing.T) {
-	source, mirror := start(t), start(t)
-	source.fill("t", "cleanup.policy", "compact")
-	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
-	mirror.awaitEnd("t", 3)
-	mirror.failOver()
-	source.write("t", "late")
-	source.refuses(mirrorapi.Create, adoptionFrom(mirror), "from offset 3 on that the source never copied")
-	kafkatest.Do[*kmsg.DeleteTopicsResponse](source.Client, 5, kafkatest.DeleteTopicsRequest("t"))
-	source.must(mirrorapi.Create, adoptionFrom(mirror))
-	source.awaitValues("t", "a", "b", "c")
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := start(t), start(t)
+		source.fill("t", "cleanup.policy", "compact")
+		mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+		mirror.awaitEnd("t", 3)
+		mirror.failOver()
+		source.write("t", "late")
+		source.refuses(mirrorapi.Create, adoptionFrom(mirror), "from offset 3 on that the source never copied")
+		kafkatest.Do[*kmsg.DeleteTopicsResponse](source.Client, 5, kafkatest.DeleteTopicsRequest("t"))
+		source.must(mirrorapi.Create, adoptionFrom(mirror))
+		source.awaitValues("t", "a", "b", "c")
+	})
 }
 
 // beginIn writes the transactional id as a record into each of the topics.
@@ -131,8 +138,7 @@ func TestTheWayBackWithOpenTransactions(t *testing.T) {
 		"one that wrote nothing":   {ended: []int{2, 1}},
 		"committed":                {ended: []int{0}, commit: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			primary, standby := linked(t)
 			open := []*kafkatest.TxnClient{
 				primary.beginIn("x", false, "t"), primary.beginIn("y", true, "t"), primary.beginIn("z", false),
@@ -164,20 +170,22 @@ func TestTheWayBackWithOpenTransactions(t *testing.T) {
 }
 
 func TestAWayBackThatTheOldLinkHasMissedLeavesNothingBehind(t *testing.T) {
-	primary, standby := linked(t)
-	standby.failOver()
-	standby.must(mirrorapi.Pause, named())
-	standby.write("t", "d")
-	primary.must(mirrorapi.Create, adoptionFrom(standby))
-	primary.promoteUntil("")
-	primary.write("t", "e")
-	standby.must(mirrorapi.Resume, named())
-	standby.awaitRecord("t", `"reversed":true`)
+	brokertest.Run(t, func(t testing.TB) {
+		primary, standby := linked(t)
+		standby.failOver()
+		standby.must(mirrorapi.Pause, named())
+		standby.write("t", "d")
+		primary.must(mirrorapi.Create, adoptionFrom(standby))
+		primary.promoteUntil("")
+		primary.write("t", "e")
+		standby.must(mirrorapi.Resume, named())
+		standby.awaitRecord("t", `"reversed":true`)
+	})
 }
 
 func (s *side) awaitRecord(topic, text string) {
 	s.T.Helper()
-	kafkatest.WaitFor(s.T, func() bool {
+	waittest.For(s.T, func() bool {
 		data, _, _ := s.broker.Tree().Get(s.T.Context(), link.RecordPath("old", topic))
 		return strings.Contains(string(data), text)
 	})
@@ -185,8 +193,7 @@ func (s *side) awaitRecord(topic, text string) {
 
 func TestFailoverCommitsWhatAnotherPartitionHasCommitted(t *testing.T) {
 	for _, tc := range []struct{ version2, commit bool }{{true, true}, {true, false}, {false, true}} {
-		t.Run(fmt.Sprintf("%+v", tc), func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, fmt.Sprintf("%+v", tc), func(t testing.TB) {
 			primary, standby := linked(t)
 			primary.fill("t2")
 			txn := primary.beginIn("x", tc.version2, "t", "t2")
@@ -218,22 +225,24 @@ func TestFailoverCommitsWhatAnotherPartitionHasCommitted(t *testing.T) {
 // pauseCopy returns once the leader has stopped fetching.
 func (s *side) pauseCopy(topic string) {
 	s.must(mirrorapi.Pause, named(topic))
-	kafkatest.WaitFor(s.T, func() bool { return s.awaitState(topic, mirrorapi.Paused).Partitions[0].End >= 0 })
+	waittest.For(s.T, func() bool { return s.awaitState(topic, mirrorapi.Paused).Partitions[0].End >= 0 })
 }
 
 func TestACommitOfAThirdClusterDecidesNothing(t *testing.T) {
-	third, primary, standby := start(t), start(t), start(t)
-	third.fill("t2")
-	third.beginIn("x", true, "t2").End(true)
-	primary.must(mirrorapi.Create, linkTo(third.broker.Addr()))
-	primary.awaitEnd("t2", 5)
-	primary.fill("t")
-	primary.beginIn("x", true, "t") // with the same producer id and epoch
-	standby.must(mirrorapi.Create, linkTo(primary.broker.Addr()))
-	standby.awaitEnd("t", 4)
-	standby.awaitEnd("t2", 5)
-	standby.awaitRecord("t2", `"history":{"mirror":true}`)
-	if got := standby.failOver(); len(got.Aborted) != 1 {
-		t.Errorf("stopped at %+v", got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		third, primary, standby := start(t), start(t), start(t)
+		third.fill("t2")
+		third.beginIn("x", true, "t2").End(true)
+		primary.must(mirrorapi.Create, linkTo(third.broker.Addr()))
+		primary.awaitEnd("t2", 5)
+		primary.fill("t")
+		primary.beginIn("x", true, "t") // with the same producer id and epoch
+		standby.must(mirrorapi.Create, linkTo(primary.broker.Addr()))
+		standby.awaitEnd("t", 4)
+		standby.awaitEnd("t2", 5)
+		standby.awaitRecord("t2", `"history":{"mirror":true}`)
+		if got := standby.failOver(); len(got.Aborted) != 1 {
+			t.Errorf("stopped at %+v", got)
+		}
+	})
 }

@@ -19,11 +19,12 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/waittest"
 )
 
 // proxy makes a source look like an old Kafka, and can let it hang or be replaced.
 type proxy struct {
-	t        *testing.T
+	t        testing.TB
 	address  string
 	versions *kversion.Versions
 	target   atomic.Pointer[side]
@@ -33,9 +34,8 @@ type proxy struct {
 	onTransactions atomic.Pointer[strings.Replacer]
 }
 
-func startProxy(t *testing.T, versions *kversion.Versions) *proxy {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	brokertest.Must(t, err)
+func startProxy(t testing.TB, versions *kversion.Versions) *proxy {
+	listener := kafkatest.Listen(t)
 	p := &proxy{t: t, address: listener.Addr().String(), versions: versions}
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -75,7 +75,7 @@ func readFrame(conn net.Conn) []byte {
 func (p *proxy) serve(client net.Conn) {
 	defer client.Close()
 	defer context.AfterFunc(p.t.Context(), func() { client.Close() })()
-	server, err := net.Dial("tcp", p.target.Load().broker.Addr())
+	server, err := kafkatest.Connect(p.t, p.target.Load().broker.Addr())
 	if err != nil {
 		return
 	}
@@ -119,67 +119,75 @@ func (p *proxy) rewrite(key kmsg.Key, frame []byte) []byte {
 }
 
 func TestOffsetsWaitForACommitThatKafkaShows(t *testing.T) {
-	versions := kversion.V3_0_0()
-	versions.SetMaxKeyVersion(int16(kmsg.ApiVersions), 2)
-	p, mirror := startProxy(t, versions), start(t)
-	source := p.newSource()
-	mirror.must(mirrorapi.Create, linkTo(p.address))
-	txn := source.beginTransaction("d")
-	source.commit("g", 1)
-	mirror.awaitOffset("g", 1) // a transaction that is only open holds nothing up
+	brokertest.Run(t, func(t testing.TB) {
+		versions := kversion.V3_0_0()
+		versions.SetMaxKeyVersion(int16(kmsg.ApiVersions), 2)
+		p, mirror := startProxy(t, versions), start(t)
+		source := p.newSource()
+		mirror.must(mirrorapi.Create, linkTo(p.address))
+		txn := source.beginTransaction("d")
+		source.commit("g", 1)
+		mirror.awaitOffset("g", 1) // a transaction that is only open holds nothing up
 
-	const open, committing = "\x08Ongoing", "\x0ePrepareCommit" // compact strings
-	p.onTransactions.Store(strings.NewReplacer(open, committing, committing, open))
-	source.commit("g", 3)
-	for _, witness := range []string{"g-round-1", "g-round-2", "g-round-3"} {
-		source.commit(witness, 0)
-		mirror.awaitOffset(witness, 0)
-	}
-	if got := mirror.FetchOffset("g", "t").Offset; got != 1 {
-		t.Errorf("the group is at %d, and its output is %q", got, mirror.CommittedValues("t", 0))
-	}
-	txn.End(true)
-	mirror.awaitOffset("g", 3)
+		const open, committing = "\x08Ongoing", "\x0ePrepareCommit" // compact strings
+		p.onTransactions.Store(strings.NewReplacer(open, committing, committing, open))
+		source.commit("g", 3)
+		for _, witness := range []string{"g-round-1", "g-round-2", "g-round-3"} {
+			source.commit(witness, 0)
+			mirror.awaitOffset(witness, 0)
+		}
+		if got := mirror.FetchOffset("g", "t").Offset; got != 1 {
+			t.Errorf("the group is at %d, and its output is %q", got, mirror.CommittedValues("t", 0))
+		}
+		txn.End(true)
+		mirror.awaitOffset("g", 3)
+	})
 }
 
 func TestTheRequestsOfKafka21Suffice(t *testing.T) {
-	tooOld, old, mirror := startProxy(t, kversion.V2_0_0()), startProxy(t, kversion.V2_1_0()), start(t)
-	tooOld.newSource()
-	mirror.refuses(mirrorapi.Create, linkTo(tooOld.address), "older than Kafka 2.1")
-	source := old.newSource()
-	source.commit("g1", 1)
-	source.commit("g2", 2)
-	source.Member("g2")
-	mirror.must(mirrorapi.Create, linkTo(old.address))
-	mirror.awaitValues("t", "a", "b", "c")
-	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `not copied: "g2"`)
-	mirror.awaitOffset("g1", 1)
-	mirror.awaitOffset("g2", 2)
+	brokertest.Run(t, func(t testing.TB) {
+		tooOld, old, mirror := startProxy(t, kversion.V2_0_0()), startProxy(t, kversion.V2_1_0()), start(t)
+		tooOld.newSource()
+		mirror.refuses(mirrorapi.Create, linkTo(tooOld.address), "older than Kafka 2.1")
+		source := old.newSource()
+		source.commit("g1", 1)
+		source.commit("g2", 2)
+		source.Member("g2")
+		mirror.must(mirrorapi.Create, linkTo(old.address))
+		mirror.awaitValues("t", "a", "b", "c")
+		wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `not copied: "g2"`)
+		mirror.awaitOffset("g1", 1)
+		mirror.awaitOffset("g2", 2)
+	})
 }
 
 func TestAnotherClusterAtTheAddressFailsTheTopics(t *testing.T) {
-	p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
-	p.newSource()
-	mirror.must(mirrorapi.Create, linkTo(p.address))
-	mirror.awaitValues("t", "a", "b", "c")
-	p.newSource().write("t", "d")
-	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "cluster")
-	mirror.awaitValues("t", "a", "b", "c")
+	brokertest.Run(t, func(t testing.TB) {
+		p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
+		p.newSource()
+		mirror.must(mirrorapi.Create, linkTo(p.address))
+		mirror.awaitValues("t", "a", "b", "c")
+		p.newSource().write("t", "d")
+		wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "cluster")
+		mirror.awaitValues("t", "a", "b", "c")
+	})
 }
 
 func TestFailoverDoesNotWaitForASourceThatHangs(t *testing.T) {
-	p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
-	txn := p.newSource().beginTransaction("open")
-	mirror.must(mirrorapi.Create, linkTo(p.address))
-	mirror.promoteUntil("a transaction is open")
-	p.hangs.Store(true)
-	kafkatest.WaitFor(t, func() bool { return p.held.Load() > 0 })
-	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Rate: new(int64(1 << 20))})
-	mirror.must(mirrorapi.Failover, named())
-	got := mirror.awaitState("t", mirrorapi.Promoted)
-	if got.Lag != 0 || !slices.Equal(got.Partitions[0].Aborted, []mirrorapi.Transaction{{ProducerID: txn.Producer.ID, FirstOffset: 3}}) {
-		t.Errorf("stopped as %+v", got)
-	}
-	mirror.write("t", "d")
-	mirror.awaitValues("t", "a", "b", "c", "d")
+	brokertest.Run(t, func(t testing.TB) {
+		p, mirror := startProxy(t, kversion.V2_1_0()), start(t)
+		txn := p.newSource().beginTransaction("open")
+		mirror.must(mirrorapi.Create, linkTo(p.address))
+		mirror.promoteUntil("a transaction is open")
+		p.hangs.Store(true)
+		waittest.For(t, func() bool { return p.held.Load() > 0 })
+		mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Rate: new(int64(1 << 20))})
+		mirror.must(mirrorapi.Failover, named())
+		got := mirror.awaitState("t", mirrorapi.Promoted)
+		if got.Lag != 0 || !slices.Equal(got.Partitions[0].Aborted, []mirrorapi.Transaction{{ProducerID: txn.Producer.ID, FirstOffset: 3}}) {
+			t.Errorf("stopped as %+v", got)
+		}
+		mirror.write("t", "d")
+		mirror.awaitValues("t", "a", "b", "c", "d")
+	})
 }

@@ -24,6 +24,7 @@ import (
 	"gregor/internal/problem"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/certtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func loginAt(source *side, user string) mirrorapi.LinkRequest {
@@ -34,7 +35,7 @@ func loginAt(source *side, user string) mirrorapi.LinkRequest {
 }
 
 // startWithACLs returns a side whose client is a super user.
-func startWithACLs(t *testing.T) *side {
+func startWithACLs(t testing.TB) *side {
 	s := start(t, append(brokertest.WithUsers("admin", "copy"),
 		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:admin")...)
 	s.Client = s.broker.DialAs("admin")
@@ -77,119 +78,129 @@ func (s *side) acls() string {
 }
 
 func TestCreateNamesTheMissingRight(t *testing.T) {
-	source, mirror := startWithACLs(t), start(t)
-	source.fill("t")
-	source.commit("g", 1)
-	r := loginAt(source, "copy")
-	mirror.refuses(mirrorapi.Create, loginAt(source, "nobody"), "authentication failed")
-	mirror.refuses(mirrorapi.Create, linkTo(source.broker.Addr()), "if the source needs a login")
-	source.allow("copy", api.Describe, api.Topic("t"))
-	source.allow("copy", api.Describe, api.Cluster())
-	mirror.refuses(mirrorapi.Create, r, "lacks READ on topic t")
-	source.allow("copy", api.Read, api.Topic("t"))
-	mirror.refuses(mirrorapi.Create, r, "lacks DESCRIBE_CONFIGS on topic t")
-	source.allow("copy", api.DescribeConfigs, api.Topic("t"))
-	mirror.refuses(mirrorapi.Create, r, `group "g": the link's user lacks DESCRIBE`)
-	source.allow("copy", api.Describe, api.Group("g"))
-	mirror.must(mirrorapi.Create, r)
-	mirror.awaitOffset("g", 1)
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := startWithACLs(t), start(t)
+		source.fill("t")
+		source.commit("g", 1)
+		r := loginAt(source, "copy")
+		mirror.refuses(mirrorapi.Create, loginAt(source, "nobody"), "authentication failed")
+		mirror.refuses(mirrorapi.Create, linkTo(source.broker.Addr()), "if the source needs a login")
+		source.allow("copy", api.Describe, api.Topic("t"))
+		source.allow("copy", api.Describe, api.Cluster())
+		mirror.refuses(mirrorapi.Create, r, "lacks READ on topic t")
+		source.allow("copy", api.Read, api.Topic("t"))
+		mirror.refuses(mirrorapi.Create, r, "lacks DESCRIBE_CONFIGS on topic t")
+		source.allow("copy", api.DescribeConfigs, api.Topic("t"))
+		mirror.refuses(mirrorapi.Create, r, `group "g": the link's user lacks DESCRIBE`)
+		source.allow("copy", api.Describe, api.Group("g"))
+		mirror.must(mirrorapi.Create, r)
+		mirror.awaitOffset("g", 1)
 
-	source.addACL("copy", api.Describe, api.Group("g"), acl.Deny)
-	mirror.broker.AwaitStuck(problem.MirrorStalled, "does not copy all group offsets")
+		source.addACL("copy", api.Describe, api.Group("g"), acl.Deny)
+		mirror.broker.AwaitStuck(problem.MirrorStalled, "does not copy all group offsets")
 
-	source.revokeAll() // the topic is then missing from the listing, but not deleted
-	mirror.awaitWarning("the settings of topic t are not copied")
-	mirror.awaitState("t", mirrorapi.Mirroring)
+		source.revokeAll() // the topic is then missing from the listing, but not deleted
+		mirror.awaitWarning("the settings of topic t are not copied")
+		mirror.awaitState("t", mirrorapi.Mirroring)
+	})
 }
 
 func TestACLsAreCopiedAndOnlyThoseRemoved(t *testing.T) {
-	source, mirror := startWithACLs(t), startWithACLs(t)
-	source.fill("t")
-	source.fill("t2")
-	source.allow("app", api.Write, api.Topic("t"))
-	source.allow("app", api.Write, api.Topic("t2"))
-	source.allow("app", api.Alter, api.Cluster())
-	source.allow("app", api.Read, api.Group("g"))
-	mirror.allow("app", api.Read, api.Group("g"))
-	r := loginAt(source, "admin")
-	r.ACLs = new(true)
-	wantText(t, mirror.must(mirrorapi.Create, r), "cannot log in here", "User:app")
-	mirror.awaitState("t2", mirrorapi.Mirroring)
-	if got := mirror.acls(); got != "g READ, t WRITE, t2 WRITE" {
-		t.Errorf("the ACLs are %s", got)
-	}
-	mirror.promoteUntil("", "t2")
-	source.revokeAll()
-	kafkatest.WaitFor(t, func() bool { return mirror.acls() == "g READ, t2 WRITE" })
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := startWithACLs(t), startWithACLs(t)
+		source.fill("t")
+		source.fill("t2")
+		source.allow("app", api.Write, api.Topic("t"))
+		source.allow("app", api.Write, api.Topic("t2"))
+		source.allow("app", api.Alter, api.Cluster())
+		source.allow("app", api.Read, api.Group("g"))
+		mirror.allow("app", api.Read, api.Group("g"))
+		r := loginAt(source, "admin")
+		r.ACLs = new(true)
+		wantText(t, mirror.must(mirrorapi.Create, r), "cannot log in here", "User:app")
+		mirror.awaitState("t2", mirrorapi.Mirroring)
+		if got := mirror.acls(); got != "g READ, t WRITE, t2 WRITE" {
+			t.Errorf("the ACLs are %s", got)
+		}
+		mirror.promoteUntil("", "t2")
+		source.revokeAll()
+		waittest.For(t, func() bool { return mirror.acls() == "g READ, t2 WRITE" })
+	})
 }
 
 func TestACopiedRuleDenies(t *testing.T) {
-	source, mirror := startWithACLs(t), startWithACLs(t)
-	source.fill("t")
-	source.fill("top-secret")
-	source.allow("copy", api.Read, api.Topic("*"))
-	source.addACL("copy", api.Read, api.Topic("top-secret"), acl.Deny)
-	r := loginAt(source, "admin")
-	r.ACLs = new(true)
-	mirror.must(mirrorapi.Create, r)
-	mirror.awaitValues("top-secret", "a", "b", "c")
-	user := &side{Client: mirror.broker.DialAs("copy")}
-	user.awaitValues("t", "a", "b", "c")
-	kafkatest.WantCode(t, "reading", user.Fetch("top-secret", 0, 0, 0).ErrorCode, kerr.TopicAuthorizationFailed)
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := startWithACLs(t), startWithACLs(t)
+		source.fill("t")
+		source.fill("top-secret")
+		source.allow("copy", api.Read, api.Topic("*"))
+		source.addACL("copy", api.Read, api.Topic("top-secret"), acl.Deny)
+		r := loginAt(source, "admin")
+		r.ACLs = new(true)
+		mirror.must(mirrorapi.Create, r)
+		mirror.awaitValues("top-secret", "a", "b", "c")
+		user := &side{Client: mirror.broker.DialAs("copy")}
+		user.awaitValues("t", "a", "b", "c")
+		kafkatest.WantCode(t, "reading", user.Fetch("top-secret", 0, 0, 0).ErrorCode, kerr.TopicAuthorizationFailed)
+	})
 }
 
 func TestQuestionsNeedRights(t *testing.T) {
-	source, mirror := start(t), startWithACLs(t)
-	source.fill("top-secret")
-	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
-	mirror.awaitState("top-secret", mirrorapi.Mirroring)
-	user := &side{Client: mirror.broker.DialAs("copy")}
-	user.refuses(mirrorapi.Status, named(), "DESCRIBE")
-	mirror.allow("copy", api.Describe, api.Cluster())
-	wantText(t, user.must(mirrorapi.Status, named()), `"topics":[]`)
-	user.refuses(mirrorapi.Status, named("top-secret"), "DESCRIBE")
-	for _, question := range []string{
-		mirrorapi.Create, mirrorapi.Update, mirrorapi.Delete, mirrorapi.Pause, mirrorapi.Resume, mirrorapi.Promote, mirrorapi.Failover,
-	} {
-		user.refuses(question, named(), "ALTER")
-		user.refuses(question+".controller", named(), "ALTER")
-	}
-	for _, question := range []string{
-		"mirror.report", "mirror.fitness", "mirror.offsets", "mirror.copies", "mirror.renew", "mirror.login_refused",
-	} {
-		user.refuses(question, named(), "CLUSTER_ACTION")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := start(t), startWithACLs(t)
+		source.fill("top-secret")
+		mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+		mirror.awaitState("top-secret", mirrorapi.Mirroring)
+		user := &side{Client: mirror.broker.DialAs("copy")}
+		user.refuses(mirrorapi.Status, named(), "DESCRIBE")
+		mirror.allow("copy", api.Describe, api.Cluster())
+		wantText(t, user.must(mirrorapi.Status, named()), `"topics":[]`)
+		user.refuses(mirrorapi.Status, named("top-secret"), "DESCRIBE")
+		for _, question := range []string{
+			mirrorapi.Create, mirrorapi.Update, mirrorapi.Delete, mirrorapi.Pause, mirrorapi.Resume, mirrorapi.Promote, mirrorapi.Failover,
+		} {
+			user.refuses(question, named(), "ALTER")
+			user.refuses(question+".controller", named(), "ALTER")
+		}
+		for _, question := range []string{
+			"mirror.report", "mirror.fitness", "mirror.offsets", "mirror.copies", "mirror.renew", "mirror.login_refused",
+		} {
+			user.refuses(question, named(), "CLUSTER_ACTION")
+		}
+	})
 }
 
 func TestTheLoginFollowsTheBrokersSecret(t *testing.T) {
-	source, mirror := startWithACLs(t), start(t)
-	source.fill("t")
-	request := loginAt(source, "admin")
-	seen := mirror.must(mirrorapi.Create, request)
-	wantText(t, seen, "stored unencrypted")
-	if link.CheckEncrypted(t.Context(), mirror.broker.Tree()) == nil {
-		t.Error("a login in the clear would go to a cluster")
-	}
-	restart := func(secret, old string) {
-		seen += mirror.must(mirrorapi.Status, named()) + mirror.log.String()
-		mirror.broker.Stop()
-		mirror = startIn(t, mirror.broker.DataDir(), "password.encoder.secret", secret, "password.encoder.old.secret", old)
-	}
-	for _, secrets := range [][2]string{{"one", ""}, {"two", "one"}, {"two", ""}} {
-		restart(secrets[0], secrets[1])
-		mirror.awaitRound()
-		node, _, err := mirror.broker.Tree().Get(t.Context(), link.Path("old"))
-		brokertest.Must(t, err, link.CheckEncrypted(t.Context(), mirror.broker.Tree()))
-		seen += string(node)
-	}
-	restart("lost", "")
-	mirror.await(func(l mirrorapi.Link) bool { return strings.Contains(l.Reason, "cannot decrypt") })
-	source.write("t", "d")
-	seen += mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Source: request.Source})
-	mirror.awaitValues("t", "a", "b", "c", "d")
-	if seen += mirror.log.String(); strings.Contains(seen, request.Source.Password) {
-		t.Errorf("the password shows in %s", seen)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := startWithACLs(t), start(t)
+		source.fill("t")
+		request := loginAt(source, "admin")
+		seen := mirror.must(mirrorapi.Create, request)
+		wantText(t, seen, "stored unencrypted")
+		if link.CheckEncrypted(t.Context(), mirror.broker.Tree()) == nil {
+			t.Error("a login in the clear would go to a cluster")
+		}
+		restart := func(secret, old string) {
+			seen += mirror.must(mirrorapi.Status, named()) + mirror.log.String()
+			mirror.broker.Stop()
+			mirror = startIn(t, mirror.broker.DataDir(), "password.encoder.secret", secret, "password.encoder.old.secret", old)
+		}
+		for _, secrets := range [][2]string{{"one", ""}, {"two", "one"}, {"two", ""}} {
+			restart(secrets[0], secrets[1])
+			mirror.awaitRound()
+			node, _, err := mirror.broker.Tree().Get(t.Context(), link.Path("old"))
+			brokertest.Must(t, err, link.CheckEncrypted(t.Context(), mirror.broker.Tree()))
+			seen += string(node)
+		}
+		restart("lost", "")
+		mirror.await(func(l mirrorapi.Link) bool { return strings.Contains(l.Reason, "cannot decrypt") })
+		source.write("t", "d")
+		seen += mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Source: request.Source})
+		mirror.awaitValues("t", "a", "b", "c", "d")
+		if seen += mirror.log.String(); strings.Contains(seen, request.Source.Password) {
+			t.Errorf("the password shows in %s", seen)
+		}
+	})
 }
 
 func TestLogins(t *testing.T) {
@@ -246,7 +257,7 @@ func TestLogins(t *testing.T) {
 	for _, days := range []int{1, 100} {
 		client = ca.Issue(t, "copy", func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(0, 0, days) })
 		mirror.must(mirrorapi.Update, request(clientauth.SCRAM256, "correct horse"))
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			problems := fmt.Sprint(brokertest.Part[*health.Checks](mirror.broker).Problems())
 			return strings.Contains(problems, "of the mirror link SCRAM-SHA-256 expires") == (days == 1)
 		})

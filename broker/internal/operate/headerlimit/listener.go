@@ -34,11 +34,11 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{TCPConn: c.(*net.TCPConn), lease: l.budget.Lease()}, nil
+	return &conn{Conn: c, lease: l.budget.Lease()}, nil
 }
 
 type conn struct {
-	*net.TCPConn
+	net.Conn
 
 	mu       sync.Mutex // net/http also reads in the background
 	lease    budget.Lease
@@ -47,7 +47,7 @@ type conn struct {
 }
 
 func (c *conn) Read(b []byte) (int, error) {
-	n, err := c.TCPConn.Read(b)
+	n, err := c.Conn.Read(b)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.complete {
@@ -59,6 +59,14 @@ func (c *conn) Read(b []byte) (int, error) {
 		return 0, errFull
 	}
 	return n, err
+}
+
+// CloseWrite lets net/http deliver its response to a request whose body it has not read.
+func (c *conn) CloseWrite() error {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		return tcp.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 // Track is for http.Server.ConnState, which reports StateActive when it has read a header.

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // startAccess returns a client that has not logged in to a broker with the users admin and alice, and its log.
@@ -27,7 +28,7 @@ func startAccess(t *testing.T, settings ...string) (*webtest.Client, *kafkatest.
 }
 
 // attribute returns the group of a pattern in a page.
-func attribute(t *testing.T, page *webtest.Response, pattern string) string {
+func attribute(t testing.TB, page *webtest.Response, pattern string) string {
 	t.Helper()
 	found := regexp.MustCompile(pattern).FindStringSubmatch(page.Body)
 	if found == nil {
@@ -38,7 +39,7 @@ func attribute(t *testing.T, page *webtest.Response, pattern string) string {
 
 const planField = `name="plan" value="([^"]+)"`
 
-func wantAudited(t *testing.T, logged *kafkatest.LogBuffer, parts ...string) {
+func wantAudited(t testing.TB, logged *kafkatest.LogBuffer, parts ...string) {
 	t.Helper()
 	for line := range strings.Lines(logged.String()) {
 		found := strings.Contains(line, `msg="console change`)
@@ -197,33 +198,34 @@ func TestAccessPagesWithoutAuthorizer(t *testing.T) {
 }
 
 func TestAccessOnABrokerThatIsNotTheController(t *testing.T) {
-	t.Parallel()
-	security := webtest.NewSecurity(t, "admin", "alice")
-	brokers := brokertest.StartCluster(t, 2, security.Settings...)
-	controller, other := brokers.Controller(), brokers.Brokers[0]
-	if other == controller {
-		other = brokers.Brokers[1]
-	}
-	there := security.For(controller)
-	here := webtest.NewClient(t, "https://"+other.HTTPAddr())
-	here.HTTP.Transport = there.HTTP.Transport
-	await := func(c *webtest.Client, path, text string) {
-		t.Helper()
-		kafkatest.WaitFor(t, func() bool { return strings.Contains(c.Get(path).Body, text) })
-	}
-	kafkatest.WaitFor(t, func() bool {
-		_, known := brokertest.Part[*listeners.Set](other).SASL().Users().Get("admin", scram.SHA256)
-		return known && len(other.Cluster().Snapshot().IDs()) == 2
-	})
-	admin := here.As("admin")
+	brokertest.Run(t, func(t testing.TB) {
+		security := webtest.NewSecurity(t, "admin", "alice")
+		brokers := brokertest.NewCluster(t, 2, security.Settings...).OnZooKeeper().StartAll()
+		controller, other := brokers.Controller(), brokers.Brokers[0]
+		if other == controller {
+			other = brokers.Brokers[1]
+		}
+		there := security.For(controller)
+		here := webtest.NewClient(t, "https://"+other.HTTPAddr())
+		here.HTTP.Transport = there.HTTP.Transport
+		await := func(c *webtest.Client, path, text string) {
+			t.Helper()
+			waittest.For(t, func() bool { return strings.Contains(c.Get(path).Body, text) })
+		}
+		waittest.For(t, func() bool {
+			_, known := brokertest.Part[*listeners.Set](other).SASL().Users().Get("admin", scram.SHA256)
+			return known && len(other.Cluster().Snapshot().IDs()) == 2
+		})
+		admin := here.As("admin")
 
-	there.Form("/login", "user", "alice", "password", brokertest.Password("alice")).Want(303)
-	there.Get("/api/v1/denials").Want(403)
-	await(admin, "/api/v1/denials?q=alice", fmt.Sprintf(`"broker":%d`, controller.NodeID()))
-	admin.Post("/api/v1/acls", `{"principal":"User:alice","operation":"ALL","resource_type":"CLUSTER"}`).Want(200)
-	admin.Do(http.MethodPatch, "/api/v1/quotas", `{"client_id":"etl","values":{"producer_byte_rate":1}}`).Want(200)
-	await(there, "/api/v1/quotas", "etl")
-	admin.Post("/api/v1/users/alice/password", `{"password":"new"}`).Want(200)
-	await(there, "/api/v1/quotas", `"status":401`)
-	there.WithPassword("alice", "new").Get("/api/v1/quotas").Want(200)
+		there.Form("/login", "user", "alice", "password", brokertest.Password("alice")).Want(303)
+		there.Get("/api/v1/denials").Want(403)
+		await(admin, "/api/v1/denials?q=alice", fmt.Sprintf(`"broker":%d`, controller.NodeID()))
+		admin.Post("/api/v1/acls", `{"principal":"User:alice","operation":"ALL","resource_type":"CLUSTER"}`).Want(200)
+		admin.Do(http.MethodPatch, "/api/v1/quotas", `{"client_id":"etl","values":{"producer_byte_rate":1}}`).Want(200)
+		await(there, "/api/v1/quotas", "etl")
+		admin.Post("/api/v1/users/alice/password", `{"password":"new"}`).Want(200)
+		await(there, "/api/v1/quotas", `"status":401`)
+		there.WithPassword("alice", "new").Get("/api/v1/quotas").Want(200)
+	})
 }

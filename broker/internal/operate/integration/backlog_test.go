@@ -19,15 +19,16 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // wantBacklog checks on all brokers until the causes of their problems are the wanted ones.
-func wantBacklog(t *testing.T, want string, brokers ...*brokertest.Broker) {
+func wantBacklog(t testing.TB, want string, brokers ...*brokertest.Broker) {
 	t.Helper()
 	var causes []string
 	defer func() { t.Logf("got %q, want %q", causes, want) }()
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		causes = nil
 		for _, b := range brokers {
 			w := brokertest.Part[*unfinished.Watcher](b)
@@ -46,13 +47,13 @@ func expire(c *kafkatest.Client, leader *brokertest.Broker, topic, limit string)
 	c.T.Helper()
 	c.MustAlter(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set(limit, "0"))
 	l := leader.Partition(topic, 0).Log
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		brokertest.Part[*maintenance.Manager](leader).CheckRetention()
 		return l.StartOffset() == l.EndOffset()
 	})
 }
 
-func acceptLoss(t *testing.T, b *brokertest.Broker, user api.Principal, group string) error {
+func acceptLoss(t testing.TB, b *brokertest.Broker, user api.Principal, group string) error {
 	c := brokertest.Part[*relay.Registry](b).NewCaller(user, netip.AddrPort{})
 	_, err := relay.Ask(t.Context(), c, b.NodeID(), protocol.AcceptLoss, protocol.Subject{Name: group})
 	return err
@@ -105,7 +106,7 @@ func TestAbandonedGroupsShareALogLineAndTakeTheirSeriesAlong(t *testing.T) {
 	}
 	expire(c, b, "aged", "retention.ms")
 	series := func() int { return len(brokertest.Part[*unfinished.Counters](b).All()) }
-	kafkatest.WaitFor(t, func() bool { return series() == 20 && strings.Contains(logged.String(), "groups=17") })
+	waittest.For(t, func() bool { return series() == 20 && strings.Contains(logged.String(), "groups=17") })
 	if n := strings.Count(logged.String(), "deleted before a group had finished"); n != 3 {
 		t.Errorf("%d groups have a line of their own", n)
 	}
@@ -146,7 +147,7 @@ func TestDeletionsThatAreNoLoss(t *testing.T) {
 		f.ok(p.Write(9, "txn", 0, "v"))
 		f.ok(p.End(commit))
 	}
-	kafkatest.WaitFor(t, func() bool { return f.Broker.LastStable("txn", 0) == 4 })
+	waittest.For(t, func() bool { return f.Broker.LastStable("txn", 0) == 4 })
 	f.commit("g", "txn", 1)
 
 	for _, topic := range []string{"txn", "trimmed", "again", "aged"} {
@@ -167,8 +168,8 @@ func makeQueue(c *kafkatest.Client, topic, group string) {
 }
 
 // startApart returns a cluster in which group g has read one of three records in topic t.
-func startApart(t *testing.T) (c *brokertest.Cluster, coordinator, leader *brokertest.Broker) {
-	c = brokertest.StartCluster(t, 2, quick("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...)
+func startApart(t testing.TB) (c *brokertest.Cluster, coordinator, leader *brokertest.Broker) {
+	c = brokertest.NewCluster(t, 2, quick("offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1")...).OnZooKeeper().StartAll()
 	brokers, admin := c.Running(), c.Controller().Dial()
 	coordinator, leader = brokers[0], brokers[1]
 	if admin.FindCoordinator("g").NodeID == leader.NodeID() {
@@ -177,21 +178,22 @@ func startApart(t *testing.T) (c *brokertest.Cluster, coordinator, leader *broke
 	c.CreateTopic("t", []int32{leader.NodeID()})
 	producer, consumer := leader.Dial(), coordinator.Dial()
 	r := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
-	kafkatest.WaitFor(t, func() bool { return producer.Produce("t", 0, kafkatest.Batch(t, batch.None, r, r, r)).ErrorCode == 0 })
-	kafkatest.WaitFor(t, func() bool { return consumer.CommitOffset("g", "t", 1) == 0 })
+	waittest.For(t, func() bool { return producer.Produce("t", 0, kafkatest.Batch(t, batch.None, r, r, r)).ErrorCode == 0 })
+	waittest.For(t, func() bool { return consumer.CommitOffset("g", "t", 1) == 0 })
 	return c, coordinator, leader
 }
 
 func TestLossWhileTheCoordinatorIsDown(t *testing.T) {
-	t.Parallel()
-	c, coordinator, leader := startApart(t)
-	kafkatest.WantCode(t, "committing", coordinator.Dial().CommitOffset("done", "t", 3), nil)
-	coordinator.Stop()
-	expire(c.Controller().Dial(), leader, "t", "retention.bytes")
-	c.Start(coordinator.NodeID(), broker.Config{})
-	for range 2 { // it is counted once
-		wantBacklog(t, `retention deleted 2 records that group "g" had not read`, c.Running()...)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c, coordinator, leader := startApart(t)
+		kafkatest.WantCode(t, "committing", coordinator.Dial().CommitOffset("done", "t", 3), nil)
+		coordinator.Stop()
+		expire(c.Controller().Dial(), leader, "t", "retention.bytes")
+		c.Start(coordinator.NodeID())
+		for range 2 { // it is counted once
+			wantBacklog(t, `retention deleted 2 records that group "g" had not read`, c.Running()...)
+		}
+	})
 }
 
 func TestLossOutlastsARestart(t *testing.T) {
@@ -202,7 +204,7 @@ func TestLossOutlastsARestart(t *testing.T) {
 	expire(f.kafka, f.Broker, "aged", "retention.ms")
 	f.commit("g", "aged", 5)
 	b := f.Broker
-	kafkatest.WaitFor(t, func() bool { return b.Exists("/gregor/unread-losses/0") })
+	waittest.For(t, func() bool { return b.Exists("/gregor/unread-losses/0") })
 	restart := func() {
 		b.Kill()
 		b = brokertest.Start(t, b.DataDir(), quick()...)
@@ -216,17 +218,18 @@ func TestLossOutlastsARestart(t *testing.T) {
 }
 
 func TestBacklogWithAnotherLeader(t *testing.T) {
-	t.Parallel()
-	c, coordinator, leader := startApart(t)
-	brokers, admin := c.Running(), c.Controller().Dial()
-	makeQueue(admin, "t", "q")
-	wantBacklog(t, `group "q" has no worker for 3 waiting jobs`, brokers...)
+	brokertest.Run(t, func(t testing.TB) {
+		c, coordinator, leader := startApart(t)
+		brokers, admin := c.Running(), c.Controller().Dial()
+		makeQueue(admin, "t", "q")
+		wantBacklog(t, `group "q" has no worker for 3 waiting jobs`, brokers...)
 
-	expire(admin, leader, "t", "retention.bytes")
-	const ofQueue = `retention deleted 3 records that group "q" had not read`
-	wantBacklog(t, `retention deleted 2 records that group "g" had not read; `+ofQueue, brokers...)
-	brokertest.Must(t, acceptLoss(t, coordinator, api.Anonymous(), "g"))
-	wantBacklog(t, ofQueue, brokers...)
+		expire(admin, leader, "t", "retention.bytes")
+		const ofQueue = `retention deleted 3 records that group "q" had not read`
+		wantBacklog(t, `retention deleted 2 records that group "g" had not read; `+ofQueue, brokers...)
+		brokertest.Must(t, acceptLoss(t, coordinator, api.Anonymous(), "g"))
+		wantBacklog(t, ofQueue, brokers...)
+	})
 }
 
 func TestBacklogRights(t *testing.T) {

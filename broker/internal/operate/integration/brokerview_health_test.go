@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 )
 
 func clusterProblems(c *kafkatest.Client, scope problem.Scope) (problems problem.List) {
@@ -33,26 +34,27 @@ func sampledKinds(b *brokertest.Broker) string {
 }
 
 // awaitProblem waits until b reports a problem of the cluster, as gregor health asks for them.
-func awaitProblem(t *testing.T, b *brokertest.Broker, kind string, fails bool) {
+func awaitProblem(t testing.TB, b *brokertest.Broker, kind string, fails bool) {
 	t.Helper()
 	c := b.Dial()
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		problems := clusterProblems(c, problem.Scope{All: true})
 		return slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Kind.Name == kind && p.Fails == fails })
 	})
 }
 
 func TestHealthCoversTheOtherBrokers(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 3)
-	brokertest.Part[*health.Checks](c.Brokers[1]).Add(func() []problem.Problem {
-		return []problem.Problem{{Kind: problem.Kind{Name: "own_trouble"}, Fails: true, Cause: "broker 1 is in trouble"}}
-	})
-	awaitProblem(t, c.Brokers[1], "own_trouble", true)
-	awaitProblem(t, c.Brokers[0], "own_trouble", false)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.StartCluster(t, 3)
+		brokertest.Part[*health.Checks](c.Brokers[1]).Add(func() []problem.Problem {
+			return []problem.Problem{{Kind: problem.Kind{Name: "own_trouble"}, Fails: true, Cause: "broker 1 is in trouble"}}
+		})
+		awaitProblem(t, c.Brokers[1], "own_trouble", true)
+		awaitProblem(t, c.Brokers[0], "own_trouble", false)
 
-	c.CreateTopic("orders", []int32{1, 2}, "min.insync.replicas", "2")
-	c.WaitForISR("orders", 0, 1, 2)
-	c.Brokers[2].Stop()
-	awaitProblem(t, c.Brokers[0], "under_min_isr_partitions", true)
+		c.CreateTopic("orders", []int32{1, 2}, "min.insync.replicas", "2")
+		c.WaitForISR("orders", 0, 1, 2)
+		c.Brokers[2].Stop()
+		awaitProblem(t, c.Brokers[0], "under_min_isr_partitions", true)
+	})
 }

@@ -10,13 +10,14 @@ import (
 	"gregor/broker/internal/operate/inspect/clientview"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // find waits until the console lists the connection of c.
 func find(console *webtest.Client, c *kafkatest.Client) (found clientview.Client) {
 	address := c.Conn.LocalAddr().String()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		var clients clientview.Clients
 		console.Get("/api/v1/clients?q=" + url.QueryEscape(address+"\n")).Want(http.StatusOK).JSON(&clients)
 		if clients.Total == 1 {
@@ -68,7 +69,7 @@ func TestClients(t *testing.T) {
 	if _, err := consumer.Conn.Write(hostile.AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 0)); err != nil {
 		t.Fatal(err)
 	}
-	kafkatest.WaitFor(t, func() bool { return find(console, consumer).LastRequest == "ApiVersions" })
+	waittest.For(t, func() bool { return find(console, consumer).LastRequest == "ApiVersions" })
 	for _, path := range []string{"/clients", "/clients/connections"} {
 		console.Get(path).Want(http.StatusOK, "&lt;script&gt;").Without("<script>alert", "\u202e", "\xff")
 	}

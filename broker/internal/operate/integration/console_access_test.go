@@ -159,7 +159,7 @@ func TestBasicAuthentication(t *testing.T) {
 	c.WithPassword("admin", "new").Get(brokers).Want(200)
 }
 
-func wantError(t *testing.T, err error, texts ...string) {
+func wantError(t testing.TB, err error, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if err == nil || !strings.Contains(err.Error(), text) {

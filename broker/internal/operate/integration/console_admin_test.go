@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -109,7 +110,7 @@ func TestTrimDeletesOnlyWhatWasPreviewed(t *testing.T) {
 
 	// The same offsets are other records in a new topic.
 	f.Do("DELETE", topicsAPI+"/t", "").Want(204)
-	kafkatest.WaitFor(t, func() bool { return f.Post(topicsAPI, `{"name":"t","partitions":2}`).Status == 201 })
+	waittest.For(t, func() bool { return f.Post(topicsAPI, `{"name":"t","partitions":2}`).Status == 201 })
 	f.write("t", 0, now, now, now)
 	f.Form(page, "plan", plan, "confirm", "t").Want(409)
 	f.want(f.starts("t"), "[0 0]")
@@ -141,7 +142,7 @@ func TestAbortHitsOnlyThePreviewedTransaction(t *testing.T) {
 	kafkatest.WantCode(t, "commit", p.End(true), nil)
 	console.Form(page, "plan", plan, "confirm", "abort").Want(409, "no open transaction")
 
-	kafkatest.WaitFor(t, func() bool { return time.Now().UnixMilli() > began.UnixMilli() })
+	waittest.For(t, func() bool { return time.Now().UnixMilli() > began.UnixMilli() })
 	p.Producer.Sequence++
 	write(p, "orders", 0, "second")
 	wantRefusal(overtaken)
@@ -149,7 +150,7 @@ func TestAbortHitsOnlyThePreviewedTransaction(t *testing.T) {
 	console.Form(page, "plan", plan).Want(400)
 	console.Form(page, "plan", plan, "confirm", "abort").Follow().Want(200, "Aborted the transaction.")
 	kafkatest.WantCode(t, "commit after the abort", p.End(true), kerr.ProducerFenced)
-	kafkatest.WaitFor(t, func() bool { return list(console, "").Total == 0 })
+	waittest.For(t, func() bool { return list(console, "").Total == 0 })
 
 	const hanging = "/topics/orders/partitions/0/abort"
 	lost := stranger(c)
@@ -209,80 +210,81 @@ func TestAdminChangesNeedRightsAndAreAudited(t *testing.T) {
 }
 
 func TestAdminChangesOnAnotherNode(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 2, webtest.Settings("replica.fetch.max.bytes", "1")...)
-	there := cluster.Controller()
-	from, to := there.NodeID(), 1-there.NodeID()
-	f := topicPages{webtest.For(cluster.Brokers[to]), there.Dial()}
-	cluster.CreateTopic("a", []int32{from}, "leader.replication.throttled.replicas", "*")
-	for range 6 {
-		large := kafkatest.NewRecord("k", strings.Repeat("x", 500_000), time.Now().UnixMilli())
-		f.want(f.kafka.Produce("a", 0, kafkatest.Batch(t, batch.None, large)).ErrorCode, "0")
-	}
-	kafkatest.WaitFor(t, func() bool { return f.Post(topicsAPI+"/a/trim?dry_run", `{"before":1}`).Status == 200 })
-	f.Post(topicsAPI+"/a/trim", `{"before":1}`).Want(200, `"records":1`)
-	throttle := func(rate string) {
-		f.Do("PATCH", fmt.Sprintf("/api/v1/brokers/%d/settings", from),
-			`{"settings":{"leader.replication.throttled.rate":`+rate+`}}`).Want(200, fmt.Sprintf(`"broker":%d`, from))
-	}
-	throttle("1000") // the move cannot finish
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2, webtest.Settings("replica.fetch.max.bytes", "1")...).OnZooKeeper().StartAll()
+		there := cluster.Controller()
+		from, to := there.NodeID(), 1-there.NodeID()
+		f := topicPages{webtest.For(cluster.Brokers[to]), there.Dial()}
+		cluster.CreateTopic("a", []int32{from}, "leader.replication.throttled.replicas", "*")
+		for range 6 {
+			large := kafkatest.NewRecord("k", strings.Repeat("x", 500_000), time.Now().UnixMilli())
+			f.want(f.kafka.Produce("a", 0, kafkatest.Batch(t, batch.None, large)).ErrorCode, "0")
+		}
+		waittest.For(t, func() bool { return f.Post(topicsAPI+"/a/trim?dry_run", `{"before":1}`).Status == 200 })
+		f.Post(topicsAPI+"/a/trim", `{"before":1}`).Want(200, `"records":1`)
+		throttle := func(rate string) {
+			f.Do("PATCH", fmt.Sprintf("/api/v1/brokers/%d/settings", from),
+				`{"settings":{"leader.replication.throttled.rate":`+rate+`}}`).Want(200, fmt.Sprintf(`"broker":%d`, from))
+		}
+		throttle("1000") // the move cannot finish
 
-	for body, why := range map[string]string{
-		`{"topics":["a"]}`: "exactly one", `{"replicas":[0]}`: "topics", `{"topics":["a"],"replicas":[0,0]}`: "once",
-		`{"topics":["a"],"replicas":[7]}`: "not running", `{"topics":["a"],"replication_factor":3}`: "needs 3 replicas",
-		`{"topics":["a"],"away_from":[0,1]}`: "on 0 brokers",
-	} {
-		f.Post("/api/v1/moves", body).Want(400, why)
-	}
-	page := fmt.Sprintf("/moves/new?topics=a&to=away_from&value=%d", from)
-	plan := planOf(f.Get(page).Want(200, "1 move, 2.9 MiB to copy"))
-	f.Post("/api/v1/moves?plan="+plan, `{"topics":["a"],"replication_factor":2}`).Want(409)
-	f.Form(page, "plan", plan, "confirm", "move").Follow().Want(200, "Started 1 move.", "a-0")
-	f.Get(page).Want(409, "already moving")
-	var moves moveview.Moves
-	kafkatest.WaitFor(t, func() bool {
-		f.Get("/api/v1/moves").Want(200).JSON(&moves)
-		return moves.Automatic != nil && moves.Items[0].Total > moves.Items[0].Copied
-	})
-	f.want([]any{moves.Items[0].From, moves.Items[0].To}, fmt.Sprintf("[[%d] [%d]]", from, to))
-
-	// Otherwise the replicas from before the move could pass for those after its cancellation.
-	kafkatest.WaitFor(t, func() bool { return len(f.partitions("a", "").Items[0].Replicas) == 2 })
-	f.Do("DELETE", "/api/v1/moves?topics=", "").Want(400)
-	const cancel = "/moves/cancel?topics=a:0"
-	f.Form(cancel, "plan", plan, "confirm", "cancel").Want(409)
-	f.Form(cancel, "plan", planOf(f.Get(cancel)), "confirm", "cancel").Follow().Want(200, "Nothing is moving")
-	replicas := func(want ...int32) {
-		kafkatest.WaitFor(t, func() bool { return fmt.Sprint(f.partitions("a", "").Items[0].Replicas) == fmt.Sprint(want) })
-	}
-	replicas(from)
-
-	throttle("null")
-	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1KB"}`).Want(200)
-	awaitThrottle := func(list string, limited bool) {
-		kafkatest.WaitFor(t, func() bool {
-			rate := f.setting(fmt.Sprint("/brokers/", from), "leader.replication.throttled.rate")
-			return f.setting("/topics/a", "follower.replication.throttled.replicas") == list &&
-				(rate == "1000 dynamic_broker") == limited
+		for body, why := range map[string]string{
+			`{"topics":["a"]}`: "exactly one", `{"replicas":[0]}`: "topics", `{"topics":["a"],"replicas":[0,0]}`: "once",
+			`{"topics":["a"],"replicas":[7]}`: "not running", `{"topics":["a"],"replication_factor":3}`: "needs 3 replicas",
+			`{"topics":["a"],"away_from":[0,1]}`: "on 0 brokers",
+		} {
+			f.Post("/api/v1/moves", body).Want(400, why)
+		}
+		page := fmt.Sprintf("/moves/new?topics=a&to=away_from&value=%d", from)
+		plan := planOf(f.Get(page).Want(200, "1 move, 2.9 MiB to copy"))
+		f.Post("/api/v1/moves?plan="+plan, `{"topics":["a"],"replication_factor":2}`).Want(409)
+		f.Form(page, "plan", plan, "confirm", "move").Follow().Want(200, "Started 1 move.", "a-0")
+		f.Get(page).Want(409, "already moving")
+		var moves moveview.Moves
+		waittest.For(t, func() bool {
+			f.Get("/api/v1/moves").Want(200).JSON(&moves)
+			return moves.Automatic != nil && moves.Items[0].Total > moves.Items[0].Copied
 		})
-	}
-	awaitThrottle(fmt.Sprintf("0:%d topic", to), true)
-	f.Do("DELETE", "/api/v1/moves", "").Want(200)
-	awaitThrottle(" default", false)
-	kafkatest.WaitFor(t, func() bool { // until this broker knows of the cancellation
-		return f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1GB"}`).Status == 200 &&
-			len(f.partitions("a", "").Items[0].ISR) == 2
-	})
-	awaitThrottle(" default", false)
-	f.Get("/moves/new?topics=a&to=replication_factor&value=1&throttle=1MiB").Want(200, "at most 1")
-	f.want(f.setting("/topics/a", "leader.replication.throttled.replicas"), "* topic")
-	f.kafka.MustAlter(kmsg.ConfigResourceTypeTopic, "a", kafkatest.Set("min.insync.replicas", "2"))
-	kafkatest.WaitFor(t, func() bool { return f.setting("/topics/a", "min.insync.replicas") == "2 topic" })
-	f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":1}`).Want(400, "min.insync.replicas=2")
+		f.want([]any{moves.Items[0].From, moves.Items[0].To}, fmt.Sprintf("[[%d] [%d]]", from, to))
 
-	f.Get("/topics/a/grow?partitions=1").Want(400)
-	f.Get("/topics/a/grow?partitions=3").Want(200, "From 1 to 3 partitions")
-	f.want(f.partitions("a", "").Total, "1")
-	f.Form("/topics/a/grow?partitions=3").Follow().Want(200, "now has 3 partitions")
-	kafkatest.WaitFor(t, func() bool { return f.partitions("a", "").Total == 3 })
+		// Otherwise the replicas from before the move could pass for those after its cancellation.
+		waittest.For(t, func() bool { return len(f.partitions("a", "").Items[0].Replicas) == 2 })
+		f.Do("DELETE", "/api/v1/moves?topics=", "").Want(400)
+		const cancel = "/moves/cancel?topics=a:0"
+		f.Form(cancel, "plan", plan, "confirm", "cancel").Want(409)
+		f.Form(cancel, "plan", planOf(f.Get(cancel)), "confirm", "cancel").Follow().Want(200, "Nothing is moving")
+		replicas := func(want ...int32) {
+			waittest.For(t, func() bool { return fmt.Sprint(f.partitions("a", "").Items[0].Replicas) == fmt.Sprint(want) })
+		}
+		replicas(from)
+
+		throttle("null")
+		f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1KB"}`).Want(200)
+		awaitThrottle := func(list string, limited bool) {
+			waittest.For(t, func() bool {
+				rate := f.setting(fmt.Sprint("/brokers/", from), "leader.replication.throttled.rate")
+				return f.setting("/topics/a", "follower.replication.throttled.replicas") == list &&
+					(rate == "1000 dynamic_broker") == limited
+			})
+		}
+		awaitThrottle(fmt.Sprintf("0:%d topic", to), true)
+		f.Do("DELETE", "/api/v1/moves", "").Want(200)
+		awaitThrottle(" default", false)
+		waittest.For(t, func() bool { // until this broker knows of the cancellation
+			return f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":2,"throttle":"1GB"}`).Status == 200 &&
+				len(f.partitions("a", "").Items[0].ISR) == 2
+		})
+		awaitThrottle(" default", false)
+		f.Get("/moves/new?topics=a&to=replication_factor&value=1&throttle=1MiB").Want(200, "at most 1")
+		f.want(f.setting("/topics/a", "leader.replication.throttled.replicas"), "* topic")
+		f.kafka.MustAlter(kmsg.ConfigResourceTypeTopic, "a", kafkatest.Set("min.insync.replicas", "2"))
+		waittest.For(t, func() bool { return f.setting("/topics/a", "min.insync.replicas") == "2 topic" })
+		f.Post("/api/v1/moves", `{"topics":["a"],"replication_factor":1}`).Want(400, "min.insync.replicas=2")
+
+		f.Get("/topics/a/grow?partitions=1").Want(400)
+		f.Get("/topics/a/grow?partitions=3").Want(200, "From 1 to 3 partitions")
+		f.want(f.partitions("a", "").Total, "1")
+		f.Form("/topics/a/grow?partitions=3").Follow().Want(200, "now has 3 partitions")
+		waittest.For(t, func() bool { return f.partitions("a", "").Total == 3 })
+	})
 }

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/testkit/webtest"
 )
 
-func wantLocation(t *testing.T, r *webtest.Response, want string) {
+func wantLocation(t testing.TB, r *webtest.Response, want string) {
 	t.Helper()
 	if got := r.Header.Get("Location"); got != want {
 		t.Errorf("status %d leads to %q, want %q", r.Status, got, want)

@@ -21,9 +21,9 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 )
 
 // serve starts a second console for the broker of c, with the test's routes, and points c at it.
@@ -156,7 +156,7 @@ func TestStreamsAreLimitedAndEndAtShutdown(t *testing.T) {
 	c.Get("/api/stream").Want(503, "64 streams")
 	c.Get("/api/x").Want(200)
 	streams[0].Close()
-	kafkatest.WaitFor(t, func() bool { return c.Do("HEAD", "/api/stream", "").Status == 200 })
+	waittest.For(t, func() bool { return c.Do("HEAD", "/api/stream", "").Status == 200 })
 
 	if got, want := streams[1].Next(), (webtest.Event{Name: "hello", ID: "1", Data: `"line\nbreak"`}); got != want {
 		t.Errorf("got %v, want %v", got, want)

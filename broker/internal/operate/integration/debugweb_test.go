@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/operate/inspect/debugview"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestProfilesAreOffByDefault(t *testing.T) {
@@ -64,7 +64,7 @@ func TestProfilesAreLimitedAndEndWithTheirClient(t *testing.T) {
 		t.Errorf("the fifth request got %d", status)
 	}
 	leave()
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return runtime.SetMutexProfileFraction(-1) == 0 && console.Get("/debug/pprof/goroutine").Status == http.StatusOK
 	})
 }

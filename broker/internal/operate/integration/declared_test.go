@@ -19,14 +19,14 @@ import (
 	"gregor/broker/internal/operate/inspect/accessview"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 // declare replaces the file of declared state in a folder at once, and returns its path.
-func declare(t *testing.T, dir, text string) string {
+func declare(t testing.TB, dir, text string) string {
 	draft, path := filepath.Join(dir, "draft"), filepath.Join(dir, "state.yaml")
 	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("secret"), 0o600),
 		os.WriteFile(draft, []byte(text), 0o600), os.Rename(draft, path))
@@ -37,12 +37,12 @@ func unapplied(b *brokertest.Broker) []problem.Problem {
 	return brokertest.Part[*startstate.Applier](b).Problems()
 }
 
-func awaitApplied(t *testing.T, b *brokertest.Broker) {
+func awaitApplied(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
-	kafkatest.WaitFor(t, func() bool { return len(unapplied(b)) == 0 })
+	waittest.For(t, func() bool { return len(unapplied(b)) == 0 })
 }
 
-func wantUnapplied(t *testing.T, b *brokertest.Broker, text string) {
+func wantUnapplied(t testing.TB, b *brokertest.Broker, text string) {
 	t.Helper()
 	got := unapplied(b)
 	if len(got) != 1 || got[0].Kind != problem.StateNotApplied || got[0].Fails || !strings.Contains(got[0].Detail, text) {
@@ -61,9 +61,7 @@ func TestDeclaredStateCreatesFirstSuperUser(t *testing.T) {
 	if got := unapplied(b); len(got) > 0 || len(b.Topic("orders").Partitions()) != 3 {
 		t.Fatalf("the start has returned with %v", got)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.SASL(scram.Auth{User: "admin", Pass: "secret"}.AsSha512Mechanism()))
-	brokertest.Must(t, err)
-	defer client.Close()
+	client := brokertest.NewClient(t, kgo.SeedBrokers(b.Addr()), kgo.SASL(scram.Auth{User: "admin", Pass: "secret"}.AsSha512Mechanism()))
 	brokertest.Must(t, client.Ping(t.Context()))
 }
 
@@ -77,10 +75,8 @@ func TestDeclaredPasswordFollowsItsFile(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), settings...)
 	awaitLogin := func(password string) {
 		login := scram.Auth{User: "ann", Pass: password}.AsSha512Mechanism()
-		client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.SASL(login))
-		brokertest.Must(t, err)
-		defer client.Close()
-		kafkatest.WaitFor(t, func() bool { return client.Ping(t.Context()) == nil })
+		client := brokertest.NewClient(t, kgo.SeedBrokers(b.Addr()), kgo.SASL(login))
+		waittest.For(t, func() bool { return client.Ping(t.Context()) == nil })
 	}
 	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), nil, 0o600))
 	if _, err := b.TryReload(settings...); !errors.Is(err, broker.ErrSecretRejected) {
@@ -113,7 +109,7 @@ func TestRefusedStateStopsOnlyNewBroker(t *testing.T) {
 
 	b := brokertest.Start(t, data, "gregor.apply.file", file, "gregor.apply.topics", "old:2:1:compact",
 		listenerKey, anyPort)
-	if got := get(b.MetricsAddr(), "/health/ready"); !strings.HasPrefix(got, "200") || !strings.Contains(got, "declared") {
+	if got := get(t, b.MetricsAddr(), "/health/ready"); !strings.HasPrefix(got, "200") || !strings.Contains(got, "declared") {
 		t.Errorf("want a ready broker with a warning, got %s", got)
 	}
 	wantUnapplied(t, b, "state.yaml:3: ")
@@ -142,34 +138,35 @@ func TestStartWithholdsChangeThatDeletesRecords(t *testing.T) {
 }
 
 func TestSecuredNodesApplyTheSameState(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	const state = `
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		const state = `
 queues: [{name: mail}]
 schemas: [{subject: s, schema: '"int"'}, {subject: s, schema: '"long"'}]
 users: [{name: alice, password-file: secret}]
 acls: [{user: alice, producer: true, topic: mail}]
 quotas: [{user: alice, config: {producer_byte_rate: 1MiB}}]
 topics: [{name: orders, replication-factor: 3, partitions: %d, config: {cleanup.policy: compact}}]`
-	q := brokertest.StartQuorum(t, 3, append(brokertest.WithUsers("node"), "gregor.registry.listener", "127.0.0.1:0",
-		"authorizer.class.name", standardAuthorizer, "super.users", "User:node", "gregor.http.behind.tls.proxy", "true",
-		"gregor.apply.file", declare(t, dir, fmt.Sprintf(state, 1)))...)
-	for _, b := range q.Brokers {
-		awaitApplied(t, b)
-	}
+		q := brokertest.StartCluster(t, 3, append(brokertest.WithUsers("node"), "gregor.registry.listener", "127.0.0.1:0",
+			"authorizer.class.name", standardAuthorizer, "super.users", "User:node", "gregor.http.behind.tls.proxy", "true",
+			"gregor.apply.file", declare(t, dir, fmt.Sprintf(state, 1)))...)
+		for _, b := range q.Brokers {
+			awaitApplied(t, b)
+		}
 
-	stranger := brokertest.Part[*relay.Registry](q.Brokers[0]).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
-	if _, err := relay.Ask(t.Context(), stranger, 0, protocol.CompareCredentials, nil); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		t.Errorf("a user without rights compares passwords: %v", err)
-	}
+		stranger := brokertest.Part[*relay.Registry](q.Brokers[0]).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		if _, err := relay.Ask(t.Context(), stranger, 0, protocol.CompareCredentials, nil); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			t.Errorf("a user without rights compares passwords: %v", err)
+		}
 
-	// The first node of a rolling restart applies a new file, although the controller was started with the old one.
-	declare(t, dir, fmt.Sprintf(state, 2))
-	first := (q.Controller().NodeID() + 1) % 3
-	q.Brokers[first].Stop()
-	q.Start(first)
-	awaitApplied(t, q.Brokers[first])
-	kafkatest.WaitFor(t, func() bool { return len(q.Controller().Topic("orders").Partitions()) == 2 })
+		// The first node of a rolling restart applies a new file, although the controller was started with the old one.
+		declare(t, dir, fmt.Sprintf(state, 2))
+		first := (q.Controller().NodeID() + 1) % 3
+		q.Brokers[first].Stop()
+		q.Start(first)
+		awaitApplied(t, q.Brokers[first])
+		waittest.For(t, func() bool { return len(q.Controller().Topic("orders").Partitions()) == 2 })
+	})
 }
 
 func TestStateThatNeedsMoreBrokersLetsTheFirstBecomeReady(t *testing.T) {
@@ -182,7 +179,7 @@ func TestStateThatNeedsMoreBrokersLetsTheFirstBecomeReady(t *testing.T) {
 		return c
 	})
 	first.MustStart()
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(unapplied(first)[0].Detail, "INVALID_REPLICATION_FACTOR") })
+	waittest.For(t, func() bool { return strings.Contains(unapplied(first)[0].Detail, "INVALID_REPLICATION_FACTOR") })
 	wantUnapplied(t, first, "")
 	brokertest.NewMember(t, zooKeeper.Session(), broker.Config{}, t.TempDir(), "broker.id", "1").MustStart()
 	awaitApplied(t, first)

@@ -27,6 +27,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 var extraGroups = flag.Int("extra-groups", 5, "stuck groups beyond MaxTroubled")
@@ -37,7 +38,7 @@ type groupExplainer struct {
 	ahead atomic.Int64
 }
 
-func startGroupExplainer(t *testing.T, settings ...string) *groupExplainer {
+func startGroupExplainer(t testing.TB, settings ...string) *groupExplainer {
 	f := new(groupExplainer)
 	now := func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	f.Broker = brokertest.New(t, broker.Config{Now: now}, t.TempDir(), kafkatest.QuickGroups(settings...)...)
@@ -60,7 +61,7 @@ func await(b *brokertest.Broker, id string, texts ...string) (e groupexplain.Exp
 			b.T.Logf("want %q, got %q, %v", texts, e.Summary, err)
 		}
 	}()
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		e, err = groupexplain.Explain(b.T.Context(), callerOn(b, "admin"), id)
 		matches = err == nil
 		for _, text := range texts {
@@ -72,10 +73,9 @@ func await(b *brokertest.Broker, id string, texts ...string) (e groupexplain.Exp
 }
 
 func (f *groupExplainer) consumer(id string, opts ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append([]kgo.Opt{
+	client := brokertest.NewClient(f.T, append([]kgo.Opt{
 		kgo.SeedBrokers(f.Addr()), kgo.ClientID(id), kgo.ConsumeTopics("t"), kgo.FetchMaxWait(50 * time.Millisecond),
 	}, opts...)...)
-	brokertest.Must(f.T, err)
 	f.T.Cleanup(client.CloseAllowingRebalance)
 	return client
 }
@@ -124,7 +124,7 @@ func TestShareGroup(t *testing.T) {
 	member := f.consumer("worker", kgo.ShareGroup("g"))
 	await(f.Broker, "g", "ended with 1 member")
 	kafkatest.Do[*kmsg.CreatePartitionsResponse](c, 3, kafkatest.CreatePartitionsRequest("t", 3))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return strings.Contains(fmt.Sprint(await(f.Broker, "g")), `Topic "t" grew to 3 partitions`)
 	})
 	member.Close()
@@ -148,7 +148,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 		kafkatest.WantCode(t, name, producer.Write(12, name, 0, "v"), nil)
 		if name != "held" {
 			kafkatest.WantCode(t, name, producer.End(name == "committed"), nil)
-			kafkatest.WaitFor(t, func() bool { return f.LastStable(name, 0) == 2 })
+			waittest.For(t, func() bool { return f.LastStable(name, 0) == 2 })
 		}
 	}
 	if since := await(f.Broker, "idle").KnownSince; since.Before(began.Truncate(time.Millisecond)) {
@@ -167,7 +167,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 		t.Errorf("got %+v, %v", troubled, err)
 	}
 
-	kafkatest.WaitFor(t, func() bool { // on a busy machine, the list may run out of time
+	waittest.For(t, func() bool { // on a busy machine, the list may run out of time
 		list, err := groupview.List(t.Context(), callerOn(f.Broker, "admin"), groupview.Query{})
 		verdicts := ""
 		for _, g := range list.Items {
@@ -226,36 +226,38 @@ func TestGroupExplanationRights(t *testing.T) {
 }
 
 func TestGroupExplanationInCluster(t *testing.T) {
-	const id = "g\xff"
-	cluster := brokertest.StartCluster(t, 2, kafkatest.QuickGroups("offsets.topic.replication.factor", "1")...)
-	var node int32
-	kafkatest.WaitFor(t, func() bool {
-		found, _, code := cluster.Brokers[0].Dial().Coordinator(4, 0, id)
-		node = found
-		return code == 0
-	})
-	coordinator, other := cluster.Brokers[node], cluster.Brokers[1-node]
-	cluster.CreateTopic("t", []int32{1 - node})
-	cluster.WaitForISR("t", 0, 1-node)
-	produceTo(other.Dial(), "t", 0)
-	c := coordinator.Dial()
-	kafkatest.WaitFor(t, func() bool { return c.CommitOffset(id, "t", 0) == 0 })
-	e := await(other, id, "it keeps up", "Its lag is 1 record")
-	if e.Coordinator != node || e.Consumers[0].ProduceRate == nil {
-		t.Errorf("got %+v", e)
-	}
-	_, err := groupexplain.Explain(t.Context(), callerOn(other, "admin"), "missing")
-	if !errors.Is(err, kerr.GroupIDNotFound) {
-		t.Errorf("a missing group gives %v", err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		const id = "g\xff"
+		cluster := brokertest.NewCluster(t, 2, kafkatest.QuickGroups("offsets.topic.replication.factor", "1")...).OnZooKeeper().StartAll()
+		var node int32
+		waittest.For(t, func() bool {
+			found, _, code := cluster.Brokers[0].Dial().Coordinator(4, 0, id)
+			node = found
+			return code == 0
+		})
+		coordinator, other := cluster.Brokers[node], cluster.Brokers[1-node]
+		cluster.CreateTopic("t", []int32{1 - node})
+		cluster.WaitForISR("t", 0, 1-node)
+		produceTo(other.Dial(), "t", 0)
+		c := coordinator.Dial()
+		waittest.For(t, func() bool { return c.CommitOffset(id, "t", 0) == 0 })
+		e := await(other, id, "it keeps up", "Its lag is 1 record")
+		if e.Coordinator != node || e.Consumers[0].ProduceRate == nil {
+			t.Errorf("got %+v", e)
+		}
+		_, err := groupexplain.Explain(t.Context(), callerOn(other, "admin"), "missing")
+		if !errors.Is(err, kerr.GroupIDNotFound) {
+			t.Errorf("a missing group gives %v", err)
+		}
 
-	other.Kill()
-	e = await(coordinator, id, "not known yet: the lag in t-0 cannot be measured")
-	named := len(e.Silent) == 1 && e.Silent[0].Broker == 1-node
-	offline := coordinator.Partition("t", 0).Leadership().Leader == replica.NoLeader // the controller may be quicker
-	if e.Consumers[0].Lag != nil || !named && !offline {
-		t.Errorf("got %+v", e)
-	}
+		other.Kill()
+		e = await(coordinator, id, "not known yet: the lag in t-0 cannot be measured")
+		named := len(e.Silent) == 1 && e.Silent[0].Broker == 1-node
+		offline := coordinator.Partition("t", 0).Leadership().Leader == replica.NoLeader // the controller may be quicker
+		if e.Consumers[0].Lag != nil || !named && !offline {
+			t.Errorf("got %+v", e)
+		}
+	})
 }
 
 func TestSearchForTroubleAmongManyGroups(t *testing.T) {
@@ -270,7 +272,7 @@ func TestSearchForTroubleAmongManyGroups(t *testing.T) {
 		kafkatest.WantCode(t, "commit", c.CommitOffset(fmt.Sprint("g", i), "t", 0), nil)
 	}
 	f.ahead.Store(int64(time.Hour))
-	kafkatest.WaitFor(t, func() bool { // on a busy machine, the search may run out of time
+	waittest.For(t, func() bool { // on a busy machine, the search may run out of time
 		began := time.Now()
 		troubled, _, err := groupexplain.Troubled(t.Context(), callerOn(f.Broker, "admin"))
 		t.Logf("searching %d groups took %v", n, time.Since(began))

@@ -126,19 +126,20 @@ func TestResetCreatesTheFirstGroup(t *testing.T) {
 
 // The coordinator may hear of the new __consumer_offsets after the broker that sends it the offsets.
 func TestResetCreatesTheFirstGroupOfACluster(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 3, webtest.Settings(quick("offsets.topic.num.partitions", "3")...)...)
-	cluster.CreateTopic("t", []int32{0})
-	f := groupPages{Client: webtest.For(cluster.Brokers[0])}
-	var resetting sync.WaitGroup
-	for _, id := range []string{"a", "b", "c"} {
-		resetting.Go(func() {
-			if r := f.reset(id, `{"to":"latest","topics":["t"]}`); !strings.Contains(r.Body, `"new_offset":"0"`) {
-				t.Errorf("group %s: %s", id, r.Body)
-			}
-		})
-	}
-	resetting.Wait()
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.StartCluster(t, 3, webtest.Settings(quick("offsets.topic.num.partitions", "3")...)...)
+		cluster.CreateTopic("t", []int32{0})
+		f := groupPages{Client: webtest.For(cluster.Brokers[0])}
+		var resetting sync.WaitGroup
+		for _, id := range []string{"a", "b", "c"} {
+			resetting.Go(func() {
+				if r := f.reset(id, `{"to":"latest","topics":["t"]}`); !strings.Contains(r.Body, `"new_offset":"0"`) {
+					t.Errorf("group %s: %s", id, r.Body)
+				}
+			})
+		}
+		resetting.Wait()
+	})
 }
 
 var planForm = regexp.MustCompile(

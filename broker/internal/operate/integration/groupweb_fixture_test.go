@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -96,7 +97,7 @@ func (f groupPages) await(get func() string, want string) {
 	f.T.Helper()
 	var got string
 	defer func() { f.want(got, want) }() // also after a timeout, to show the difference
-	kafkatest.WaitFor(f.T, func() bool {
+	waittest.For(f.T, func() bool {
 		got = get()
 		return got == want
 	})

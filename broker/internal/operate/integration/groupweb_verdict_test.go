@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // verdicts returns the groups of a list as "id=verdict".
@@ -58,7 +59,7 @@ func TestVerdictsInListsAndWarnings(t *testing.T) {
 	f.await(func() string { return kinds(stats(f.Client)) }, "group_stuck group_gone group_slow")
 	shows := func(path, text string) (body string) {
 		t.Helper()
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			body = f.Get(path).Want(200).Body
 			return strings.Contains(body, text)
 		})

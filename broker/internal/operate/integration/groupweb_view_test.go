@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -67,7 +68,7 @@ func TestMarkersAreNoLag(t *testing.T) {
 	p := f.kafka.InitTxn("p", true)
 	f.ok(p.Write(12, "u", 0, "v"))
 	f.ok(p.End(true))
-	kafkatest.WaitFor(t, func() bool { return f.Broker.LastStable("u", 0) == 2 })
+	waittest.For(t, func() bool { return f.Broker.LastStable("u", 0) == 2 })
 	f.commit("a", "u", 1)
 	f.commit("b", "t", 9)
 	f.await(func() string { return f.lags("sort=-lag&limit=1") }, "b=1 a=0")
@@ -78,7 +79,7 @@ func TestGroupOfEachType(t *testing.T) {
 	f.commit("classic", "t", 3, 4)
 	member := f.join("classic", "t", "missing")
 	f.commit("modern", "t", 8)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		a := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](f.kafka, 1, &kmsg.ConsumerGroupHeartbeatRequest{
 			Group: "modern", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"t"},
 			Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
@@ -86,7 +87,7 @@ func TestGroupOfEachType(t *testing.T) {
 		return a != nil && len(a.Topics) > 0
 	})
 	f.reset("shared", `{"offset":2,"topics":["t"],"share":true}`).Want(200)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		a := kafkatest.Do[*kmsg.ShareGroupHeartbeatResponse](f.kafka, 1, &kmsg.ShareGroupHeartbeatRequest{
 			GroupID: "shared", MemberID: "s", SubscribedTopicNames: []string{"t"},
 		}).Assignment
@@ -122,44 +123,45 @@ var groupLink = regexp.MustCompile(`<th scope="row"><a href="(/groups/[^"]*)"`)
 
 // The requests go to a broker that is not the coordinator, so the ids also travel between brokers.
 func TestEveryIDIsReachable(t *testing.T) {
-	t.Parallel()
-	f, _ := startCluster(t)
-	ids := []string{
-		"", ".", "..", "/", "a/b", "a/reset", "%", "%2F", "~", "~.", "?#", " x ", "line\nbreak", "\xff\xfe", "\u202eevil",
-		`<script>alert(1)</script>`, strings.Repeat("\xff", 32000),
-	}
-	for _, id := range ids {
-		f.commit(id, "t", 1)
-	}
-	links := groupLink.FindAllStringSubmatch(f.Get("/groups").Want(200).Without("<script>alert", "\u202e").Body, -1)
-	f.want(fmt.Sprint(len(links)), fmt.Sprint(len(ids)))
-	for _, link := range links {
-		f.Get(html.UnescapeString(link[1])).Want(200, "Reset offsets").Without("<script>alert", "\u202e")
-	}
-	for after, n := "", 1; n <= len(ids); n++ {
-		var page struct {
-			Items []struct{ Path string }
-			Next  string
+	brokertest.Run(t, func(t testing.TB) {
+		f, _ := startCluster(t)
+		ids := []string{
+			"", ".", "..", "/", "a/b", "a/reset", "%", "%2F", "~", "~.", "?#", " x ", "line\nbreak", "\xff\xfe", "\u202eevil",
+			`<script>alert(1)</script>`, strings.Repeat("\xff", 32000),
 		}
-		f.Get("/api/v1/groups?limit=1&after=" + after).Want(200).JSON(&page)
-		path := page.Items[0].Path
-		f.Post(path+"/reset", `{"shift":1}`).Want(200, `"new_offset":"2"`)
-		f.Do(http.MethodDelete, path, "").Want(204)
-		after = page.Next
-	}
-	f.want(f.lags(""), "")
+		for _, id := range ids {
+			f.commit(id, "t", 1)
+		}
+		links := groupLink.FindAllStringSubmatch(f.Get("/groups").Want(200).Without("<script>alert", "\u202e").Body, -1)
+		f.want(fmt.Sprint(len(links)), fmt.Sprint(len(ids)))
+		for _, link := range links {
+			f.Get(html.UnescapeString(link[1])).Want(200, "Reset offsets").Without("<script>alert", "\u202e")
+		}
+		for after, n := "", 1; n <= len(ids); n++ {
+			var page struct {
+				Items []struct{ Path string }
+				Next  string
+			}
+			f.Get("/api/v1/groups?limit=1&after=" + after).Want(200).JSON(&page)
+			path := page.Items[0].Path
+			f.Post(path+"/reset", `{"shift":1}`).Want(200, `"new_offset":"2"`)
+			f.Do(http.MethodDelete, path, "").Want(204)
+			after = page.Next
+		}
+		f.want(f.lags(""), "")
+	})
 }
 
 // startCluster starts two brokers. The console is that of broker 0, which leads the topic "t" with 10 records. The
 // Kafka client talks to broker 1, which coordinates all groups.
-func startCluster(t *testing.T) (groupPages, *brokertest.Cluster) {
-	cluster := brokertest.StartCluster(t, 2, webtest.Settings(quick()...)...)
+func startCluster(t testing.TB) (groupPages, *brokertest.Cluster) {
+	cluster := brokertest.NewCluster(t, 2, webtest.Settings(quick()...)...).OnZooKeeper().StartAll()
 	cluster.CreateTopic(replica.OffsetsTopic, []int32{1})
 	cluster.CreateTopic("t", []int32{0})
 	f := groupPages{webtest.For(cluster.Brokers[0]), cluster.Brokers[0].Dial()}
 	f.write("t", 0, 10)
 	for _, b := range cluster.Brokers {
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			_, _, code := b.Dial().Coordinator(4, 0, "g")
 			return code == 0 && b.Topic("t") != nil && b.Partition("t", 0).Leadership().Leader == 0
 		})
@@ -170,43 +172,45 @@ func startCluster(t *testing.T) (groupPages, *brokertest.Cluster) {
 }
 
 func TestMissingBrokersAreNamed(t *testing.T) {
-	t.Parallel()
-	f, cluster := startCluster(t)
-	f.commit("g", "t", 4)
-	f.await(func() string { return f.lags("sort=-lag") }, "g=6")
+	brokertest.Run(t, func(t testing.TB) {
+		f, cluster := startCluster(t)
+		f.commit("g", "t", 4)
+		f.await(func() string { return f.lags("sort=-lag") }, "g=6")
 
-	// Broker 7 is registered but does not answer. The coordinator takes it for the leader.
-	cluster.Brokers[0].Change(brokertest.UnreachableBroker(7))
-	kafkatest.WaitFor(t, func() bool { return len(f.listing("").Silent) == 1 })
-	cluster.Brokers[1].SetLeader("t", 0, 7, 5)
-	l, d := f.listing(""), f.detail("g")
-	f.want(fmt.Sprint(l.Silent[0].Broker, d.Silent[0].Broker, l.Items[0].Unmeasured, " ", f.offsets("g")),
-		"7 7 1 t-0@4+-")
-	f.Get("/groups").Want(200, "Broker 7 did not answer", "incomplete")
-	f.Get("/groups/g").Want(200, "Broker 7 did not answer")
+		// Broker 7 is registered but does not answer. The coordinator takes it for the leader.
+		cluster.Brokers[0].Change(brokertest.UnreachableBroker(7))
+		waittest.For(t, func() bool { return len(f.listing("").Silent) == 1 })
+		cluster.Brokers[1].SetLeader("t", 0, 7, 5)
+		l, d := f.listing(""), f.detail("g")
+		f.want(fmt.Sprint(l.Silent[0].Broker, d.Silent[0].Broker, l.Items[0].Unmeasured, " ", f.offsets("g")),
+			"7 7 1 t-0@4+-")
+		f.Get("/groups").Want(200, "Broker 7 did not answer", "incomplete")
+		f.Get("/groups/g").Want(200, "Broker 7 did not answer")
 
-	cluster.Brokers[1].Kill()
-	f.await(func() string { return fmt.Sprint(f.listing("").Unavailable) }, "[{-1 "+groupview.NoLeader+" [0]}]")
-	f.Get("/groups").Want(200, "No live broker leads").Without("No groups yet")
-	f.Get("/api/v1/groups/g").Want(503)
+		cluster.Brokers[1].Kill()
+		f.await(func() string { return fmt.Sprint(f.listing("").Unavailable) }, "[{-1 "+groupview.NoLeader+" [0]}]")
+		f.Get("/groups").Want(200, "No live broker leads").Without("No groups yet")
+		f.Get("/api/v1/groups/g").Want(503)
+	})
 }
 
 func TestHangingCoordinatorIsNamed(t *testing.T) {
-	t.Parallel()
-	f, cluster := startCluster(t)
-	f.commit("g", "t", 4)
-	locked, release := make(chan struct{}), make(chan struct{})
-	defer close(release)
-	go brokertest.Part[*groupcoord.Coordinator](cluster.Brokers[1]).View("g", func(groupcoord.View) {
-		close(locked)
-		<-release
+	brokertest.Run(t, func(t testing.TB) {
+		f, cluster := startCluster(t)
+		f.commit("g", "t", 4)
+		locked, release := make(chan struct{}), make(chan struct{})
+		defer close(release)
+		go brokertest.Part[*groupcoord.Coordinator](cluster.Brokers[1]).View("g", func(groupcoord.View) {
+			close(locked)
+			<-release
+		})
+		<-locked
+		began := time.Now()
+		f.Get("/groups/g").Want(503, "broker 1 did not answer")
+		if took := time.Since(began); took > 10*relay.GatherTimeout {
+			t.Errorf("the page has waited %v, until the request ran out of time", took)
+		}
 	})
-	<-locked
-	began := time.Now()
-	f.Get("/groups/g").Want(503, "broker 1 did not answer")
-	if took := time.Since(began); took > 10*relay.GatherTimeout {
-		t.Errorf("the page has waited %v, until the request ran out of time", took)
-	}
 }
 
 func TestLoadingCoordinatorIsNamed(t *testing.T) {

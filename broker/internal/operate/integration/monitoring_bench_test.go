@@ -70,10 +70,10 @@ func BenchmarkScrape(b *testing.B) {
 				addLaggingTopic(b, client, fmt.Sprint("t", n), 1000)
 			}
 			began := time.Now()
-			get(server.MetricsAddr(), "/metrics") // reads a batch header of every partition
+			get(b, server.MetricsAddr(), "/metrics") // reads a batch header of every partition
 			first := time.Since(began)
 			for b.Loop() {
-				if n := strings.Count(get(server.MetricsAddr(), "/metrics"), "gregor_group_lag{"); n != int(partitions) {
+				if n := strings.Count(get(b, server.MetricsAddr(), "/metrics"), "gregor_group_lag{"); n != int(partitions) {
 					b.Fatalf("%d lags", n)
 				}
 			}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -15,7 +16,7 @@ func TestCommitLogMetrics(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("a", 1)
 	var got map[string]float64
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 		got = scrape(t, b)
 		return got["gregor_commit_log_writes_total"] > 0

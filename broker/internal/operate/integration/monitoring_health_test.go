@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,8 +16,8 @@ import (
 	"gregor/log/vfs/faultfs"
 )
 
-func get(addr, path string) string {
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: kafkatest.Timeout}
+func get(t testing.TB, addr, path string) string {
+	client := kafkatest.HTTPClient(t)
 	resp, err := client.Get("http://" + addr + path)
 	if err != nil {
 		return err.Error()
@@ -31,13 +30,13 @@ func get(addr, path string) string {
 	return fmt.Sprintf("%d %s", resp.StatusCode, body)
 }
 
-func expectHealth(t *testing.T, addr, ready string) {
+func expectHealth(t testing.TB, addr, ready string) {
 	t.Helper()
 	for path, want := range map[string]string{
 		"/health/live": "200 live", "/health/ready": ready, "/metrics": "200 #",
 		"/health/replicated": strings.Replace(ready, "200 ready", "200 replicated", 1),
 	} {
-		if got := get(addr, path); !strings.HasPrefix(got, want) {
+		if got := get(t, addr, path); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q, want %q", path, got, want)
 		}
 	}

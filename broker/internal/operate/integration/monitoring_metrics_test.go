@@ -15,18 +15,19 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 const listenerKey, anyPort = "gregor.metrics.listener", "127.0.0.1:0"
 
-func twoRecords(t *testing.T) []byte {
+func twoRecords(t testing.TB) []byte {
 	r := kafkatest.NewRecord("k", "v", kafkatest.NowMillis()-60_000)
 	return kafkatest.ProducerBatch(t, batch.None, 1, 0, 0, r, r)
 }
 
 // startBusy starts a broker whose topic "a" has two records, of which group "g" has read one.
-func startBusy(t *testing.T, c broker.Config, settings ...string) (*brokertest.Broker, *kafkatest.Client) {
+func startBusy(t testing.TB, c broker.Config, settings ...string) (*brokertest.Broker, *kafkatest.Client) {
 	t.Helper()
 	b := brokertest.New(t, c, t.TempDir(), kafkatest.QuickGroups(append(settings, listenerKey, anyPort)...)...)
 	client := b.MustStart().Dial()
@@ -41,7 +42,7 @@ func startBusy(t *testing.T, c broker.Config, settings ...string) (*brokertest.B
 }
 
 // scrape returns the value of each series. It checks that each is unique and follows the TYPE of its family.
-func scrape(t *testing.T, b *brokertest.Broker) map[string]float64 {
+func scrape(t testing.TB, b *brokertest.Broker) map[string]float64 {
 	t.Helper()
 	values, family := map[string]float64{}, "?"
 	for line := range strings.Lines(b.Scrape()) {
@@ -61,7 +62,7 @@ func scrape(t *testing.T, b *brokertest.Broker) map[string]float64 {
 	return values
 }
 
-func expect(t *testing.T, got, want map[string]float64) {
+func expect(t testing.TB, got, want map[string]float64) {
 	t.Helper()
 	for series, value := range want {
 		if v, ok := got[series]; !ok || v != value {
@@ -116,7 +117,7 @@ func TestMetrics(t *testing.T) {
 	unacknowledged := kafkatest.ProduceRequest("a", 0, 0, records)
 	unacknowledged.SetVersion(9)
 	c.Send(unacknowledged)
-	kafkatest.WaitFor(t, func() bool { return scrape(t, b)[`gregor_request_duration_seconds_count{api="Produce"}`] == 4 })
+	waittest.For(t, func() bool { return scrape(t, b)[`gregor_request_duration_seconds_count{api="Produce"}`] == 4 })
 }
 
 func TestGroupMetrics(t *testing.T) {
@@ -180,47 +181,49 @@ func TestSeriesLimit(t *testing.T) {
 }
 
 func TestDocsMatchMetrics(t *testing.T) {
-	b, c := startBusy(t, broker.Config{})
-	c.Fetch("a", 0, 99, 0)
-	raise(b).Set([]problem.Problem{{Kind: problem.Maintenance}})
-	text := b.Scrape()
-	leader := brokertest.StartReplicated(t, broker.Config{}, listenerKey, anyPort)
-	leader.Claim(0, 1)
-	text += leader.Scrape()
-	q := brokertest.StartQuorum(t, 3, listenerKey, anyPort)
-	kafkatest.WaitFor(t, func() bool {
-		text += quorumLeader(t, q).Scrape()
-		return strings.Contains(text, "\ngregor_quorum_member_up{")
+	brokertest.Run(t, func(t testing.TB) {
+		b, c := startBusy(t, broker.Config{})
+		c.Fetch("a", 0, 99, 0)
+		raise(b).Set([]problem.Problem{{Kind: problem.Maintenance}})
+		text := b.Scrape()
+		leader := brokertest.StartReplicated(t, broker.Config{}, listenerKey, anyPort)
+		leader.Claim(0, 1)
+		text += leader.Scrape()
+		q := brokertest.StartCluster(t, 3, listenerKey, anyPort)
+		waittest.For(t, func() bool {
+			text += quorumLeader(t, q).Scrape()
+			return strings.Contains(text, "\ngregor_quorum_member_up{")
+		})
+		read := func(name string) string {
+			content, err := os.ReadFile("../../../../docs/operations/" + name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(content)
+		}
+		metric := regexp.MustCompile(`\b(gregor|process)_\w+`)
+		label := regexp.MustCompile(`(?:\$labels\.|\{\{)(\w+)`)
+		for _, file := range []string{"monitoring/alerts.yml", "monitoring/dashboard.json"} {
+			for _, name := range metric.FindAllString(read(file), -1) {
+				if runtime.GOOS != "linux" && strings.HasPrefix(name, "process_") {
+					continue
+				}
+				if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
+					t.Errorf("%s uses the unknown metric %s", file, name)
+				}
+			}
+			for _, m := range label.FindAllStringSubmatch(read(file), -1) {
+				if m[1] != "instance" && !strings.Contains(text, m[1]+`="`) {
+					t.Errorf("%s uses the unknown label %s", file, m[1])
+				}
+			}
+		}
+		checkReference(t, read("../reference/metrics.md"), text)
 	})
-	read := func(name string) string {
-		content, err := os.ReadFile("../../../../docs/operations/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(content)
-	}
-	metric := regexp.MustCompile(`\b(gregor|process)_\w+`)
-	label := regexp.MustCompile(`(?:\$labels\.|\{\{)(\w+)`)
-	for _, file := range []string{"monitoring/alerts.yml", "monitoring/dashboard.json"} {
-		for _, name := range metric.FindAllString(read(file), -1) {
-			if runtime.GOOS != "linux" && strings.HasPrefix(name, "process_") {
-				continue
-			}
-			if !strings.Contains(text, "\n"+name+" ") && !strings.Contains(text, "\n"+name+"{") {
-				t.Errorf("%s uses the unknown metric %s", file, name)
-			}
-		}
-		for _, m := range label.FindAllStringSubmatch(read(file), -1) {
-			if m[1] != "instance" && !strings.Contains(text, m[1]+`="`) {
-				t.Errorf("%s uses the unknown label %s", file, m[1])
-			}
-		}
-	}
-	checkReference(t, read("../reference/metrics.md"), text)
 }
 
 // checkReference requires a row with the right labels for each series of a scrape.
-func checkReference(t *testing.T, page, scraped string) {
+func checkReference(t testing.TB, page, scraped string) {
 	rows := map[string]string{}
 	row := regexp.MustCompile(`(?m)^\| (gregor_\w+) \| (\w+) \| (.*?) \|`)
 	for _, m := range row.FindAllStringSubmatch(strings.ReplaceAll(page, "`", ""), -1) {

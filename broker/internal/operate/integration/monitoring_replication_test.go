@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/logapi/tierlog"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -42,47 +43,51 @@ func TestReplicaLag(t *testing.T) {
 }
 
 func TestMetricsOfAFailover(t *testing.T) {
-	c := brokertest.StartCluster(t, 2, listenerKey, anyPort)
-	c.CreateTopic("a", []int32{1, 0})
-	c.Brokers[1].Dial().Produce("a", 0, twoRecords(t))
-	got := scrape(t, c.Brokers[0])
-	expect(t, got, map[string]float64{"gregor_partitions_led": 0, "gregor_partitions_offline": 0, "gregor_ready": 1})
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, listenerKey, anyPort).OnZooKeeper().StartAll()
+		c.CreateTopic("a", []int32{1, 0})
+		c.Brokers[1].Dial().Produce("a", 0, twoRecords(t))
+		got := scrape(t, c.Brokers[0])
+		expect(t, got, map[string]float64{"gregor_partitions_led": 0, "gregor_partitions_offline": 0, "gregor_ready": 1})
 
-	c.Brokers[1].Kill()
-	survivor := c.WaitForISR("a", 0, 0)
-	expect(t, scrape(t, survivor), map[string]float64{
-		"gregor_partitions_under_replicated": 1, "gregor_follower_fetched_bytes_total": float64(len(twoRecords(t))),
-		"gregor_leader_elections_total":         got["gregor_leader_elections_total"] + 1,
-		"gregor_unclean_leader_elections_total": 0,
+		c.Brokers[1].Kill()
+		survivor := c.WaitForISR("a", 0, 0)
+		expect(t, scrape(t, survivor), map[string]float64{
+			"gregor_partitions_under_replicated": 1, "gregor_follower_fetched_bytes_total": float64(len(twoRecords(t))),
+			"gregor_leader_elections_total":         got["gregor_leader_elections_total"] + 1,
+			"gregor_unclean_leader_elections_total": 0,
+		})
+		c.Start(1)
+		waittest.For(t, func() bool { return scrape(t, survivor)["gregor_isr_expands_total"] == 1 })
 	})
-	c.Start(1, broker.Config{})
-	kafkatest.WaitFor(t, func() bool { return scrape(t, survivor)["gregor_isr_expands_total"] == 1 })
 }
 
 // A follower learns the high watermark late, so the group's coordinator must not trust its own replica.
 func TestGroupLagOnAFollower(t *testing.T) {
-	c := brokertest.NewCluster(t, 2, kafkatest.QuickGroups(listenerKey, anyPort, "replica.fetch.wait.max.ms", "60000")...)
-	coordinator := c.Start(0, broker.Config{})
-	client := coordinator.Dial()
-	client.FindCoordinator("g")
-	coordinator.AwaitCoordinators()
-	leader := c.Start(1, broker.Config{})
-	c.CreateTopic("a", []int32{1, 0})
-	record := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
-	leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record, record, record))
-	kafkatest.WantCode(t, "commit", client.CommitOffset("g", "a", 1), nil)
-	const lag = `gregor_group_lag{group="g",topic="a",partition="0"}`
-	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 2 })
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, kafkatest.QuickGroups(listenerKey, anyPort, "replica.fetch.wait.max.ms", "60000")...).OnZooKeeper()
+		coordinator := c.StartWith(0, broker.Config{})
+		client := coordinator.Dial()
+		client.FindCoordinator("g")
+		coordinator.AwaitCoordinators()
+		leader := c.StartWith(1, broker.Config{})
+		c.CreateTopic("a", []int32{1, 0})
+		record := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
+		leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record, record, record))
+		kafkatest.WantCode(t, "commit", client.CommitOffset("g", "a", 1), nil)
+		const lag = `gregor_group_lag{group="g",topic="a",partition="0"}`
+		waittest.For(t, func() bool { return scrape(t, coordinator)[lag] == 2 })
 
-	// Skipped offsets are no lag, whether the leader reports them or the former follower finds them in its own log.
-	p := leader.Partition("a", 0)
-	_, err := p.Log.AppendSet(p.LeaderEpoch(), func(end int64) ([]byte, error) {
-		return tierlog.Filler(end, end+tierlog.MinSkipped-1, 0), nil
+		// Skipped offsets are no lag, whether the leader reports them or the former follower finds them in its own log.
+		p := leader.Partition("a", 0)
+		_, err := p.Log.AppendSet(p.LeaderEpoch(), func(end int64) ([]byte, error) {
+			return tierlog.Filler(end, end+tierlog.MinSkipped-1, 0), nil
+		})
+		brokertest.Must(t, err)
+		leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record))
+		waittest.For(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
+		leader.Kill()
+		c.WaitForISR("a", 0, 0)
+		waittest.For(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
 	})
-	brokertest.Must(t, err)
-	leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record))
-	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
-	leader.Kill()
-	c.WaitForISR("a", 0, 0)
-	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 3 })
 }

@@ -23,6 +23,7 @@ import (
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -44,7 +45,7 @@ func (c *clock) sample(after time.Duration, brokers ...*brokertest.Broker) {
 	}
 }
 
-func startOverview(t *testing.T, config broker.Config, settings ...string) *brokertest.Broker {
+func startOverview(t testing.TB, config broker.Config, settings ...string) *brokertest.Broker {
 	return brokertest.New(t, config, t.TempDir(), kafkatest.QuickGroups(settings...)...).MustStart()
 }
 
@@ -178,7 +179,7 @@ func TestWarningsOfGroups(t *testing.T) {
 	b.AwaitCoordinators()
 	await := func(want string) {
 		t.Helper()
-		kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
+		waittest.For(t, func() bool { return kinds(stats(c)) == want })
 	}
 	await("group_slow") // the records are old, and the offset has only just moved
 
@@ -195,7 +196,7 @@ func TestWarningsOfGroups(t *testing.T) {
 	clock.elapsed.Add(int64(3 * time.Minute))
 	commit(client, "<stuck>", "orders", 1)
 	await("group_stuck group_gone")
-	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "group_stuck group_gone" })
+	waittest.For(t, func() bool { return sampledKinds(b) == "group_stuck group_gone" })
 	c.Get("/").Want(200, "has a consumer that has stopped.", "no members", `href="/groups/left"`)
 	c.Get("/").Want(200, "has stayed at 1", `href="/groups/%3Cstuck%3E"`).Without("<stuck>", "/groups/done")
 
@@ -208,52 +209,52 @@ func TestWarningsOfGroups(t *testing.T) {
 }
 
 func TestClusterWithAStoppedBroker(t *testing.T) {
-	t.Parallel()
-	clock := newClock()
-	brokers := brokertest.NewCluster(t, 3, "broker.rack", "east")
-	config := broker.Config{Now: clock.now}
-	brokers.Start(0, config, webtest.Settings()...)
-	brokers.Start(1, config, webtest.Settings()...)
-	brokers.Start(2, config)
-	brokers.CreateTopic("on0", []int32{0})
-	brokers.CreateTopic("on1", []int32{1, 2}, "min.insync.replicas", "2")
-	brokers.CreateTopic("on2", []int32{2})
-	measuring := brokers.Brokers[:2]
-	c := webtest.For(measuring[0])
+	brokertest.Run(t, func(t testing.TB) {
+		clock := newClock()
+		brokers := brokertest.NewCluster(t, 3, "broker.rack", "east").OnZooKeeper()
+		config := broker.Config{Now: clock.now}
+		brokers.StartWith(0, config, webtest.Settings()...)
+		brokers.StartWith(1, config, webtest.Settings()...)
+		brokers.StartWith(2, config)
+		brokers.CreateTopic("on0", []int32{0})
+		brokers.CreateTopic("on1", []int32{1, 2}, "min.insync.replicas", "2")
+		brokers.CreateTopic("on2", []int32{2})
+		measuring := brokers.Brokers[:2]
+		c := webtest.For(measuring[0])
 
-	clock.sample(0, measuring...)
-	produceBatch(measuring[0].Dial(), "on0", 10)
-	produceBatch(measuring[1].Dial(), "on1", 20)
-	clock.sample(history.Interval, measuring...)
-	if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) {
-		t.Errorf("got %+v with %+v", s, s.Totals)
-	}
-	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == "depends_on_node no_spare_replica" })
-	c.Get("/").Want(200, "would stop writes to 2 partitions with only one replica.", "This affects on1.")
-	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.").Without(" of 3<")
+		clock.sample(0, measuring...)
+		produceBatch(measuring[0].Dial(), "on0", 10)
+		produceBatch(measuring[1].Dial(), "on1", 20)
+		clock.sample(history.Interval, measuring...)
+		if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) {
+			t.Errorf("got %+v with %+v", s, s.Totals)
+		}
+		waittest.For(t, func() bool { return kinds(stats(c)) == "depends_on_node no_spare_replica" })
+		c.Get("/").Want(200, "would stop writes to 2 partitions with only one replica.", "This affects on1.")
+		c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.").Without(" of 3<")
 
-	brokers.Brokers[2].Kill()
-	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions " +
-		"depends_on_node depends_on_node"
-	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
-	c.Get("/").Want(200, "No running leader for 1 partition: on2-0.", "Broker 2 is down and has 2 replicas.",
-		">2 of 3<", "gregor cluster drain 2 -b "+measuring[0].Addr())
-	var list struct{ Items []brokerview.Broker }
-	c.Get("/api/v1/brokers").Want(200).JSON(&list)
-	var got []string
-	for _, b := range list.Items {
-		got = append(got, fmt.Sprintf("%d %s %q %d/%d", b.ID, b.State, b.Rack, b.Leaders, b.Replicas))
-	}
-	if strings.Join(got, ", ") != `0 running "east" 1/1, 1 running "east" 1/1, 2 unregistered "" 0/2` {
-		t.Errorf("the brokers are %q", got)
-	}
-	c.Get("/brokers").Want(200, "Not registered", "2 of 3 brokers")
+		brokers.Brokers[2].Kill()
+		const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions " +
+			"depends_on_node depends_on_node"
+		waittest.For(t, func() bool { return kinds(stats(c)) == want })
+		c.Get("/").Want(200, "No running leader for 1 partition: on2-0.", "Broker 2 is down and has 2 replicas.",
+			">2 of 3<", "gregor cluster drain 2 -b "+measuring[0].Addr())
+		var list struct{ Items []brokerview.Broker }
+		c.Get("/api/v1/brokers").Want(200).JSON(&list)
+		var got []string
+		for _, b := range list.Items {
+			got = append(got, fmt.Sprintf("%d %s %q %d/%d", b.ID, b.State, b.Rack, b.Leaders, b.Replicas))
+		}
+		if strings.Join(got, ", ") != `0 running "east" 1/1, 1 running "east" 1/1, 2 unregistered "" 0/2` {
+			t.Errorf("the brokers are %q", got)
+		}
+		c.Get("/brokers").Want(200, "Not registered", "2 of 3 brokers")
+	})
 }
 
 func TestSilentBrokerIsNamed(t *testing.T) {
 	t.Parallel()
-	hangsUp, err := net.Listen("tcp", "127.0.0.1:0")
-	brokertest.Must(t, err)
+	hangsUp := kafkatest.Listen(t)
 	defer hangsUp.Close()
 	go func() {
 		for conn, err := hangsUp.Accept(); err == nil; conn, err = hangsUp.Accept() {
@@ -312,7 +313,7 @@ func TestUsersSeeWhatTheyMayDescribe(t *testing.T) {
 	alice.Get("/api/v1/stats/history?group=of-secret").Want(200, `"values":[]`)
 
 	allow("ops", kmsg.ACLResourceTypeCluster, "kafka-cluster")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(sampledKinds(b), "group_slow") })
+	waittest.For(t, func() bool { return strings.Contains(sampledKinds(b), "group_slow") })
 	for _, user := range []string{"alice", "ops"} {
 		got := fmt.Sprintf("%#v", clusterProblems(b.DialAs(user), problem.Scope{All: true}))
 		if strings.Contains(got, "secret-0") || strings.Contains(got, "of-open") != (user == "alice") {

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/problem"
 	"gregor/internal/problem/problemtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 )
 
@@ -40,7 +41,7 @@ func TestEachKindIsOnEverySurfaceOnce(t *testing.T) {
 	}
 	for _, p := range problemtest.OneOfEach(t) {
 		raised.Set([]problem.Problem{p, p})
-		ready := get(b.MetricsAddr(), "/health/ready")
+		ready := get(t, b.MetricsAddr(), "/health/ready")
 		for surface, text := range map[string]string{
 			"commands": fmt.Sprint(clusterProblems(client, problem.Scope{All: true})),
 			"route":    ready, "console": console.Get("/").Body, "API": console.Get("/api/v1/stats").Body,
@@ -56,7 +57,7 @@ func TestEachKindIsOnEverySurfaceOnce(t *testing.T) {
 		if !strings.HasPrefix(ready, "200") {
 			t.Errorf("%s fails the probe", p.Kind.Name)
 		}
-		replicated := get(b.MetricsAddr(), replicatedPath)
+		replicated := get(t, b.MetricsAddr(), replicatedPath)
 		if !strings.HasPrefix(replicated, "200") || strings.Contains(replicated, p.Cause) != p.Kind.Strict {
 			t.Errorf("with %s, a rollout is told %s", p.Kind.Name, replicated)
 		}
@@ -67,44 +68,46 @@ func TestEachKindIsOnEverySurfaceOnce(t *testing.T) {
 }
 
 func TestRollingRestartPagesNobody(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "true")
-	c.CreateTopic("orders", []int32{0, 1, 2}, "min.insync.replicas", "2")
-	// The alert waits for longer than an election takes.
-	settles := func(allowed ...string) {
-		t.Helper()
-		for _, b := range c.Running() {
-			kafkatest.WaitFor(t, func() bool { return slices.Contains(allowed, sampledKinds(b)) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "true")
+		c.CreateTopic("orders", []int32{0, 1, 2}, "min.insync.replicas", "2")
+		// The alert waits for longer than an election takes.
+		settles := func(allowed ...string) {
+			t.Helper()
+			for _, b := range c.Running() {
+				waittest.For(t, func() bool { return slices.Contains(allowed, sampledKinds(b)) })
+			}
 		}
-	}
-	for id := range int32(3) {
-		c.Brokers[id].Stop()
-		settles("unregistered_broker", "unregistered_broker under_replicated_partitions")
-		c.Start(id, broker.Config{})
-		c.WaitForISR("orders", 0, 0, 1, 2)
-		settles("")
-	}
+		for id := range int32(3) {
+			c.Brokers[id].Stop()
+			settles("unregistered_broker", "unregistered_broker under_replicated_partitions")
+			c.Start(id)
+			c.WaitForISR("orders", 0, 0, 1, 2)
+			settles("")
+		}
+	})
 }
 
 func TestTopicFromASmallerClusterHasTooFewCopies(t *testing.T) {
-	t.Parallel()
-	c := brokertest.NewCluster(t, 2, "default.replication.factor", "3")
-	b := c.Start(0, broker.Config{})
-	c.CreateTopic("orders", []int32{0})
-	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "" })
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, "default.replication.factor", "3").OnZooKeeper()
+		b := c.StartWith(0, broker.Config{})
+		c.CreateTopic("orders", []int32{0})
+		waittest.For(t, func() bool { return sampledKinds(b) == "" })
 
-	c.Start(1, broker.Config{})
-	client := b.Dial()
-	kafkatest.WaitFor(t, func() bool {
-		return strings.Contains(fmt.Sprint(clusterProblems(client, problem.Scope{All: true})),
-			"orders-0; unless that is intended, add more with gregor topic replicas 2")
+		c.Start(1)
+		client := b.Dial()
+		waittest.For(t, func() bool {
+			return strings.Contains(fmt.Sprint(clusterProblems(client, problem.Scope{All: true})),
+				"orders-0; unless that is intended, add more with gregor topic replicas 2")
+		})
+		move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
+			{Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{0, 1}}}},
+		}
+		kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](client, 0, move)
+		waittest.For(t, func() bool { return sampledKinds(b) == "" })
 	})
-	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
-		{Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{0, 1}}}},
-	}
-	kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](client, 0, move)
-	kafkatest.WaitFor(t, func() bool { return sampledKinds(b) == "" })
 }
 
 // BenchmarkProblems measures the list, which each probe reads, and the sample, which runs once a minute.
@@ -121,9 +124,7 @@ func BenchmarkProblems(b *testing.B) {
 	brokertest.Must(b, err)
 	brokertest.Must(b, server.Start(b.Context()))
 	defer server.Shutdown(b.Context())
-	client, err := kgo.NewClient(kgo.SeedBrokers(server.Addr()))
-	brokertest.Must(b, err)
-	defer client.Close()
+	client := brokertest.NewClient(b, kgo.SeedBrokers(server.Addr()))
 	for n := range 60 {
 		_, err := kadm.NewClient(client).CreateTopic(b.Context(), 500, 1, nil, fmt.Sprint("t", n))
 		brokertest.Must(b, err)

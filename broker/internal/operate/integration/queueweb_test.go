@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 const queuePage, replayAPI = "/queues/jobs/w", "/api/v1/queues/jobs/w/replay"
@@ -26,7 +27,7 @@ func configureQueue(c *webtest.Client) {
 	} {
 		c.Do("PATCH", "/api/v1"+path+"/settings", `{"settings":{`+settings+`}}`).Want(200)
 	}
-	kafkatest.WaitFor(c.T, func() bool { return c.Get(queuePage).Status == 200 })
+	waittest.For(c.T, func() bool { return c.Get(queuePage).Status == 200 })
 }
 
 // writeDeadLetter writes a dead letter for an offset of jobs-0. An empty value stands for no copy.
@@ -48,48 +49,49 @@ func wantJobs(c *webtest.Client, want string) {
 }
 
 func TestReplayOnEitherNodeSendsEachJobOnce(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 2, webtest.Settings()...)
-	cluster.CreateTopic("jobs", []int32{0})
-	cluster.CreateTopic("dlq.jobs", []int32{1})
-	first, second := webtest.For(cluster.Brokers[0]), webtest.For(cluster.Brokers[1])
-	configureQueue(first)
-	kafkatest.WaitFor(t, func() bool { return second.Post(replayAPI+"?dry_run", "").Status == 200 })
-	first.Get(queuePage).Want(200, "kept until it is finished", "it is 1 d old", "kept until it is replayed")
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2, webtest.Settings()...).OnZooKeeper().StartAll()
+		cluster.CreateTopic("jobs", []int32{0})
+		cluster.CreateTopic("dlq.jobs", []int32{1})
+		first, second := webtest.For(cluster.Brokers[0]), webtest.For(cluster.Brokers[1])
+		configureQueue(first)
+		waittest.For(t, func() bool { return second.Post(replayAPI+"?dry_run", "").Status == 200 })
+		first.Get(queuePage).Want(200, "kept until it is finished", "it is 1 d old", "kept until it is replayed")
 
-	writeDeadLetter(first, "w", 7, "a")
-	writeDeadLetter(first, "other", 8, "b")
-	writeDeadLetter(first, "w", 7, "a")
-	first.Post(replayAPI+"?dry_run", "").Want(200, `"replayed":1,"repeated":1`)
-	first.Form(queuePage).Follow().Want(200, "Replayed 1 job. Skipped 1 duplicate dead letter. Left 1")
-	wantJobs(second, "[{a}]")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(first.Get("/api/v1"+queuePage).Body, `"failed":0`) })
+		writeDeadLetter(first, "w", 7, "a")
+		writeDeadLetter(first, "other", 8, "b")
+		writeDeadLetter(first, "w", 7, "a")
+		first.Post(replayAPI+"?dry_run", "").Want(200, `"replayed":1,"repeated":1`)
+		first.Form(queuePage).Follow().Want(200, "Replayed 1 job. Skipped 1 duplicate dead letter. Left 1")
+		wantJobs(second, "[{a}]")
+		waittest.For(t, func() bool { return strings.Contains(first.Get("/api/v1"+queuePage).Body, `"failed":0`) })
 
-	// Replays at the same time fence each other, so all but one may fail.
-	writeDeadLetter(first, "w", 9, "c")
-	var replays sync.WaitGroup
-	for _, c := range []*webtest.Client{first, second, first} {
-		replays.Go(func() { c.Post(replayAPI, "") })
-	}
-	replays.Wait()
-	second.Post(replayAPI, "").Want(200, `"complete":true`)
-	wantJobs(first, "[{a} {c}]")
+		// Replays at the same time fence each other, so all but one may fail.
+		writeDeadLetter(first, "w", 9, "c")
+		var replays sync.WaitGroup
+		for _, c := range []*webtest.Client{first, second, first} {
+			replays.Go(func() { c.Post(replayAPI, "") })
+		}
+		replays.Wait()
+		second.Post(replayAPI, "").Want(200, `"complete":true`)
+		wantJobs(first, "[{a} {c}]")
 
-	// These are no copies. The job of the first is in its topic, and that of the second is gone.
-	const header = `{"key":"__dlq.errors.%s","value":"%v"}`
-	for _, offset := range []int{0, 99} {
-		first.Post(topicsAPI+"/dlq.jobs/records", fmt.Sprintf(
-			`{"records":[{"value":null,"headers":[`+strings.Repeat(header+",", 3)+header+`]}]}`,
-			"topic", "jobs", "partition", 0, "offset", offset, "group", "w")).Want(200)
-	}
-	second.Form(queuePage).Want(400, "--skip-missing", "(1 job replayed)")
-	second.Post(replayAPI, "").Want(400).Without("replayed)")
+		// These are no copies. The job of the first is in its topic, and that of the second is gone.
+		const header = `{"key":"__dlq.errors.%s","value":"%v"}`
+		for _, offset := range []int{0, 99} {
+			first.Post(topicsAPI+"/dlq.jobs/records", fmt.Sprintf(
+				`{"records":[{"value":null,"headers":[`+strings.Repeat(header+",", 3)+header+`]}]}`,
+				"topic", "jobs", "partition", 0, "offset", offset, "group", "w")).Want(200)
+		}
+		second.Form(queuePage).Want(400, "--skip-missing", "(1 job replayed)")
+		second.Post(replayAPI, "").Want(400).Without("replayed)")
 
-	first.Do("PATCH", topicsAPI+"/jobs/settings", `{"settings":{"gregor.retention.groups":""}}`).Want(200)
-	first.Get(queuePage).Want(200, "even if it is not finished")
+		first.Do("PATCH", topicsAPI+"/jobs/settings", `{"settings":{"gregor.retention.groups":""}}`).Want(200)
+		first.Get(queuePage).Want(200, "even if it is not finished")
 
-	cluster.Brokers[1].Stop()
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(first.Get("/topics/dlq.jobs").Body, "Broker 1 ") })
+		cluster.Brokers[1].Stop()
+		waittest.For(t, func() bool { return strings.Contains(first.Get("/topics/dlq.jobs").Body, "Broker 1 ") })
+	})
 }
 
 func TestReplayNeedsRightsAndIsAudited(t *testing.T) {

@@ -11,51 +11,53 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestALeaderOnAnotherBroker(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, webtest.Settings()...)
-	c.CreateTopic("t", []int32{1, 0})
-	c.WaitForISR("t", 0, 0, 1)
-	f := recordPages{Client: webtest.For(c.Brokers[0])}
-	kafkatest.WaitFor(t, func() bool { return f.Get(topicPath+"/0/records").Status == 200 })
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, webtest.Settings()...).OnZooKeeper().StartAll()
+		c.CreateTopic("t", []int32{1, 0})
+		c.WaitForISR("t", 0, 0, 1)
+		f := recordPages{Client: webtest.For(c.Brokers[0])}
+		waittest.For(t, func() bool { return f.Get(topicPath+"/0/records").Status == 200 })
 
-	events := f.Events(topicPath + "/tail")
-	f.Post(topicPath+"?key=%FF", "before").Want(200, `"offset":"0"`)
-	f.Post(topicPath+"?key=", "").Want(200)
-	f.want(f.read("key=%%FF").values(), "before")
-	f.want(len(f.read("key=").Items), 1)
-	f.want(f.read("text=FOR&ignore_case").values(), "before")
-	f.Get(topicPath+"/records?field=a").Want(200, `"items":[]`, `"not_json":true`)
-	f.Get(topicPath+"/0/records/0/value").Want(200, "before")
-	f.Get(topicPath + "/0/records/1/value").Want(200)
+		events := f.Events(topicPath + "/tail")
+		f.Post(topicPath+"?key=%FF", "before").Want(200, `"offset":"0"`)
+		f.Post(topicPath+"?key=", "").Want(200)
+		f.want(f.read("key=%%FF").values(), "before")
+		f.want(len(f.read("key=").Items), 1)
+		f.want(f.read("text=FOR&ignore_case").values(), "before")
+		f.Get(topicPath+"/records?field=a").Want(200, `"items":[]`, `"not_json":true`)
+		f.Get(topicPath+"/0/records/0/value").Want(200, "before")
+		f.Get(topicPath + "/0/records/1/value").Want(200)
 
-	c.Brokers[1].Stop()
-	kafkatest.WaitFor(t, func() bool { return c.Brokers[0].Partition("t", 0).Leadership().IsLeader })
-	f.Post(topicPath, "after").Want(200)
-	for _, want := range []string{"before", "", "after"} {
-		value, _ := f.nextRecord(events)
-		f.want(value, want)
-	}
+		c.Brokers[1].Stop()
+		waittest.For(t, func() bool { return c.Brokers[0].Partition("t", 0).Leadership().IsLeader })
+		f.Post(topicPath, "after").Want(200)
+		for _, want := range []string{"before", "", "after"} {
+			value, _ := f.nextRecord(events)
+			f.want(value, want)
+		}
+	})
 }
 
 // With one replica and no reader, only the forwarded request itself can start the sync.
 func TestAForwardedRecordIsSynced(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, webtest.Settings()...)
-	c.CreateTopic("t", []int32{1})
-	console := webtest.For(c.Brokers[0])
-	kafkatest.WaitFor(t, func() bool { return console.Get(topicPath+"/0/records").Status == 200 })
-	console.Post(topicPath, "v").Want(200)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, webtest.Settings()...).OnZooKeeper().StartAll()
+		c.CreateTopic("t", []int32{1})
+		console := webtest.For(c.Brokers[0])
+		waittest.For(t, func() bool { return console.Get(topicPath+"/0/records").Status == 200 })
+		console.Post(topicPath, "v").Want(200)
+	})
 }
 
 func TestABrokerThatDoesNotAnswer(t *testing.T) {
 	f := startRecordPages(t, 3)
 	f.write(0, at(1, "a", "here"))
 	// Broker 7 accepts connections and closes them.
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	brokertest.Must(t, err)
+	listener := kafkatest.Listen(t)
 	defer listener.Close()
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {

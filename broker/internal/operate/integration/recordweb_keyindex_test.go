@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // writeLarge writes n batches of 200 KB. Each has the keys "every" and its number, with its number as the value.
@@ -35,38 +35,39 @@ func TestASearchOfSegmentsInParallel(t *testing.T) {
 }
 
 func TestKeyIndexThroughFailover(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, append(webtest.Settings(),
-		"gregor.metrics.listener", "127.0.0.1:0", "log.retention.ms", "-1")...)
-	c.CreateTopic("t", []int32{1, 0}, "segment.bytes", "1100000")
-	c.WaitForISR("t", 0, 0, 1)
-	b := c.Brokers[0]
-	f := recordPages{webtest.For(b), c.Brokers[1].Dial()}
-	f.writeLarge(8)
-	kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0).Log.EndOffset() == 24 })
-	f.want(f.kafka.SetTopicConfig("t", "gregor.key.index", "true"), 0)
-	kafkatest.WaitFor(t, func() bool {
-		return strings.Contains(b.Scrape(), `gregor_key_index_unindexed_bytes{topic="t"} 0`+"\n")
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, append(webtest.Settings(),
+			"gregor.metrics.listener", "127.0.0.1:0", "log.retention.ms", "-1")...).OnZooKeeper().StartAll()
+		c.CreateTopic("t", []int32{1, 0}, "segment.bytes", "1100000")
+		c.WaitForISR("t", 0, 0, 1)
+		b := c.Brokers[0]
+		f := recordPages{webtest.For(b), c.Brokers[1].Dial()}
+		f.writeLarge(8)
+		waittest.For(t, func() bool { return b.Partition("t", 0).Log.EndOffset() == 24 })
+		f.want(f.kafka.SetTopicConfig("t", "gregor.key.index", "true"), 0)
+		waittest.For(t, func() bool {
+			return strings.Contains(b.Scrape(), `gregor_key_index_unindexed_bytes{topic="t"} 0`+"\n")
+		})
+
+		c.Brokers[1].Stop()
+		waittest.For(t, func() bool { return f.Get(topicPath+"/0/records?limit=1").Status == 200 })
+		var none struct {
+			Complete bool
+			Bytes    int `json:"scanned_bytes"`
+		}
+		f.Get(topicPath + "/records?key=none").Want(200).JSON(&none)
+		if !none.Complete || none.Bytes > 1000 {
+			t.Errorf("the new leader has not used its index: %+v", none)
+		}
+		f.want(f.walk("key=every&limit=3").values(), "7 6 5 4 3 2 1 0")
+		f.want(f.read("key=every&since=7").values(), "7 6")
+		f.want(f.read("key=every&latest").values(), "7")
+		f.want(f.walk("text=3").values(), "3 3")
+		f.want(f.walk("text=3&key=every").values(), "3")
+
+		f.want(b.CountFiles("t-0", ".keyindex"), 2)
+		f.want(b.Dial().SetTopicConfig("t", "gregor.key.index", "false"), 0)
+		waittest.For(t, func() bool { return b.CountFiles("t-0", ".keyindex") == 0 })
+		f.want(f.read("key=2").values(), "2")
 	})
-
-	c.Brokers[1].Stop()
-	kafkatest.WaitFor(t, func() bool { return f.Get(topicPath+"/0/records?limit=1").Status == 200 })
-	var none struct {
-		Complete bool
-		Bytes    int `json:"scanned_bytes"`
-	}
-	f.Get(topicPath + "/records?key=none").Want(200).JSON(&none)
-	if !none.Complete || none.Bytes > 1000 {
-		t.Errorf("the new leader has not used its index: %+v", none)
-	}
-	f.want(f.walk("key=every&limit=3").values(), "7 6 5 4 3 2 1 0")
-	f.want(f.read("key=every&since=7").values(), "7 6")
-	f.want(f.read("key=every&latest").values(), "7")
-	f.want(f.walk("text=3").values(), "3 3")
-	f.want(f.walk("text=3&key=every").values(), "3")
-
-	f.want(b.CountFiles("t-0", ".keyindex"), 2)
-	f.want(b.Dial().SetTopicConfig("t", "gregor.key.index", "false"), 0)
-	kafkatest.WaitFor(t, func() bool { return b.CountFiles("t-0", ".keyindex") == 0 })
-	f.want(f.read("key=2").values(), "2")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // fill writes random batches to three partitions, and returns the records in the order of writing. Their values are
@@ -155,7 +156,7 @@ func TestTransactions(t *testing.T) {
 			f.want(p.End(value == "kept"), 0)
 		}
 	}
-	kafkatest.WaitFor(t, func() bool { return f.Broker.Partition("t", 0).Log.HighWatermark() == 5 })
+	waittest.For(t, func() bool { return f.Broker.Partition("t", 0).Log.HighWatermark() == 5 })
 	f.want(f.read("").values(), "kept")
 	f.want(f.read("order=newest").values(), "kept")
 	var outcomes []string

@@ -8,10 +8,10 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestPagesAndLagOfRemoteRecords(t *testing.T) {
@@ -22,13 +22,13 @@ func TestPagesAndLagOfRemoteRecords(t *testing.T) {
 	f.kafka.CreateTopic("t", 3, tieredtest.TopicConfig("segment.bytes", "300")...)
 	all := f.fill(rand.New(rand.NewPCG(1, 1)), func(n int) int64 { return 1000 + int64(n) })
 	for _, p := range b.Topic("t").Partitions() {
-		kafkatest.WaitFor(t, wholelog.ForConsumer(p).HasRemote)
+		waittest.For(t, wholelog.ForConsumer(p).HasRemote)
 	}
 
 	store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
 	f.Get(topicPath+"/records?limit=1").Want(200, "tiered storage", memstore.ErrInjected.Error())
 	store.SetFaults(nil)
-	kafkatest.WaitFor(t, func() bool { return len(f.read("limit=1000").Items) == len(all) })
+	waittest.For(t, func() bool { return len(f.read("limit=1000").Items) == len(all) })
 
 	f.want(f.walk("limit=7").values(), page{Items: all}.values())
 	f.want(f.walk("order=newest&limit=7").values(), page{Items: reversed(all)}.values())

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/schema/schemaclient"
+	"gregor/internal/testkit/waittest"
 )
 
 const registryListener = "gregor.registry.listener"
@@ -148,19 +149,20 @@ func TestDecodingNeedsTheRightToReadTheSchema(t *testing.T) {
 }
 
 func TestTheLeaderDecodesWholeValues(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, webtest.Settings(registryListener, "127.0.0.1:0")...)
-	c.CreateTopic("t", []int32{1})
-	f := recordPages{Client: webtest.For(c.Brokers[0])}
-	kafkatest.WaitFor(t, func() bool { return f.Get(topicPath+"/0/records").Status == 200 })
-	f.register("t-value", "name", "string")
-	f.Post(topicPath+"?schema=t-value", `{"name":"a long name"}`).Want(200)
-	for _, condition := range []string{"", "field=name=a+long+name", "text=%22name%22"} {
-		kafkatest.WaitFor(t, func() bool { // a lookup on a busy machine can run out of time
-			body := f.Get(topicPath + "/records?decode&max_field_bytes=10&" + condition).Body
-			return strings.Contains(body, `"value_decoded":{"json":"{\"name\":\"a","truncated":true`)
-		})
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, webtest.Settings(registryListener, "127.0.0.1:0")...).OnZooKeeper().StartAll()
+		c.CreateTopic("t", []int32{1})
+		f := recordPages{Client: webtest.For(c.Brokers[0])}
+		waittest.For(t, func() bool { return f.Get(topicPath+"/0/records").Status == 200 })
+		f.register("t-value", "name", "string")
+		f.Post(topicPath+"?schema=t-value", `{"name":"a long name"}`).Want(200)
+		for _, condition := range []string{"", "field=name=a+long+name", "text=%22name%22"} {
+			waittest.For(t, func() bool { // a lookup on a busy machine can run out of time
+				body := f.Get(topicPath + "/records?decode&max_field_bytes=10&" + condition).Body
+				return strings.Contains(body, `"value_decoded":{"json":"{\"name\":\"a","truncated":true`)
+			})
+		}
+	})
 }
 
 func TestSchemasAreRegisteredCheckedAndDeleted(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 func quickStreams(more ...string) []string {
@@ -81,7 +82,7 @@ func TestStreamsGroupFromWarmupToShutdown(t *testing.T) {
 	f := startGroupPages(t, quickStreams()...)
 	f.commit("g", "t", 7, 3)
 	a := startThread(f.kafka, "a", "t")
-	kafkatest.WaitFor(t, func() bool { a.beat(); return a.started })
+	waittest.For(t, func() bool { a.beat(); return a.started })
 	f.await(func() string { return f.offsets("g") }, "g-keyed-0@-+- t-0@7+3 t-1@3+1")
 
 	b := startThread(f.kafka, "b", "t")

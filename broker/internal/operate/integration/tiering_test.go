@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestOutageOfTheRemoteStoreIsShown(t *testing.T) {
@@ -23,7 +24,7 @@ func TestOutageOfTheRemoteStoreIsShown(t *testing.T) {
 	c.CreateTopic("events", 1, "remote.storage.enable", "true", "segment.bytes", "1048576")
 	waitFor := func(path, text string) {
 		t.Helper()
-		kafkatest.WaitFor(t, func() bool { return strings.Contains(web.Get(path).Body, text) })
+		waittest.For(t, func() bool { return strings.Contains(web.Get(path).Body, text) })
 	}
 	addSegment(t, c)
 	addSegment(t, c)
@@ -50,28 +51,30 @@ func TestOutageOfTheRemoteStoreIsShown(t *testing.T) {
 }
 
 func TestRemoteStoreOfACluster(t *testing.T) {
-	q := brokertest.StartQuorum(t, 3, webtest.Settings(tieredtest.Settings(t.TempDir())...)...)
-	leader := (q.Controller().NodeID() + 1) % 3 // it has to ask the controller for the metadata topic
-	q.CreateTopic("events", []int32{leader}, "remote.storage.enable", "true", "segment.bytes", "1048576")
-	c := q.Leader("events", 0).Dial()
-	addSegment(t, c)
-	addSegment(t, c)
-	for _, b := range q.Running() {
-		web := webtest.For(b)
-		kafkatest.WaitFor(t, func() bool { return strings.Contains(web.Get("/topics/events/partitions").Body, "in 1 segment,") })
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		q := brokertest.StartCluster(t, 3, webtest.Settings(tieredtest.Settings(t.TempDir())...)...)
+		leader := (q.Controller().NodeID() + 1) % 3 // it has to ask the controller for the metadata topic
+		q.CreateTopic("events", []int32{leader}, "remote.storage.enable", "true", "segment.bytes", "1048576")
+		c := q.Leader("events", 0).Dial()
+		addSegment(t, c)
+		addSegment(t, c)
+		for _, b := range q.Running() {
+			web := webtest.For(b)
+			waittest.For(t, func() bool { return strings.Contains(web.Get("/topics/events/partitions").Body, "in 1 segment,") })
+		}
 
-	q.Running()[2].Stop()
-	q.Settings[2] = append(q.Settings[2], "gregor.remote.url", "file://"+t.TempDir())
-	if err := q.New(2).Start(t.Context()); err == nil || !strings.Contains(err.Error(), "not the store that the cluster uses") {
-		t.Errorf("the start with another store: %v", err)
-	}
+		q.Running()[2].Stop()
+		q.Settings[2] = append(q.Settings[2], "gregor.remote.url", "file://"+t.TempDir())
+		if err := q.New(2).Start(t.Context()); err == nil || !strings.Contains(err.Error(), "not the store that the cluster uses") {
+			t.Errorf("the start with another store: %v", err)
+		}
+	})
 }
 
 // addSegment writes a record that shares its segment with no other.
-func addSegment(t *testing.T, c *kafkatest.Client) {
+func addSegment(t testing.TB, c *kafkatest.Client) {
 	records := kafkatest.Batch(t, 0, kafkatest.NewRecord("k", strings.Repeat("x", 600<<10), kafkatest.NowMillis()))
-	kafkatest.WaitFor(t, func() bool { return c.Produce("events", 0, records).ErrorCode == 0 })
+	waittest.For(t, func() bool { return c.Produce("events", 0, records).ErrorCode == 0 })
 }
 
 func TestAgeOfTheBackupIsShown(t *testing.T) {
@@ -79,7 +82,7 @@ func TestAgeOfTheBackupIsShown(t *testing.T) {
 		"gregor.remote.backup.interval.ms", "100")...)
 	b.Dial().CreateTopic("events", 1)
 	web := webtest.For(b)
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(web.Get("/").Body, "<dt>Backup</dt>") })
+	waittest.For(t, func() bool { return strings.Contains(web.Get("/").Body, "<dt>Backup</dt>") })
 	if !strings.Contains(b.Scrape(), "\ngregor_backup_age_seconds ") {
 		t.Error("the metrics lack the age")
 	}

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestACLs(t *testing.T) {
@@ -68,42 +69,43 @@ func TestACLs(t *testing.T) {
 }
 
 func TestTopicPagesInCluster(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 2, webtest.Settings()...)
-	there := cluster.Controller()
-	here := cluster.Brokers[1-there.NodeID()]
-	f := topicPages{webtest.For(here), there.Dial()}
-	f.Post(topicsAPI, `{"name": "a", "partitions": 2}`).Want(201)
-	f.Get("/topics/a/partitions").Want(200)
-	cluster.CreateTopic("b", []int32{there.NodeID(), here.NodeID()})
-	f.write("b", 0, time.Now(), time.Now())
-	kafkatest.WaitFor(t, func() bool {
-		rows := f.list("").Items
-		return len(rows) == 2 && rows[0].Health == topicview.Healthy && rows[1].Records == 2 && rows[1].DiskBytes == 280
-	})
-	b := f.list("sort=-size").Items[0]
-	f.want([]any{b.Name, b.Replicas, b.Health, b.Bytes, b.LastWrite.IsZero()}, "[b 2 healthy 140 false]")
-	f.want(f.partitions("b", "").Items[0].Log.HighWatermark, "2")
-	plan := f.explain("b", "").Partitions[0]
-	f.want([]any{plan.Leader, plan.Bytes, reasons(plan)}, fmt.Sprint([]any{there.NodeID(), 140, "[within_retention_ms]"}))
-	f.Post(topicsAPI+"/b/partitions/0/close", "").Want(200, `"write":false`)
-	f.Do("DELETE", topicsAPI+"/a", "").Want(204)
-	f.want(f.names(""), "b")
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2, webtest.Settings()...).OnZooKeeper().StartAll()
+		there := cluster.Controller()
+		here := cluster.Brokers[1-there.NodeID()]
+		f := topicPages{webtest.For(here), there.Dial()}
+		f.Post(topicsAPI, `{"name": "a", "partitions": 2}`).Want(201)
+		f.Get("/topics/a/partitions").Want(200)
+		cluster.CreateTopic("b", []int32{there.NodeID(), here.NodeID()})
+		f.write("b", 0, time.Now(), time.Now())
+		waittest.For(t, func() bool {
+			rows := f.list("").Items
+			return len(rows) == 2 && rows[0].Health == topicview.Healthy && rows[1].Records == 2 && rows[1].DiskBytes == 280
+		})
+		b := f.list("sort=-size").Items[0]
+		f.want([]any{b.Name, b.Replicas, b.Health, b.Bytes, b.LastWrite.IsZero()}, "[b 2 healthy 140 false]")
+		f.want(f.partitions("b", "").Items[0].Log.HighWatermark, "2")
+		plan := f.explain("b", "").Partitions[0]
+		f.want([]any{plan.Leader, plan.Bytes, reasons(plan)}, fmt.Sprint([]any{there.NodeID(), 140, "[within_retention_ms]"}))
+		f.Post(topicsAPI+"/b/partitions/0/close", "").Want(200, `"write":false`)
+		f.Do("DELETE", topicsAPI+"/a", "").Want(204)
+		f.want(f.names(""), "b")
 
-	// Broker 7 is registered but does not answer, and this broker takes it for the leader.
-	there.Change(brokertest.UnreachableBroker(7))
-	defer there.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion)) // or the shutdown would wait for it
-	kafkatest.WaitFor(t, func() bool { return len(f.list("").Silent) == 1 })
-	here.SetLeader("b", 0, 7, 5)
-	there.SetLeader("b", 0, 7, 5)
-	list := f.partitions("b", "")
-	f.want([]any{list.Silent[0].Broker, list.Items[0].Health}, "[7 unknown]")
-	f.Get(topicsAPI).Want(200, `"health":"unknown"`, `"silent_brokers":[{"broker":7`)
-	f.says(f.explain("b", "").Summary[:1], "Its leader, broker 7, did not answer.")
-	for _, path := range []string{"", "/b/partitions", "/b/why", "/b/delete"} {
-		f.Get("/topics"+path).Want(200, "Broker 7 did not answer")
-	}
-	here.SetLeader("b", 0, -1, 6)
-	f.want(f.list("").Items[0].Health, "offline")
-	f.says(f.explain("b", "").Summary[:1], "It has no leader")
+		// Broker 7 is registered but does not answer, and this broker takes it for the leader.
+		there.Change(brokertest.UnreachableBroker(7))
+		defer there.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion)) // or the shutdown would wait for it
+		waittest.For(t, func() bool { return len(f.list("").Silent) == 1 })
+		here.SetLeader("b", 0, 7, 5)
+		there.SetLeader("b", 0, 7, 5)
+		list := f.partitions("b", "")
+		f.want([]any{list.Silent[0].Broker, list.Items[0].Health}, "[7 unknown]")
+		f.Get(topicsAPI).Want(200, `"health":"unknown"`, `"silent_brokers":[{"broker":7`)
+		f.says(f.explain("b", "").Summary[:1], "Its leader, broker 7, did not answer.")
+		for _, path := range []string{"", "/b/partitions", "/b/why", "/b/delete"} {
+			f.Get("/topics"+path).Want(200, "Broker 7 did not answer")
+		}
+		here.SetLeader("b", 0, -1, 6)
+		f.want(f.list("").Items[0].Health, "offline")
+		f.says(f.explain("b", "").Summary[:1], "It has no leader")
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -71,7 +72,7 @@ func TestExplainRetention(t *testing.T) {
 
 	manager.SetPaused(false)
 	manager.CheckRetention()
-	kafkatest.WaitFor(t, func() bool { p = f.explain("t", "").Partitions[0]; return len(p.Deleted) == 1 })
+	waittest.For(t, func() bool { p = f.explain("t", "").Partitions[0]; return len(p.Deleted) == 1 })
 	f.want(p.Segments[0].Base, "1")
 	f.says([]string{p.Deleted[0].Text}, "removed in 1 min")
 	f.Get("/topics/t/why").Want(200, "It waits for segment 2", "Deleted", "Active")
@@ -94,11 +95,11 @@ func TestExplainAFailedCheck(t *testing.T) {
 	f.kafka.CreateAgedTopic("t")
 	repair := disk.Add(faultfs.Rule{Kind: faultfs.Create, Err: syscall.ENOSPC})
 	f.Broker.SetTopicConfig("t", "retention.ms", "1000")
-	kafkatest.WaitFor(t, func() bool { return len(f.explain("t", "").Partitions[0].Warnings) > 0 })
+	waittest.For(t, func() bool { return len(f.explain("t", "").Partitions[0].Warnings) > 0 })
 	f.says(f.explain("t", "").Summary[:1], "The last retention check failed", "no space left")
 	repair()
 	brokertest.Part[*maintenance.Manager](f.Broker).CheckRetention()
-	kafkatest.WaitFor(t, func() bool { return len(f.explain("t", "").Partitions[0].Warnings) == 0 })
+	waittest.For(t, func() bool { return len(f.explain("t", "").Partitions[0].Warnings) == 0 })
 	f.want(reasons(f.explain("t", "").Partitions[0]), "[empty]")
 }
 
@@ -133,7 +134,7 @@ func TestExplainCompactionAndTransactions(t *testing.T) {
 
 	// The cleaner takes exactly the segments that were called dirty.
 	f.kafka.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("log.cleaner.threads", "1"))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		e = f.explain("t", "")
 		return e.Partitions[0].Compaction.State == "idle"
 	})

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/twophase"
 	"gregor/internal/problem/advice"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -31,7 +32,7 @@ func settings(more ...string) []string {
 }
 
 // startTransactionPages returns a console, and a Kafka client of its broker, which has the topic orders with two partitions.
-func startTransactionPages(t *testing.T, more ...string) (*webtest.Client, *kafkatest.Client) {
+func startTransactionPages(t testing.TB, more ...string) (*webtest.Client, *kafkatest.Client) {
 	console := webtest.Start(t, settings(more...)...)
 	c := console.Broker.Dial()
 	c.CreateTopic("orders", 2, "retention.ms", "-1")
@@ -122,10 +123,10 @@ func TestOpenTransaction(t *testing.T) {
 	}
 
 	kafkatest.WantCode(t, "commit", first.End(true), nil)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return strings.Contains(console.Get("/transactions/payments").Body, "Its last one was committed.")
 	})
-	kafkatest.WaitFor(t, func() bool { return list(console, "").Total == 1 && only(console).ID == "refunds" })
+	waittest.For(t, func() bool { return list(console, "").Total == 1 && only(console).ID == "refunds" })
 }
 
 func TestHangingTransactions(t *testing.T) {
@@ -180,7 +181,7 @@ func TestTransactionThatEndsMeanwhileDoesNotHang(t *testing.T) {
 	}
 	registry := brokertest.Part[*relay.Registry](b)
 	txnview.Register(registry, txnview.Config{Catalog: b.Replicas().Catalog(), Coordinator: b.Transactions(), Now: now})
-	kafkatest.WaitFor(t, func() bool { return b.Partition("orders", 0).Log.HighWatermark() == 1 })
+	waittest.For(t, func() bool { return b.Partition("orders", 0).Log.HighWatermark() == 1 })
 	caller := registry.NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
 	report, err := txnview.Holding(t.Context(), caller, txnview.Scope{Topics: []string{"orders"}})
 	if err != nil || len(report.Transactions) != 0 || readings != 4 {
@@ -246,6 +247,6 @@ func TestHostileIDs(t *testing.T) {
 			console.Get(path).Want(http.StatusOK, "orders-0").Without("<script>alert", "\u202e", "\xff", "\x00")
 		}
 		p.End(false)
-		kafkatest.WaitFor(t, func() bool { return list(console, "").Total == 0 })
+		waittest.For(t, func() bool { return list(console, "").Total == 0 })
 	}
 }

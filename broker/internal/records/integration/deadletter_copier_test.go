@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -26,7 +27,7 @@ type secured struct {
 	alice *kafkatest.Client
 }
 
-func startSecured(t *testing.T, dir string) secured {
+func startSecured(t testing.TB, dir string) secured {
 	logged := new(kafkatest.LogBuffer)
 	config := broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}
 	b := brokertest.New(t, config, dir, withAlice()...).MustStart()
@@ -227,13 +228,14 @@ func TestCopiesFromBeforeTheAuthorizerCannotBeRedirected(t *testing.T) {
 }
 
 func TestCopierReachesOtherBrokers(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 2, withAlice()...)
-	first, second := cluster.Brokers[0], cluster.Brokers[1]
-	configure(first.DialAs("admin"), "dlq.mine", true)
-	want := first.StoredConfig(groupPath)[copierKey]
-	kafkatest.WaitFor(t, func() bool {
-		_, got := brokertest.Part[*groupconfig.Source](second).ShareAndCopier(deadLetterGroup)
-		return got == want && strings.Contains(got, "admin")
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2, withAlice()...).OnZooKeeper().StartAll()
+		first, second := cluster.Brokers[0], cluster.Brokers[1]
+		configure(first.DialAs("admin"), "dlq.mine", true)
+		want := first.StoredConfig(groupPath)[copierKey]
+		waittest.For(t, func() bool {
+			_, got := brokertest.Part[*groupconfig.Source](second).ShareAndCopier(deadLetterGroup)
+			return got == want && strings.Contains(got, "admin")
+		})
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -30,7 +31,7 @@ const (
 
 // deadLetters is a queue for a partition of the topic "jobs", without a share partition that feeds it.
 type deadLetters struct {
-	t      *testing.T
+	t      testing.TB
 	broker *brokertest.Broker
 	client *kafkatest.Client
 	logged *kafkatest.LogBuffer
@@ -38,7 +39,7 @@ type deadLetters struct {
 	done   atomic.Int64 // offsets
 }
 
-func startDeadLetters(t *testing.T, settings ...string) *deadLetters {
+func startDeadLetters(t testing.TB, settings ...string) *deadLetters {
 	logged := new(kafkatest.LogBuffer)
 	config := broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}
 	b := brokertest.New(t, config, t.TempDir(), settings...).MustStart()
@@ -84,12 +85,12 @@ func (f *deadLetters) reject(first, last int64) {
 
 func (f *deadLetters) awaitDone(n int64) {
 	f.t.Helper()
-	kafkatest.WaitFor(f.t, func() bool { return f.done.Load() == n })
+	waittest.For(f.t, func() bool { return f.done.Load() == n })
 }
 
 func (f *deadLetters) awaitLog(text string) {
 	f.t.Helper()
-	kafkatest.WaitFor(f.t, func() bool { return strings.Contains(f.logged.String(), text) })
+	waittest.For(f.t, func() bool { return strings.Contains(f.logged.String(), text) })
 }
 
 func stats(b *brokertest.Broker) deadletter.Stats {
@@ -115,7 +116,7 @@ func (l letter) header(key string) string {
 }
 
 // read returns the committed records of a partition.
-func read(t *testing.T, c *kafkatest.Client, topic string, partition int32) (letters []letter) {
+func read(t testing.TB, c *kafkatest.Client, topic string, partition int32) (letters []letter) {
 	t.Helper()
 	for {
 		stored := c.Fetch(topic, partition, int64(len(letters)), 0).RecordBatches
@@ -139,7 +140,7 @@ func read(t *testing.T, c *kafkatest.Client, topic string, partition int32) (let
 }
 
 // wantLetters compares the letters with "offset:value" for each.
-func wantLetters(t *testing.T, letters []letter, want string) {
+func wantLetters(t testing.TB, letters []letter, want string) {
 	t.Helper()
 	var got []string
 	for _, l := range letters {

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -202,7 +203,7 @@ func TestGivingUp(t *testing.T) {
 	f.reject(0, 1)
 	closed.queue.Close()
 	closed.reject(10, 10)
-	kafkatest.WaitFor(t, func() bool { return stats(f.broker).Waiting == 2 })
+	waittest.For(t, func() bool { return stats(f.broker).Waiting == 2 })
 
 	f.client.MustAlter(kmsg.ConfigResourceTypeGroupConfig, deadLetterGroup, kafkatest.Delete(topicKey))
 	f.awaitDone(2)
@@ -223,7 +224,7 @@ func TestDoneOnlyAfterTheSync(t *testing.T) {
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
 	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	f.reject(0, 0)
-	kafkatest.WaitFor(t, func() bool { return b.Partition("dlq.jobs", 0).Log.EndOffset() == 1 })
+	waittest.For(t, func() bool { return b.Partition("dlq.jobs", 0).Log.EndOffset() == 1 })
 	<-entered
 	for offset := range int64(50) {
 		f.reject(offset+1, offset+1)

@@ -40,14 +40,14 @@ func isDenial(result, text string) bool {
 	return strings.HasPrefix(result, fmt.Sprint(kerr.TopicAuthorizationFailed.Code, " ")) && strings.Contains(result, text)
 }
 
-func wantDenied(t *testing.T, result, text string) {
+func wantDenied(t testing.TB, result, text string) {
 	t.Helper()
 	if !isDenial(result, text) {
 		t.Errorf("got %q, want TOPIC_AUTHORIZATION_FAILED with %q", result, text)
 	}
 }
 
-func wantAllowed(t *testing.T, result string) {
+func wantAllowed(t testing.TB, result string) {
 	t.Helper()
 	if !strings.HasPrefix(result, "0 ") {
 		t.Errorf("got %q, want no error", result)

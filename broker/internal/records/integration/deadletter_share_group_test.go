@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -21,11 +22,10 @@ func quickShareGroups(more ...string) []string {
 }
 
 // workAndReject runs a member that rejects the value "bad", releases "flaky" and accepts the rest, until stop is called.
-func workAndReject(t *testing.T, b *brokertest.Broker) (stop func()) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ShareGroup(deadLetterGroup), kgo.ConsumeTopics("jobs"),
+func workAndReject(t testing.TB, b *brokertest.Broker) (stop func()) {
+	client := brokertest.NewClient(t, kgo.SeedBrokers(b.Addr()), kgo.ShareGroup(deadLetterGroup), kgo.ConsumeTopics("jobs"),
 		kgo.FetchMaxWait(20*time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-	brokertest.Must(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
@@ -71,7 +71,7 @@ func TestRejectedAndExhaustedRecords(t *testing.T) {
 	configure(f.client, "dlq.jobs", true)
 	f.produce(batch.None, "ok", "bad", "ok", "flaky", "ok")
 	workAndReject(t, f.broker)
-	kafkatest.WaitFor(t, func() bool { return startOffset(f.client) == 5 })
+	waittest.For(t, func() bool { return startOffset(f.client) == 5 })
 
 	letters := read(t, f.client, "dlq.jobs", 0)
 	wantLetters(t, letters, "1:bad 3:flaky")
@@ -89,7 +89,7 @@ func TestResumedAfterACrash(t *testing.T) {
 	configure(f.client, "dlq.jobs", true)
 	f.produce(batch.None, "ok", "bad", "ok")
 	stop := workAndReject(t, b)
-	kafkatest.WaitFor(t, func() bool { return stats(b).Failures > 0 })
+	waittest.For(t, func() bool { return stats(b).Failures > 0 })
 	stop()
 	b.Kill()
 
@@ -97,7 +97,7 @@ func TestResumedAfterACrash(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("dlq.jobs", 1, acceptKey, "true")
 	workAndReject(t, b)
-	kafkatest.WaitFor(t, func() bool { return startOffset(c) == 3 })
+	waittest.For(t, func() bool { return startOffset(c) == 3 })
 	letters := read(t, c, "dlq.jobs", 0)
 	wantLetters(t, letters, "1:bad")
 	if got := letters[0].header("__dlq.errors.delivery.count"); got != "1" {
@@ -106,24 +106,25 @@ func TestResumedAfterACrash(t *testing.T) {
 }
 
 func TestTopicOnOtherBrokers(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 3, quickShareGroups("offsets.topic.replication.factor", "1",
-		"share.coordinator.state.topic.replication.factor", "3")...)
-	cluster.CreateTopic("jobs", []int32{0})
-	cluster.CreateTopic("dlq.jobs", []int32{1, 2}, acceptKey, "true")
-	source := cluster.Brokers[0]
-	f := newFixture(source, 0)
-	configure(f.client, "dlq.jobs", true)
-	settings := brokertest.Part[*groupconfig.Source](source)
-	kafkatest.WaitFor(t, func() bool { return settings.DeadLetters() && settings.Share(deadLetterGroup).CopyDeadLetters })
-	f.produce(batch.None, "ok", "bad")
-	stop := workAndReject(t, source)
-	kafkatest.WaitFor(t, func() bool { return stats(source).Written == 1 })
-	stop()
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 3, quickShareGroups("offsets.topic.replication.factor", "1",
+			"share.coordinator.state.topic.replication.factor", "3")...).OnZooKeeper().StartAll()
+		cluster.CreateTopic("jobs", []int32{0})
+		cluster.CreateTopic("dlq.jobs", []int32{1, 2}, acceptKey, "true")
+		source := cluster.Brokers[0]
+		f := newFixture(source, 0)
+		configure(f.client, "dlq.jobs", true)
+		settings := brokertest.Part[*groupconfig.Source](source)
+		waittest.For(t, func() bool { return settings.DeadLetters() && settings.Share(deadLetterGroup).CopyDeadLetters })
+		f.produce(batch.None, "ok", "bad")
+		stop := workAndReject(t, source)
+		waittest.For(t, func() bool { return stats(source).Written == 1 })
+		stop()
 
-	// The first dead letter was committed, so the next leader has it.
-	cluster.Brokers[1].Kill()
-	f.reject(0, 0)
-	f.awaitDone(1)
-	wantLetters(t, read(t, cluster.Leader("dlq.jobs", 0).Dial(), "dlq.jobs", 0), "1:bad 0:ok")
+		// The first dead letter was committed, so the next leader has it.
+		cluster.Brokers[1].Kill()
+		f.reject(0, 0)
+		f.awaitDone(1)
+		wantLetters(t, read(t, cluster.Leader("dlq.jobs", 0).Dial(), "dlq.jobs", 0), "1:bad 0:ok")
+	})
 }

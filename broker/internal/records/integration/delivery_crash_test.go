@@ -12,20 +12,20 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/crashfs"
 )
 
 var steps = []string{"before save", "after save", "before append", "after append"}
 
 // stuckRound returns a broker whose round of the records a, b and c cannot get past a step.
-func stuckRound(t *testing.T, step string) (n *node, release func()) {
+func stuckRound(t testing.TB, step string) (n *node, release func()) {
 	n = startTopics(t)
 	n.send("a 1h", "b 1h", "c 1h", "d 100h")
 	n.want(4)
 	reached, release := n.stickAt(step)
 	n.jump(time.Hour)
-	kafkatest.WaitFor(t, reached)
+	waittest.For(t, reached)
 	return n, release
 }
 
@@ -81,7 +81,7 @@ func TestStuckRoundDoesNotRepeatWhatItHasWritten(t *testing.T) {
 		return nil
 	}))
 	n.jump(time.Hour)
-	kafkatest.WaitFor(t, func() bool { return n.hasStored(`"written":[`) })
+	waittest.For(t, func() bool { return n.hasStored(`"written":[`) })
 	consumed := values(t, n.Topic(target).Partitions()...)
 	n.forgetProducers()
 	for _, p := range n.Topic(target).Partitions() {
@@ -112,7 +112,7 @@ func TestClockGoesBackDuringARound(t *testing.T) {
 		return nil
 	}))
 	n.jump(48 * time.Hour)
-	kafkatest.WaitFor(t, written.Load)
+	waittest.For(t, written.Load)
 	n.forgetProducers()
 	n.repeatRound()
 	n.want(0, "a")
@@ -159,7 +159,7 @@ func TestTargetChangesDuringARound(t *testing.T) {
 	n.force(source, "gregor.deliver.to", "other")
 	release()
 	n.send("e")
-	kafkatest.WaitFor(t, func() bool { return len(values(t, n.Partition("other", 0))) > 0 })
+	waittest.For(t, func() bool { return len(values(t, n.Partition("other", 0))) > 0 })
 	n.want(1, "a", "b", "c")
 	if got := values(t, n.Partition("other", 0)); !slices.Equal(got, []string{"e"}) {
 		t.Errorf("the new target has %q", got)
@@ -204,7 +204,7 @@ func TestPowerCuts(t *testing.T) {
 			return nil
 		}))
 		n.start()
-		kafkatest.WaitFor(t, func() bool { return after.Load() != nil })
+		waittest.For(t, func() bool { return after.Load() != nil })
 		n.Kill()
 		disk = after.Load()
 		n.config.FS = disk
@@ -214,7 +214,7 @@ func TestPowerCuts(t *testing.T) {
 	wantOnce(t, sent, n.Topic(target).Partitions()...)
 }
 
-func wantOnce(t *testing.T, sent []string, partitions ...*replica.Partition) {
+func wantOnce(t testing.TB, sent []string, partitions ...*replica.Partition) {
 	t.Helper()
 	got := values(t, partitions...)
 	slices.Sort(got)

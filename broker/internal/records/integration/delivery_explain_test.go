@@ -10,8 +10,8 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestAWaitingRecordIsNotSaidToExpire(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAWaitingRecordIsNotSaidToExpire(t *testing.T) {
 		n.clock.move(time.Second) // each has a segment of its own
 	}
 	n.want(1, "a", "c")
-	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).FirstUndelivered() == 1 })
+	waittest.For(t, func() bool { return n.Partition(source, 0).FirstUndelivered() == 1 })
 
 	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
 	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, protocol.Subject{Name: source})

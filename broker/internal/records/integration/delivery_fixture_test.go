@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -40,7 +41,7 @@ func (c *clock) move(d time.Duration) { c.ahead.Add(int64(d)) }
 type node struct {
 	*brokertest.Broker
 	*kafkatest.Client
-	t        *testing.T
+	t        testing.TB
 	config   broker.Config
 	dir      string
 	settings []string
@@ -50,7 +51,7 @@ type node struct {
 	intercept atomic.Pointer[func(step string) error]
 }
 
-func newNode(t *testing.T, settings ...string) *node {
+func newNode(t testing.TB, settings ...string) *node {
 	n := &node{t: t, dir: t.TempDir(), settings: settings}
 	n.config = broker.Config{Now: n.clock.now, Logger: slog.New(slog.NewTextHandler(&n.log, nil))}
 	t.Cleanup(func() {
@@ -62,7 +63,7 @@ func newNode(t *testing.T, settings ...string) *node {
 }
 
 // startTopics starts a broker with a source and a target of one partition each.
-func startTopics(t *testing.T, settings ...string) *node {
+func startTopics(t testing.TB, settings ...string) *node {
 	n := newNode(t, settings...).start()
 	n.create(target, 1)
 	n.create(source, 1, delivering()...)
@@ -149,7 +150,7 @@ func (n *node) jump(d time.Duration) {
 }
 
 // send produces one batch. Each record is a value, which is also its key, and an optional delay after a space.
-func send(t *testing.T, c *kafkatest.Client, partition int32, records ...string) {
+func send(t testing.TB, c *kafkatest.Client, partition int32, records ...string) {
 	t.Helper()
 	var b batch.Builder
 	b.Reset(batch.Options{})
@@ -164,7 +165,7 @@ func send(t *testing.T, c *kafkatest.Client, partition int32, records ...string)
 	sendBatch(t, c, partition, &b)
 }
 
-func sendBatch(t *testing.T, c *kafkatest.Client, partition int32, b *batch.Builder) {
+func sendBatch(t testing.TB, c *kafkatest.Client, partition int32, b *batch.Builder) {
 	t.Helper()
 	built, err := b.Finish(nil)
 	brokertest.Must(t, err)
@@ -183,7 +184,7 @@ func numbered(from, count int, delay string) (records []string) {
 }
 
 // visit reads a partition as a read_uncommitted consumer does.
-func visit(t *testing.T, p *replica.Partition, f func(*batch.Record)) {
+func visit(t testing.TB, p *replica.Partition, f func(*batch.Record)) {
 	t.Helper()
 	var reader committed.Reader
 	var record batch.Record
@@ -196,7 +197,7 @@ func visit(t *testing.T, p *replica.Partition, f func(*batch.Record)) {
 	brokertest.Must(t, reader.Err())
 }
 
-func values(t *testing.T, partitions ...*replica.Partition) (all []string) {
+func values(t testing.TB, partitions ...*replica.Partition) (all []string) {
 	t.Helper()
 	for _, p := range partitions {
 		visit(t, p, func(r *batch.Record) { all = append(all, string(r.Value)) })
@@ -210,10 +211,10 @@ func status(b *brokertest.Broker, partition int32) delivery.Status {
 }
 
 // awaitWaiting waits until partition 0 of the source has been read, and so many of its records are not delivered.
-func awaitWaiting(t *testing.T, b *brokertest.Broker, records int64) {
+func awaitWaiting(t testing.TB, b *brokertest.Broker, records int64) {
 	t.Helper()
 	p := b.Partition(source, 0)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return status(b, 0).Waiting == records && (records > 0 || p.FirstUndelivered() == p.Log.EndOffset())
 	})
 }
@@ -221,7 +222,7 @@ func awaitWaiting(t *testing.T, b *brokertest.Broker, records int64) {
 // want waits until the target has as many records as given and so many wait, and compares the target's values.
 func (n *node) want(waiting int64, delivered ...string) {
 	n.t.Helper()
-	kafkatest.WaitFor(n.t, func() bool { return len(values(n.t, n.Topic(target).Partitions()...)) >= len(delivered) })
+	waittest.For(n.t, func() bool { return len(values(n.t, n.Topic(target).Partitions()...)) >= len(delivered) })
 	awaitWaiting(n.t, n.Broker, waiting)
 	if got := values(n.t, n.Topic(target).Partitions()...); !slices.Equal(got, delivered) {
 		n.t.Fatalf("the target has %.20q, want %.20q", got, delivered)
@@ -230,7 +231,7 @@ func (n *node) want(waiting int64, delivered ...string) {
 
 func (n *node) awaitProblem(text string) {
 	n.t.Helper()
-	kafkatest.WaitFor(n.t, func() bool {
+	waittest.For(n.t, func() bool {
 		problem := status(n.Broker, 0).Problem
 		return problem != nil && strings.Contains(problem.Error(), text)
 	})

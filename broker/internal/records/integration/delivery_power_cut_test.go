@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 )
@@ -82,6 +82,6 @@ func TestInvalidConfigurationKeepsTheDelay(t *testing.T) {
 		t.Fatalf("the topic has %+v, want %+v", got, want)
 	}
 	n.send("b 0s")
-	kafkatest.WaitFor(t, func() bool { return targetOffsets(n) > 0 })
+	waittest.For(t, func() bool { return targetOffsets(n) > 0 })
 	n.want(1, "b")
 }

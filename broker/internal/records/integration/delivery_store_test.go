@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -61,7 +61,7 @@ func TestLoadRemovesTheProgressOfAnEarlierTopicOfTheSameName(t *testing.T) {
 	n.Stop()
 	n.start().send("b")
 	n.want(0, "a", "b")
-	kafkatest.WaitFor(t, func() bool { return len(storedProgress(t, n.Broker)) == 1 })
+	waittest.For(t, func() bool { return len(storedProgress(t, n.Broker)) == 1 })
 }
 
 func TestWorkerStartsOverWhenAnotherHasSaved(t *testing.T) {
@@ -82,14 +82,15 @@ func TestWorkerStartsOverWhenAnotherHasSaved(t *testing.T) {
 }
 
 func TestQuestionsNeedClusterAction(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, "authorizer.class.name", "kafka.security.authorizer.AclAuthorizer",
-		"super.users", "User:ANONYMOUS")
-	user := brokertest.Part[*relay.Registry](c.Brokers[0]).NewCaller(
-		api.Principal{Type: "User", Name: "alice"}, netip.MustParseAddrPort("127.0.0.1:1"))
-	for _, q := range []relay.Question[struct{}, any]{"delivery.state", "delivery.written"} {
-		if _, err := relay.Ask(t.Context(), user, 1, q, struct{}{}); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			t.Errorf("%s: %v", q, err)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, "authorizer.class.name", "kafka.security.authorizer.AclAuthorizer",
+			"super.users", "User:ANONYMOUS").OnZooKeeper().StartAll()
+		user := brokertest.Part[*relay.Registry](c.Brokers[0]).NewCaller(
+			api.Principal{Type: "User", Name: "alice"}, netip.MustParseAddrPort("127.0.0.1:1"))
+		for _, q := range []relay.Question[struct{}, any]{"delivery.state", "delivery.written"} {
+			if _, err := relay.Ask(t.Context(), user, 1, q, struct{}{}); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+				t.Errorf("%s: %v", q, err)
+			}
 		}
-	}
+	})
 }

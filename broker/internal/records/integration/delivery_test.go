@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -62,7 +63,7 @@ func TestRecordKeepsItsContentAlongAChain(t *testing.T) {
 	n.want(2)
 	n.jump(time.Hour)
 	due := n.clock.now().UnixMilli()
-	kafkatest.WaitFor(t, func() bool { return len(values(t, n.Partition("last", 0))) == 2 })
+	waittest.For(t, func() bool { return len(values(t, n.Partition("last", 0))) == 2 })
 
 	var middle int64
 	visit(t, n.Partition(target, 0), func(r *batch.Record) { middle = r.Timestamp })
@@ -92,7 +93,7 @@ func TestPartitionOfTheTarget(t *testing.T) {
 		n.create(target, partitions)
 		n.create(source, 2, delivering()...)
 		send(t, n.Client, 1, numbered(0, 30, "")...)
-		kafkatest.WaitFor(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
+		waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
 		for _, p := range n.Topic(target).Partitions() {
 			for _, key := range values(t, p) {
 				if partitions == 2 && p.Index != 1 || partitions == 3 && p.Index != produce.PartitionForKey([]byte(key), 3) {
@@ -131,7 +132,7 @@ func TestChangedSettingsApplyToWaitingRecords(t *testing.T) {
 	n.create("other", 1)
 	n.clock.move(6 * time.Hour)
 	n.force(source, "gregor.deliver.to", "other", "gregor.deliver.after.ms", "7200000")
-	kafkatest.WaitFor(t, func() bool { return len(values(t, n.Partition("other", 0))) > 0 })
+	waittest.For(t, func() bool { return len(values(t, n.Partition("other", 0))) > 0 })
 	n.want(0, "own", "fixed")
 	if got := values(t, n.Partition("other", 0)); !slices.Equal(got, []string{"far"}) {
 		t.Errorf("the new target has %q", got)
@@ -164,7 +165,7 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	n.Broker.AwaitStuck(problem.DeliveryStalled, "offset 2 has no key")
 	n.force(target)
 	n.want(0, "first", large, "keyless")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(n.log.String(), "works again") })
+	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "works again") })
 	n.Broker.AwaitUnstuck(problem.DeliveryStalled)
 	err := status(n.Broker, 0).Problem
 	if err != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
@@ -215,13 +216,13 @@ func TestRetentionKeepsWaitingRecords(t *testing.T) {
 		n.clock.move(time.Second) // each has a segment of its own
 	}
 	n.want(1, "a", "c")
-	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 1 })
+	waittest.For(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 1 })
 	wantExplained(t, n, "kept until its records have been delivered to now", "1 record waits for delivery")
 
 	n.Kill()
 	reached, release := n.stickAt("before save")
 	n.start()
-	kafkatest.WaitFor(t, reached)
+	waittest.For(t, reached)
 	if from := n.Partition(source, 0).FirstUndelivered(); from != 0 {
 		t.Errorf("before the progress is loaded, retention may delete up to offset %d", from)
 	}
@@ -229,7 +230,7 @@ func TestRetentionKeepsWaitingRecords(t *testing.T) {
 	n.want(1, "a", "c")
 	n.jump(2 * time.Hour)
 	n.want(0, "a", "c", "b")
-	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 3 })
+	waittest.For(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 3 })
 }
 
 func TestDeleteRecordsDropsWaitingRecords(t *testing.T) {
@@ -256,13 +257,13 @@ func TestProgressGoesWithItsTopic(t *testing.T) {
 	n.send("a")
 	n.want(0, "a")
 	n.DeleteTopic(source)
-	kafkatest.WaitFor(t, func() bool { return len(storedProgress(t, n.Broker)) == 0 })
+	waittest.For(t, func() bool { return len(storedProgress(t, n.Broker)) == 0 })
 	n.create(source, 1, delivering()...)
 	n.send("b")
 	n.want(0, "a", "b")
 }
 
-func wantExplained(t *testing.T, n *node, texts ...string) {
+func wantExplained(t testing.TB, n *node, texts ...string) {
 	t.Helper()
 	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
 	e, err := relay.Ask(t.Context(), caller, n.NodeID(), protocol.ExplainTopic, protocol.Subject{Name: source})
@@ -275,7 +276,7 @@ func wantExplained(t *testing.T, n *node, texts ...string) {
 }
 
 // storedProgress returns the values of the internal topic by key.
-func storedProgress(t *testing.T, b *brokertest.Broker) map[string]string {
+func storedProgress(t testing.TB, b *brokertest.Broker) map[string]string {
 	latest := make(map[string]string)
 	visit(t, b.Partition(replica.DeliveryTopic, 0), func(r *batch.Record) {
 		if latest[string(r.Key)] = string(r.Value); r.Value == nil {
@@ -286,7 +287,7 @@ func storedProgress(t *testing.T, b *brokertest.Broker) map[string]string {
 }
 
 // awaitSettled waits until no round is stored as being in progress.
-func awaitSettled(t *testing.T, b *brokertest.Broker) {
+func awaitSettled(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
-	kafkatest.WaitFor(t, func() bool { return !strings.Contains(fmt.Sprint(storedProgress(t, b)), `"round"`) })
+	waittest.For(t, func() bool { return !strings.Contains(fmt.Sprint(storedProgress(t, b)), `"round"`) })
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -107,7 +108,7 @@ func TestFollowerServesReadCommitted(t *testing.T) {
 		_, err := local.Append(source.Fetch("txn", 0, l.EndOffset(), 0).RecordBatches)
 		brokertest.Must(t, err, local.SetHighWatermark(6))
 	}
-	kafkatest.WaitFor(t, func() bool { return b.Partition().Log.HighWatermark() == 6 })
+	waittest.For(t, func() bool { return b.Partition().Log.HighWatermark() == 6 })
 	if got := b.Dial().CommittedValues(topic, 0); len(got) != 1 || got[0] != "committed" {
 		t.Errorf("got %q", got)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/wire"
 )
@@ -209,11 +210,11 @@ func TestFetchOldReaderLeaves(t *testing.T) {
 	if err := b.Topic("t").Partition(0).Log.AdvanceStart(29); err != nil {
 		t.Fatal(err)
 	}
-	kafkatest.WaitFor(t, func() bool { return !deletedOpen(t, dir) })
+	waittest.For(t, func() bool { return !deletedOpen(t, dir) })
 }
 
 // deletedOpen reports if this process has a file of dir open that was deleted.
-func deletedOpen(t *testing.T, dir string) bool {
+func deletedOpen(t testing.TB, dir string) bool {
 	t.Helper()
 	open, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil {
@@ -253,7 +254,7 @@ func TestFetchOldMixed(t *testing.T) {
 	}
 	files := int64(len(resp.Topics[0].Partitions[0].RecordBatches) + len(resp.Topics[2].Partitions[0].RecordBatches))
 	if runtime.GOOS == "linux" { // counted when the call returns, which may be after the bytes are here
-		kafkatest.WaitFor(t, func() bool { return brokertest.Part[*wire.Server](b).Stats().SendfileBytes-before >= files })
+		waittest.For(t, func() bool { return brokertest.Part[*wire.Server](b).Stats().SendfileBytes-before >= files })
 		if sent := brokertest.Part[*wire.Server](b).Stats().SendfileBytes - before; sent != files {
 			t.Errorf("%d bytes went by sendfile, want %d", sent, files)
 		}

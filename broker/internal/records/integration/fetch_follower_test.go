@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -25,7 +26,7 @@ import (
 
 const topic = brokertest.ReplicatedTopic
 
-func oneRecord(t *testing.T, value string) []byte {
+func oneRecord(t testing.TB, value string) []byte {
 	return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", value, kafkatest.NowMillis()))
 }
 
@@ -51,7 +52,7 @@ func fetched(c *brokertest.Exchange) kmsg.FetchResponseTopicPartition {
 }
 
 // wantRecords checks the values, separated by spaces, and the high watermark of a response without an error.
-func wantRecords(t *testing.T, got kmsg.FetchResponseTopicPartition, values string, highWatermark int64) {
+func wantRecords(t testing.TB, got kmsg.FetchResponseTopicPartition, values string, highWatermark int64) {
 	t.Helper()
 	kafkatest.WantCode(t, "fetch", got.ErrorCode, nil)
 	have := strings.Join(kafkatest.Values(t, got.RecordBatches, 0), " ")
@@ -197,7 +198,7 @@ func TestIdleFollowerStaysCaughtUp(t *testing.T) {
 	r.SessionEpoch = 0
 	session := b.Call(12, r).Response().(*kmsg.FetchResponse).SessionID
 	before := follower(b, 1).CaughtUp
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		r = incremental(r, session)
 		b.Call(12, r).Response()
 		return follower(b, 1).CaughtUp.After(before)
@@ -286,7 +287,7 @@ func TestThrottleHoldsBackFollowersOutsideISR(t *testing.T) {
 	large := strings.Repeat("x", 20_000)
 	b.Write("a", large)
 	b.Claim(2, 1)
-	kafkatest.WaitFor(t, func() bool { return b.Partition().Log.HighWatermark() == 2 })
+	waittest.For(t, func() bool { return b.Partition().Log.HighWatermark() == 2 })
 	b.SetTopicConfig(topic, "leader.replication.throttled.replicas", "0:0")
 
 	wantRecords(t, fetched(b.Call(12, b.FollowerFetch(12, 2, 0))), "a "+large, 2)

@@ -59,7 +59,7 @@ func TestOldFormats(t *testing.T) {
 	}
 }
 
-func sameOldRecords(t *testing.T, what string, got, want []kafkatest.LegacyRecord, noTime bool) {
+func sameOldRecords(t testing.TB, what string, got, want []kafkatest.LegacyRecord, noTime bool) {
 	t.Helper()
 	if len(got) != len(want) {
 		t.Fatalf("%s: %d records, want %d", what, len(got), len(want))

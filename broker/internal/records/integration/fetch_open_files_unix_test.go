@@ -17,7 +17,7 @@ import (
 )
 
 // limitFiles lowers the limit of open files until the test ends.
-func limitFiles(t *testing.T) {
+func limitFiles(t testing.TB) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)

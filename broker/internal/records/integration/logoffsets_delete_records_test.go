@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -80,7 +81,7 @@ func TestDeleteRecords(t *testing.T) {
 		t.Errorf("after a kill the next offset is %d", got.BaseOffset)
 	}
 	brokertest.Part[*maintenance.Manager](b).CheckRetention()
-	kafkatest.WaitFor(t, func() bool { return b.CountFiles("a-0", ".log") == 1 })
+	waittest.For(t, func() bool { return b.CountFiles("a-0", ".log") == 1 })
 }
 
 // The start may lie inside of a segment, and a consumer begins there.

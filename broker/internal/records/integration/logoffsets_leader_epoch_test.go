@@ -22,7 +22,7 @@ func epochEndOf(c *kafkatest.Client, version int16, r *kmsg.OffsetForLeaderEpoch
 }
 
 // afterCrash stops a broker and starts it again as after an unclean stop.
-func afterCrash(t *testing.T, b *brokertest.Broker, dir string) *brokertest.Broker {
+func afterCrash(t testing.TB, b *brokertest.Broker, dir string) *brokertest.Broker {
 	t.Helper()
 	b.Stop()
 	if err := os.Remove(filepath.Join(dir, ".kafka_cleanshutdown")); err != nil {
@@ -32,7 +32,7 @@ func afterCrash(t *testing.T, b *brokertest.Broker, dir string) *brokertest.Brok
 }
 
 // epochsAtWork makes topic "a" with ten records in each of the epochs 0, 2 and 5.
-func epochsAtWork(t *testing.T) *brokertest.Broker {
+func epochsAtWork(t testing.TB) *brokertest.Broker {
 	t.Helper()
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)

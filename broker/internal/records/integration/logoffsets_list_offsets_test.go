@@ -15,7 +15,7 @@ import (
 )
 
 // trimmed moves the log start of "a", partition 0.
-func trimmed(t *testing.T, b *brokertest.Broker, start int64) *brokertest.Broker {
+func trimmed(t testing.TB, b *brokertest.Broker, start int64) *brokertest.Broker {
 	t.Helper()
 	if err := b.Topic("a").Partition(0).Log.AdvanceStart(start); err != nil {
 		t.Fatal(err)

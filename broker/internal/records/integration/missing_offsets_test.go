@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -121,5 +122,5 @@ func TestRedeliveryFindsAWrongChecksum(t *testing.T) {
 	_, err = file.WriteAt([]byte("rot!"), batch.CRCPos)
 	brokertest.Must(t, err, file.Close())
 	j.worker("next").wantFetch("0-0/2")
-	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*scrub.Scrubber](j.Broker).Stats().Damaged == 1 })
+	waittest.For(t, func() bool { return brokertest.Part[*scrub.Scrubber](j.Broker).Stats().Damaged == 1 })
 }

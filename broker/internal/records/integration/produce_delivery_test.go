@@ -13,11 +13,12 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // startWaiting starts a broker on which records of the topic "later" wait for an hour.
-func startWaiting(t *testing.T, target ...string) (*brokertest.Broker, *kafkatest.Client) {
+func startWaiting(t testing.TB, target ...string) (*brokertest.Broker, *kafkatest.Client) {
 	b := brokertest.Start(t, t.TempDir())
 	c := b.Dial()
 	c.CreateTopic("target", 1, target...)
@@ -27,7 +28,7 @@ func startWaiting(t *testing.T, target ...string) (*brokertest.Broker, *kafkates
 }
 
 // delayed returns a batch with one record for each delay.
-func delayed(t *testing.T, codec batch.Codec, delays ...string) []byte {
+func delayed(t testing.TB, codec batch.Codec, delays ...string) []byte {
 	var w batch.Builder
 	w.Reset(batch.Options{Codec: codec})
 	for _, d := range delays {
@@ -39,7 +40,7 @@ func delayed(t *testing.T, codec batch.Codec, delays ...string) []byte {
 	return b
 }
 
-func wantRecordErrors(t *testing.T, res kmsg.ProduceResponseTopicPartition, want ...string) {
+func wantRecordErrors(t testing.TB, res kmsg.ProduceResponseTopicPartition, want ...string) {
 	t.Helper()
 	kafkatest.WantCode(t, "produce", res.ErrorCode, kerr.InvalidRecord)
 	if len(res.ErrorRecords) != len(want) {
@@ -122,7 +123,7 @@ func TestCheckingHeadersAllocatesNothingPerRecord(t *testing.T) {
 
 func TestNoClientWritesTheProgressOfDelivery(t *testing.T) {
 	b, c := startWaiting(t)
-	kafkatest.WaitFor(t, func() bool { return b.Topic(replica.DeliveryTopic) != nil })
+	waittest.For(t, func() bool { return b.Topic(replica.DeliveryTopic) != nil })
 	c.ID = "__admin_client"
 	res := c.Produce(replica.DeliveryTopic, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", 1)))
 	kafkatest.WantCode(t, "produce", res.ErrorCode, kerr.InvalidTopicException)

@@ -14,7 +14,7 @@ import (
 	"gregor/wire"
 )
 
-func lz4Batch(t *testing.T, key string, timestamp int64, size int) []byte {
+func lz4Batch(t testing.TB, key string, timestamp int64, size int) []byte {
 	value := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // never fails
 	return kafkatest.Batch(t, batch.LZ4, kafkatest.NewRecord(key, string(value), timestamp))

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -28,7 +29,7 @@ func writeFirstBatch(b *brokertest.Replicated, version, acks int16, producerID i
 }
 
 func wantResult(
-	t *testing.T, c *brokertest.Exchange, want *kerr.Error, offset int64,
+	t testing.TB, c *brokertest.Exchange, want *kerr.Error, offset int64,
 ) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
 	got := c.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0]
@@ -74,7 +75,7 @@ func TestLaterHighWatermarkAcknowledgesNothing(t *testing.T) {
 	b.AwaitSync()
 	b.Elect(1, 2, 0, 1, 2)
 	brokertest.Must(t, b.Partition().Leadership().Follower.SetHighWatermark(1))
-	kafkatest.WaitFor(t, func() bool { return b.Partition().Log.HighWatermark() == 1 })
+	waittest.For(t, func() bool { return b.Partition().Log.HighWatermark() == 1 })
 	wantResult(t, calls[0], kerr.NotLeaderForPartition, -1)
 	wantResult(t, calls[1], kerr.NotLeaderForPartition, -1)
 	wantResult(t, writeFirstBatch(b, 9, -1, 5), kerr.NotLeaderForPartition, -1)
@@ -159,7 +160,7 @@ func TestStopDoesNotWaitForFollowers(t *testing.T) {
 	r.Version, r.TimeoutMillis = 9, 3_600_000
 	c.Send(r)
 	c.Send(r)
-	kafkatest.WaitFor(t, func() bool { return b.Partition().Log.EndOffset() == 2 })
+	waittest.For(t, func() bool { return b.Partition().Log.EndOffset() == 2 })
 	b.Stop()
 	for _, correlation := range []int32{1, 2} {
 		got := c.Receive(r, correlation).(*kmsg.ProduceResponse).Topics[0].Partitions[0]

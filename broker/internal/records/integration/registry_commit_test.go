@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/protocol/registryapi"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -39,7 +40,7 @@ func TestAnAbandonedChangeIsHiddenUntilCommittedAndThenCounts(t *testing.T) {
 		in := registryapi.Request{Method: "POST", Path: "/subjects/i/versions", Body: []byte(`{"schema":"\"int\""}`)}
 		resp, _ = registry.Transport(callerOf(b))(ctx, in)
 	})
-	kafkatest.WaitFor(t, func() bool { return b.Partition("_schemas", 0).Log.EndOffset() == 2 })
+	waittest.For(t, func() bool { return b.Partition("_schemas", 0).Log.EndOffset() == 2 })
 	play(c, "GET /schemas/ids/2 -> 40403\nPOST /subjects/s/versions {$A} -> 200")
 	abandon()
 	sending.Wait()
@@ -61,47 +62,49 @@ func TestNoIDIsGivenOutWithoutASync(t *testing.T) {
 }
 
 func TestADeposedLeaderDeniesNoSchema(t *testing.T) {
-	t.Parallel()
-	q := brokertest.StartQuorum(t, 3, on()...)
-	q.CreateTopic("_schemas", []int32{0}, "cleanup.policy", "compact")
-	b := q.Leader("_schemas", 0)
-	play(clientOf(b), "GET /schemas/ids/1 -> 40403")
-	state := q.State("_schemas", 0)
-	state.LeaderEpoch++ // an election of which the leader is not told
-	b.Change(meta.SetOp(meta.PartitionStatePath("_schemas", 0), state.Encode(), meta.AnyVersion))
-	const question = relay.Question[registryapi.Request, json.RawMessage]("registry.leader.request")
-	answer, err := relay.Ask(t.Context(), callerOf(q.Brokers[1]), 0, question, registryapi.Request{Method: "GET", Path: "/schemas/ids/1"})
-	brokertest.Must(t, err)
-	wantText(t, string(answer), "is changing")
+	brokertest.Run(t, func(t testing.TB) {
+		q := brokertest.StartCluster(t, 3, on()...)
+		q.CreateTopic("_schemas", []int32{0}, "cleanup.policy", "compact")
+		b := q.Leader("_schemas", 0)
+		play(clientOf(b), "GET /schemas/ids/1 -> 40403")
+		state := q.State("_schemas", 0)
+		state.LeaderEpoch++ // an election of which the leader is not told
+		b.Change(meta.SetOp(meta.PartitionStatePath("_schemas", 0), state.Encode(), meta.AnyVersion))
+		const question = relay.Question[registryapi.Request, json.RawMessage]("registry.leader.request")
+		answer, err := relay.Ask(t.Context(), callerOf(q.Brokers[1]), 0, question, registryapi.Request{Method: "GET", Path: "/schemas/ids/1"})
+		brokertest.Must(t, err)
+		wantText(t, string(answer), "is changing")
+	})
 }
 
 func TestAForwardedRequestFollowsANewLeader(t *testing.T) {
-	t.Parallel()
-	q := brokertest.StartQuorum(t, 3, on()...)
-	q.CreateTopic("_schemas", []int32{0, 1}, "cleanup.policy", "compact", "min.insync.replicas", "1")
-	old, c := q.WaitForISR("_schemas", 0, 0, 1), clientOf(q.Brokers[2])
-	arrived, thaw := make(chan struct{}), make(chan struct{})
-	defer close(thaw)
-	arrive := sync.OnceFunc(func() { close(arrived) })
-	hang := func(context.Context, api.Request, registryapi.Request) (any, error) {
-		arrive()
-		<-thaw
-		return nil, nil
-	}
-	relay.AnswerWaiting(brokertest.Part[*relay.Registry](old), "registry.leader.request", hang)
-	done := make(chan bool, 1)
-	go func() {
-		_, ok := tryToRegister(t, c.HTTP, c.Broker.RegistryAddr(), "s", `"int"`)
-		done <- ok
-	}()
-	<-arrived
-	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
-		Topic: "_schemas", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1 - old.NodeID()}}},
-	}}
-	moved := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](q.Controller().Dial(), 0, move)
-	wantCode(t, moved.Topics[0].Partitions[0].ErrorCode, nil)
-	if !<-done {
-		t.Error("the registration has waited for the former leader")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		q := brokertest.StartCluster(t, 3, on()...)
+		q.CreateTopic("_schemas", []int32{0, 1}, "cleanup.policy", "compact", "min.insync.replicas", "1")
+		old, c := q.WaitForISR("_schemas", 0, 0, 1), clientOf(q.Brokers[2])
+		arrived, thaw := make(chan struct{}), make(chan struct{})
+		defer close(thaw)
+		arrive := sync.OnceFunc(func() { close(arrived) })
+		hang := func(context.Context, api.Request, registryapi.Request) (any, error) {
+			arrive()
+			<-thaw
+			return nil, nil
+		}
+		relay.AnswerWaiting(brokertest.Part[*relay.Registry](old), "registry.leader.request", hang)
+		done := make(chan bool, 1)
+		go func() {
+			_, ok := tryToRegister(t, c.HTTP, c.Broker.RegistryAddr(), "s", `"int"`)
+			done <- ok
+		}()
+		<-arrived
+		move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "_schemas", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1 - old.NodeID()}}},
+		}}
+		moved := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](q.Controller().Dial(), 0, move)
+		wantCode(t, moved.Topics[0].Partitions[0].ErrorCode, nil)
+		if !<-done {
+			t.Error("the registration has waited for the former leader")
+		}
+	})
 }

@@ -26,7 +26,7 @@ const (
 func account(body string) string  { return `syntax = "proto3"; message Account { ` + body + ` }` }
 func protobuf(text string) string { return `{"schemaType":"PROTOBUF",` + field(text) + `}` }
 
-func descriptor(t *testing.T, text string) string {
+func descriptor(t testing.TB, text string) string {
 	parsed, err := schema.Parse(schema.Protobuf, text, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
 
 // loseSchemas kills the broker, removes all records of the registry, and accepts the loss.
-func loseSchemas(t *testing.T, b *brokertest.Broker) *webtest.Client {
+func loseSchemas(t testing.TB, b *brokertest.Broker) *webtest.Client {
 	b.Kill()
 	brokertest.Start(t, b.DataDir()).Stop() // empties the commit log, which would bring the records back
 	partition := filepath.Join(b.DataDir(), "_schemas-0")
@@ -48,6 +48,6 @@ func TestIDsOfAnEarlierRegistryAreSaved(t *testing.T) {
 	c.Broker.Change(meta.DeleteOp(node, -1))
 	c.Broker.Stop()
 	b := brokertest.Start(t, c.Broker.DataDir(), on()...)
-	kafkatest.WaitFor(t, func() bool { return b.Exists(node) })
+	waittest.For(t, func() bool { return b.Exists(node) })
 	play(loseSchemas(t, b), `POST /subjects/new/versions {$B} -> 200 "id":2`)
 }

@@ -24,7 +24,7 @@ func clientOf(b *brokertest.Broker) *webtest.Client {
 	return c
 }
 
-func start(t *testing.T, settings ...string) *webtest.Client {
+func start(t testing.TB, settings ...string) *webtest.Client {
 	t.Helper()
 	return clientOf(brokertest.Start(t, t.TempDir(), on(settings...)...))
 }
@@ -64,7 +64,7 @@ func play(c *webtest.Client, script string) {
 	}
 }
 
-func wantCode(t *testing.T, code int16, want *kerr.Error) {
+func wantCode(t testing.TB, code int16, want *kerr.Error) {
 	t.Helper()
 	if got := kerr.TypedErrorForCode(code); got != want {
 		t.Fatalf("got %v, want %v", got, want)

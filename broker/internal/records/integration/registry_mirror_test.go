@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/testkit/waittest"
 )
 
 func ask(c *kafkatest.Client, question string, in any) {
@@ -21,7 +22,7 @@ func ask(c *kafkatest.Client, question string, in any) {
 
 func awaitHighest(b *brokertest.Broker, id int32) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		highest, _ := metanode.SchemaIDs(b.T.Context(), b.Tree())
 		return highest["."] == id
 	})
@@ -31,7 +32,7 @@ func TestFollowsAMirrorUntilItIsPromoted(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t)
 	await := func(path string, status int) {
-		kafkatest.WaitFor(t, func() bool { return target.Get(path).Status == status })
+		waittest.For(t, func() bool { return target.Get(path).Status == status })
 	}
 	play(source, "POST /subjects/s/versions {$A} -> 200")
 	play(target, "GET /subjects -> 200 []")
@@ -50,6 +51,6 @@ func TestFollowsAMirrorUntilItIsPromoted(t *testing.T) {
 	awaitHighest(target.Broker, 2)
 
 	ask(target.Broker.Dial(), mirrorapi.Failover, mirrorapi.StopRequest{})
-	kafkatest.WaitFor(t, func() bool { return target.Broker.Topic("_schemas").Config().Mirror == "" })
+	waittest.For(t, func() bool { return target.Broker.Topic("_schemas").Config().Mirror == "" })
 	play(target, `POST /subjects/s/versions {$AB} -> 200 "version":2,"id":100003`)
 }

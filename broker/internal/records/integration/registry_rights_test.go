@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 func allow(admin *kafkatest.Client, user, topic string, ops ...kmsg.ACLOperation) {
@@ -27,33 +28,33 @@ func allow(admin *kafkatest.Client, user, topic string, ops ...kmsg.ACLOperation
 
 // The requests go to a broker that does not lead, so that they pass its cache and are forwarded.
 func TestTopicACLsApply(t *testing.T) {
-	t.Parallel()
-	s := webtest.NewSecurity(t, "admin", "writer", "owner")
-	keys := s.Settings[slices.Index(s.Settings, "listener.name.http.ssl.keystore.location")+1]
-	q := brokertest.NewQuorum(t, 3, append(s.Settings, "security.inter.broker.protocol", "SASL_PLAINTEXT",
-		"gregor.registry.listener", "https://127.0.0.1:0", "listener.name.registry.ssl.keystore.location", keys)...)
-	var log kafkatest.LogBuffer
-	for i := range q.Configs {
-		q.Configs[i].Logger = slog.New(slog.NewTextHandler(&log, nil))
-	}
-	q.StartAll()
-	b := q.Controller()
-	c, admin := s.For(b), b.DialAs("admin")
-	c.URL = "https://" + b.RegistryAddr()
-	topic := kafkatest.NewTopic("_schemas", -1, -1, "cleanup.policy", "compact")
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{(b.NodeID() + 1) % 3}}}
-	wantCode(t, kafkatest.Do[*kmsg.CreateTopicsResponse](admin, 5, kafkatest.CreateTopicsRequest(topic)).Topics[0].ErrorCode, nil)
-	allow(admin, "writer", "t", api.Write)
-	allow(admin, "owner", "t", api.Write, api.Delete, api.AlterConfigs)
-	kafkatest.WaitFor(t, func() bool { return c.As("owner").Get("/config/t").Status == 404 })
+	brokertest.Run(t, func(t testing.TB) {
+		s := webtest.NewSecurity(t, "admin", "writer", "owner")
+		keys := s.Settings[slices.Index(s.Settings, "listener.name.http.ssl.keystore.location")+1]
+		q := brokertest.NewCluster(t, 3, append(s.Settings, "security.inter.broker.protocol", "SASL_PLAINTEXT",
+			"gregor.registry.listener", "https://127.0.0.1:0", "listener.name.registry.ssl.keystore.location", keys)...)
+		var log kafkatest.LogBuffer
+		for i := range q.Configs {
+			q.Configs[i].Logger = slog.New(slog.NewTextHandler(&log, nil))
+		}
+		q.StartAll()
+		b := q.Controller()
+		c, admin := s.For(b), b.DialAs("admin")
+		c.URL = "https://" + b.RegistryAddr()
+		topic := kafkatest.NewTopic("_schemas", -1, -1, "cleanup.policy", "compact")
+		topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{(b.NodeID() + 1) % 3}}}
+		wantCode(t, kafkatest.Do[*kmsg.CreateTopicsResponse](admin, 5, kafkatest.CreateTopicsRequest(topic)).Topics[0].ErrorCode, nil)
+		allow(admin, "writer", "t", api.Write)
+		allow(admin, "owner", "t", api.Write, api.Delete, api.AlterConfigs)
+		waittest.For(t, func() bool { return c.As("owner").Get("/config/t").Status == 404 })
 
-	play(c, "GET /subjects -> 401")
-	play(c.WithPassword("nobody", "wrong"), "GET /schemas/types -> 401")
-	play(c.As("admin"), `POST /subjects/secret-value/versions {$A} -> 200
+		play(c, "GET /subjects -> 401")
+		play(c.WithPassword("nobody", "wrong"), "GET /schemas/types -> 401")
+		play(c.As("admin"), `POST /subjects/secret-value/versions {$A} -> 200
 		POST /subjects/:.hidden:secret/versions {$A} -> 200
 		GET /schemas/ids/1 -> 200`)
-	c.As("writer").Get("/schemas/ids/1").Want(403).Without("secret")
-	play(c.As("writer"), `
+		c.As("writer").Get("/schemas/ids/1").Want(403).Without("secret")
+		play(c.As("writer"), `
 		GET /subjects -> 200 []
 		GET /schemas -> 200 []
 		GET /contexts -> 200 ["."]
@@ -75,20 +76,21 @@ func TestTopicACLsApply(t *testing.T) {
 		DELETE /config/t-value -> 40301
 		PUT /mode/t-value {"mode":"READONLY"} -> 40301
 		DELETE /subjects/t-value/versions/1 -> 40301 DELETE`)
-	play(c.As("owner"), `
+		play(c.As("owner"), `
 		PUT /config/t-value {"compatibility":"NONE"} -> 200
 		PUT /config {"compatibility":"NONE"} -> 40301
 		PUT /mode/:.x: {"mode":"READONLY"} -> 40301
 		PUT /mode/t-key {"mode":"IMPORT"} -> 200
 		POST /subjects/t-key/versions {$B,"id":2147483647} -> 40301 cluster
 		DELETE /subjects/t-value -> 200`)
-	play(c.As("writer"), "POST /subjects/:.new:t/versions {$A} -> 40301 cluster")
-	play(c.As("admin"), `PUT /config/:.new: {"compatibility":"FULL"} -> 200
+		play(c.As("writer"), "POST /subjects/:.new:t/versions {$A} -> 40301 cluster")
+		play(c.As("admin"), `PUT /config/:.new: {"compatibility":"FULL"} -> 200
 		POST /subjects/t/versions {$USER,"references":[{"name":"R","subject":"secret-value","version":1}]} -> 200`)
-	play(c.As("writer"), `POST /subjects/:.new:t/versions {$A} -> 200
+		play(c.As("writer"), `POST /subjects/:.new:t/versions {$A} -> 200
 		POST /compatibility/subjects/t/versions?verbose=true {$B} -> 200 false & cannot read`)
-	checkRightsToReferences(c, s.For(b))
-	wantText(t, log.String(), `change="delete subject" subject=t-value versions=[1]`)
+		checkRightsToReferences(c, s.For(b))
+		wantText(t, log.String(), `change="delete subject" subject=t-value versions=[1]`)
+	})
 }
 
 func checkRightsToReferences(c, console *webtest.Client) {

@@ -12,7 +12,7 @@ import (
 	"gregor/log/batch"
 )
 
-func foreignSchema(t *testing.T) []byte {
+func foreignSchema(t testing.TB) []byte {
 	return kafkatest.Batch(t, batch.Gzip, kafkatest.NewRecord(`{"keytype":"SCHEMA","subject":"old","version":3,"magic":1}`,
 		`{"subject":"old","version":3,"id":41,"schema":"not Avro","deleted":false}`, kafkatest.NowMillis()))
 }
@@ -21,7 +21,7 @@ func setTopic(c *kafkatest.Client, topic, key, value string) string {
 	return c.IncrementalAlter(kmsg.ConfigResourceTypeTopic, topic, false, kafkatest.Set(key, value))
 }
 
-func wantText(t *testing.T, got, want string) {
+func wantText(t testing.TB, got, want string) {
 	t.Helper()
 	if !strings.Contains(got, want) {
 		t.Fatalf("%q lacks %q", got, want)

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // Workers accept, release and reject at random, and now and then leave with records in hand.
@@ -52,15 +53,16 @@ func TestFranzGoWorkersFinishEveryRecordOnce(t *testing.T) {
 	for i := range int32(batches) {
 		j.writeAt(i%partitionCount, kafkatest.NowMillis(), "a b c d e")
 	}
-	kafkatest.WaitFor(t, func() bool { s := j.stats(); return s.Accepted+s.Rejected == batches*perBatch })
+	waittest.For(t, func() bool { s := j.stats(); return s.Accepted+s.Rejected == batches*perBatch })
 	stop()
-	kafkatest.WaitFor(t, func() bool { s := j.stats(); return s.Sessions == 0 && s.Partitions == 0 })
+	waittest.For(t, func() bool { s := j.stats(); return s.Sessions == 0 && s.Partitions == 0 })
 }
 
 // work runs one client for some polls.
 func work(ctx context.Context, j *jobs, random *rand.Rand, decide func(*kgo.Record) kgo.AckStatus) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(j.Addr()), kgo.ShareGroup(group), kgo.ConsumeTopics(jobTopic),
+		kgo.Dialer(kafkatest.Network(j.T).DialContext),
 		kgo.ShareMaxRecords(1 + random.Int32N(20)), kgo.FetchMaxWait(10 * time.Millisecond),
 	}
 	if random.IntN(2) == 0 {

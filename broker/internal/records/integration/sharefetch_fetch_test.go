@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -74,7 +75,7 @@ func TestLimitsCoverAllPartitionsInTurn(t *testing.T) {
 	})
 	w.wantFetch("", noWait, partitions())
 	w.close(acks(0, 0, accept))
-	kafkatest.WaitFor(t, func() bool { return j.stats().Partitions == 0 }) // the response does not wait for the release
+	waittest.For(t, func() bool { return j.stats().Partitions == 0 }) // the response does not wait for the release
 	j.worker("b").wantFetch("1-2/2 3-4/1")
 }
 
@@ -103,12 +104,12 @@ func TestOffsetReset(t *testing.T) {
 		j.initialize(int32(2+i), sharestate.Unset)
 		w := j.worker("a")
 		w.fetch(noWait)
-		kafkatest.WaitFor(t, func() bool { return j.storedStart() >= 0 })
+		waittest.For(t, func() bool { return j.storedStart() >= 0 })
 		if got := j.storedStart(); got != c.want {
 			t.Errorf("%s starts at %d, want %d", c.reset, got, c.want)
 		}
 		w.close()
-		kafkatest.WaitFor(t, func() bool { return j.stats().Partitions == 0 })
+		waittest.For(t, func() bool { return j.stats().Partitions == 0 })
 	}
 	// What arrives while the group is away is not skipped, although it has never acknowledged anything.
 	j.write("c")
@@ -141,7 +142,7 @@ func TestReadCommitted(t *testing.T) {
 	end := func(p *kafkatest.TxnClient, commit bool, logEnd int64) {
 		t.Helper()
 		kafkatest.WantCode(t, "end", p.End(commit), nil)
-		kafkatest.WaitFor(t, func() bool { return j.Partition(jobTopic, 0).Log.HighWatermark() == logEnd })
+		waittest.For(t, func() bool { return j.Partition(jobTopic, 0).Log.HighWatermark() == logEnd })
 	}
 	write(first, "aborted", "aborted")
 	write(second, "committed")
@@ -173,7 +174,7 @@ func TestCompactedTopic(t *testing.T) {
 	for i, words := range []string{"a", "b", "a", "c b", "d"} {
 		j.writeAt(0, kafkatest.NowMillis()-time.Hour.Milliseconds()+int64(i)*60_000, words)
 	}
-	kafkatest.WaitFor(t, func() bool { return j.Partition(jobTopic, 0).Log.CleanBelow() == 5 })
+	waittest.For(t, func() bool { return j.Partition(jobTopic, 0).Log.CleanBelow() == 5 })
 	w := j.worker("a")
 	var values []string
 	for len(values) < 4 {
@@ -222,7 +223,7 @@ func TestDeadLetters(t *testing.T) {
 	w.wantFetch("0-2/1")
 	w.wantFetch("2-2/2", with(acks(0, 2, accept, reject, release)))
 	w.close() // the last delivery fails, and nobody is left to keep the share partition loaded
-	kafkatest.WaitFor(t, func() bool { return j.stats().Partitions == 0 })
+	waittest.For(t, func() bool { return j.stats().Partitions == 0 })
 	got := j.admin.CommittedValues("dlq.jobs", 0)
 	if !slices.Equal(got, []string{"rejected", "poison"}) || j.storedStart() != 3 {
 		t.Errorf("the dead letters are %v, and the start offset is %d", got, j.storedStart())

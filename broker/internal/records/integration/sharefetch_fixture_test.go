@@ -245,7 +245,7 @@ func describe(r *kmsg.ShareFetchResponse) string {
 	return strings.Join(words, " ")
 }
 
-func wantResponse(t *testing.T, r kmsg.Response, want string) {
+func wantResponse(t testing.TB, r kmsg.Response, want string) {
 	t.Helper()
 	if got := describe(r.(*kmsg.ShareFetchResponse)); got != want {
 		t.Fatalf("got %q, want %q", got, want)
@@ -253,7 +253,7 @@ func wantResponse(t *testing.T, r kmsg.Response, want string) {
 }
 
 // wantSent also compares the values of all records in the batches of the response.
-func wantSent(t *testing.T, r *kmsg.ShareFetchResponse, acquired, values string) {
+func wantSent(t testing.TB, r *kmsg.ShareFetchResponse, acquired, values string) {
 	t.Helper()
 	wantResponse(t, r, acquired)
 	if got := strings.Join(kafkatest.Values(t, r.Topics[0].Partitions[0].Records, 0), " "); got != values {

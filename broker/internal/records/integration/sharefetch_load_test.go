@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // A worker hangs on a job and keeps its session. An administrator skips the job, and starts another worker.
@@ -39,7 +40,7 @@ func TestLoadsAreLimited(t *testing.T) {
 	w := j.worker("a")
 	w.wantFetch("2: NOT_LEADER_FOR_PARTITION", noWait, partitions(0, 1, 2))
 	resume()
-	kafkatest.WaitFor(t, func() bool { return describe(w.fetch(noWait)) == "" })
+	waittest.For(t, func() bool { return describe(w.fetch(noWait)) == "" })
 }
 
 func TestStartBeyondTheLogIsLogged(t *testing.T) {
@@ -50,7 +51,7 @@ func TestStartBeyondTheLogIsLogged(t *testing.T) {
 	j := create(b, b.Dial(), 1)
 	j.initialize(2, 2)
 	fetch := j.waiters(1)[0]
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "start offset 2 is beyond") })
+	waittest.For(t, func() bool { return strings.Contains(logged.String(), "start offset 2 is beyond") })
 	j.write("a b c")
 	wantResponse(t, fetch.Response(), "2-2/1")
 }

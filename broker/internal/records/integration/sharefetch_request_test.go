@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestRefusedRequestsLeaveTheSessionAlone(t *testing.T) {
@@ -170,7 +171,7 @@ func TestRights(t *testing.T) {
 
 	waiting := w.fetchRequest(with(acks(0, 0, accept)))
 	w.Send(waiting)
-	kafkatest.WaitFor(t, func() bool { return j.stats().Accepted == 1 })
+	waittest.For(t, func() bool { return j.stats().Accepted == 1 })
 	rule(acl.Deny, kmsg.ACLResourceTypeTopic, jobTopic)
 	j.write("secret")
 	wantResponse(t, w.Receive(waiting, w.CorrelationID), "TOPIC_AUTHORIZATION_FAILED")

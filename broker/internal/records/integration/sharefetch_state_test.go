@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -59,7 +60,7 @@ func startFaulty(t *testing.T, more ...string) (*jobs, *faultfs.FS) {
 }
 
 // blockSyncs holds all syncs until the result is called.
-func blockSyncs(t *testing.T, faults *faultfs.FS) (resume func()) {
+func blockSyncs(t testing.TB, faults *faultfs.FS) (resume func()) {
 	block := make(chan struct{})
 	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Block: block})
 	faults.Add(faultfs.Rule{Kind: faultfs.SyncAll, Block: block})
@@ -89,7 +90,7 @@ func TestUnsyncedRecordsAreNotDelivered(t *testing.T) {
 	w.wantFetch("0-0/1")
 	resume := blockSyncs(t, faults)
 	j.admin.Send(kafkatest.ProduceRequest(jobTopic, 0, 0, kafkatest.Batch(t, 0, recordsOf("b", kafkatest.NowMillis())...)))
-	kafkatest.WaitFor(t, func() bool { return j.Partition(jobTopic, 0).Log.EndOffset() == 2 })
+	waittest.For(t, func() bool { return j.Partition(jobTopic, 0).Log.EndOffset() == 2 })
 	w.wantFetch("", noWait)
 	resume()
 	w.wantFetch("1-1/1")
@@ -205,23 +206,24 @@ func TestLeaderEpochs(t *testing.T) {
 }
 
 func TestShareFetchFailover(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 3, settings()...)
-	c.CreateTopic(jobTopic, []int32{1, 2, 0})
-	c.CreateTopic("__share_group_state", []int32{1, 0, 2})
-	j := open(c.Brokers[1])
-	j.initialize(1, 0)
-	j.write("a b c")
-	w := j.worker("a")
-	w.wantFetch("0-2/1")
-	w.wantAck(nil, acks(0, 2, accept, release, accept))
-	j.Kill()
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.StartCluster(t, 3, settings()...)
+		c.CreateTopic(jobTopic, []int32{1, 2, 0})
+		c.CreateTopic("__share_group_state", []int32{1, 0, 2})
+		j := open(c.Brokers[1])
+		j.initialize(1, 0)
+		j.write("a b c")
+		w := j.worker("a")
+		w.wantFetch("0-2/1")
+		w.wantAck(nil, acks(0, 2, accept, release, accept))
+		j.Kill()
 
-	j = open(c.Leader(jobTopic, 0))
-	w = j.worker("a")
-	w.wantFetch("1-1/2")
-	w.wantAck(nil, acks(1, 1, accept))
-	if got := j.storedStart(); got != 3 {
-		t.Errorf("the stored start offset is %d", got)
-	}
+		j = open(c.Leader(jobTopic, 0))
+		w = j.worker("a")
+		w.wantFetch("1-1/2")
+		w.wantAck(nil, acks(1, 1, accept))
+		if got := j.storedStart(); got != 3 {
+			t.Errorf("the stored start offset is %d", got)
+		}
+	})
 }

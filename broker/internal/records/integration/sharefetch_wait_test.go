@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // startLoaded returns a share partition in which a worker holds offset 0, and nothing else is available.
@@ -36,7 +37,7 @@ func TestWaitersAreWokenOneAtATimeAndInOrder(t *testing.T) {
 	j, _ := startLoaded(t)
 	waiters := j.waiters(100, exactly(1))
 	// A new session has the stored state read. If that ended after the write, it would give a second waiter its turn.
-	kafkatest.WaitFor(t, func() bool { return !brokertest.Part[*sharefetch.Handler](j.Broker).Verifying("g") })
+	waittest.For(t, func() bool { return !brokertest.Part[*sharefetch.Handler](j.Broker).Verifying("g") })
 	j.write("a b c")
 	for i := range 3 {
 		for _, later := range waiters[i+1:] {
@@ -138,5 +139,5 @@ func TestDeletedTopicEndsTheWait(t *testing.T) {
 		wantResponse(t, w.Response(), "UNKNOWN_TOPIC_ID")
 	}
 	holder.wantFetch("ack:UNKNOWN_TOPIC_ID UNKNOWN_TOPIC_ID", with(acks(0, 0, accept)))
-	kafkatest.WaitFor(t, func() bool { return j.stats().Partitions == 0 })
+	waittest.For(t, func() bool { return j.stats().Partitions == 0 })
 }

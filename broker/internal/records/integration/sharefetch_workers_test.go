@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 var workerBatches = flag.Int("worker-batches", 200, "batches of ten records for TestManyWorkers")
@@ -37,10 +38,10 @@ func TestManyWorkers(t *testing.T) {
 	for i := range int32(*workerBatches) {
 		j.writeAt(i%2, kafkatest.NowMillis(), strings.Repeat("x ", 10))
 	}
-	kafkatest.WaitFor(t, func() bool { return j.stats().Accepted == int64(total) })
+	waittest.For(t, func() bool { return j.stats().Accepted == int64(total) })
 	j.DeleteTopic(jobTopic)
 	running.Wait()
-	kafkatest.WaitFor(t, func() bool { s := j.stats(); return s.Sessions == 0 && s.Partitions == 0 })
+	waittest.For(t, func() bool { s := j.stats(); return s.Sessions == 0 && s.Partitions == 0 })
 }
 
 // workUntilFailure accepts or releases records until it drops its connection at random. It reports false once the topic

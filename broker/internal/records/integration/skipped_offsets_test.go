@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -87,13 +88,13 @@ func TestStoredDeliveriesOfSkippedOffsetsMakeNoDeadLetters(t *testing.T) {
 		t.Fatal(failure)
 	}
 	wantSent(t, j.worker("w").fetch(), "2000001-2000001/1", "c")
-	kafkatest.WaitFor(t, func() bool { return j.storedStart() == 2_000_001 })
+	waittest.For(t, func() bool { return j.storedStart() == 2_000_001 })
 	wantLetters(t, read(t, j.admin, "dlq.jobs", 0), "0: 2000000:")
 	j.awaitLosses("[]")
 }
 
 // wantBatches compares the last offsets of the batches in a response, followed by its high watermark.
-func wantBatches(t *testing.T, r kmsg.Response, want string) {
+func wantBatches(t testing.TB, r kmsg.Response, want string) {
 	t.Helper()
 	p := r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 	kafkatest.WantCode(t, "fetch", p.ErrorCode, nil)
@@ -155,7 +156,7 @@ func TestTieredSkippedOffsets(t *testing.T) {
 	j.skipTo(2_000_000, 4_000_000)
 	j.write(strings.Repeat("b", 33500)) // exceeds local.retention.bytes
 	l := wholelog.ForConsumer(j.Partition(jobTopic, 0))
-	kafkatest.WaitFor(t, func() bool { return l.LocalStart() >= 2_000_000 })
+	waittest.For(t, func() bool { return l.LocalStart() >= 2_000_000 })
 	for _, version := range []int16{2, 4, 11} {
 		r := kafkatest.FetchRequest(jobTopic, 0, 1, 2*kafkatest.Timeout)
 		r.IsolationLevel = 1

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -27,13 +28,13 @@ type tieredBroker struct {
 	faults *readerFaults
 }
 
-func tieredSettings(t *testing.T, more ...string) []string {
+func tieredSettings(t testing.TB, more ...string) []string {
 	return append(tieredtest.Settings(t.TempDir(), "gregor.remote.cache.bytes", "1048576",
 		"remote.fetch.max.wait.ms", "100000", "log.retention.check.interval.ms", "50", "log.initial.task.delay.ms", "0",
 	), settings(more...)...)
 }
 
-func startTiered(t *testing.T, more ...string) *tieredBroker {
+func startTiered(t testing.TB, more ...string) *tieredBroker {
 	b, faults := brokertest.New(t, broker.Config{}, t.TempDir(), tieredSettings(t, more...)...), new(readerFaults)
 	brokertest.Replace(b, func(c reader.Config) reader.Config {
 		faults.Store, faults.Segments, c.Store, c.Segments = c.Store, c.Segments, faults, faults
@@ -85,7 +86,7 @@ func writeTiered(b *brokertest.Broker) {
 
 func awaitTiered(b *brokertest.Broker) {
 	for _, p := range b.Topic(jobTopic).Partitions() {
-		kafkatest.WaitFor(b.T, func() bool { return wholelog.ForConsumer(p).LocalStart() == 2 })
+		waittest.For(b.T, func() bool { return wholelog.ForConsumer(p).LocalStart() == 2 })
 	}
 }
 

@@ -17,12 +17,13 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/wire"
 )
 
 // wantFetched compares the error code and the values of each partition, as in "0:a 0:".
-func wantFetched(t *testing.T, r kmsg.Response, want string) {
+func wantFetched(t testing.TB, r kmsg.Response, want string) {
 	t.Helper()
 	var got []string
 	for _, p := range r.(*kmsg.FetchResponse).Topics[0].Partitions {
@@ -74,7 +75,7 @@ func TestTieredRecordsUseSendfileAndQuotas(t *testing.T) {
 	b := startTieredJobs(t, 1)
 	wantFetched(t, kafkatest.Do[kmsg.Response](b.c, 12, fetchJobs(0, 0)), "0:a")
 	server := brokertest.Part[*wire.Server](b.Broker)
-	kafkatest.WaitFor(t, func() bool { return runtime.GOOS != "linux" || server.Stats().SendfileBytes > 66000 })
+	waittest.For(t, func() bool { return runtime.GOOS != "linux" || server.Stats().SendfileBytes > 66000 })
 	b.c.SetQuota(quota.Default, quota.Consume, 100)
 	if r := kafkatest.Do[*kmsg.FetchResponse](b.c, 12, fetchJobs(0, 1)); r.ThrottleMillis == 0 {
 		t.Error("remote records do not count for the quota")
@@ -147,20 +148,21 @@ func TestTieredShareGroupAndDeadLetters(t *testing.T) {
 }
 
 func TestTieredFollower(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 3, tieredSettings(t)...)
-	cluster.CreateTopic(jobTopic, []int32{0, 1}, tieredTopic()...)
-	leader, follower := cluster.Brokers[0], cluster.Brokers[1]
-	writeTiered(leader)
-	awaitTiered(follower)
-	wantFetched(t, follower.Call(12, fetchJobs(0, 1)).Response(), "0:b")
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.StartCluster(t, 3, tieredSettings(t)...)
+		cluster.CreateTopic(jobTopic, []int32{0, 1}, tieredTopic()...)
+		leader, follower := cluster.Brokers[0], cluster.Brokers[1]
+		writeTiered(leader)
+		awaitTiered(follower)
+		wantFetched(t, follower.Call(12, fetchJobs(0, 1)).Response(), "0:b")
 
-	r := fetchJobs(0, 1)
-	r.ReplicaID = 1
-	p := leader.Call(12, r).Response().(*kmsg.FetchResponse).Topics[0].Partitions[0]
-	if kafkatest.WantCode(t, "a follower's fetch", p.ErrorCode, kerr.OffsetMovedToTieredStorage); p.LogStartOffset != 0 {
-		t.Errorf("the error comes with the log start %d", p.LogStartOffset)
-	}
+		r := fetchJobs(0, 1)
+		r.ReplicaID = 1
+		p := leader.Call(12, r).Response().(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		if kafkatest.WantCode(t, "a follower's fetch", p.ErrorCode, kerr.OffsetMovedToTieredStorage); p.LogStartOffset != 0 {
+			t.Errorf("the error comes with the log start %d", p.LogStartOffset)
+		}
+	})
 }
 
 func TestTieredSegmentLeavesDuringACommittedRead(t *testing.T) {
@@ -172,7 +174,7 @@ func TestTieredSegmentLeavesDuringACommittedRead(t *testing.T) {
 	txn := b.c.InitTxn("x", true)
 	kafkatest.WantCode(t, "produce", txn.Write(12, jobTopic, 0, "aborted"), nil)
 	kafkatest.WantCode(t, "abort", txn.End(false), nil)
-	kafkatest.WaitFor(t, func() bool { return p.Log.LastStable() == 2 })
+	waittest.For(t, func() bool { return p.Log.LastStable() == 2 })
 	l := wholelog.ForConsumer(p)
 	slice, err := l.Read(0, 1, log.ToLastStable, true)
 	brokertest.Must(t, err)

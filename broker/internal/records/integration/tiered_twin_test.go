@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -39,7 +40,7 @@ func TestTieredTopicReadsLikeItsTwin(t *testing.T) {
 			w.c.CreateTopic("tiered", 1, append(shared, "remote.storage.enable", "true", "local.retention.bytes", "150000")...)
 			w.fill()
 			l := wholelog.ForConsumer(w.Partition("tiered", 0))
-			kafkatest.WaitFor(t, func() bool { return l.Size() < 300_000 })
+			waittest.For(t, func() bool { return l.Size() < 300_000 })
 			w.compare()
 			for _, start := range []int64{1, 2} { // each deletes the newest record, and the first lies within a batch
 				w.same("DeleteRecords", func(topic string) any {

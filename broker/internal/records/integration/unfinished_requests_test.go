@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 func (j *jobs) deleteGroup() {
@@ -61,18 +62,19 @@ func TestDeadLettersOfADeletedTopicAreCounted(t *testing.T) {
 }
 
 func TestBrokerWithoutAReplicaCountsDroppedJobs(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, settings()...)
-	c.CreateTopic(replica.OffsetsTopic, []int32{0}, "cleanup.policy", "compact")
-	c.CreateTopic(replica.ShareStateTopic, []int32{0})
-	c.CreateTopic(jobTopic, []int32{1}, retentionGroups, "audit,g,new")
-	open(c.Leader(jobTopic, 0)).writeBacklog()
-	j := open(c.Brokers[0])
-	j.commit("audit", 3)
-	j.resetShareGroup(1)
-	j.wantExplained("A reset skipped 1 record of jobs")
-	j.DeleteTopic(jobTopic)
-	j.awaitLosses("[{audit jobs topic_deleted 1} {g jobs reset 1} {g jobs topic_deleted 3} {new jobs topic_deleted 4}]")
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, settings()...).OnZooKeeper().StartAll()
+		c.CreateTopic(replica.OffsetsTopic, []int32{0}, "cleanup.policy", "compact")
+		c.CreateTopic(replica.ShareStateTopic, []int32{0})
+		c.CreateTopic(jobTopic, []int32{1}, retentionGroups, "audit,g,new")
+		open(c.Leader(jobTopic, 0)).writeBacklog()
+		j := open(c.Brokers[0])
+		j.commit("audit", 3)
+		j.resetShareGroup(1)
+		j.wantExplained("A reset skipped 1 record of jobs")
+		j.DeleteTopic(jobTopic)
+		j.awaitLosses("[{audit jobs topic_deleted 1} {g jobs reset 1} {g jobs topic_deleted 3} {new jobs topic_deleted 4}]")
+	})
 }
 
 // The topic of a queue that release 0.3 has created names no groups.
@@ -86,7 +88,7 @@ func TestExpiredJobsOfAnOlderQueueAreLoggedWithTheFix(t *testing.T) {
 	j.startShareGroup()
 	j.admin.SetTopicConfig(jobTopic, "retention.ms", "1")
 	j.awaitLosses("[{g jobs deleted 4}]")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "run gregor queue create") })
+	waittest.For(t, func() bool { return strings.Contains(logged.String(), "run gregor queue create") })
 }
 
 func TestJobsOfADeletedGroupAreCountedOnce(t *testing.T) {

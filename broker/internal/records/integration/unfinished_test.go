@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 const retentionGroups = "gregor.retention.groups"
@@ -52,7 +53,7 @@ func (w *worker) acquire(first, last int) {
 func (j *jobs) commit(group string, offset int64) {
 	j.T.Helper()
 	j.admin.FindCoordinator(group)
-	kafkatest.WaitFor(j.T, func() bool { return j.admin.CommitOffset(group, jobTopic, offset) == 0 })
+	waittest.For(j.T, func() bool { return j.admin.CommitOffset(group, jobTopic, offset) == 0 })
 }
 
 // startShareGroup creates the share group at offset 0.
@@ -64,7 +65,7 @@ func (j *jobs) resetShareGroup(offset int64) {
 	req := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
 		{Topic: jobTopic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},
 	}}
-	kafkatest.WaitFor(j.T, func() bool {
+	waittest.For(j.T, func() bool {
 		return kafkatest.Do[*kmsg.AlterShareGroupOffsetsResponse](j.admin, 0, req).ErrorCode == 0 && j.storedStart() == offset
 	})
 }
@@ -73,7 +74,7 @@ func (j *jobs) resetShareGroup(offset int64) {
 func (j *jobs) wantRetained(from int64) {
 	j.T.Helper()
 	l := j.Partition(jobTopic, 0).Log
-	kafkatest.WaitFor(j.T, func() bool {
+	waittest.For(j.T, func() bool {
 		brokertest.Part[*maintenance.Manager](j.Broker).Retain(j.T.Context())
 		return l.StartOffset() >= from
 	})
@@ -86,7 +87,7 @@ func (j *jobs) awaitLosses(want string) {
 	j.T.Helper()
 	losses := brokertest.Part[*unfinished.Counters](j.Broker)
 	defer func() { j.T.Log("the losses are", losses.All()) }()
-	kafkatest.WaitFor(j.T, func() bool { return fmt.Sprint(losses.All()) == want })
+	waittest.For(j.T, func() bool { return fmt.Sprint(losses.All()) == want })
 }
 
 // wantExplained looks for a text in the explanations of the topic and the group.
@@ -94,7 +95,7 @@ func (j *jobs) wantExplained(want string) {
 	j.T.Helper()
 	caller := brokertest.Part[*relay.Registry](j.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
 	j.T.Logf("waiting for %q", want)
-	kafkatest.WaitFor(j.T, func() bool { // a coordinator may still be loading
+	waittest.For(j.T, func() bool { // a coordinator may still be loading
 		topic, err := topicview.Explain(j.T.Context(), caller, protocol.Subject{Name: jobTopic})
 		brokertest.Must(j.T, err)
 		g, _ := groupexplain.Explain(j.T.Context(), caller, group) // it may not exist
@@ -222,41 +223,43 @@ func TestJobWaitsUntilItsDeadLetterFits(t *testing.T) {
 	j.AwaitStuck(problem.DeadLettersWaiting, "dlq.jobs")
 
 	j.admin.SetTopicConfig("dlq.jobs", "max.message.bytes", "10000")
-	kafkatest.WaitFor(t, func() bool { return j.storedStart() == 1 })
+	waittest.For(t, func() bool { return j.storedStart() == 1 })
 	j.AwaitUnstuck(problem.DeadLettersWaiting)
 	wantLetters(t, read(t, j.admin, "dlq.jobs", 0), "0:"+large)
 }
 
 func TestRetentionGroupsInACluster(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 3, settings()...)
-	c.CreateTopic(replica.OffsetsTopic, []int32{0}, "cleanup.policy", "compact")
-	c.CreateTopic(jobTopic, []int32{1, 2}, retentionGroups, "audit", "retention.bytes", "0", "segment.ms", "1")
-	leader := open(c.Leader(jobTopic, 0)).writeBacklog()
-	coordinator, follower := open(c.Brokers[0]), open(c.Brokers[2])
-	follower.wantRetained(0)
-	coordinator.commit("audit", 1)
-	leader.wantRetained(1)
-	follower.wantRetained(1)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.StartCluster(t, 3, settings()...)
+		c.CreateTopic(replica.OffsetsTopic, []int32{0}, "cleanup.policy", "compact")
+		c.CreateTopic(jobTopic, []int32{1, 2}, retentionGroups, "audit", "retention.bytes", "0", "segment.ms", "1")
+		leader := open(c.Leader(jobTopic, 0)).writeBacklog()
+		coordinator, follower := open(c.Brokers[0]), open(c.Brokers[2])
+		follower.wantRetained(0)
+		coordinator.commit("audit", 1)
+		leader.wantRetained(1)
+		follower.wantRetained(1)
 
-	leader.Kill()
-	leader = open(c.Leader(jobTopic, 0))
-	coordinator.commit("audit", 2)
-	leader.wantRetained(2)
+		leader.Kill()
+		leader = open(c.Leader(jobTopic, 0))
+		coordinator.commit("audit", 2)
+		leader.wantRetained(2)
 
-	coordinator.Kill()
-	leader.wantRetained(2)
-	leader.wantExplained("its coordinator has not answered")
-	leader.awaitLosses("[]")
+		coordinator.Kill()
+		leader.wantRetained(2)
+		leader.wantExplained("its coordinator has not answered")
+		leader.awaitLosses("[]")
+	})
 }
 
 func TestRetentionGroupsNeedEveryBroker(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 1)
-	c.CreateTopic(jobTopic, []int32{0})
-	c.Brokers[0].Change(brokertest.UnreachableBroker(7))
-	got := c.Brokers[0].Dial().IncrementalAlter(kafkatest.TopicResource, jobTopic, false, kafkatest.Set(retentionGroups, group))
-	if !strings.Contains(got, "broker 7 runs Apache Kafka or an older gregor") {
-		t.Errorf("got %q", got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll()
+		c.CreateTopic(jobTopic, []int32{0})
+		c.Brokers[0].Change(brokertest.UnreachableBroker(7))
+		got := c.Brokers[0].Dial().IncrementalAlter(kafkatest.TopicResource, jobTopic, false, kafkatest.Set(retentionGroups, group))
+		if !strings.Contains(got, "broker 7 runs Apache Kafka or an older gregor") {
+			t.Errorf("got %q", got)
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/seedtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/compact"
@@ -28,7 +29,7 @@ type entry struct {
 // absences drives three brokers from a seed. It writes to the leader's log and runs the cleaners itself, with no delete
 // retention, so every absence is longer than that. Only the timing of the fetchers is left to chance.
 type absences struct {
-	t       *testing.T
+	t       testing.TB
 	rng     *rand.Rand
 	cluster *brokertest.Cluster
 	backups map[int32]string
@@ -41,7 +42,7 @@ type absences struct {
 
 func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
 	for seed := range seedtest.RangeShort(t, 3, 1) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("seed ", seed), func(t testing.TB) {
 			// Small responses make a copy take many rounds, during which the leader compacts. Without heartbeats and
 			// preferred elections, the leader changes only when the test stops it.
 			c := brokertest.StartCluster(t, 3, "replica.fetch.wait.max.ms", "20", "replica.fetch.max.bytes", "400",
@@ -80,7 +81,7 @@ func (s *absences) absence() {
 		case 1: // another leader, which has compacted by itself
 			id := s.cluster.Leader("a", 0).NodeID()
 			s.cluster.Brokers[id].Stop()
-			s.cluster.Start(id, broker.Config{})
+			s.cluster.Start(id)
 			s.cluster.WaitForISR("a", 0, others...)
 		}
 	}
@@ -189,7 +190,7 @@ func (s *absences) clean() {
 func (s *absences) awaitReplicas() {
 	end := s.leader().EndOffset()
 	for _, b := range s.cluster.Running() {
-		kafkatest.WaitFor(s.t, func() bool { return b.Partition("a", 0).Log.HighWatermark() == end })
+		waittest.For(s.t, func() bool { return b.Partition("a", 0).Log.HighWatermark() == end })
 	}
 }
 

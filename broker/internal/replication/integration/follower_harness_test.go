@@ -38,7 +38,7 @@ type harness struct {
 	*scriptedLeader // broker 1
 	other           *scriptedLeader
 
-	t        *testing.T
+	t        testing.TB
 	disk     *crashfs.FS
 	faults   *faultfs.FS
 	dirs     *logdir.Set
@@ -70,7 +70,7 @@ func run(t *testing.T, test func(h *harness), settings ...string) {
 	synctest.Test(t, func(t *testing.T) { test(newHarness(t, crashfs.New(), settings...)) })
 }
 
-func newHarness(t *testing.T, disk *crashfs.FS, settings ...string) *harness {
+func newHarness(t testing.TB, disk *crashfs.FS, settings ...string) *harness {
 	h := &harness{t: t, scriptedLeader: newLeader(t), other: newLeader(t), disk: disk, faults: faultfs.New(disk)}
 	conf, _, err := config.NewServer(config.Layer{Origin: "test", Values: pairs(settings)})
 	h.must(err)

@@ -22,7 +22,7 @@ import (
 
 // scriptedLeader is a broker whose responses are scripted by the test. It only answers ApiVersions by itself.
 type scriptedLeader struct {
-	t            *testing.T
+	t            testing.TB
 	calls        chan *call
 	fetchVersion int16
 	sessionID    int32
@@ -31,7 +31,7 @@ type scriptedLeader struct {
 	open         atomic.Int32
 }
 
-func newLeader(t *testing.T) *scriptedLeader {
+func newLeader(t testing.TB) *scriptedLeader {
 	return &scriptedLeader{t: t, calls: make(chan *call, 1000), fetchVersion: 17, sessionID: 42}
 }
 

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -34,7 +35,7 @@ const controllerID = 9
 // the controller.
 type leader struct {
 	*replica.Partition
-	t        *testing.T
+	t        testing.TB
 	tree     meta.Tree
 	cluster  *cluster.Cache
 	requests chan *kmsg.AlterPartitionRequest
@@ -62,7 +63,7 @@ func (l *leader) Request(ctx context.Context, _ int32, r kmsg.Request) (kmsg.Res
 
 func (*leader) Close() error { return nil }
 
-func startLeader(t *testing.T, id [16]byte, members ...int32) *leader {
+func startLeader(t testing.TB, id [16]byte, members ...int32) *leader {
 	settings, _, err := config.NewServer(config.Layer{Values: map[string]string{"replica.lag.time.max.ms": "3600000"}})
 	brokertest.Must(t, err)
 	dirs, err := logdir.OpenSet(logdir.SetOptions{Dirs: []string{t.TempDir()}, Options: logdir.Options{FS: vfs.OS()}})
@@ -149,7 +150,7 @@ func (l *leader) wantStored(version int32, members ...int32) {
 
 func (l *leader) waitForCommit(a log.Appended) {
 	l.t.Helper()
-	kafkatest.WaitFor(l.t, func() bool {
+	waittest.For(l.t, func() bool {
 		committed, err := l.Committed(a)
 		brokertest.Must(l.t, err)
 		return committed
@@ -157,76 +158,90 @@ func (l *leader) waitForCommit(a log.Appended) {
 }
 
 func TestProposedMemberHoldsTheHighWatermark(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0)
-	l.fetch(1, 0)
-	l.expect("0@-1 1@50 ")
-	a := l.append()
-	if committed, _ := l.Committed(a); committed {
-		t.Fatal("committed without the follower that the controller may have admitted")
-	}
-	l.results <- &kmsg.AlterPartitionResponseTopicPartition{LeaderEpoch: 4, PartitionEpoch: 1, ISR: []int32{0, 1}}
-	l.fetch(1, 1)
-	l.waitForCommit(a)
-	kafkatest.WaitFor(t, func() bool { return len(l.Leadership().ISR) == 2 })
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0)
+		l.fetch(1, 0)
+		l.expect("0@-1 1@50 ")
+		a := l.append()
+		if committed, _ := l.Committed(a); committed {
+			t.Fatal("committed without the follower that the controller may have admitted")
+		}
+		l.results <- &kmsg.AlterPartitionResponseTopicPartition{LeaderEpoch: 4, PartitionEpoch: 1, ISR: []int32{0, 1}}
+		l.fetch(1, 1)
+		l.waitForCommit(a)
+		waittest.For(t, func() bool { return len(l.Leadership().ISR) == 2 })
+	})
 }
 
 func TestRejectedMemberIsWithdrawn(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0)
-	l.fetch(1, 0)
-	l.expect("0@-1 1@50 ")
-	a := l.append()
-	l.reject(kerr.IneligibleReplica)
-	l.waitForCommit(a)
-	l.wantStored(0, 0)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0)
+		l.fetch(1, 0)
+		l.expect("0@-1 1@50 ")
+		a := l.append()
+		l.reject(kerr.IneligibleReplica)
+		l.waitForCommit(a)
+		l.wantStored(0, 0)
+	})
 }
 
 func TestLostRequestIsInvalidatedBeforeItIsWithdrawn(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0)
-	l.fetch(1, 0)
-	l.expect("0@-1 1@50 ")
-	a := l.append()
-	l.results <- nil
-	l.expect("0@-1 1@50 ")
-	l.reject(kerr.IneligibleReplica)
-	l.waitForCommit(a)
-	l.wantStored(1, 0)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0)
+		l.fetch(1, 0)
+		l.expect("0@-1 1@50 ")
+		a := l.append()
+		l.results <- nil
+		l.expect("0@-1 1@50 ")
+		l.reject(kerr.IneligibleReplica)
+		l.waitForCommit(a)
+		l.wantStored(1, 0)
+	})
 }
 
 func TestOutdatedLeaderReadsTheState(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0, 2)
-	l.store(meta.PartitionState{LeaderEpoch: 4, ISR: []int32{0}})
-	l.fetch(1, 0)
-	l.expect("0@-1 1@50 2@-1 ")
-	a := l.append()
-	l.reject(kerr.InvalidUpdateVersion)
-	l.waitForCommit(a)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0, 2)
+		l.store(meta.PartitionState{LeaderEpoch: 4, ISR: []int32{0}})
+		l.fetch(1, 0)
+		l.expect("0@-1 1@50 2@-1 ")
+		a := l.append()
+		l.reject(kerr.InvalidUpdateVersion)
+		l.waitForCommit(a)
+	})
 }
 
 func TestReplacedLeaderStops(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0, 2)
-	a := l.append()
-	l.store(meta.PartitionState{Leader: 2, LeaderEpoch: 5, ISR: []int32{2}})
-	l.fetch(1, 1)
-	l.expect("0@-1 1@50 2@-1 ")
-	l.reject(kerr.FencedLeaderEpoch)
-	kafkatest.WaitFor(t, func() bool { return !l.Leadership().IsLeader })
-	if _, err := l.Committed(a); !errors.Is(err, kerr.NotLeaderForPartition) {
-		t.Errorf("write of the replaced leader: %v", err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0, 2)
+		a := l.append()
+		l.store(meta.PartitionState{Leader: 2, LeaderEpoch: 5, ISR: []int32{2}})
+		l.fetch(1, 1)
+		l.expect("0@-1 1@50 2@-1 ")
+		l.reject(kerr.FencedLeaderEpoch)
+		waittest.For(t, func() bool { return !l.Leadership().IsLeader })
+		if _, err := l.Committed(a); !errors.Is(err, kerr.NotLeaderForPartition) {
+			t.Errorf("write of the replaced leader: %v", err)
+		}
+	})
 }
 
 func TestDeadFollowerIsRemovedWithoutAController(t *testing.T) {
-	l := startLeader(t, [16]byte{1}, 0, 1, 2)
-	a := l.append()
-	l.fetch(1, 1)
-	l.setLive(0, 1)
-	l.waitForCommit(a)
-	l.wantStored(1, 0, 1)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{1}, 0, 1, 2)
+		a := l.append()
+		l.fetch(1, 1)
+		l.setLive(0, 1)
+		l.waitForCommit(a)
+		l.wantStored(1, 0, 1)
+	})
 }
 
 func TestTopicWithoutIDNeedsNoRequest(t *testing.T) {
-	l := startLeader(t, [16]byte{}, 0)
-	l.fetch(2, 0)
-	kafkatest.WaitFor(t, func() bool { return len(l.Leadership().ISR) == 2 })
-	l.wantStored(1, 0, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		l := startLeader(t, [16]byte{}, 0)
+		l.fetch(2, 0)
+		waittest.For(t, func() bool { return len(l.Leadership().ISR) == 2 })
+		l.wantStored(1, 0, 2)
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -40,7 +41,7 @@ func (c restoredCluster) freezeLedger(id int32) (kill func()) {
 
 func (c restoredCluster) awaitNote(id int32, text string) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		data, _ := os.ReadFile(filepath.Join(c.Dirs[id], "gregor-replicas.ledger"))
 		return bytes.Contains(data, []byte(text))
 	})
@@ -66,7 +67,7 @@ func (c restoredCluster) hasCopy(id int32, pattern, value string) bool {
 // checkpointed.
 func (c restoredCluster) wantReported(id int32, value string) {
 	c.T.Helper()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		return c.hasCopy(id, "*-stray/*.log", value) && c.reports(id, "records_set_aside") || c.disputes(id, value)
 	})
 }
@@ -80,78 +81,84 @@ func (c restoredCluster) disputes(id int32, value string) bool {
 }
 
 func TestLedgerHasARetentionBeforeItIsAcknowledged(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	b, faults := brokertest.StartFaulty(t, dir)
-	b.Dial().CreateTopic("t", 1)
-	slow := make(chan struct{})
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "gregor-retention.ledger", Block: slow})
-	time.AfterFunc(200*time.Millisecond, func() { close(slow) })
-	b.Dial().SetTopicConfig("t", "retention.ms", "-1")
-	if data, err := os.ReadFile(filepath.Join(dir, "gregor-retention.ledger")); !bytes.Contains(data, []byte(`"-1"`)) {
-		t.Fatalf("the ledger has %q: %v", data, err)
-	}
-}
-
-func TestLedgerOnABadDiskBlocksNoChange(t *testing.T) {
-	t.Parallel()
-	hung := make(chan struct{})
-	release := sync.OnceFunc(func() { close(hung) })
-	defer release()
-	for _, rule := range []faultfs.Rule{{Err: syscall.ENOSPC}, {Block: hung}} {
+	brokertest.Run(t, func(t testing.TB) {
 		dir := t.TempDir()
 		b, faults := brokertest.StartFaulty(t, dir)
 		b.Dial().CreateTopic("t", 1)
-		rule.Kind, rule.Path = faultfs.Write, "gregor-retention.ledger"
-		repair := faults.Add(rule)
-		b.Dial().SetTopicConfig("t", "retention.ms", "2000")
-		b.Dial().SetTopicConfig("t", "retention.ms", "1000")
-		if report := healthReport(b); !strings.Contains(report, "retention_unprotected") {
-			t.Fatalf("the health report is %q", report)
+		slow := make(chan struct{})
+		faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "gregor-retention.ledger", Block: slow})
+		time.AfterFunc(200*time.Millisecond, func() { close(slow) })
+		b.Dial().SetTopicConfig("t", "retention.ms", "-1")
+		if data, err := os.ReadFile(filepath.Join(dir, "gregor-retention.ledger")); !bytes.Contains(data, []byte(`"-1"`)) {
+			t.Fatalf("the ledger has %q: %v", data, err)
 		}
+	})
+}
 
-		repair()
-		if rule.Block != nil {
-			release()
+func TestLedgerOnABadDiskBlocksNoChange(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		hung := make(chan struct{})
+		release := sync.OnceFunc(func() { close(hung) })
+		defer release()
+		for _, rule := range []faultfs.Rule{{Err: syscall.ENOSPC}, {Block: hung}} {
+			dir := t.TempDir()
+			b, faults := brokertest.StartFaulty(t, dir)
+			b.Dial().CreateTopic("t", 1)
+			rule.Kind, rule.Path = faultfs.Write, "gregor-retention.ledger"
+			repair := faults.Add(rule)
+			b.Dial().SetTopicConfig("t", "retention.ms", "2000")
+			b.Dial().SetTopicConfig("t", "retention.ms", "1000")
+			if report := healthReport(b); !strings.Contains(report, "retention_unprotected") {
+				t.Fatalf("the health report is %q", report)
+			}
+
+			repair()
+			if rule.Block != nil {
+				release()
+			}
+			waittest.For(t, func() bool {
+				data, _ := os.ReadFile(filepath.Join(dir, rule.Path))
+				return bytes.Contains(data, []byte(`"1000"`)) && healthReport(b) == ""
+			})
 		}
-		kafkatest.WaitFor(t, func() bool {
-			data, _ := os.ReadFile(filepath.Join(dir, rule.Path))
-			return bytes.Contains(data, []byte(`"1000"`)) && healthReport(b) == ""
-		})
-	}
+	})
 }
 
 func TestLedgerMissesANewReplica(t *testing.T) {
-	c := startForRestore(t, 0)
-	backup, kill := c.backUp(), c.freezeLedger(1)
-	c.moveTo(1)
-	c.produce("second")
-	kill()
-	c.restore(backup)
-	c.editState(func(s *meta.PartitionState) { s.LeaderEpoch = 50 })
-	c.start(0, 1)
-	if !c.hasCopy(1, "*-stray/*.log", "second") || !c.reports(1, "-stray") {
-		t.Fatal("the log is not set aside and reported")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startForRestore(t, 0)
+		backup, kill := c.backUp(), c.freezeLedger(1)
+		c.moveTo(1)
+		c.produce("second")
+		kill()
+		c.restore(backup)
+		c.editState(func(s *meta.PartitionState) { s.LeaderEpoch = 50 })
+		c.start(0, 1)
+		if !c.hasCopy(1, "*-stray/*.log", "second") || !c.reports(1, "-stray") {
+			t.Fatal("the log is not set aside and reported")
+		}
+	})
 }
 
 func TestReplicaMovedDuringAnUpgradeIsReported(t *testing.T) {
-	c := startForRestore(t, 0, 1)
-	c.Brokers[1].Stop()
-	brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[1], "gregor-replicas.ledger")))
-	c.WaitForISR("t", 0, 0)
-	c.moveTo(0)
-	c.start(1)
-	stray := strayOf(t, c.Dirs[1], "t-0")
-	if !c.reports(1, stray) || c.reports(1, "records_set_aside") {
-		t.Fatalf("%s is not reported as moved", stray)
-	}
-	brokertest.Must(t, os.RemoveAll(stray))
-	kafkatest.WaitFor(t, func() bool { return !c.reports(1, stray) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := startForRestore(t, 0, 1)
+		c.Brokers[1].Stop()
+		brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[1], "gregor-replicas.ledger")))
+		c.WaitForISR("t", 0, 0)
+		c.moveTo(0)
+		c.start(1)
+		stray := strayOf(t, c.Dirs[1], "t-0")
+		if !c.reports(1, stray) || c.reports(1, "records_set_aside") {
+			t.Fatalf("%s is not reported as moved", stray)
+		}
+		brokertest.Must(t, os.RemoveAll(stray))
+		waittest.For(t, func() bool { return !c.reports(1, stray) })
+	})
 }
 
 func TestLedgerMissesAnElection(t *testing.T) {
-	failOver := func(t *testing.T) restoredCluster {
+	failOver := func(t testing.TB) restoredCluster {
 		c := startForRestore(t, 0, 1)
 		kill := c.freezeLedger(1)
 		backup := c.backUp()
@@ -162,12 +169,12 @@ func TestLedgerMissesAnElection(t *testing.T) {
 		c.restore(backup)
 		return c
 	}
-	t.Run("the newer replica starts first", func(t *testing.T) {
+	brokertest.Subtest(t, "the newer replica starts first", func(t testing.TB) {
 		c := failOver(t)
 		c.start(1, 0)
 		wantValues(t, c.WaitForISR("t", 0, 0, 1), "t", "first", "second")
 	})
-	t.Run("the leader epoch is repeated", func(t *testing.T) {
+	brokertest.Subtest(t, "the leader epoch is repeated", func(t testing.TB) {
 		c := failOver(t)
 		c.editState(func(s *meta.PartitionState) { s.ISR = []int32{0} })
 		c.start(0)
@@ -175,7 +182,7 @@ func TestLedgerMissesAnElection(t *testing.T) {
 		c.start(1)
 		c.wantReported(1, "second")
 	})
-	t.Run("the repeated epoch has nothing committed", func(t *testing.T) {
+	brokertest.Subtest(t, "the repeated epoch has nothing committed", func(t testing.TB) {
 		c := failOver(t)
 		c.editState(func(s *meta.PartitionState) { s.ISR = []int32{0} })
 		c.start(0)
@@ -187,36 +194,37 @@ func TestLedgerMissesAnElection(t *testing.T) {
 		c.start(1)
 		c.wantReported(1, "second")
 	})
-	t.Run("the leader epoch has passed", func(t *testing.T) {
+	brokertest.Subtest(t, "the leader epoch has passed", func(t testing.TB) {
 		c := failOver(t)
 		c.editState(func(s *meta.PartitionState) { s.LeaderEpoch, s.UncleanEpoch = 50, new(int32) })
 		c.start(0)
 		c.WaitForISR("t", 0, 0)
 		c.produce("other")
 		c.start(1)
-		kafkatest.WaitFor(t, func() bool { return c.hasCopy(1, "t-0/*.unconfirmed", "second") || c.disputes(1, "second") })
+		waittest.For(t, func() bool { return c.hasCopy(1, "t-0/*.unconfirmed", "second") || c.disputes(1, "second") })
 	})
 }
 
 func TestLedgerMissesAnElectionWithoutARestore(t *testing.T) {
-	c := startForRestore(t, 0, 1)
-	kill := c.freezeLedger(1)
-	c.Brokers[0].Stop()
-	c.WaitForISR("t", 0, 1)
-	c.produce("second")
-	c.start(0)
-	c.WaitForISR("t", 0, 0, 1)
-	kill()
-	c.WaitForISR("t", 0, 0)
-	c.start(1)
-	c.WaitForISR("t", 0, 0, 1)
-	wantHealthy(t, c.Brokers[1])
+	brokertest.Run(t, func(t testing.TB) {
+		c := startForRestore(t, 0, 1)
+		kill := c.freezeLedger(1)
+		c.Brokers[0].Stop()
+		c.WaitForISR("t", 0, 1)
+		c.produce("second")
+		c.start(0)
+		c.WaitForISR("t", 0, 0, 1)
+		kill()
+		c.WaitForISR("t", 0, 0)
+		c.start(1)
+		c.WaitForISR("t", 0, 0, 1)
+		wantHealthy(t, c.Brokers[1])
+	})
 }
 
 // shrinkAndRestore has broker 1 commit "second" alone, under the leader epoch of the backup. Broker 0 then leads.
-func shrinkAndRestore(t *testing.T, noted bool, config ...string) restoredCluster {
-	t.Parallel()
-	c := restoredCluster{brokertest.StartCluster(t, 2, "controlled.shutdown.enable", "false")}
+func shrinkAndRestore(t testing.TB, noted bool, config ...string) restoredCluster {
+	c := restoredCluster{brokertest.NewCluster(t, 2, "controlled.shutdown.enable", "false").OnZooKeeper().StartAll()}
 	c.CreateTopic("t", []int32{1, 0}, config...)
 	c.produce("first")
 	kill := c.freezeLedger(1)
@@ -238,9 +246,11 @@ func shrinkAndRestore(t *testing.T, noted bool, config ...string) restoredCluste
 }
 
 func TestLedgerMissesASmallerISR(t *testing.T) {
-	c := shrinkAndRestore(t, false)
-	c.start(1)
-	kafkatest.WaitFor(t, func() bool { return c.hasCopy(1, "t-0/*.unconfirmed", "second") || c.disputes(1, "second") })
+	brokertest.Run(t, func(t testing.TB) {
+		c := shrinkAndRestore(t, false)
+		c.start(1)
+		waittest.For(t, func() bool { return c.hasCopy(1, "t-0/*.unconfirmed", "second") || c.disputes(1, "second") })
+	})
 }
 
 func TestOthersActOnAnOldISR(t *testing.T) {
@@ -253,7 +263,7 @@ func TestOthersActOnAnOldISR(t *testing.T) {
 			c.start(0)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := shrinkAndRestore(t, true)
 			act(c)
 			c.start(1)
@@ -269,7 +279,7 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 	}
 	set := func(c restoredCluster, key, value string) { c.Brokers[0].Dial().SetTopicConfig("t", key, value) }
 	awaitStart := func(c restoredCluster, start int64) {
-		kafkatest.WaitFor(c.T, func() bool { return c.Leader("t", 0).Partition("t", 0).Log.StartOffset() == start })
+		waittest.For(c.T, func() bool { return c.Leader("t", 0).Partition("t", 0).Log.StartOffset() == start })
 	}
 	for name, act := range map[string]func(restoredCluster){
 		"they delete":            func(restoredCluster) {},
@@ -280,10 +290,9 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 			awaitStart(c, 2)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := restoredCluster{brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "false",
-				"log.initial.task.delay.ms", "3600000")}
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := restoredCluster{brokertest.NewCluster(t, 3, "controlled.shutdown.enable", "false",
+				"log.initial.task.delay.ms", "3600000").OnZooKeeper().StartAll()}
 			c.CreateTopic("t", []int32{0, 1})
 			produceOld(c, "precious")
 			c.awaitNote(1, "t-0")
@@ -293,7 +302,7 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 			c.WaitForISR("t", 0, 1).Dial().SetTopicConfig("t", "retention.ms", "-1")
 			c.awaitNote(1, meta.TopicConfigPath("t"))
 			c.restore(backup)
-			c.Start(0, broker.Config{}, "log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20")
+			c.StartWith(0, broker.Config{}, "log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20")
 			c.start(2) // retention needs a second clock
 			awaitStart(c, 1)
 			act(c)
@@ -306,7 +315,7 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 			c.wantReported(1, "precious")
 
 			c.CreateTopic("recovered", []int32{1}, "retention.ms", "-1")
-			kafkatest.WaitFor(t, func() bool { return c.Brokers[1].Partition("t", 0).Log.StartOffset() > 0 })
+			waittest.For(t, func() bool { return c.Brokers[1].Partition("t", 0).Log.StartOffset() > 0 })
 			c.Brokers[1].Stop()
 			moveIn(t, strayOf(t, c.Dirs[1], "t-0"))
 			c.start(1)
@@ -317,40 +326,44 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 }
 
 func TestLedgerOfOneBrokerHoldsTheRetentionOfAll(t *testing.T) {
-	c := startForRestore(t, 0)
-	backup := c.backUp()
-	c.Brokers[0].Kill()
-	c.Brokers[1].Dial().SetTopicConfig("t", "retention.ms", "-1")
-	c.restore(backup)
-	c.start(0, 1)
-	kafkatest.WaitFor(t, func() bool { return c.reports(0, "gregor topic alter t -c retention.ms=-1") })
-	const hold = "/gregor/ledger/holds/%2Fconfig%2Ftopics%2Ft"
-	if topic := c.Brokers[0].Topic("t"); !topic.CleanupHeld(topic.Config()) || !c.Brokers[0].Exists(hold) {
-		t.Fatal("the cleanup is not held")
-	}
-	c.Brokers[1].Stop()
-	c.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "-1")
-	kafkatest.WaitFor(t, func() bool { return !c.Brokers[0].Exists(hold) })
-	c.start(1)
-	wantHealthy(t, c.Brokers[0])
-	wantHealthy(t, c.Brokers[1])
+	brokertest.Run(t, func(t testing.TB) {
+		c := startForRestore(t, 0)
+		backup := c.backUp()
+		c.Brokers[0].Kill()
+		c.Brokers[1].Dial().SetTopicConfig("t", "retention.ms", "-1")
+		c.restore(backup)
+		c.start(0, 1)
+		waittest.For(t, func() bool { return c.reports(0, "gregor topic alter t -c retention.ms=-1") })
+		const hold = "/gregor/ledger/holds/%2Fconfig%2Ftopics%2Ft"
+		if topic := c.Brokers[0].Topic("t"); !topic.CleanupHeld(topic.Config()) || !c.Brokers[0].Exists(hold) {
+			t.Fatal("the cleanup is not held")
+		}
+		c.Brokers[1].Stop()
+		c.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "-1")
+		waittest.For(t, func() bool { return !c.Brokers[0].Exists(hold) })
+		c.start(1)
+		wantHealthy(t, c.Brokers[0])
+		wantHealthy(t, c.Brokers[1])
+	})
 }
 
 func TestOthersActOnAnOldAssignment(t *testing.T) {
-	c := startForRestore(t, 0)
-	backup := c.backUp()
-	c.moveTo(1)
-	c.produce("second")
-	c.restore(backup)
-	c.start(0)
-	c.produce("other")
-	c.start(1)
-	c.wantReported(1, "second")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startForRestore(t, 0)
+		backup := c.backUp()
+		c.moveTo(1)
+		c.produce("second")
+		c.restore(backup)
+		c.start(0)
+		c.produce("other")
+		c.start(1)
+		c.wantReported(1, "second")
+	})
 }
 
 func TestOthersActOnAForgottenTopic(t *testing.T) {
 	for name, noted := range map[string]bool{"noted": true, "no ledger entry": false} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := startForRestore(t, 0)
 			backup, kill := c.backUp(), c.freezeLedger(1)
 			c.CreateTopic("new", []int32{1})
@@ -363,7 +376,7 @@ func TestOthersActOnAForgottenTopic(t *testing.T) {
 			c.start(0)
 			node := `{"version":3,"topic_id":"AQEBAQEBAQEBAQEBAQEBAQ","partitions":{"0":[0,1]}}`
 			c.Brokers[0].Change(meta.CreateOp(meta.TopicPath("new"), []byte(node), meta.Persistent))
-			kafkatest.WaitFor(t, func() bool { return c.Brokers[0].Exists(meta.PartitionStatePath("new", 0)) })
+			waittest.For(t, func() bool { return c.Brokers[0].Exists(meta.PartitionStatePath("new", 0)) })
 			c.start(1)
 			c.wantReported(1, "kept")
 		})

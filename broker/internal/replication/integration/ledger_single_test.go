@@ -12,12 +12,12 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // startOnOldMetadata returns a broker with the topic t, whose gregor-meta.db is from before change.
-func startOnOldMetadata(t *testing.T, change func(*brokertest.Broker)) (_ *brokertest.Broker, dir string) {
-	t.Parallel()
+func startOnOldMetadata(t testing.TB, change func(*brokertest.Broker)) (_ *brokertest.Broker, dir string) {
 	dir = t.TempDir()
 	b := brokertest.Start(t, dir)
 	b.Dial().CreateTopic("t", 1)
@@ -40,7 +40,7 @@ func TestMetadataFromBeforeARaisedRetention(t *testing.T) {
 		{kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "gregor topic alter t -c retention.ms=-1"},
 		{kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "gregor config set log.retention.ms=-1"},
 	} {
-		t.Run(c.key, func(t *testing.T) {
+		brokertest.Subtest(t, c.key, func(t testing.TB) {
 			set := func(b *brokertest.Broker, value string) {
 				b.Dial().IncrementalAlter(c.kind, c.name, false, kafkatest.Set(c.key, value))
 			}
@@ -62,28 +62,28 @@ func TestMetadataFromBeforeARaisedRetention(t *testing.T) {
 			wantHealthy(t, b)
 			wantValues(t, b, "t", "old")
 			set(b, "1000")
-			kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0).Log.StartOffset() == 1 })
+			waittest.For(t, func() bool { return b.Partition("t", 0).Log.StartOffset() == 1 })
 		})
 	}
 }
 
 func TestMetadataFromBeforeAPartition(t *testing.T) {
-	for name, change := range map[string]func(*testing.T, *brokertest.Broker){
-		"new-0": func(t *testing.T, b *brokertest.Broker) {
+	for name, change := range map[string]func(testing.TB, *brokertest.Broker){
+		"new-0": func(t testing.TB, b *brokertest.Broker) {
 			b.Dial().CreateTopic("new", 1)
 			produceValue(t, b, "new", 0, "kept")
 		},
-		"t-0": func(t *testing.T, b *brokertest.Broker) {
+		"t-0": func(t testing.TB, b *brokertest.Broker) {
 			b.DeleteTopic("t")
 			b.Dial().CreateTopic("t", 1)
 			produceValue(t, b, "t", 0, "kept")
 		},
-		"t-1": func(t *testing.T, b *brokertest.Broker) {
+		"t-1": func(t testing.TB, b *brokertest.Broker) {
 			kafkatest.Do[*kmsg.CreatePartitionsResponse](b.Dial(), 3, kafkatest.CreatePartitionsRequest("t", 2))
 			produceValue(t, b, "t", 1, "kept")
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			b, dir := startOnOldMetadata(t, func(b *brokertest.Broker) { change(t, b) })
 			kept := filepath.Join(dir, name)
 			if name == "t-1" {
@@ -106,33 +106,37 @@ func TestMetadataFromBeforeAPartition(t *testing.T) {
 }
 
 func TestOldMetadataRepeatsNoProducerIDOrEpoch(t *testing.T) {
-	produceAsNew := func(b *brokertest.Broker, value string) {
-		id := kafkatest.Do[*kmsg.InitProducerIDResponse](b.Dial(), 4, kafkatest.InitProducerIDRequest(nil, -1, -1)).ProducerID
-		record := kafkatest.NewRecord("key", value, kafkatest.NowMillis())
-		b.Dial().Produce("t", 0, kafkatest.ProducerBatch(t, batch.None, id, 0, 0, record))
-	}
-	b, _ := startOnOldMetadata(t, func(b *brokertest.Broker) { produceAsNew(b, "first") })
-	produceAsNew(b, "second")
-	wantValues(t, b, "t", "first", "second")
-	if stored := b.Dial().StoredEntries("t"); stored[1].LeaderEpoch <= stored[0].LeaderEpoch {
-		t.Errorf("leader epoch %d follows %d", stored[1].LeaderEpoch, stored[0].LeaderEpoch)
-	}
-	wantHealthy(t, b)
+	brokertest.Run(t, func(t testing.TB) {
+		produceAsNew := func(b *brokertest.Broker, value string) {
+			id := kafkatest.Do[*kmsg.InitProducerIDResponse](b.Dial(), 4, kafkatest.InitProducerIDRequest(nil, -1, -1)).ProducerID
+			record := kafkatest.NewRecord("key", value, kafkatest.NowMillis())
+			b.Dial().Produce("t", 0, kafkatest.ProducerBatch(t, batch.None, id, 0, 0, record))
+		}
+		b, _ := startOnOldMetadata(t, func(b *brokertest.Broker) { produceAsNew(b, "first") })
+		produceAsNew(b, "second")
+		wantValues(t, b, "t", "first", "second")
+		if stored := b.Dial().StoredEntries("t"); stored[1].LeaderEpoch <= stored[0].LeaderEpoch {
+			t.Errorf("leader epoch %d follows %d", stored[1].LeaderEpoch, stored[0].LeaderEpoch)
+		}
+		wantHealthy(t, b)
+	})
 }
 
 func TestForgottenTopicIsCreatedAgain(t *testing.T) {
-	b, dir := startOnOldMetadata(t, func(b *brokertest.Broker) {
-		b.Dial().CreateTopic("new", 1)
-		produceValue(t, b, "new", 0, "kept")
+	brokertest.Run(t, func(t testing.TB) {
+		b, dir := startOnOldMetadata(t, func(b *brokertest.Broker) {
+			b.Dial().CreateTopic("new", 1)
+			produceValue(t, b, "new", 0, "kept")
+		})
+		autoCreate(t, b, "new")
+		wantProblem(t, b, "unserved_logs", filepath.Join(dir, "new-0"))
+		b.Stop()
+		wantProblem(t, brokertest.Start(t, dir), "unserved_logs", filepath.Join(dir, "new-0"))
 	})
-	autoCreate(t, b, "new")
-	wantProblem(t, b, "unserved_logs", filepath.Join(dir, "new-0"))
-	b.Stop()
-	wantProblem(t, brokertest.Start(t, dir), "unserved_logs", filepath.Join(dir, "new-0"))
 }
 
-func autoCreate(t *testing.T, b *brokertest.Broker, topic string) {
+func autoCreate(t testing.TB, b *brokertest.Broker, topic string) {
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, AllowAutoTopicCreation: true}
 	kafkatest.Do[*kmsg.MetadataResponse](b.Dial(), 9, req)
-	kafkatest.WaitFor(t, func() bool { return b.Replicas().Catalog().ByName(topic) != nil })
+	waittest.For(t, func() bool { return b.Replicas().Catalog().ByName(topic) != nil })
 }

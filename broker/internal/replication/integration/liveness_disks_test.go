@@ -3,7 +3,6 @@ package integration_test
 import (
 	"errors"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -17,39 +16,40 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
 
 // startWithFaultyController returns a cluster whose controller, broker 0, leads "led" and follows "followed".
-func startWithFaultyController(t *testing.T) (*brokertest.Cluster, *faultfs.FS) {
+func startWithFaultyController(t testing.TB) (*brokertest.Cluster, *faultfs.FS) {
 	c := brokertest.NewCluster(t, 3, "gregor.disk.stall.timeout.ms", "600", "gregor.broker.heartbeat.timeout.ms", "400",
-		"min.insync.replicas", "2", "auto.leader.rebalance.enable", "false")
+		"min.insync.replicas", "2", "auto.leader.rebalance.enable", "false").OnZooKeeper()
 	disk := faultfs.New(vfs.OS())
-	c.Start(0, broker.Config{FS: disk})
-	c.Start(1, broker.Config{})
-	c.Start(2, broker.Config{})
+	c.StartWith(0, broker.Config{FS: disk})
+	c.Start(1)
+	c.Start(2)
 	c.CreateTopic("led", []int32{0, 1, 2})
 	c.CreateTopic("followed", []int32{1, 0, 2})
 	return c, disk
 }
 
 // awaitAcknowledgement writes to whichever of the brokers 1 and 2 leads.
-func awaitAcknowledgement(t *testing.T, c *brokertest.Cluster, topic string) {
+func awaitAcknowledgement(t testing.TB, c *brokertest.Cluster, topic string) {
 	t.Helper()
 	clients := []*kafkatest.Client{c.Brokers[1].Dial(), c.Brokers[2].Dial()}
 	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "v", kafkatest.NowMillis()))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return slices.ContainsFunc(clients, func(c *kafkatest.Client) bool { return c.Produce(topic, 0, records).ErrorCode == 0 })
 	})
 }
 
-func awaitHandOver(t *testing.T, c *brokertest.Cluster, cause string) {
+func awaitHandOver(t testing.TB, c *brokertest.Cluster, cause string) {
 	t.Helper()
 	awaitAcknowledgement(t, c, "followed")
 	awaitAcknowledgement(t, c, "led")
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		return (c.Brokers[1].Controller().Seated() || c.Brokers[2].Controller().Seated()) &&
 			slices.ContainsFunc(brokertest.Part[*health.Checks](c.Brokers[0]).Problems(), func(p problem.Problem) bool {
 				return strings.Contains(p.String(), cause)
@@ -58,37 +58,41 @@ func awaitHandOver(t *testing.T, c *brokertest.Cluster, cause string) {
 }
 
 func TestBrokerWithAHungDiskGivesUpItsPartitionsAndReturns(t *testing.T) {
-	c, disk := startWithFaultyController(t)
-	frozen := make(chan struct{})
-	thaw := sync.OnceFunc(func() { close(frozen) })
-	defer thaw()
-	disk.Add(faultfs.Rule{Match: func(o faultfs.Op) bool { return o.Kind.Changes() }, Block: frozen})
+	brokertest.Run(t, func(t testing.TB) {
+		c, disk := startWithFaultyController(t)
+		frozen := make(chan struct{})
+		thaw := sync.OnceFunc(func() { close(frozen) })
+		defer thaw()
+		disk.Add(faultfs.Rule{Match: func(o faultfs.Op) bool { return o.Kind.Changes() }, Block: frozen})
 
-	conn, err := net.Dial("tcp", c.Brokers[0].Addr())
-	brokertest.Must(t, err)
-	defer conn.Close()
-	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "stuck", kafkatest.NowMillis()))
-	request := kafkatest.ProduceRequest("led", 0, -1, records)
-	request.Version = 7
-	_, err = conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, request, 1))
-	brokertest.Must(t, err)
+		conn, err := kafkatest.Connect(t, c.Brokers[0].Addr())
+		brokertest.Must(t, err)
+		defer conn.Close()
+		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "stuck", kafkatest.NowMillis()))
+		request := kafkatest.ProduceRequest("led", 0, -1, records)
+		request.Version = 7
+		_, err = conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, request, 1))
+		brokertest.Must(t, err)
 
-	awaitHandOver(t, c, "a disk does not respond")
-	if _, err := io.ReadAll(conn); err != nil && !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("the producer's connection ended with %v", err)
-	}
-	kafkatest.WaitFor(t, func() bool { // it cannot apply the new leader, but must name it
-		return c.Brokers[0].Dial().DescribeTopic("led").Partitions[0].Leader > 0
+		awaitHandOver(t, c, "a disk does not respond")
+		if _, err := io.ReadAll(conn); err != nil && !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("the producer's connection ended with %v", err)
+		}
+		waittest.For(t, func() bool { // it cannot apply the new leader, but must name it
+			return c.Brokers[0].Dial().DescribeTopic("led").Partitions[0].Leader > 0
+		})
+
+		thaw()
+		c.WaitForISR("led", 0, 0, 1, 2)
+		c.WaitForISR("followed", 0, 0, 1, 2)
 	})
-
-	thaw()
-	c.WaitForISR("led", 0, 0, 1, 2)
-	c.WaitForISR("followed", 0, 0, 1, 2)
 }
 
 func TestBrokerWithAFullDiskGivesUpItsPartitions(t *testing.T) {
-	c, disk := startWithFaultyController(t)
-	defer disk.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})()
-	awaitHandOver(t, c, "a disk is full")
-	c.CreateTopic("later", []int32{1, 2})
+	brokertest.Run(t, func(t testing.TB) {
+		c, disk := startWithFaultyController(t)
+		defer disk.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})()
+		awaitHandOver(t, c, "a disk is full")
+		c.CreateTopic("later", []int32{1, 2})
+	})
 }

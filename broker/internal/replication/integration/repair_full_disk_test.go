@@ -14,6 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -29,18 +30,16 @@ type fullDiskCluster struct {
 
 // onFullDisk runs a test with the controller as the victim, and with the other broker.
 func onFullDisk(t *testing.T, test func(c fullDiskCluster)) {
-	t.Parallel()
 	for victim := range int32(2) {
-		t.Run(fmt.Sprint("broker ", victim), func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, fmt.Sprint("broker ", victim), func(t testing.TB) {
 			c := fullDiskCluster{victim: victim, disk: faultfs.New(vfs.OS()), lines: new(kafkatest.LogBuffer)}
-			brokers := brokertest.NewCluster(t, 2, "controlled.shutdown.enable", "false")
+			brokers := brokertest.NewCluster(t, 2, "controlled.shutdown.enable", "false").OnZooKeeper()
 			c.repairCluster = repairCluster{brokers, []int32{victim, 1 - victim}}
 			for id := range int32(2) {
 				if id == victim {
 					c.startVictim()
 				} else {
-					c.Start(id, broker.Config{})
+					c.Start(id)
 				}
 			}
 			test(c)
@@ -49,7 +48,7 @@ func onFullDisk(t *testing.T, test func(c fullDiskCluster)) {
 }
 
 func (c fullDiskCluster) startVictim() {
-	c.Start(c.victim, broker.Config{FS: c.disk, Logger: slog.New(slog.NewTextHandler(c.lines, nil))})
+	c.StartWith(c.victim, broker.Config{FS: c.disk, Logger: slog.New(slog.NewTextHandler(c.lines, nil))})
 }
 
 // fill makes one kind of call fail for the partition.
@@ -58,14 +57,14 @@ func (c fullDiskCluster) fill(kind faultfs.Kind) (makeRoom func()) {
 }
 
 func (c fullDiskCluster) awaitOffline() {
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		p := c.Controller().Partition(topic, 0)
 		return p != nil && slices.Contains(p.Leadership().Offline, c.victim)
 	})
 }
 
 func (c fullDiskCluster) awaitLine(text string) {
-	kafkatest.WaitFor(c.T, func() bool { return strings.Contains(c.lines.String(), text) })
+	waittest.For(c.T, func() bool { return strings.Contains(c.lines.String(), text) })
 }
 
 // failSync has the victim, which must lead, take a record that it cannot sync.
@@ -85,7 +84,7 @@ func (c fullDiskCluster) deleteTopic() {
 }
 
 func (c fullDiskCluster) awaitDeleted() {
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		_, err := os.Stat(c.dir(c.victim))
 		stored, loadErr := c.Controller().Controller().LoadTopics(c.T.Context(), topic)
 		return os.IsNotExist(err) && loadErr == nil && len(stored) == 0
@@ -112,7 +111,7 @@ func TestOnlyReplicaLeadsAgainAfterAFullDisk(t *testing.T) {
 		c.produce("first")
 		before := c.Brokers[c.victim].Partition(topic, 0)
 		c.failSync()()
-		kafkatest.WaitFor(c.T, func() bool { return c.Brokers[c.victim].Partition(topic, 0) != before })
+		waittest.For(c.T, func() bool { return c.Brokers[c.victim].Partition(topic, 0) != before })
 		c.produce("second")
 		c.wantRepaired("first", "second")
 	})
@@ -189,23 +188,24 @@ func TestDeletionIsFinishedAfterAFullDisk(t *testing.T) {
 }
 
 func TestSingleBrokerGoesOnAfterAFailedSync(t *testing.T) {
-	t.Parallel()
-	b, disk := brokertest.StartFaulty(t, t.TempDir())
-	client := b.Dial()
-	client.AutoCreate(topic)
-	produce := func(value string) bool {
-		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", value, kafkatest.NowMillis()))
-		return client.Produce(topic, 0, records).ErrorCode == 0
-	}
-	produce("first")
-	makeRoom := disk.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Err: syscall.ENOSPC})
-	produce("unsynced")
-	makeRoom()
-	kafkatest.WaitFor(t, func() bool { return produce("second") })
-	for offset, want := range []string{"first", "second"} {
-		got := kafkatest.Values(t, client.Fetch(topic, 0, int64(offset), 0).RecordBatches, int64(offset))
-		if len(got) == 0 || got[0] != want {
-			t.Errorf("from offset %d on the partition has %q, want %q first", offset, got, want)
+	brokertest.Run(t, func(t testing.TB) {
+		b, disk := brokertest.StartFaulty(t, t.TempDir())
+		client := b.Dial()
+		client.AutoCreate(topic)
+		produce := func(value string) bool {
+			records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", value, kafkatest.NowMillis()))
+			return client.Produce(topic, 0, records).ErrorCode == 0
 		}
-	}
+		produce("first")
+		makeRoom := disk.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Err: syscall.ENOSPC})
+		produce("unsynced")
+		makeRoom()
+		waittest.For(t, func() bool { return produce("second") })
+		for offset, want := range []string{"first", "second"} {
+			got := kafkatest.Values(t, client.Fetch(topic, 0, int64(offset), 0).RecordBatches, int64(offset))
+			if len(got) == 0 || got[0] != want {
+				t.Errorf("from offset %d on the partition has %q, want %q first", offset, got, want)
+			}
+		}
+	})
 }

@@ -20,14 +20,13 @@ type repairCluster struct {
 	replicas []int32
 }
 
-func startCluster(t *testing.T, replicas ...int32) repairCluster {
+func startCluster(t testing.TB, replicas ...int32) repairCluster {
 	return startClusterWith(t, replicas)
 }
 
 // startClusterWith gives the topic a configuration, in alternating keys and values.
-func startClusterWith(t *testing.T, replicas []int32, config ...string) repairCluster {
-	t.Parallel()
-	c := repairCluster{brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "false"), replicas}
+func startClusterWith(t testing.TB, replicas []int32, config ...string) repairCluster {
+	c := repairCluster{brokertest.NewCluster(t, 3, "controlled.shutdown.enable", "false").OnZooKeeper().StartAll(), replicas}
 	c.CreateTopic(topic, replicas, config...)
 	c.produce("first")
 	c.produce("second")

@@ -13,19 +13,19 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 )
 
 // disksCluster is a cluster whose node 2 has the topics sole0 and shared0 on its first disk, and sole1 and shared1 on
 // its second. Each has one record.
 type disksCluster struct {
-	*brokertest.Quorum
+	*brokertest.Cluster
 	disks []string
 }
 
-func startWithTwoDisks(t *testing.T) disksCluster {
-	t.Parallel()
+func startWithTwoDisks(t testing.TB) disksCluster {
 	root := t.TempDir()
-	q := disksCluster{brokertest.NewQuorum(t, 3), []string{filepath.Join(root, "a"), filepath.Join(root, "b")}}
+	q := disksCluster{brokertest.NewCluster(t, 3), []string{filepath.Join(root, "a"), filepath.Join(root, "b")}}
 	q.Dirs[2] = strings.Join(q.disks, ",")
 	q.StartAll()
 	for kind, replicas := range map[string][]int32{"sole": {2}, "shared": {0, 1, 2}} {
@@ -58,7 +58,7 @@ func (q disksCluster) restart() {
 
 func (q disksCluster) awaitRecords(topic string, end int64, isr ...int32) {
 	q.T.Helper()
-	kafkatest.WaitFor(q.T, func() bool {
+	waittest.For(q.T, func() bool {
 		p := q.Brokers[2].Partition(topic, 0)
 		return p != nil && p.Log != nil && p.Log.EndOffset() == end
 	})
@@ -80,7 +80,7 @@ func hasPartition(dir, topic string) bool {
 
 func TestReplacedDiskHoldsBackOnlyUnreplicatedPartitions(t *testing.T) {
 	for name, disks := range map[string][]int{"first": {0}, "second": {1}, "both": {0, 1}} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			q, sole := startWithTwoDisks(t), fmt.Sprint("sole", disks[0])
 			q.restartWithEmpty(disks...)
 			q.restart()
@@ -97,7 +97,7 @@ func TestReplacedDiskHoldsBackOnlyUnreplicatedPartitions(t *testing.T) {
 
 func TestDiskThatWasOnlyUnmountedLosesNothing(t *testing.T) {
 	for disk := range 2 {
-		t.Run(fmt.Sprint("disk ", disk), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("disk ", disk), func(t testing.TB) {
 			q, shared := startWithTwoDisks(t), fmt.Sprint("shared", disk)
 			q.restartWithEmpty(disk)
 			q.CreateTopic("later", []int32{2})
@@ -117,34 +117,37 @@ func TestDiskThatWasOnlyUnmountedLosesNothing(t *testing.T) {
 }
 
 func TestHeldTopicCanBeDeletedAndCreatedAgain(t *testing.T) {
-	q := startWithTwoDisks(t)
-	q.restartWithEmpty(1)
-	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](q.Controller().Dial(), 5, kafkatest.DeleteTopicsRequest("sole1"))
-	kafkatest.WantCode(t, "the deletion", resp.Topics[0].ErrorCode, nil)
-	q.Brokers[2].AwaitUnstuck(problem.PartitionsLost)
-	q.CreateTopic("sole1", []int32{2})
-	q.awaitRecords("sole1", 0, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		q := startWithTwoDisks(t)
+		q.restartWithEmpty(1)
+		resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](q.Controller().Dial(), 5, kafkatest.DeleteTopicsRequest("sole1"))
+		kafkatest.WantCode(t, "the deletion", resp.Topics[0].ErrorCode, nil)
+		q.Brokers[2].AwaitUnstuck(problem.PartitionsLost)
+		q.CreateTopic("sole1", []int32{2})
+		q.awaitRecords("sole1", 0, 2)
+	})
 }
 
 func TestSingleBrokerFillsAReplacedDiskFromTheBackup(t *testing.T) {
-	t.Parallel()
-	kept := t.TempDir()
-	backup := []string{"gregor.remote.url", "file://" + t.TempDir(), "gregor.backup.scope", "all"}
-	b := brokertest.Start(t, kept+","+t.TempDir(), backup...)
-	b.Dial().CreateTopic("t", 2)
-	for partition := range int32(2) {
-		produceValue(t, b, "t", partition, "old")
-	}
-	b.Stop()
-
-	dirs := t.TempDir() + "," + kept
-	b = brokertest.Start(t, dirs, backup...)
-	choose(t, b, "partitions_lost", "accept")
-	b.Kill() // a clean stop would report that the backup lacks the offline partition
-	client := brokertest.Start(t, dirs, backup...).Dial()
-	for partition := range int32(2) {
-		if got := kafkatest.Values(t, client.Fetch("t", partition, 0, 0).RecordBatches, 0); len(got) != 1 {
-			t.Errorf("partition %d has %v", partition, got)
+	brokertest.Run(t, func(t testing.TB) {
+		kept := t.TempDir()
+		backup := []string{"gregor.remote.url", "file://" + t.TempDir(), "gregor.backup.scope", "all"}
+		b := brokertest.Start(t, kept+","+t.TempDir(), backup...)
+		b.Dial().CreateTopic("t", 2)
+		for partition := range int32(2) {
+			produceValue(t, b, "t", partition, "old")
 		}
-	}
+		b.Stop()
+
+		dirs := t.TempDir() + "," + kept
+		b = brokertest.Start(t, dirs, backup...)
+		choose(t, b, "partitions_lost", "accept")
+		b.Kill() // a clean stop would report that the backup lacks the offline partition
+		client := brokertest.Start(t, dirs, backup...).Dial()
+		for partition := range int32(2) {
+			if got := kafkatest.Values(t, client.Fetch("t", partition, 0, 0).RecordBatches, 0); len(got) != 1 {
+				t.Errorf("partition %d has %v", partition, got)
+			}
+		}
+	})
 }

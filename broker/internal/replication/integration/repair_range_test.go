@@ -13,13 +13,14 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
 
 // startWithLastInSync has a segment for each record, and leaves broker 2 alone in the ISR.
-func startWithLastInSync(t *testing.T) repairCluster {
+func startWithLastInSync(t testing.TB) repairCluster {
 	c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100")
-	kafkatest.WaitFor(t, func() bool { return c.Brokers[1].Partition(topic, 0).Log.HighWatermark() == 2 })
+	waittest.For(t, func() bool { return c.Brokers[1].Partition(topic, 0).Log.HighWatermark() == 2 })
 	c.Brokers[1].Stop()
 	c.WaitForISR(topic, 0, 2)
 	return c
@@ -27,12 +28,12 @@ func startWithLastInSync(t *testing.T) repairCluster {
 
 func TestLastInSyncReplicaHandsOverToACompleteOne(t *testing.T) {
 	for _, lost := range []string{"00000000000000000000.log", "00000000000000000001.log", "."} {
-		t.Run(lost, func(t *testing.T) {
+		brokertest.Subtest(t, lost, func(t testing.TB) {
 			c := startWithLastInSync(t)
 			c.Brokers[2].Stop()
 			brokertest.Must(t, os.RemoveAll(filepath.Join(c.dir(2), lost)))
-			c.Start(2, broker.Config{})
-			c.Start(1, broker.Config{})
+			c.Start(2)
+			c.Start(1)
 			c.wantRepaired("first", "second")
 		})
 	}
@@ -41,14 +42,14 @@ func TestLastInSyncReplicaHandsOverToACompleteOne(t *testing.T) {
 // Each replica has a record that the other lacks, so a person decides.
 func TestLastInSyncReplicaWaitsForItsSegment(t *testing.T) {
 	for _, choice := range []string{"put back", "accepted"} {
-		t.Run(choice, func(t *testing.T) {
+		brokertest.Subtest(t, choice, func(t testing.TB) {
 			c := startWithLastInSync(t)
 			c.produce("third")
 			c.Brokers[2].Stop()
 			first, list := c.read(2), filepath.Join(c.dir(2), log.LossFile)
 			brokertest.Must(t, os.Remove(c.segment(2)))
-			c.Start(2, broker.Config{})
-			c.Start(1, broker.Config{})
+			c.Start(2)
+			c.Start(1)
 			awaitOffline(c, 2)
 			got := problems(c.Brokers[2])
 			if !strings.Contains(got, "offsets 0 to 0 are missing") || !strings.Contains(got, "gregor repair") {
@@ -62,7 +63,7 @@ func TestLastInSyncReplicaWaitsForItsSegment(t *testing.T) {
 				brokertest.Must(t, os.WriteFile(c.segment(2), first, 0o644))
 				defer c.wantRepaired("first", "second", "third")
 			}
-			c.Start(2, broker.Config{})
+			c.Start(2)
 			c.WaitForISR(topic, 0, 2, 1)
 			if got := problems(c.Brokers[2]); strings.Contains(got, "missing") {
 				t.Errorf("the problems are %q", got)
@@ -72,44 +73,48 @@ func TestLastInSyncReplicaWaitsForItsSegment(t *testing.T) {
 }
 
 func TestEveryReplicaHasLostAnotherSegment(t *testing.T) {
-	c := startWithLastInSync(t)
-	c.Brokers[2].Stop()
-	brokertest.Must(t, os.Remove(c.segment(2)), os.Remove(filepath.Join(c.dir(1), "00000000000000000001.log")))
-	c.Start(2, broker.Config{})
-	c.Start(1, broker.Config{})
-	awaitOffline(c, 2)
-	if got := problems(c.Brokers[1]); !strings.Contains(got, "offsets 1 to 1 are missing") || c.setAside(1) > 0 {
-		t.Fatalf("%d directories are set aside, and the problems are %q", c.setAside(1), got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLastInSync(t)
+		c.Brokers[2].Stop()
+		brokertest.Must(t, os.Remove(c.segment(2)), os.Remove(filepath.Join(c.dir(1), "00000000000000000001.log")))
+		c.Start(2)
+		c.Start(1)
+		awaitOffline(c, 2)
+		if got := problems(c.Brokers[1]); !strings.Contains(got, "offsets 1 to 1 are missing") || c.setAside(1) > 0 {
+			t.Fatalf("%d directories are set aside, and the problems are %q", c.setAside(1), got)
+		}
 
-	c.Brokers[2].Stop()
-	brokertest.Must(t, os.WriteFile(c.segment(2), c.read(1), 0o644))
-	c.Start(2, broker.Config{})
-	c.wantRepaired("first", "second")
+		c.Brokers[2].Stop()
+		brokertest.Must(t, os.WriteFile(c.segment(2), c.read(1), 0o644))
+		c.Start(2)
+		c.wantRepaired("first", "second")
+	})
 }
 
 func TestAcceptedLostEndIsNotUsedAgain(t *testing.T) {
-	c := startWithLastInSync(t)
-	c.produce("third")
-	c.Brokers[2].Stop()
-	c.removeSegments(2, 1, 2)
-	c.removeSegments(1, 1)
-	c.Start(2, broker.Config{})
-	c.Start(1, broker.Config{})
-	awaitOffline(c, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLastInSync(t)
+		c.produce("third")
+		c.Brokers[2].Stop()
+		c.removeSegments(2, 1, 2)
+		c.removeSegments(1, 1)
+		c.Start(2)
+		c.Start(1)
+		awaitOffline(c, 2)
 
-	incomplete := c.Brokers[1].Dial()
-	if failures := decide(t, incomplete, awaitItem(t, incomplete, "missing_offsets"), "accept"); len(failures) != 1 {
-		t.Fatal("a replica outside the ISR has accepted its gap")
-	}
-	choose(t, c.Brokers[2], "missing_offsets", "accept")
-	c.wantRepaired("first")
-	c.Brokers[1].Stop()
-	c.WaitForISR(topic, 0, 2)
-	c.Start(1, broker.Config{})
-	c.produce("fourth")
-	c.wantRepaired("first", "fourth")
-	c.awaitRange(0, 4)
+		incomplete := c.Brokers[1].Dial()
+		if failures := decide(t, incomplete, awaitItem(t, incomplete, "missing_offsets"), "accept"); len(failures) != 1 {
+			t.Fatal("a replica outside the ISR has accepted its gap")
+		}
+		choose(t, c.Brokers[2], "missing_offsets", "accept")
+		c.wantRepaired("first")
+		c.Brokers[1].Stop()
+		c.WaitForISR(topic, 0, 2)
+		c.Start(1)
+		c.produce("fourth")
+		c.wantRepaired("first", "fourth")
+		c.awaitRange(0, 4)
+	})
 }
 
 func (c repairCluster) removeSegments(id int32, bases ...int) {
@@ -122,7 +127,7 @@ func (c repairCluster) removeSegments(id int32, bases ...int) {
 func (c repairCluster) awaitRange(start, high int64) {
 	c.T.Helper()
 	for _, id := range c.replicas {
-		kafkatest.WaitFor(c.T, func() bool {
+		waittest.For(c.T, func() bool {
 			l := c.Brokers[id].Partition(topic, 0).Log
 			if l == nil {
 				return false
@@ -135,7 +140,7 @@ func (c repairCluster) awaitRange(start, high int64) {
 
 func TestLeaderWithoutAManifestDoesNotImposeItsStart(t *testing.T) {
 	for _, start := range []string{"0", "1", "9"} {
-		t.Run(start, func(t *testing.T) {
+		brokertest.Subtest(t, start, func(t testing.TB) {
 			c := startWithLastInSync(t)
 			c.Brokers[2].Stop()
 			c.checkpoint(2, "log-start", start)
@@ -143,10 +148,10 @@ func TestLeaderWithoutAManifestDoesNotImposeItsStart(t *testing.T) {
 				c.removeSegments(2, 0)
 				brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[2], ".kafka_cleanshutdown")))
 			}
-			c.Start(2, broker.Config{}).Kill() // the doubt outlasts a run
-			c.Start(2, broker.Config{})
+			c.StartWith(2, broker.Config{}).Kill() // the doubt outlasts a run
+			c.Start(2)
 			brokertest.Must(t, c.Leader(topic, 0).Partition(topic, 0).Log.DeleteBelowStart())
-			c.Start(1, broker.Config{})
+			c.Start(1)
 			c.awaitRange(0, 2)
 			c.wantRepaired("first", "second")
 		})
@@ -155,7 +160,7 @@ func TestLeaderWithoutAManifestDoesNotImposeItsStart(t *testing.T) {
 
 func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 	for _, damage := range []string{"checkpoint", "segment", "checkpoint and both followers"} {
-		t.Run(damage, func(t *testing.T) {
+		brokertest.Subtest(t, damage, func(t testing.TB) {
 			c := startClusterWith(t, []int32{2, 1, 0}, "segment.bytes", "100", "min.insync.replicas", "2")
 			c.awaitRange(0, 2)
 			c.Brokers[1].Stop()
@@ -171,9 +176,9 @@ func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 				c.checkpoint(2, "log-start", "1")
 			}
 			brokertest.Must(t, os.RemoveAll(c.Dirs[1]))
-			c.Start(2, broker.Config{})
-			c.Start(1, broker.Config{})
-			kafkatest.WaitFor(t, func() bool { return len(c.Brokers[2].Replicas().UnprovenStarts()) > 0 })
+			c.Start(2)
+			c.Start(1)
+			waittest.For(t, func() bool { return len(c.Brokers[2].Replicas().UnprovenStarts()) > 0 })
 			if got := problems(c.Brokers[2]); !strings.Contains(got, "start brokers [0]") {
 				t.Fatalf("the problems are %q", got)
 			}
@@ -181,7 +186,7 @@ func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 			if damage == "checkpoint and both followers" {
 				brokertest.Must(t, os.RemoveAll(c.Dirs[0]))
 			}
-			c.Start(0, broker.Config{})
+			c.Start(0)
 			c.awaitRange(0, 2)
 			c.wantRepaired("first", "second")
 		})
@@ -189,46 +194,52 @@ func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 }
 
 func TestReplicasWithoutManifestsConfirmTheirStart(t *testing.T) {
-	c := startWithLastInSync(t)
-	c.Brokers[2].Stop()
-	for _, id := range c.replicas {
-		c.checkpoint(id, "log-start", "1")
-		c.Start(id, broker.Config{})
-	}
-	c.awaitRange(1, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLastInSync(t)
+		c.Brokers[2].Stop()
+		for _, id := range c.replicas {
+			c.checkpoint(id, "log-start", "1")
+			c.Start(id)
+		}
+		c.awaitRange(1, 2)
+	})
 }
 
 func TestGapWithoutAManifestStopsNoPartition(t *testing.T) {
-	c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100", "min.insync.replicas", "2")
-	c.produce("third")
-	for _, id := range c.replicas {
-		c.Brokers[id].Stop()
-		c.checkpoint(id, "cleaner", "0")
-		c.removeSegments(id, 1)
-	}
-	for _, id := range c.replicas {
-		c.Start(id, broker.Config{})
-	}
-	c.wantRepaired("first", "third")
-	if got := problems(c.Brokers[2]); !strings.Contains(got, "offsets 1 to 1") || c.setAside(1)+c.setAside(2) > 0 {
-		t.Errorf("a directory is set aside, or the gap is not among the problems %q", got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100", "min.insync.replicas", "2")
+		c.produce("third")
+		for _, id := range c.replicas {
+			c.Brokers[id].Stop()
+			c.checkpoint(id, "cleaner", "0")
+			c.removeSegments(id, 1)
+		}
+		for _, id := range c.replicas {
+			c.Start(id)
+		}
+		c.wantRepaired("first", "third")
+		if got := problems(c.Brokers[2]); !strings.Contains(got, "offsets 1 to 1") || c.setAside(1)+c.setAside(2) > 0 {
+			t.Errorf("a directory is set aside, or the gap is not among the problems %q", got)
+		}
+	})
 }
 
 func TestNoReplicaCopiesAReportedLoss(t *testing.T) {
-	c := startWithLastInSync(t)
-	leader := c.Brokers[2].Partition(topic, 0).Log
-	brokertest.Must(t, leader.ReportLoss(log.Loss{From: 0, To: 1}))
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID = 1
-	req.Topics = []kmsg.FetchRequestTopic{
-		{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}},
-	}
-	resp := kafkatest.Do[*kmsg.FetchResponse](c.Brokers[2].Dial(), 11, req)
-	if code := resp.Topics[0].Partitions[0].ErrorCode; code != kerr.ReplicaNotAvailable.Code {
-		t.Fatalf("the follower gets error %d", code)
-	}
-	brokertest.Must(t, leader.AcceptLosses())
-	c.Start(1, broker.Config{})
-	c.wantRepaired("first", "second")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLastInSync(t)
+		leader := c.Brokers[2].Partition(topic, 0).Log
+		brokertest.Must(t, leader.ReportLoss(log.Loss{From: 0, To: 1}))
+		req := kmsg.NewPtrFetchRequest()
+		req.ReplicaID = 1
+		req.Topics = []kmsg.FetchRequestTopic{
+			{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}},
+		}
+		resp := kafkatest.Do[*kmsg.FetchResponse](c.Brokers[2].Dial(), 11, req)
+		if code := resp.Topics[0].Partitions[0].ErrorCode; code != kerr.ReplicaNotAvailable.Code {
+			t.Fatalf("the follower gets error %d", code)
+		}
+		brokertest.Must(t, leader.AcceptLosses())
+		c.Start(1)
+		c.wantRepaired("first", "second")
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -44,17 +45,17 @@ func losses() map[string]func(c repairCluster, id int32) {
 // The broker that has lost records is the stored leader, starts first and becomes the controller.
 func TestLossWhileAllBrokersAreDown(t *testing.T) {
 	for name, lose := range losses() {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := startCluster(t, 0, 1, 2)
 			c.killAll()
 			lose(c, 0)
-			c.Start(0, broker.Config{})
+			c.Start(0)
 			c.Controller()
 			if s := c.State(topic, 0); s.Leader != -1 || !slices.Equal(s.ISR, []int32{1, 2}) {
 				t.Fatalf("state is %+v, want no leader and the other replicas in sync", s)
 			}
-			c.Start(1, broker.Config{})
-			c.Start(2, broker.Config{})
+			c.Start(1)
+			c.Start(2)
 			c.wantRepaired("first", "second")
 			if got := c.setAside(0); (got == 1) != (name == "damaged" || name == "earlier topic") {
 				t.Errorf("%d directories are set aside", got)
@@ -66,7 +67,7 @@ func TestLossWhileAllBrokersAreDown(t *testing.T) {
 func TestLossOfTheOnlyInSyncReplica(t *testing.T) {
 	for name, lose := range losses() {
 		for role, only := range map[string]int32{"controller": 0, "member": 2} {
-			t.Run(name+" "+role, func(t *testing.T) {
+			brokertest.Subtest(t, name+" "+role, func(t testing.TB) {
 				c := startCluster(t, only, 1)
 				c.Brokers[1].Kill()
 				c.WaitForISR(topic, 0, only)
@@ -74,7 +75,7 @@ func TestLossOfTheOnlyInSyncReplica(t *testing.T) {
 				lose(c, only)
 				var lines kafkatest.LogBuffer
 				for _, id := range []int32{0, 1, 2} {
-					c.Start(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
+					c.StartWith(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
 				}
 				awaitOffline(c, only)
 				if !strings.Contains(lines.String(), "gregor repair --topic=t") {
@@ -89,7 +90,7 @@ func TestLossOfTheOnlyInSyncReplica(t *testing.T) {
 
 // awaitOffline waits until the controller has given up on a replica, and the partition has no leader.
 func awaitOffline(c repairCluster, id int32) {
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		offline := c.Controller().Partition(topic, 0).Leadership().Offline
 		return slices.Contains(offline, id) && c.State(topic, 0).Leader == -1
 	})
@@ -99,33 +100,35 @@ func electUncleanly(c repairCluster) {
 	r := kmsg.NewPtrElectLeadersRequest()
 	r.ElectionType, r.Topics = 1, []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
 	client := c.Controller().Dial()
-	kafkatest.WaitFor(c.T, func() bool {
+	waittest.For(c.T, func() bool {
 		code := kafkatest.Do[*kmsg.ElectLeadersResponse](client, 2, r).Topics[0].Partitions[0].ErrorCode
 		return code == 0 || code == kerr.ElectionNotNeeded.Code
 	})
 }
 
 func TestRestoredDirectoryLeadsAgain(t *testing.T) {
-	c := startCluster(t, 2, 1)
-	c.Brokers[1].Kill()
-	c.WaitForISR(topic, 0, 2)
-	c.produce("third")
-	c.Brokers[2].Stop()
-	elsewhere := t.TempDir() + "/backup"
-	brokertest.Must(t, os.Rename(c.dir(2), elsewhere))
-	c.Start(2, broker.Config{})
-	c.Start(1, broker.Config{})
-	awaitOffline(c, 2)
-	c.Brokers[2].Stop()
-	brokertest.Must(t, os.Rename(elsewhere, c.dir(2)))
-	c.Start(2, broker.Config{})
-	c.wantRepaired("first", "second", "third")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 2, 1)
+		c.Brokers[1].Kill()
+		c.WaitForISR(topic, 0, 2)
+		c.produce("third")
+		c.Brokers[2].Stop()
+		elsewhere := t.TempDir() + "/backup"
+		brokertest.Must(t, os.Rename(c.dir(2), elsewhere))
+		c.Start(2)
+		c.Start(1)
+		awaitOffline(c, 2)
+		c.Brokers[2].Stop()
+		brokertest.Must(t, os.Rename(elsewhere, c.dir(2)))
+		c.Start(2)
+		c.wantRepaired("first", "second", "third")
+	})
 }
 
 // These are the steps of docs/reference/damage.md.
 func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 	for _, name := range []string{"short", "damaged"} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := startCluster(t, 2, 1)
 			c.Brokers[1].Kill()
 			c.WaitForISR(topic, 0, 2)
@@ -134,7 +137,7 @@ func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 			c.checkpoint(2, "replication", "3")
 			c.checkpoint(2, "recovery-point", map[string]string{"short": "0", "damaged": "3"}[name])
 			brokertest.Must(t, os.Truncate(c.segment(2), int64(len(c.read(2))-1)))
-			c.Start(2, broker.Config{})
+			c.Start(2)
 			awaitOffline(c, 2)
 
 			c.Brokers[2].Stop()
@@ -142,62 +145,66 @@ func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
 				salvage, err := logdir.PlanSalvage(vfs.OS(), c.dir(2))
 				brokertest.Must(t, err)
 				brokertest.Must(t, salvage.Apply())
-				c.Start(2, broker.Config{})
+				c.Start(2)
 				awaitOffline(c, 2)
 				c.Brokers[2].Stop()
 			}
 			brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), log.LossFile)))
-			c.Start(2, broker.Config{})
-			c.Start(1, broker.Config{})
+			c.Start(2)
+			c.Start(1)
 			c.wantRepaired("first", "second")
 		})
 	}
 }
 
 func TestTopicWithASuspendedReplicaCanBeDeleted(t *testing.T) {
-	c := startCluster(t, 2, 1)
-	c.Brokers[1].Kill()
-	c.WaitForISR(topic, 0, 2)
-	c.Brokers[2].Kill()
-	losses()["damaged"](c, 2)
-	c.Start(2, broker.Config{})
-	c.Start(1, broker.Config{})
-	awaitOffline(c, 2)
-	c.Controller().MarkForDeletion(topic)
-	kafkatest.WaitFor(t, func() bool { return !c.Controller().Exists(meta.TopicPath(topic)) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 2, 1)
+		c.Brokers[1].Kill()
+		c.WaitForISR(topic, 0, 2)
+		c.Brokers[2].Kill()
+		losses()["damaged"](c, 2)
+		c.Start(2)
+		c.Start(1)
+		awaitOffline(c, 2)
+		c.Controller().MarkForDeletion(topic)
+		waittest.For(t, func() bool { return !c.Controller().Exists(meta.TopicPath(topic)) })
+	})
 }
 
 func TestLeaderEpochRisesBeforeTheRegistration(t *testing.T) {
-	c := startCluster(t, 1, 2)
-	c.CreateTopic("single", []int32{1})
-	c.killAll()
-	before, single := c.State(topic, 0), c.State("single", 0)
-	session := c.ZooKeeper.Session()
-	var conflict sync.Once
-	var registering, registeringSingle meta.PartitionState
-	session.Intercept(func(call brokertest.Call) (err error) {
-		if path := meta.PartitionStatePath(topic, 0); call.Writes(path) {
-			conflict.Do(func() { err = c.ZooKeeper.Multi(t.Context(), meta.SetOp(path, before.Encode(), meta.AnyVersion)) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 1, 2)
+		c.CreateTopic("single", []int32{1})
+		c.killAll()
+		before, single := c.State(topic, 0), c.State("single", 0)
+		session := c.ZooKeeper.Session()
+		var conflict sync.Once
+		var registering, registeringSingle meta.PartitionState
+		session.Intercept(func(call brokertest.Call) (err error) {
+			if path := meta.PartitionStatePath(topic, 0); call.Writes(path) {
+				conflict.Do(func() { err = c.ZooKeeper.Multi(t.Context(), meta.SetOp(path, before.Encode(), meta.AnyVersion)) })
+			}
+			if call.Writes(meta.BrokerPath(1)) {
+				registering, registeringSingle = c.State(topic, 0), c.State("single", 0)
+			}
+			return err
+		})
+		brokertest.NewMember(t, session, broker.Config{}, c.Dirs[1], "broker.id", "1").MustStart()
+		if s := registering; s.Leader != -1 || s.LeaderEpoch != before.LeaderEpoch+1 ||
+			s.ControllerEpoch != before.ControllerEpoch {
+			t.Errorf("state went from %+v to %+v", before, s)
 		}
-		if call.Writes(meta.BrokerPath(1)) {
-			registering, registeringSingle = c.State(topic, 0), c.State("single", 0)
+		if registeringSingle.LeaderEpoch != single.LeaderEpoch {
+			t.Errorf("the state of a partition with one replica went from %+v to %+v", single, registeringSingle)
 		}
-		return err
 	})
-	brokertest.NewMember(t, session, broker.Config{}, c.Dirs[1], "broker.id", "1").MustStart()
-	if s := registering; s.Leader != -1 || s.LeaderEpoch != before.LeaderEpoch+1 ||
-		s.ControllerEpoch != before.ControllerEpoch {
-		t.Errorf("state went from %+v to %+v", before, s)
-	}
-	if registeringSingle.LeaderEpoch != single.LeaderEpoch {
-		t.Errorf("the state of a partition with one replica went from %+v to %+v", single, registeringSingle)
-	}
 }
 
 // A start that ends before the ISR is changed must leave the next one the same evidence.
 func TestFailedStartKeepsTheEvidence(t *testing.T) {
 	for name, lose := range losses() {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := startCluster(t, 0, 1)
 			c.killAll()
 			lose(c, 0)
@@ -211,7 +218,7 @@ func TestFailedStartKeepsTheEvidence(t *testing.T) {
 			if brokertest.NewMember(t, session, broker.Config{}, c.Dirs[0], "broker.id", "0").Start(t.Context()) == nil {
 				t.Fatal("the broker has registered while it is in the ISR")
 			}
-			c.Start(0, broker.Config{})
+			c.Start(0)
 			if s := c.State(topic, 0); !slices.Equal(s.ISR, []int32{1}) {
 				t.Fatalf("state is %+v", s)
 			}
@@ -220,41 +227,45 @@ func TestFailedStartKeepsTheEvidence(t *testing.T) {
 }
 
 func TestNothingIsWrittenBesideALiveBrokerOfTheSameID(t *testing.T) {
-	c := startCluster(t, 1, 2)
-	before := c.State(topic, 0)
-	session, waiting := c.ZooKeeper.Session(), make(chan struct{})
-	var once sync.Once
-	session.Intercept(func(call brokertest.Call) error {
-		if call.Method == "Watch" && call.Path == meta.BrokerPath(1) {
-			once.Do(func() { close(waiting) })
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 1, 2)
+		before := c.State(topic, 0)
+		session, waiting := c.ZooKeeper.Session(), make(chan struct{})
+		var once sync.Once
+		session.Intercept(func(call brokertest.Call) error {
+			if call.Method == "Watch" && call.Path == meta.BrokerPath(1) {
+				once.Do(func() { close(waiting) })
+			}
+			return nil
+		})
+		replacement := brokertest.NewMember(t, session, broker.Config{}, t.TempDir(), "broker.id", "1")
+		started := make(chan error)
+		go func() { started <- replacement.Start(t.Context()) }()
+		<-waiting
+		if s := c.State(topic, 0); s.LeaderEpoch != before.LeaderEpoch {
+			t.Errorf("state went from %+v to %+v", before, s)
 		}
-		return nil
-	})
-	replacement := brokertest.NewMember(t, session, broker.Config{}, t.TempDir(), "broker.id", "1")
-	started := make(chan error)
-	go func() { started <- replacement.Start(t.Context()) }()
-	<-waiting
-	if s := c.State(topic, 0); s.LeaderEpoch != before.LeaderEpoch {
-		t.Errorf("state went from %+v to %+v", before, s)
-	}
-	c.Brokers[1].Kill()
-	brokertest.Must(t, <-started)
-	kafkatest.WaitFor(t, func() bool {
-		p := replacement.Partition(topic, 0)
-		return p.Log != nil && p.Log.EndOffset() == 2
+		c.Brokers[1].Kill()
+		brokertest.Must(t, <-started)
+		waittest.For(t, func() bool {
+			p := replacement.Partition(topic, 0)
+			return p.Log != nil && p.Log.EndOffset() == 2
+		})
 	})
 }
 
 // The controller restarts from an older copy of its directory, which shows no loss, and is elected again. No controller
 // has seen it gone.
 func TestRestartedLeaderGivesWayToARegisteredReplica(t *testing.T) {
-	c := startCluster(t, 0, 1, 2)
-	c.blockWrites()
-	c.Brokers[0].Kill()
-	c.checkpoint(0, "recovery-point", "0")
-	c.checkpoint(0, "replication", "0")
-	c.flip(0, "second")
-	c.Start(0, broker.Config{}, "auto.leader.rebalance.enable", "false")
-	c.produce("third")
-	c.wantRepaired("first", "second", "third")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 0, 1, 2)
+		c.blockWrites()
+		c.Brokers[0].Kill()
+		c.checkpoint(0, "recovery-point", "0")
+		c.checkpoint(0, "replication", "0")
+		c.flip(0, "second")
+		c.StartWith(0, broker.Config{}, "auto.leader.rebalance.enable", "false")
+		c.produce("third")
+		c.wantRepaired("first", "second", "third")
+	})
 }

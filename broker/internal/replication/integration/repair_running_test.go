@@ -7,19 +7,21 @@ import (
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // A follower that is being rebuilt is the first to read the leader's damaged batch.
 func TestDamagedLeaderIsRepaired(t *testing.T) {
 	for _, leader := range []int32{0, 1} { // broker 0 is the controller
-		t.Run(fmt.Sprint("broker ", leader), func(t *testing.T) {
+		brokertest.Subtest(t, fmt.Sprint("broker ", leader), func(t testing.TB) {
 			c := startCluster(t, leader, 1-leader, 2)
 			c.Brokers[2].Kill()
 			c.flip(leader, "second")
 			losses()["wiped"](c, 2)
-			c.Start(2, broker.Config{})
-			kafkatest.WaitFor(t, func() bool { return c.scrubbed(leader).Repairs == 1 })
+			c.Start(2)
+			waittest.For(t, func() bool { return c.scrubbed(leader).Repairs == 1 })
 			c.wantRepaired("first", "second")
 			c.produce("third")
 			c.wantRepaired("first", "second", "third")
@@ -28,29 +30,33 @@ func TestDamagedLeaderIsRepaired(t *testing.T) {
 }
 
 func TestDamagedFollowerIsRepaired(t *testing.T) {
-	c := startCluster(t, 1, 2)
-	c.flip(2, "first")
-	if c.Brokers[2].Partition(topic, 0).Log.Verify(0, 1) == nil {
-		t.Fatal("the batch is not damaged")
-	}
-	kafkatest.WaitFor(t, func() bool { return c.scrubbed(2).Repairs == 1 })
-	c.wantRepaired("first", "second")
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 1, 2)
+		c.flip(2, "first")
+		if c.Brokers[2].Partition(topic, 0).Log.Verify(0, 1) == nil {
+			t.Fatal("the batch is not damaged")
+		}
+		waittest.For(t, func() bool { return c.scrubbed(2).Repairs == 1 })
+		c.wantRepaired("first", "second")
+	})
 }
 
 func TestDamagedOnlyInSyncReplicaGoesOnServing(t *testing.T) {
-	c := startCluster(t, 1, 2)
-	c.Brokers[2].Kill()
-	c.WaitForISR(topic, 0, 1)
-	c.Brokers[1].Stop()
-	var lines kafkatest.LogBuffer
-	c.Start(1, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
-	c.flip(1, "first")
-	if c.Leader(topic, 0).Partition(topic, 0).Log.Verify(0, 1) == nil {
-		t.Fatal("the batch is not damaged")
-	}
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(lines.String(), "no other in-sync replica") })
-	c.produce("third")
-	if c.setAside(1) > 0 {
-		t.Fatal("the only copy is set aside")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 1, 2)
+		c.Brokers[2].Kill()
+		c.WaitForISR(topic, 0, 1)
+		c.Brokers[1].Stop()
+		var lines kafkatest.LogBuffer
+		c.StartWith(1, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
+		c.flip(1, "first")
+		if c.Leader(topic, 0).Partition(topic, 0).Log.Verify(0, 1) == nil {
+			t.Fatal("the batch is not damaged")
+		}
+		waittest.For(t, func() bool { return strings.Contains(lines.String(), "no other in-sync replica") })
+		c.produce("third")
+		if c.setAside(1) > 0 {
+			t.Fatal("the only copy is set aside")
+		}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -29,7 +30,7 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 		"value":          {"compact", 2, 1000},
 		"active segment": {"compact", 7, 1000},
 	} {
-		t.Run(name, func(t *testing.T) {
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			dir := t.TempDir()
 			b := brokertest.Start(t, dir)
 			client := b.Dial()
@@ -50,7 +51,7 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 				t.Helper()
 				b = brokertest.Start(t, dir)
 				scrubNow(t, b, "a")
-				kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), want) })
+				waittest.For(t, func() bool { return strings.Contains(problems(b), want) })
 				client := b.Dial()
 				for offset := range int64(batches) {
 					e, err := batch.ReadEntry(client.Fetch("t", 0, offset, 0).RecordBatches)
@@ -74,7 +75,7 @@ func TestAdviceWithoutATrimCostsOnlyTheDamagedBatch(t *testing.T) {
 }
 
 // cutOutAsAdvised takes the steps in the order in which they are printed, and leaves the broker stopped.
-func cutOutAsAdvised(t *testing.T, b *brokertest.Broker) {
+func cutOutAsAdvised(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
 	advice := fmt.Sprint(brokertest.Part[*health.Checks](b).Problems())
 	if strings.Contains(advice, "cut out the damage with gregor repair") {
@@ -100,7 +101,7 @@ func cutOutAsAdvised(t *testing.T, b *brokertest.Broker) {
 }
 
 // produceLarge writes batches of which five fill a segment of 1 MiB.
-func produceLarge(t *testing.T, b *brokertest.Broker, batches int) {
+func produceLarge(t testing.TB, b *brokertest.Broker, batches int) {
 	client := b.Dial()
 	for range batches {
 		record := kafkatest.NewRecord("k", strings.Repeat("v", 200_000), kafkatest.NowMillis())
@@ -109,7 +110,7 @@ func produceLarge(t *testing.T, b *brokertest.Broker, batches int) {
 }
 
 // damageAndCutOut damages the headers at some offsets of the first segment, and does what health says about that.
-func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...int64) *brokertest.Broker {
+func damageAndCutOut(t testing.TB, b *brokertest.Broker, dir string, offsets ...int64) *brokertest.Broker {
 	t.Helper()
 	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
 	data, err := os.ReadFile(path)
@@ -124,80 +125,88 @@ func damageAndCutOut(t *testing.T, b *brokertest.Broker, dir string, offsets ...
 	brokertest.Must(t, os.WriteFile(path, data, 0o644))
 	b = brokertest.Start(t, dir)
 	scrubNow(t, b, "a")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(problems(b), "damaged segment") })
+	waittest.For(t, func() bool { return strings.Contains(problems(b), "damaged segment") })
 	cutOutAsAdvised(t, b)
 	return brokertest.Start(t, dir)
 }
 
 func TestAdviceCoversAllDamageOfASegment(t *testing.T) {
-	dir := t.TempDir()
-	b := brokertest.Start(t, dir)
-	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
-	produceLarge(t, b, 6)
-	l := damageAndCutOut(t, b, dir, 1, 3).Partition("t", 0).Log
-	if got := l.Losses(); len(got) != 2 || got[0].From != 1 || got[0].To != 2 || got[1].From != 3 || got[1].To != 4 {
-		t.Errorf("the log lacks %v", got)
-	}
-	brokertest.Must(t, l.CheckOffsets(0, 6))
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b := brokertest.Start(t, dir)
+		b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+		produceLarge(t, b, 6)
+		l := damageAndCutOut(t, b, dir, 1, 3).Partition("t", 0).Log
+		if got := l.Losses(); len(got) != 2 || got[0].From != 1 || got[0].To != 2 || got[1].From != 3 || got[1].To != 4 {
+			t.Errorf("the log lacks %v", got)
+		}
+		brokertest.Must(t, l.CheckOffsets(0, 6))
+	})
 }
 
 func TestAdviceForALostAbortMarkerServesNoAbortedRecord(t *testing.T) {
-	dir := t.TempDir()
-	b, client := brokertest.StartTxns(t, dir)
-	client.CreateTopic("t", 1, "segment.bytes", "1048576", "segment.ms", "9000000000000")
-	txn := client.InitTxn("txn", true)
-	if txn.Write(12, "t", 0, "aborted") != 0 || txn.End(false) != 0 {
-		t.Fatal("the transaction has failed")
-	}
-	kafkatest.WaitFor(t, func() bool { return b.Partition("t", 0).Log.LastStable() == 2 })
-	produceLarge(t, b, 6)
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b, client := brokertest.StartTxns(t, dir)
+		client.CreateTopic("t", 1, "segment.bytes", "1048576", "segment.ms", "9000000000000")
+		txn := client.InitTxn("txn", true)
+		if txn.Write(12, "t", 0, "aborted") != 0 || txn.End(false) != 0 {
+			t.Fatal("the transaction has failed")
+		}
+		waittest.For(t, func() bool { return b.Partition("t", 0).Log.LastStable() == 2 })
+		produceLarge(t, b, 6)
 
-	b = damageAndCutOut(t, b, dir, 1)
-	item := awaitItem(t, b.Dial(), "missing_offsets")
-	if failures := decide(t, b.Dial(), item, "accept"); len(failures) != 1 {
-		t.Fatal("the loss of a marker was accepted without force")
-	}
-	l := b.Partition("t", 0).Log
-	choose(t, b, "missing_offsets", "trim")
-	kafkatest.WaitFor(t, func() bool { return l.LastStable() == 8 && !strings.Contains(problems(b), "t-0") })
+		b = damageAndCutOut(t, b, dir, 1)
+		item := awaitItem(t, b.Dial(), "missing_offsets")
+		if failures := decide(t, b.Dial(), item, "accept"); len(failures) != 1 {
+			t.Fatal("the loss of a marker was accepted without force")
+		}
+		l := b.Partition("t", 0).Log
+		choose(t, b, "missing_offsets", "trim")
+		waittest.For(t, func() bool { return l.LastStable() == 8 && !strings.Contains(problems(b), "t-0") })
+	})
 }
 
 func TestAdviceForALogThatCannotBeOpened(t *testing.T) {
-	dir := t.TempDir()
-	b := brokertest.Start(t, dir)
-	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
-	produceLarge(t, b, 7)
-	b.Stop()
-	brokertest.Must(t, os.Remove(filepath.Join(dir, "gregor-manifest")),
-		os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b := brokertest.Start(t, dir)
+		b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+		produceLarge(t, b, 7)
+		b.Stop()
+		brokertest.Must(t, os.Remove(filepath.Join(dir, "gregor-manifest")),
+			os.WriteFile(filepath.Join(dir, "t-0", "00000000000000000005.log"), make([]byte, 100), 0o644))
 
-	b = brokertest.Start(t, dir)
-	if !regexp.MustCompile(`offsets 5 to 6 .* gregor repair`).MatchString(problems(b)) {
-		t.Fatalf("the problems are %s", problems(b))
-	}
-	choose(t, b, "missing_offsets", "salvage")
-	b.Stop()
-	b = brokertest.Start(t, dir)
-	if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
-		t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))
-	}
+		b = brokertest.Start(t, dir)
+		if !regexp.MustCompile(`offsets 5 to 6 .* gregor repair`).MatchString(problems(b)) {
+			t.Fatalf("the problems are %s", problems(b))
+		}
+		choose(t, b, "missing_offsets", "salvage")
+		b.Stop()
+		b = brokertest.Start(t, dir)
+		if len(b.Dial().Fetch("t", 0, 4, 0).RecordBatches) == 0 {
+			t.Errorf("offset 4 cannot be read; the problems are %s", problems(b))
+		}
+	})
 }
 
 func TestAdviceForARestoredSegmentKeepsThoseSplitFromIt(t *testing.T) {
-	dir := t.TempDir()
-	b := brokertest.Start(t, dir)
-	b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
-	produceLarge(t, b, 6)
-	path := filepath.Join(dir, "t-0", "00000000000000000000.log")
-	backup, err := os.ReadFile(path)
-	brokertest.Must(t, err)
-	damageAndCutOut(t, b, dir, 1, 3).Stop()
-	brokertest.Must(t, os.WriteFile(path, backup, 0o644))
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b := brokertest.Start(t, dir)
+		b.Dial().CreateTopic("t", 1, "segment.bytes", "1048576")
+		produceLarge(t, b, 6)
+		path := filepath.Join(dir, "t-0", "00000000000000000000.log")
+		backup, err := os.ReadFile(path)
+		brokertest.Must(t, err)
+		damageAndCutOut(t, b, dir, 1, 3).Stop()
+		brokertest.Must(t, os.WriteFile(path, backup, 0o644))
 
-	// Offset 3 belongs to the segment that begins at 2, so no read finds it in the restored file.
-	l := damageAndCutOut(t, brokertest.Start(t, dir), dir).Partition("t", 0).Log
-	if got := l.Losses(); len(got) != 1 || got[0].From != 3 || got[0].To != 4 {
-		t.Errorf("the log lacks %v", got)
-	}
-	brokertest.Must(t, l.CheckOffsets(0, 6))
+		// Offset 3 belongs to the segment that begins at 2, so no read finds it in the restored file.
+		l := damageAndCutOut(t, brokertest.Start(t, dir), dir).Partition("t", 0).Log
+		if got := l.Losses(); len(got) != 1 || got[0].From != 3 || got[0].To != 4 {
+			t.Errorf("the log lacks %v", got)
+		}
+		brokertest.Must(t, l.CheckOffsets(0, 6))
+	})
 }

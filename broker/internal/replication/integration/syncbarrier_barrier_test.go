@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 	"gregor/wire"
@@ -28,7 +29,7 @@ type heldSync struct {
 	release func()        // lets all syncs through
 }
 
-func holdSync(t *testing.T, syncErr error) *heldSync {
+func holdSync(t testing.TB, syncErr error) *heldSync {
 	t.Helper()
 	b, faults := brokertest.StartWithoutCommitLog(t, "log.retention.ms", "-1")
 	h := &heldSync{Broker: b, c: b.Dial(), gate: make(chan struct{})}
@@ -56,7 +57,7 @@ func (h *heldSync) write(acks int16, timestamp int64) {
 
 // heldCall is a request that the test polls in place of a connection.
 type heldCall struct {
-	t       *testing.T
+	t       testing.TB
 	request kmsg.Request
 	reply   wire.Reply
 	woken   chan struct{}
@@ -132,65 +133,71 @@ func (c *heldCall) summary() string {
 }
 
 func TestReadsWaitForAcknowledgedRecords(t *testing.T) {
-	h := holdSync(t, nil)
-	calls := map[*heldCall]string{}
-	for isolation := range int8(2) {
-		for version := range int16(12) {
-			for at, offset := range map[int64]int{kafkatest.TimeLatest: 3, kafkatest.TimeMax: 2, 102: 2} {
-				if at == kafkatest.TimeLatest || at > 0 && version > 0 || version >= 7 {
-					r := kafkatest.ListOffsetsRequest("a", at, 0)
-					r.IsolationLevel = isolation
-					calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 offset ", offset)
+	brokertest.Run(t, func(t testing.TB) {
+		h := holdSync(t, nil)
+		calls := map[*heldCall]string{}
+		for isolation := range int8(2) {
+			for version := range int16(12) {
+				for at, offset := range map[int64]int{kafkatest.TimeLatest: 3, kafkatest.TimeMax: 2, 102: 2} {
+					if at == kafkatest.TimeLatest || at > 0 && version > 0 || version >= 7 {
+						r := kafkatest.ListOffsetsRequest("a", at, 0)
+						r.IsolationLevel = isolation
+						calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 offset ", offset)
+					}
+				}
+			}
+			for version := range int16(19) {
+				for _, offset := range []int64{0, 2, 3} {
+					r := kafkatest.FetchRequest("a", 0, offset, 0)
+					r.IsolationLevel, r.Topics[0].TopicID = isolation, h.part.Topic.ID
+					calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 end 3 records ", offset < 3)
 				}
 			}
 		}
-		for version := range int16(19) {
-			for _, offset := range []int64{0, 2, 3} {
-				r := kafkatest.FetchRequest("a", 0, offset, 0)
-				r.IsolationLevel, r.Topics[0].TopicID = isolation, h.part.Topic.ID
-				calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 end 3 records ", offset < 3)
-			}
+		longPoll := h.call(t.Context(), 12, kafkatest.FetchRequest("a", 0, 3, time.Hour), true)
+		h.write(1, 103) // a later record is neither waited for nor visible
+		h.gate <- struct{}{}
+		for c, want := range calls {
+			c.want(want)
 		}
-	}
-	longPoll := h.call(t.Context(), 12, kafkatest.FetchRequest("a", 0, 3, time.Hour), true)
-	h.write(1, 103) // a later record is neither waited for nor visible
-	h.gate <- struct{}{}
-	for c, want := range calls {
-		c.want(want)
-	}
-	longPoll.poll()
-	h.release()
-	longPoll.want("error 0 end 4 records true")
+		longPoll.poll()
+		h.release()
+		longPoll.want("error 0 end 4 records true")
+	})
 }
 
 func TestDeleteRecordsWaitsAndKeepsLaterRecords(t *testing.T) {
-	for _, offset := range []int64{-1, 3} {
-		h := holdSync(t, nil)
-		c := h.call(t.Context(), 2, kafkatest.DeleteRecordsRequest("a", 0, offset), true)
-		h.release()
-		h.write(-1, 103)
-		c.want("error 0 start 3")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		for _, offset := range []int64{-1, 3} {
+			h := holdSync(t, nil)
+			c := h.call(t.Context(), 2, kafkatest.DeleteRecordsRequest("a", 0, offset), true)
+			h.release()
+			h.write(-1, 103)
+			c.want("error 0 start 3")
+		}
+	})
 }
 
 func TestRequestsThatNeedNoSync(t *testing.T) {
-	h, ctx := holdSync(t, nil), t.Context()
-	replica, backlog := kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), kafkatest.FetchRequest("a", 0, 0, 0)
-	replica.ReplicaID, backlog.MaxBytes = 7, 1
-	h.call(ctx, 7, replica, false).want("error 0 offset 3")
-	h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeEarliest, 0), false).want("error 0 offset 0")
-	h.call(ctx, 12, backlog, false).want("error 0 end 2 records true")
-	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 4, 0), false).want("error 1 end -1 records false")
-	h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 4), false).want("error 1 start -1")
-	h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 1), false).want("error 0 start 1")
+	brokertest.Run(t, func(t testing.TB) {
+		h, ctx := holdSync(t, nil), t.Context()
+		replica, backlog := kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), kafkatest.FetchRequest("a", 0, 0, 0)
+		replica.ReplicaID, backlog.MaxBytes = 7, 1
+		h.call(ctx, 7, replica, false).want("error 0 offset 3")
+		h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeEarliest, 0), false).want("error 0 offset 0")
+		h.call(ctx, 12, backlog, false).want("error 0 end 2 records true")
+		h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 4, 0), false).want("error 1 end -1 records false")
+		h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 4), false).want("error 1 start -1")
+		h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 1), false).want("error 0 start 1")
 
-	// A record with acks=all is not acknowledged before its sync.
-	unacknowledged := h.call(ctx, 9, kafkatest.ProduceRequest("a", 0, -1, kafkatest.Batch(t, batch.None, kafkatest.Record{})), true)
-	defer unacknowledged.reply.Pending.Cancel()
-	h.gate <- struct{}{}
-	kafkatest.WaitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
-	h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), false).want("error 0 offset 3")
-	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
+		// A record with acks=all is not acknowledged before its sync.
+		unacknowledged := h.call(ctx, 9, kafkatest.ProduceRequest("a", 0, -1, kafkatest.Batch(t, batch.None, kafkatest.Record{})), true)
+		defer unacknowledged.reply.Pending.Cancel()
+		h.gate <- struct{}{}
+		waittest.For(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+		h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), false).want("error 0 offset 3")
+		h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
+	})
 }
 
 func TestSyncWaitEndsWithoutSync(t *testing.T) {
@@ -206,7 +213,7 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 		{"not leader", nil, 6, 6, "error 6 end -1"},
 		{"deleted", nil, 3, 3, "error 3 end -1"},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		brokertest.Subtest(t, tc.name, func(t testing.TB) {
 			h := holdSync(t, tc.syncErr)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -232,7 +239,7 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 			case "deleted":
 				r := kafkatest.DeleteTopicsRequest("a")
 				h.c.Send(r)
-				kafkatest.WaitFor(t, h.part.Topic.Deleted)
+				waittest.For(t, h.part.Topic.Deleted)
 				h.release() // the log closes after its sync
 				h.c.Receive(r, h.c.CorrelationID)
 			}
@@ -247,38 +254,42 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 }
 
 func TestStuckSyncDelaysFetchesOnce(t *testing.T) {
-	h, ctx := holdSync(t, nil), t.Context()
-	first := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, time.Hour), true)
-	first.expire()
-	first.want("error 0 end 2 records true")
-	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, 0), false).want("error 0 end 2 records true")
-	list := h.call(ctx, 4, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), true)
-	list.expire()
-	list.want("error 5 offset -1")
+	brokertest.Run(t, func(t testing.TB) {
+		h, ctx := holdSync(t, nil), t.Context()
+		first := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, time.Hour), true)
+		first.expire()
+		first.want("error 0 end 2 records true")
+		h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, 0), false).want("error 0 end 2 records true")
+		list := h.call(ctx, 4, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), true)
+		list.expire()
+		list.want("error 5 offset -1")
 
-	h.write(1, 103)
-	h.gate <- struct{}{}
-	kafkatest.WaitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
-	again := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), true)
-	h.release()
-	again.want("error 0 end 4 records true")
+		h.write(1, 103)
+		h.gate <- struct{}{}
+		waittest.For(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+		again := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), true)
+		h.release()
+		again.want("error 0 end 4 records true")
+	})
 }
 
 func TestReadYourWritesOnSeveralPartitions(t *testing.T) {
-	c := brokertest.Start(t, t.TempDir(), "num.partitions", "3").Dial()
-	c.AutoCreate("a")
-	ends := make([]int64, 3)
-	for i := range int32(30) {
-		for _, partition := range []int32{i % 3, 2} {
-			r := kafkatest.ProduceRequest("a", partition, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
-			r.SetVersion(9)
-			c.Send(r)
-			ends[partition]++
-		}
-		for n, p := range kafkatest.Do[*kmsg.ListOffsetsResponse](c, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0, 1, 2)).Topics[0].Partitions {
-			if int(p.Partition) != n || p.Offset != ends[n] {
-				t.Fatalf("partition %d: %+v, want offset %d", n, p, ends[n])
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.Start(t, t.TempDir(), "num.partitions", "3").Dial()
+		c.AutoCreate("a")
+		ends := make([]int64, 3)
+		for i := range int32(30) {
+			for _, partition := range []int32{i % 3, 2} {
+				r := kafkatest.ProduceRequest("a", partition, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
+				r.SetVersion(9)
+				c.Send(r)
+				ends[partition]++
+			}
+			for n, p := range kafkatest.Do[*kmsg.ListOffsetsResponse](c, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0, 1, 2)).Topics[0].Partitions {
+				if int(p.Partition) != n || p.Offset != ends[n] {
+					t.Fatalf("partition %d: %+v, want offset %d", n, p, ends[n])
+				}
 			}
 		}
-	}
+	})
 }

@@ -32,7 +32,7 @@ func partitions() []logdir.TopicPartition {
 }
 
 // startAhead starts a leader that has acknowledged one record which its followers lack.
-func startAhead(t *testing.T) *brokertest.Replicated {
+func startAhead(t testing.TB) *brokertest.Replicated {
 	b := brokertest.StartReplicated(t, broker.Config{})
 	b.Write("acknowledged")
 	return b
@@ -49,76 +49,90 @@ func prepareRemotely(b *brokertest.Replicated, during func(*brokertest.Exchange)
 }
 
 func TestRemoteLeaderRespondsOnceItsFollowersHaveCaughtUp(t *testing.T) {
-	b := startAhead(t)
-	brokertest.Must(t, prepareRemotely(b, func(call *brokertest.Exchange) {
-		call.WantWaiting("no follower has the record")
-		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "later", kafkatest.NowMillis()))
-		later := b.Call(9, kafkatest.ProduceRequest(brokertest.ReplicatedTopic, 0, 1, records))
-		b.Claim(1, 1)
-		call.WantWaiting("one follower lacks the record")
-		b.Commit(1) // the later write does not extend the wait
-		later.WantWaiting("acks=1 during a transfer")
-	}))
+	brokertest.Run(t, func(t testing.TB) {
+		b := startAhead(t)
+		brokertest.Must(t, prepareRemotely(b, func(call *brokertest.Exchange) {
+			call.WantWaiting("no follower has the record")
+			records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "later", kafkatest.NowMillis()))
+			later := b.Call(9, kafkatest.ProduceRequest(brokertest.ReplicatedTopic, 0, 1, records))
+			b.Claim(1, 1)
+			call.WantWaiting("one follower lacks the record")
+			b.Commit(1) // the later write does not extend the wait
+			later.WantWaiting("acks=1 during a transfer")
+		}))
+	})
 }
 
 func TestRemoteLeaderReportsFollowersThatStayBehind(t *testing.T) {
-	err := prepareRemotely(startAhead(t), func(call *brokertest.Exchange) { call.Expire() })
-	if !errors.Is(err, transfer.ErrBehind) {
-		t.Errorf("got %v, want ErrBehind", err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		err := prepareRemotely(startAhead(t), func(call *brokertest.Exchange) { call.Expire() })
+		if !errors.Is(err, transfer.ErrBehind) {
+			t.Errorf("got %v, want ErrBehind", err)
+		}
+	})
 }
 
 func TestWaitEndsWithTheLeadership(t *testing.T) {
-	b := startAhead(t)
-	brokertest.Must(t, prepareRemotely(b, func(call *brokertest.Exchange) {
-		call.WantWaiting("no follower has the record")
-		b.Elect(1, 2, 1, 2)
-	}))
+	brokertest.Run(t, func(t testing.TB) {
+		b := startAhead(t)
+		brokertest.Must(t, prepareRemotely(b, func(call *brokertest.Exchange) {
+			call.WantWaiting("no follower has the record")
+			b.Elect(1, 2, 1, 2)
+		}))
+	})
 }
 
 func TestOrdinaryRequestBeginsNoTransfer(t *testing.T) {
-	b := startAhead(t)
-	asKafka := client{respond: func(r kmsg.Request) kmsg.Response { return b.Call(3, r).Response() }} // v3 has no tags
-	brokertest.Must(t, transfer.Prepare(t.Context(), asKafka, replica.NewCatalog(), 0, partitions()))
-	if !b.Partition().Acknowledge(0) {
-		t.Error("acks=1 is held back")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		b := startAhead(t)
+		asKafka := client{respond: func(r kmsg.Request) kmsg.Response { return b.Call(3, r).Response() }} // v3 has no tags
+		brokertest.Must(t, transfer.Prepare(t.Context(), asKafka, replica.NewCatalog(), 0, partitions()))
+		if !b.Partition().Acknowledge(0) {
+			t.Error("acks=1 is held back")
+		}
+	})
 }
 
 func TestLocalLeader(t *testing.T) {
-	b := startAhead(t)
-	prepare := func(ctx context.Context) error {
-		return transfer.Prepare(ctx, nil, brokertest.Part[*replica.Catalog](b.Broker), 0, partitions())
-	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := prepare(ended); !errors.Is(err, transfer.ErrBehind) {
-		t.Errorf("with followers that are behind: got %v, want ErrBehind", err)
-	}
-	b.Commit(1)
-	brokertest.Must(t, prepare(ended))
+	brokertest.Run(t, func(t testing.TB) {
+		b := startAhead(t)
+		prepare := func(ctx context.Context) error {
+			return transfer.Prepare(ctx, nil, brokertest.Part[*replica.Catalog](b.Broker), 0, partitions())
+		}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := prepare(ended); !errors.Is(err, transfer.ErrBehind) {
+			t.Errorf("with followers that are behind: got %v, want ErrBehind", err)
+		}
+		b.Commit(1)
+		brokertest.Must(t, prepare(ended))
+	})
 }
 
 func TestLeaderWithoutFollowersInSyncDoesNotWait(t *testing.T) {
-	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
-	b.Write("acknowledged")
-	b.Elect(0, 2, 0)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	brokertest.Must(t, transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}))
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
+		b.Write("acknowledged")
+		b.Elect(0, 2, 0)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		brokertest.Must(t, transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}))
+	})
 }
 
 // The controller ends a reassignment as soon as it has stored the larger ISR, which may be before the leader hears that.
 func TestLeaderWaitsForAFollowerThatIsJoining(t *testing.T) {
-	for _, minISR := range []string{"1", "2"} {
-		b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", minISR)
-		b.Elect(0, 2, 0)
-		b.Claim(0, 1)
-		b.Write("acknowledged")
-		ended, cancel := context.WithCancel(t.Context())
-		cancel()
-		if err := transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}); !errors.Is(err, transfer.ErrBehind) {
-			t.Errorf("min.insync.replicas=%s: got %v, want ErrBehind", minISR, err)
+	brokertest.Run(t, func(t testing.TB) {
+		for _, minISR := range []string{"1", "2"} {
+			b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", minISR)
+			b.Elect(0, 2, 0)
+			b.Claim(0, 1)
+			b.Write("acknowledged")
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			if err := transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}); !errors.Is(err, transfer.ErrBehind) {
+				t.Errorf("min.insync.replicas=%s: got %v, want ErrBehind", minISR, err)
+			}
 		}
-	}
+	})
 }

@@ -21,11 +21,12 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/telemetry"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // compress compresses as Kafka's clients do.
-func compress(t *testing.T, codec batch.Codec, data []byte) []byte {
+func compress(t testing.TB, codec batch.Codec, data []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	var w io.WriteCloser
@@ -170,14 +171,10 @@ func TestKgoTelemetry(t *testing.T) {
 	c.AutoCreate("told")
 	c.MustAlter(kafkatest.ClientMetricsResource, "all", kafkatest.Set("metrics", "*"),
 		kafkatest.Set("interval.ms", "100"), kafkatest.Set("match", "client_id=teller"))
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ClientID("teller"), kgo.DefaultProduceTopic("told"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
+	cl := brokertest.NewClient(t, kgo.SeedBrokers(b.Addr()), kgo.ClientID("teller"), kgo.DefaultProduceTopic("told"))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		if err := cl.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 )
 
 // Each change reaches its write while all other writes are stalled, so none holds a lock that another needs.
@@ -59,7 +60,7 @@ func TestStalledChangesDoNotBlockOthers(t *testing.T) {
 		running[path].Go(func() { change(c) })
 		t.Cleanup(running[path].Wait)
 	}
-	kafkatest.WaitFor(t, func() bool { return int(stalled.Load()) == len(changes) })
+	waittest.For(t, func() bool { return int(stalled.Load()) == len(changes) })
 	b.Dial().CreateTopic("c", 1)
 	// The broker's settings finish first, and are applied to topics whose own changes are still stalled.
 	for _, path := range slices.Sorted(maps.Keys(changes)) {
@@ -79,7 +80,7 @@ func TestConcurrentChangesEndAsStored(t *testing.T) {
 	first, _ := startMember(t, zk)
 	second, _ := startMember(t, zk, "broker.id", "1")
 	first.Dial().CreateTopic("a", 1)
-	kafkatest.WaitFor(t, func() bool { return second.Topic("a") != nil })
+	waittest.For(t, func() bool { return second.Topic("a") != nil })
 	resources := []struct {
 		kind            kmsg.ConfigResourceType
 		name, key, path string
@@ -107,7 +108,7 @@ func TestConcurrentChangesEndAsStored(t *testing.T) {
 			c := b.Dial()
 			for _, r := range resources {
 				want := b.StoredConfig(r.path)[r.key]
-				kafkatest.WaitFor(t, func() bool {
+				waittest.For(t, func() bool {
 					if r.kind == kafkatest.BrokerResource { // DescribeConfigs would read the defaults from the metadata
 						return fmt.Sprint(b.Topic("a").Config().SegmentMs) == want
 					}
@@ -117,7 +118,7 @@ func TestConcurrentChangesEndAsStored(t *testing.T) {
 			for i := range writers {
 				rate := b.StoredConfig(fmt.Sprint("/config/clients/", i))["producer_byte_rate"]
 				want := fmt.Sprintf("client-id=%d producer_byte_rate %s", i, rate)
-				kafkatest.WaitFor(t, func() bool { return slices.Contains(c.Quotas(), want) })
+				waittest.For(t, func() bool { return slices.Contains(c.Quotas(), want) })
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/quota"
 )
 
-func startMember(t *testing.T, zk *brokertest.ZooKeeper, settings ...string) (*brokertest.Broker, *brokertest.Session) {
+func startMember(t testing.TB, zk *brokertest.ZooKeeper, settings ...string) (*brokertest.Broker, *brokertest.Session) {
 	t.Helper()
 	session := zk.Session()
 	return brokertest.NewMember(t, session, broker.Config{}, t.TempDir(), settings...).MustStart(), session

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestChangesAreLogged(t *testing.T) {
@@ -71,7 +72,7 @@ func TestChangesOfOtherBrokersAreLogged(t *testing.T) {
 	other.Dial().SetScram("u")
 	const message = `"configuration changed by another broker or tool" node=/config/`
 	for _, want := range []string{"brokers/<default> set.max.connections=90", "users/u set.SCRAM-SHA-256=[hidden]"} {
-		kafkatest.WaitFor(t, func() bool { return strings.Contains(out.String(), message+want+"\n") })
+		waittest.For(t, func() bool { return strings.Contains(out.String(), message+want+"\n") })
 	}
 	if strings.Count(out.String(), message) != 2 {
 		t.Errorf("the broker's own changes are attributed to others:\n%s", &out)

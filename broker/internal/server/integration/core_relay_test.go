@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
+	"gregor/internal/testkit/waittest"
 )
 
 // ask does what its parameter says, and otherwise tells who has asked.
@@ -32,8 +33,8 @@ type testCluster struct {
 	hanging chan bool
 }
 
-func startCluster(t *testing.T, settings ...string) *testCluster {
-	c := &testCluster{brokertest.StartCluster(t, 2, settings...), make(chan bool, 2)}
+func startCluster(t testing.TB, settings ...string) *testCluster {
+	c := &testCluster{brokertest.NewCluster(t, 2, settings...).OnZooKeeper().StartAll(), make(chan bool, 2)}
 	for id, b := range c.Brokers {
 		registry := brokertest.Part[*relay.Registry](b)
 		relay.Answer(registry, ask, func(ctx context.Context, req api.Request, what string) (string, error) {
@@ -70,83 +71,89 @@ func question(c *kafkatest.Client, q *peers.QuestionRequest) *peers.QuestionResp
 }
 
 func TestEveryBrokerActsWithTheRightsOfTheUser(t *testing.T) {
-	c := startCluster(t, secured("User:broker;User:admin")...)
-	alice, admin := c.caller("alice"), c.caller("admin")
-	topic := kafkatest.NewTopic("t", -1, -1)
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 0}}}
-	_, err := relay.Send[*kmsg.CreateTopicsResponse](t.Context(), admin, 0, kafkatest.CreateTopicsRequest(topic))
-	brokertest.Must(t, err)
-	c.WaitForISR("t", 0, 0, 1)
-
-	const who = "User:alice 192.0.2.1:5 gregor-http"
-	replies, silent, err := relay.AskAll(t.Context(), alice, ask, "")
-	want := []relay.Reply[string]{{Broker: 0, Value: who}, {Broker: 1, Value: who}}
-	if err != nil || len(silent) > 0 || !slices.Equal(replies, want) {
-		t.Errorf("got %v, %v, %v", replies, silent, err)
-	}
-	for id := range int32(2) {
-		_, err := relay.Ask(t.Context(), alice, id, ask, "secret")
-		if kafkaerr.Of(err) != kerr.TopicAuthorizationFailed || !strings.Contains(*kafkaerr.Message(err), "User:alice") {
-			t.Errorf("broker %d: got %v", id, err)
-		}
-	}
-
-	produce := func(as relay.Caller) int16 {
-		req := kafkatest.ProduceRequest("t", 0, -1, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1)))
-		req.Version = 9
-		resp, err := relay.Send[*kmsg.ProduceResponse](t.Context(), as, 1, req)
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, secured("User:broker;User:admin")...)
+		alice, admin := c.caller("alice"), c.caller("admin")
+		topic := kafkatest.NewTopic("t", -1, -1)
+		topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 0}}}
+		_, err := relay.Send[*kmsg.CreateTopicsResponse](t.Context(), admin, 0, kafkatest.CreateTopicsRequest(topic))
 		brokertest.Must(t, err)
-		return resp.Topics[0].Partitions[0].ErrorCode
-	}
-	kafkatest.WantCode(t, "alice", produce(alice), kerr.TopicAuthorizationFailed)
-	if code := produce(admin); code != 0 || c.Brokers[1].LastStable("t", 0) != 1 {
-		t.Errorf("admin got code %d, and the record must be committed when the response arrives", code)
-	}
-	if _, err := relay.Send[*kmsg.CreateACLsResponse](t.Context(), admin, 1, kmsg.NewPtrCreateACLsRequest()); err == nil {
-		t.Error("a change of ACLs was forwarded")
-	}
+		c.WaitForISR("t", 0, 0, 1)
+
+		const who = "User:alice 192.0.2.1:5 gregor-http"
+		replies, silent, err := relay.AskAll(t.Context(), alice, ask, "")
+		want := []relay.Reply[string]{{Broker: 0, Value: who}, {Broker: 1, Value: who}}
+		if err != nil || len(silent) > 0 || !slices.Equal(replies, want) {
+			t.Errorf("got %v, %v, %v", replies, silent, err)
+		}
+		for id := range int32(2) {
+			_, err := relay.Ask(t.Context(), alice, id, ask, "secret")
+			if kafkaerr.Of(err) != kerr.TopicAuthorizationFailed || !strings.Contains(*kafkaerr.Message(err), "User:alice") {
+				t.Errorf("broker %d: got %v", id, err)
+			}
+		}
+
+		produce := func(as relay.Caller) int16 {
+			req := kafkatest.ProduceRequest("t", 0, -1, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1)))
+			req.Version = 9
+			resp, err := relay.Send[*kmsg.ProduceResponse](t.Context(), as, 1, req)
+			brokertest.Must(t, err)
+			return resp.Topics[0].Partitions[0].ErrorCode
+		}
+		kafkatest.WantCode(t, "alice", produce(alice), kerr.TopicAuthorizationFailed)
+		if code := produce(admin); code != 0 || c.Brokers[1].LastStable("t", 0) != 1 {
+			t.Errorf("admin got code %d, and the record must be committed when the response arrives", code)
+		}
+		if _, err := relay.Send[*kmsg.CreateACLsResponse](t.Context(), admin, 1, kmsg.NewPtrCreateACLsRequest()); err == nil {
+			t.Error("a change of ACLs was forwarded")
+		}
+	})
 }
 
 func TestOnlyBrokersSpeakForOthers(t *testing.T) {
-	forged := func() *peers.QuestionRequest {
-		return &peers.QuestionRequest{
-			Name: "test", Body: []byte(`""`), PrincipalType: "User", PrincipalName: "admin", Address: "192.0.2.1:5",
+	brokertest.Run(t, func(t testing.TB) {
+		forged := func() *peers.QuestionRequest {
+			return &peers.QuestionRequest{
+				Name: "test", Body: []byte(`""`), PrincipalType: "User", PrincipalName: "admin", Address: "192.0.2.1:5",
+			}
 		}
-	}
-	refused := func(what string, c *kafkatest.Client) {
-		t.Helper()
-		kafkatest.WantCode(t, what, question(c, forged()).ErrorCode, kerr.PrincipalDeserializationFailure)
-	}
-	b := startCluster(t, secured("User:broker")...).Brokers[0]
-	refused("without CLUSTER_ACTION", b.DialAs("alice"))
-	if resp := question(b.DialAs("broker"), forged()); !strings.Contains(string(resp.Body), "User:admin") {
-		t.Errorf("a broker got %+v", resp)
-	}
-	resp := question(b.DialAs("alice"), &peers.QuestionRequest{Name: "kafka.request", Body: []byte(`{"Key":3}`)})
-	kafkatest.WantCode(t, "a client that forwards", resp.ErrorCode, kerr.InvalidRequest)
+		refused := func(what string, c *kafkatest.Client) {
+			t.Helper()
+			kafkatest.WantCode(t, what, question(c, forged()).ErrorCode, kerr.PrincipalDeserializationFailure)
+		}
+		b := startCluster(t, secured("User:broker")...).Brokers[0]
+		refused("without CLUSTER_ACTION", b.DialAs("alice"))
+		if resp := question(b.DialAs("broker"), forged()); !strings.Contains(string(resp.Body), "User:admin") {
+			t.Errorf("a broker got %+v", resp)
+		}
+		resp := question(b.DialAs("alice"), &peers.QuestionRequest{Name: "kafka.request", Body: []byte(`{"Key":3}`)})
+		kafkatest.WantCode(t, "a client that forwards", resp.ErrorCode, kerr.InvalidRequest)
 
-	refused("without a cluster", brokertest.Start(t, t.TempDir()).Dial())
-	b = startCluster(t, "listeners", "PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0",
-		"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT",
-		"inter.broker.listener.name", "INTERNAL").Brokers[0]
-	refused("on the clients' listener", b.Dial())
+		refused("without a cluster", brokertest.Start(t, t.TempDir()).Dial())
+		b = startCluster(t, "listeners", "PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0",
+			"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT",
+			"inter.broker.listener.name", "INTERNAL").Brokers[0]
+		refused("on the clients' listener", b.Dial())
+	})
 }
 
 func TestBadQuestionsLeaveTheConnectionOpen(t *testing.T) {
-	client := startCluster(t).Brokers[0].Dial()
-	for _, tc := range []struct {
-		name, body string
-		want       *kerr.Error
-	}{
-		{"other", `""`, kerr.UnsupportedVersion},
-		{"brokers.bootstrap", `{}`, kerr.UnsupportedVersion}, // it would tell of another listener
-		{"test", `{`, kerr.InvalidRequest},
-		{"test", `"` + strings.Repeat("x", 2<<20) + `"`, kerr.InvalidRequest},
-		{"test", `"panic"`, kerr.UnknownServerError},
-	} {
-		resp := question(client, &peers.QuestionRequest{Name: tc.name, Body: []byte(tc.body)})
-		kafkatest.WantCode(t, resp.ErrorMessage, resp.ErrorCode, tc.want)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		client := startCluster(t).Brokers[0].Dial()
+		for _, tc := range []struct {
+			name, body string
+			want       *kerr.Error
+		}{
+			{"other", `""`, kerr.UnsupportedVersion},
+			{"brokers.bootstrap", `{}`, kerr.UnsupportedVersion}, // it would tell of another listener
+			{"test", `{`, kerr.InvalidRequest},
+			{"test", `"` + strings.Repeat("x", 2<<20) + `"`, kerr.InvalidRequest},
+			{"test", `"panic"`, kerr.UnknownServerError},
+		} {
+			resp := question(client, &peers.QuestionRequest{Name: tc.name, Body: []byte(tc.body)})
+			kafkatest.WantCode(t, resp.ErrorMessage, resp.ErrorCode, tc.want)
+		}
+	})
 }
 
 func TestTheKeyIsAdvertisedOnlyToGregor(t *testing.T) {
@@ -162,38 +169,42 @@ func TestTheKeyIsAdvertisedOnlyToGregor(t *testing.T) {
 }
 
 func TestSilentBrokersAreNamedAndTheirWorkIsCancelled(t *testing.T) {
-	c := startCluster(t)
-	replies, silent, err := relay.AskEach(t.Context(), c.caller("a"), []int32{0, 1, 9}, ask, func(int32) string {
-		return "hang"
-	})
-	want := []relay.Unreachable{
-		{Broker: 1, Reason: "the request timed out"}, {Broker: 9, Reason: "it is not registered in the cluster"},
-	}
-	if err != nil || len(replies) != 1 || !slices.Equal(silent, want) {
-		t.Fatalf("got %v, %v, %v", replies, silent, err)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t)
+		replies, silent, err := relay.AskEach(t.Context(), c.caller("a"), []int32{0, 1, 9}, ask, func(int32) string {
+			return "hang"
+		})
+		want := []relay.Unreachable{
+			{Broker: 1, Reason: "the request timed out"}, {Broker: 9, Reason: "it is not registered in the cluster"},
+		}
+		if err != nil || len(replies) != 1 || !slices.Equal(silent, want) {
+			t.Fatalf("got %v, %v, %v", replies, silent, err)
+		}
 
-	c = startCluster(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
+		c = startCluster(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() {
+			<-c.hanging
+			cancel()
+		}()
+		if _, err := relay.Ask(ctx, c.caller("a"), 1, ask, "hang"); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
 		<-c.hanging
-		cancel()
-	}()
-	if _, err := relay.Ask(ctx, c.caller("a"), 1, ask, "hang"); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
-	<-c.hanging
+	})
 }
 
 func TestAQuotaOnAnotherBrokerThrottlesOnlyThatUser(t *testing.T) {
-	c := startCluster(t)
-	c.Brokers[1].Dial().SetQuota(relay.ConsoleClientID, quota.Consume, 1)
-	kafkatest.WaitFor(t, func() bool {
-		_, err := relay.Ask(t.Context(), c.caller("a"), 1, ask, "read")
-		brokertest.Must(t, err)
-		return c.caller("a").Throttled() > 0
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t)
+		c.Brokers[1].Dial().SetQuota(relay.ConsoleClientID, quota.Consume, 1)
+		waittest.For(t, func() bool {
+			_, err := relay.Ask(t.Context(), c.caller("a"), 1, ask, "read")
+			brokertest.Must(t, err)
+			return c.caller("a").Throttled() > 0
+		})
+		if _, err := relay.Ask(t.Context(), c.caller("b"), 1, ask, ""); err != nil || c.caller("b").Throttled() > 0 {
+			t.Errorf("another user got %v, throttled for %v", err, c.caller("b").Throttled())
+		}
 	})
-	if _, err := relay.Ask(t.Context(), c.caller("b"), 1, ask, ""); err != nil || c.caller("b").Throttled() > 0 {
-		t.Errorf("another user got %v, throttled for %v", err, c.caller("b").Throttled())
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -94,37 +95,39 @@ func TestThrottledMoveBetweenDirectories(t *testing.T) {
 }
 
 func TestControllerAvoidsAnotherBrokerThatIsCordoned(t *testing.T) {
-	cluster := brokertest.StartCluster(t, 2)
-	b := cluster.Controller()
-	c, other := b.Dial(), cluster.Brokers[1].Dial()
-	create := func(topic kmsg.CreateTopicsRequestTopic) int16 {
-		r := kafkatest.CreateTopicsRequest(topic)
-		r.ValidateOnly = true
-		return kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, r).Topics[0].ErrorCode
-	}
-	manual := kafkatest.NewTopic("manual", -1, -1)
-	manual.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{0, 1}}}
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2).OnZooKeeper().StartAll()
+		b := cluster.Controller()
+		c, other := b.Dial(), cluster.Brokers[1].Dial()
+		create := func(topic kmsg.CreateTopicsRequestTopic) int16 {
+			r := kafkatest.CreateTopicsRequest(topic)
+			r.ValidateOnly = true
+			return kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, r).Topics[0].ErrorCode
+		}
+		manual := kafkatest.NewTopic("manual", -1, -1)
+		manual.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{0, 1}}}
 
-	other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "1", false, kafkatest.Set("cordoned.log.dirs", "*"))
-	kafkatest.WaitFor(t, func() bool { return create(manual) == kerr.InvalidReplicaAssignment.Code })
-	kafkatest.WantCode(t, "two replicas", create(kafkatest.NewTopic("t", 1, 2)), kerr.InvalidReplicationFactor)
-	kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("t", 4, 1)))
-	r := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
-	var replicas []int32
-	for _, p := range kafkatest.Do[*kmsg.MetadataResponse](c, 9, r).Topics[0].Partitions {
-		replicas = append(replicas, p.Replicas...)
-	}
-	if !slices.Equal(replicas, []int32{0, 0, 0, 0}) {
-		t.Errorf("the replicas are on brokers %v", replicas)
-	}
+		other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "1", false, kafkatest.Set("cordoned.log.dirs", "*"))
+		waittest.For(t, func() bool { return create(manual) == kerr.InvalidReplicaAssignment.Code })
+		kafkatest.WantCode(t, "two replicas", create(kafkatest.NewTopic("t", 1, 2)), kerr.InvalidReplicationFactor)
+		kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("t", 4, 1)))
+		r := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
+		var replicas []int32
+		for _, p := range kafkatest.Do[*kmsg.MetadataResponse](c, 9, r).Topics[0].Partitions {
+			replicas = append(replicas, p.Replicas...)
+		}
+		if !slices.Equal(replicas, []int32{0, 0, 0, 0}) {
+			t.Errorf("the replicas are on brokers %v", replicas)
+		}
 
-	other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "1", false, kafkatest.Set("cordoned.log.dirs", ""))
-	kafkatest.WaitFor(t, func() bool { return create(manual) == 0 })
+		other.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "1", false, kafkatest.Set("cordoned.log.dirs", ""))
+		waittest.For(t, func() bool { return create(manual) == 0 })
 
-	cluster.Brokers[1].Stop()
-	brokertest.Must(t, metanode.SetCordoned(t.Context(), b.Tree(), 1, true))
-	b.Change(brokertest.UnreachableBroker(1))
-	if code := create(manual); code != 0 {
-		t.Errorf("after a rollback to a broker that cannot lift its cordon: error %d", code)
-	}
+		cluster.Brokers[1].Stop()
+		brokertest.Must(t, metanode.SetCordoned(t.Context(), b.Tree(), 1, true))
+		b.Change(brokertest.UnreachableBroker(1))
+		if code := create(manual); code != 0 {
+			t.Errorf("after a rollback to a broker that cannot lift its cordon: error %d", code)
+		}
+	})
 }

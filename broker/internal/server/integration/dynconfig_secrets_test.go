@@ -90,8 +90,10 @@ func TestStoredSecretsAreEncrypted(t *testing.T) {
 }
 
 func TestZooKeeperTakesNoPlainSecrets(t *testing.T) {
-	c := brokertest.StartCluster(t, 1).Brokers[0].Dial()
-	if got := setUsers(c, brokertest.PlainUsers("alice")); !strings.Contains(got, "set password.encoder.secret") {
-		t.Error(got)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll().Brokers[0].Dial()
+		if got := setUsers(c, brokertest.PlainUsers("alice")); !strings.Contains(got, "set password.encoder.secret") {
+			t.Error(got)
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 func apiVersions(c *kafkatest.Client, version int16) *kmsg.ApiVersionsResponse {
@@ -137,16 +138,18 @@ func TestFeatureLevels(t *testing.T) {
 
 // A cluster on ZooKeeper may have Apache Kafkas, so it offers level 2 only after an upgrade.
 func TestFeatureLevelOnZooKeeper(t *testing.T) {
-	c := brokertest.StartCluster(t, 1).Controller().Dial()
-	if level, epoch := finalized(c, 4); level != 1 || epoch != 0 {
-		t.Errorf("at first: level %d of epoch %d", level, epoch)
-	}
-	r := kmsg.NewPtrUpdateFeaturesRequest()
-	r.FeatureUpdates = append(r.FeatureUpdates, kafkatest.FeatureUpdate(2, false, kafkatest.Upgrade))
-	code := kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
-	if level, epoch := finalized(c, 4); code != 0 || level != 2 || epoch != 1 {
-		t.Errorf("after an upgrade with error %d: level %d of epoch %d", code, level, epoch)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll().Controller().Dial()
+		if level, epoch := finalized(c, 4); level != 1 || epoch != 0 {
+			t.Errorf("at first: level %d of epoch %d", level, epoch)
+		}
+		r := kmsg.NewPtrUpdateFeaturesRequest()
+		r.FeatureUpdates = append(r.FeatureUpdates, kafkatest.FeatureUpdate(2, false, kafkatest.Upgrade))
+		code := kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+		if level, epoch := finalized(c, 4); code != 0 || level != 2 || epoch != 1 {
+			t.Errorf("after an upgrade with error %d: level %d of epoch %d", code, level, epoch)
+		}
+	})
 }
 
 // An unsupported level is not mistaken for another.
@@ -226,40 +229,42 @@ func TestFeaturesWithOneLevel(t *testing.T) {
 }
 
 func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
-	cluster := brokertest.StartCluster(t, 3)
-	cluster.CreateTopic("t", []int32{0, 1, 2})
-	b := cluster.Controller()
-	c := b.Dial()
-	isOn := func(c *kafkatest.Client) bool {
-		return slices.ContainsFunc(apiVersions(c, 4).FinalizedFeatures,
-			func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == features.StreamsVersion })
-	}
-	isOnAfterRestart := func() bool {
-		cluster.Brokers[1].Stop()
-		return isOn(cluster.Start(1, broker.Config{}).Dial())
-	}
-	older, _, err := b.Tree().Get(t.Context(), meta.BrokerPath(2))
-	if err != nil {
-		t.Fatal(err)
-	}
-	older = []byte(strings.Replace(string(older), features.StreamsGroups, "other", 1))
-	cluster.Brokers[2].Stop()
-	if !isOnAfterRestart() {
-		t.Error("off while a broker of this version is down")
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 3).OnZooKeeper().StartAll()
+		cluster.CreateTopic("t", []int32{0, 1, 2})
+		b := cluster.Controller()
+		c := b.Dial()
+		isOn := func(c *kafkatest.Client) bool {
+			return slices.ContainsFunc(apiVersions(c, 4).FinalizedFeatures,
+				func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == features.StreamsVersion })
+		}
+		isOnAfterRestart := func() bool {
+			cluster.Brokers[1].Stop()
+			return isOn(cluster.StartWith(1, broker.Config{}).Dial())
+		}
+		older, _, err := b.Tree().Get(t.Context(), meta.BrokerPath(2))
+		if err != nil {
+			t.Fatal(err)
+		}
+		older = []byte(strings.Replace(string(older), features.StreamsGroups, "other", 1))
+		cluster.Brokers[2].Stop()
+		if !isOnAfterRestart() {
+			t.Error("off while a broker of this version is down")
+		}
 
-	b.Change(meta.CreateOp(meta.BrokerPath(2), older, meta.Ephemeral))
-	kafkatest.WaitFor(t, func() bool {
-		known, _ := metanode.KnownBrokers(t.Context(), b.Tree())
-		return slices.Contains(known[2].Capabilities, "other") && !isOn(c)
+		b.Change(meta.CreateOp(meta.BrokerPath(2), older, meta.Ephemeral))
+		waittest.For(t, func() bool {
+			known, _ := metanode.KnownBrokers(t.Context(), b.Tree())
+			return slices.Contains(known[2].Capabilities, "other") && !isOn(c)
+		})
+		wantFeatures(c, 4, "elr:1-1 group:0-1 share:0-2 streams:0-1 transaction:1-2 elr=1 group=1 share=2 transaction=1 epoch 0")
+		kafkatest.WantCode(t, "upgrade", setLevel(c, features.StreamsVersion, 1, kafkatest.Upgrade), kerr.InvalidUpdateVersion)
+		b.Change(meta.DeleteOp(meta.BrokerPath(2), meta.AnyVersion))
+		if isOnAfterRestart() {
+			t.Error("on while the older broker is down")
+		}
+
+		cluster.Start(2)
+		waittest.For(t, func() bool { return isOn(c) })
 	})
-	wantFeatures(c, 4, "elr:1-1 group:0-1 share:0-2 streams:0-1 transaction:1-2 elr=1 group=1 share=2 transaction=1 epoch 0")
-	kafkatest.WantCode(t, "upgrade", setLevel(c, features.StreamsVersion, 1, kafkatest.Upgrade), kerr.InvalidUpdateVersion)
-	b.Change(meta.DeleteOp(meta.BrokerPath(2), meta.AnyVersion))
-	if isOnAfterRestart() {
-		t.Error("on while the older broker is down")
-	}
-
-	cluster.Start(2, broker.Config{})
-	kafkatest.WaitFor(t, func() bool { return isOn(c) })
 }

@@ -21,6 +21,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/internal/login/jaas"
 	"gregor/internal/testkit/certtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -38,7 +39,7 @@ func scramLogin(password string) string {
 }
 
 // newSecuredCluster returns brokers that arrive at each other as User:broker, by certificate or by SCRAM.
-func newSecuredCluster(t *testing.T, n int, protocol string, settings ...string) *securedCluster {
+func newSecuredCluster(t testing.TB, n int, protocol string, settings ...string) *securedCluster {
 	c := &securedCluster{ca: certtest.NewAuthority(t, "ca")}
 	c.Cluster = brokertest.NewCluster(t, n, slices.Concat([]string{
 		"listeners", "PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0",
@@ -53,7 +54,7 @@ func newSecuredCluster(t *testing.T, n int, protocol string, settings ...string)
 		scramLoginKey, scramLogin("right"),
 		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer",
 		"super.users", "User:broker;User:ANONYMOUS",
-	}, settings)...)
+	}, settings)...).OnZooKeeper()
 	credential, err := scram.SHA256.Derive("right", scram.NewSalt(), scram.MinIterations)
 	brokertest.Must(t, err)
 	node := fmt.Appendf(nil, `{"version":1,"config":{"SCRAM-SHA-256":%q}}`, credential.Encode())
@@ -72,7 +73,7 @@ func (c *securedCluster) config() broker.Config {
 
 func (c *securedCluster) startAll() {
 	for id := range c.Brokers {
-		c.Start(int32(id), c.config())
+		c.StartWith(int32(id), c.config())
 	}
 	c.CreateTopic("a", []int32{1, 2, 0}, "min.insync.replicas", "2")
 }
@@ -92,14 +93,13 @@ func internalStats(b *brokertest.Broker) listeners.Stats { return listenersOf(b)
 
 func TestReplicationBetweenSecuredBrokers(t *testing.T) {
 	for _, protocol := range []string{"SSL", "SASL_SSL", "SASL_PLAINTEXT"} {
-		t.Run(protocol, func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, protocol, func(t testing.TB) {
 			c := newSecuredCluster(t, 3, protocol)
 			c.startAll()
 			c.produce(0, 1, 2)
 			c.Brokers[1].Stop() // a controlled shutdown
 			c.produce(0, 2)
-			c.Start(1, c.config())
+			c.StartWith(1, c.config())
 			c.produce(0, 1, 2)
 			c.Brokers[0].Kill() // the controller
 			c.produce(1, 2)
@@ -111,12 +111,13 @@ func TestReplicationBetweenSecuredBrokers(t *testing.T) {
 }
 
 func TestBrokersRenewTheirSessions(t *testing.T) {
-	t.Parallel()
-	c := newSecuredCluster(t, 3, "SASL_SSL", "connections.max.reauth.ms", "1500")
-	c.startAll()
-	// Only the followers' connections are renewed in place. A slow machine may make them reconnect first.
-	kafkatest.WaitFor(t, func() bool { return internalStats(c.Brokers[1]).Reauthentications >= 2 })
-	c.produce(0, 1, 2)
+	brokertest.Run(t, func(t testing.TB) {
+		c := newSecuredCluster(t, 3, "SASL_SSL", "connections.max.reauth.ms", "1500")
+		c.startAll()
+		// Only the followers' connections are renewed in place. A slow machine may make them reconnect first.
+		waittest.For(t, func() bool { return internalStats(c.Brokers[1]).Reauthentications >= 2 })
+		c.produce(0, 1, 2)
+	})
 }
 
 func TestFailedAuthenticationNamesTheFix(t *testing.T) {
@@ -136,12 +137,11 @@ func TestFailedAuthenticationNamesTheFix(t *testing.T) {
 			}).KeyStore())
 		}, "must allow clientAuth"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		brokertest.Subtest(t, name, func(t testing.TB) {
 			c := newSecuredCluster(t, 2, tc.protocol, "controlled.shutdown.enable", "false")
-			c.Start(0, c.config(), tc.key, tc.value(c)) // the controller
+			c.StartWith(0, c.config(), tc.key, tc.value(c)) // the controller
 			c.Launch(1, broker.Config{})
-			kafkatest.WaitFor(t, func() bool {
+			waittest.For(t, func() bool {
 				return internalStats(c.Brokers[1]).FailedLogins >= 2 && strings.Contains(c.log.String(), authenticationError)
 			})
 			lines := slices.DeleteFunc(strings.Split(c.log.String(), "\n"), func(line string) bool {
@@ -155,25 +155,26 @@ func TestFailedAuthenticationNamesTheFix(t *testing.T) {
 }
 
 func TestNothingIsSentToARevokedBroker(t *testing.T) {
-	t.Parallel()
-	c := newSecuredCluster(t, 2, "SSL", "controlled.shutdown.enable", "false")
-	stolen, lists := c.ca.Issue(t, "broker"), certtest.File(t, c.ca.Revoke(t))
-	c.Start(0, c.config(), "gregor.ssl.crl.location", lists)
-	c.Start(1, c.config(), "ssl.keystore.location", certtest.File(t, stolen.KeyStore()))
-	data, _, err := c.ZooKeeper.Get(t.Context(), "/brokers/ids/1")
-	brokertest.Must(t, err)
-	node, err := meta.DecodeBroker(data)
-	brokertest.Must(t, err)
-	dialer := listenersOf(c.Brokers[0]).Dialer("test")
-	conn, err := dialer.Dial(t.Context(), node.Endpoints)
-	brokertest.Must(t, err)
-	defer conn.Close()
+	brokertest.Run(t, func(t testing.TB) {
+		c := newSecuredCluster(t, 2, "SSL", "controlled.shutdown.enable", "false")
+		stolen, lists := c.ca.Issue(t, "broker"), certtest.File(t, c.ca.Revoke(t))
+		c.StartWith(0, c.config(), "gregor.ssl.crl.location", lists)
+		c.StartWith(1, c.config(), "ssl.keystore.location", certtest.File(t, stolen.KeyStore()))
+		data, _, err := c.ZooKeeper.Get(t.Context(), "/brokers/ids/1")
+		brokertest.Must(t, err)
+		node, err := meta.DecodeBroker(data)
+		brokertest.Must(t, err)
+		dialer := listenersOf(c.Brokers[0]).Dialer("test")
+		conn, err := dialer.Dial(t.Context(), node.Endpoints)
+		brokertest.Must(t, err)
+		defer conn.Close()
 
-	brokertest.Must(t, os.WriteFile(lists, []byte(c.ca.Revoke(t, stolen)), 0o600))
-	brokertest.Must(t, listenersOf(c.Brokers[0]).TLS().Reload())
-	if _, err := conn.Request(t.Context(), kmsg.NewPtrMetadataRequest()); !strings.Contains(fmt.Sprint(err), "revoked") {
-		t.Errorf("a request on the open connection gives %v", err)
-	}
+		brokertest.Must(t, os.WriteFile(lists, []byte(c.ca.Revoke(t, stolen)), 0o600))
+		brokertest.Must(t, listenersOf(c.Brokers[0]).TLS().Reload())
+		if _, err := conn.Request(t.Context(), kmsg.NewPtrMetadataRequest()); !strings.Contains(fmt.Sprint(err), "revoked") {
+			t.Errorf("a request on the open connection gives %v", err)
+		}
+	})
 }
 
 func TestBrokerWithoutLoginDoesNotJoin(t *testing.T) {

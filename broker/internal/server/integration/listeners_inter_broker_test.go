@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 const (
@@ -33,12 +34,12 @@ func listening(names string, settings ...string) []string {
 	}, settings...)
 }
 
-func newMember(t *testing.T, session *brokertest.Session, names string, settings ...string) *brokertest.Broker {
+func newMember(t testing.TB, session *brokertest.Session, names string, settings ...string) *brokertest.Broker {
 	return brokertest.NewMember(t, session, broker.Config{}, t.TempDir(), listening(names, settings...)...)
 }
 
 // startNeighbour starts a broker that the test registers by itself.
-func startNeighbour(t *testing.T, names string, settings ...string) *brokertest.Broker {
+func startNeighbour(t testing.TB, names string, settings ...string) *brokertest.Broker {
 	settings = append(listening(names, settings...), "broker.id", strconv.Itoa(neighbour))
 	return brokertest.StartControlled(t, broker.Config{}, t.TempDir(), settings...)
 }
@@ -54,7 +55,7 @@ func zooKeeperOf(there *brokertest.Broker) *brokertest.ZooKeeper {
 func listenersOf(b *brokertest.Broker) *listeners.Set { return brokertest.Part[*listeners.Set](b) }
 
 // register registers the neighbour, with PLAINTEXT on all listeners but one.
-func register(t *testing.T, tree meta.Tree, endpoints []meta.Endpoint, sslListener string) {
+func register(t testing.TB, tree meta.Tree, endpoints []meta.Endpoint, sslListener string) {
 	t.Helper()
 	for i := range endpoints {
 		if endpoints[i].Protocol = "PLAINTEXT"; endpoints[i].Listener == sslListener {
@@ -83,7 +84,7 @@ func TestBrokersDialInterBrokerListener(t *testing.T) {
 	}
 	here.Change(meta.CreateOp(meta.TopicPath("a"), []byte(`{"version":1,"partitions":{"0":[7]}}`), meta.Persistent))
 	c := there.Dial()
-	kafkatest.WaitFor(t, func() bool { return c.TopicMetadata("a") == "7:0:0" })
+	waittest.For(t, func() bool { return c.TopicMetadata("a") == "7:0:0" })
 }
 
 func TestClusterListenersAreChecked(t *testing.T) {

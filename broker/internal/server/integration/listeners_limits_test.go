@@ -64,7 +64,7 @@ func TestConnectionRateFromEverySource(t *testing.T) {
 }
 
 // servedFrom opens a connection from a local address, leaves it open, and reports whether it is served.
-func servedFrom(t *testing.T, from, to string, claimsToBeBroker bool) bool {
+func servedFrom(t testing.TB, from, to string, claimsToBeBroker bool) bool {
 	t.Helper()
 	dialer := peers.Dialer{
 		AsBroker: claimsToBeBroker,
@@ -85,14 +85,14 @@ func servedFrom(t *testing.T, from, to string, claimsToBeBroker bool) bool {
 }
 
 func TestLimitsOfAddressesSpareOnlyTheNodes(t *testing.T) {
-	t.Parallel()
 	for name, listeners := range map[string]string{
 		"one listener":  "PLAINTEXT://127.0.0.1:0",
 		"two listeners": "PLAINTEXT://127.0.0.1:0,HOST://127.0.0.1:0",
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			// The cluster forms although the address of its nodes may have no connection.
-			q := brokertest.StartQuorum(t, 3, "listeners", listeners,
+			q := brokertest.StartCluster(t, 3, "listeners", listeners,
 				"listener.security.protocol.map", "HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT",
 				"max.connections.per.ip", "0", "max.connections.per.ip.overrides", "127.0.0.3:1")
 			for _, tc := range []struct {

@@ -20,7 +20,7 @@ const (
 )
 
 // addSASL adds a listener with SASL to a broker whose file has its users but only PLAINTEXT.
-func addSASL(t *testing.T, dir, listeners string) (b *brokertest.Broker, file []string) {
+func addSASL(t testing.TB, dir, listeners string) (b *brokertest.Broker, file []string) {
 	t.Helper()
 	file = append(brokertest.WithUsers("alice"), "listeners", plaintext)
 	b = brokertest.Start(t, dir, file...)

@@ -26,7 +26,7 @@ const (
 	noLayer = "\x01\x00\x00\x00"
 )
 
-func withKerberos(t *testing.T) (tickettest.Service, []string) {
+func withKerberos(t testing.TB) (tickettest.Service, []string) {
 	service := tickettest.NewService(tickettest.Broker, 1)
 	return service, []string{
 		"sasl.enabled.mechanisms", "GSSAPI", "gregor.kerberos.config.file", tickettest.Conf(t, ""),

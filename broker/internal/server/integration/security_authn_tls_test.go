@@ -16,10 +16,11 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/certtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.
-func stores(t *testing.T, ca *certtest.Identity, edits ...func(*x509.Certificate)) []string {
+func stores(t testing.TB, ca *certtest.Identity, edits ...func(*x509.Certificate)) []string {
 	return []string{
 		"ssl.keystore.type", "PEM", "ssl.keystore.location", certtest.File(t, ca.Issue(t, "broker", edits...).KeyStore()),
 		"ssl.truststore.type", "PEM", "ssl.truststore.location", certtest.File(t, ca.CertificatePEM),
@@ -52,7 +53,7 @@ func TestCertificateNamesTheUser(t *testing.T) {
 	wantClosed(b.Dial().WithTLS(ca.Client(ca.Issue(t, "no rule matches"))))
 	wantClosed(b.Dial().WithTLS(ca.Client(certtest.NewAuthority(t, "ca").Issue(t, "alice"))))
 	// The client has its alert before the broker counts the failure, and a broker that stops does not count it.
-	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*listeners.Set](b).Stats()[0].FailedLogins >= 2 })
+	waittest.For(t, func() bool { return brokertest.Part[*listeners.Set](b).Stats()[0].FailedLogins >= 2 })
 	b.Stop()
 	wantStats(b, authn.Stats{Logins: 2, FailedLogins: 2})
 	for _, want := range []string{"msg=login principal=User:ALICE mechanism=SSL", `msg="login failed"`} {

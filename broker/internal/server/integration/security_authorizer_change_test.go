@@ -43,7 +43,7 @@ func (l *lagging) Get(ctx context.Context, path string) ([]byte, int32, error) {
 }
 
 // addOneACL asks a new authorizer to add oneACL to topic t, and returns its audit log.
-func addOneACL(t *testing.T, tree meta.Tree) string {
+func addOneACL(t testing.TB, tree meta.Tree) string {
 	out := new(kafkatest.LogBuffer)
 	a, err := authorizer.Start(t.Context(), authorizer.Config{
 		Jobs:        jobs.NewSupervisor(slog.New(slog.DiscardHandler)),

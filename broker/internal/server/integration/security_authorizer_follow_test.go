@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 const oneACL = `{"version":1,"acls":[{"principal":"User:a","permissionType":"Deny","operation":"Read","host":"*"}]}`
@@ -26,17 +26,19 @@ func openToAnonymous() []string {
 }
 
 func TestBrokersShareACLs(t *testing.T) {
-	brokers := brokertest.StartCluster(t, 2, openToAnonymous()...).Running()
-	first, second := brokers[0].Dial(), brokers[1].Dial()
-	if got := create(first, 3, aliceReads("t"), aliceReads("p", asPrefix), aliceReads("a/b")); !slices.Equal(got, []int16{0, 0, 42}) {
-		t.Fatalf("got %v", got)
-	}
-	kafkatest.WaitFor(t, func() bool { return list(second, 3) == "0 p:1 t:1" })
-	mustCreate(t, first, aliceReads("u"))
-	if got := remove(second, 3, named(nil)); got != "0:3" {
-		t.Errorf("deleting at once on another broker: got %s", got)
-	}
-	kafkatest.WaitFor(t, func() bool { return list(first, 3) == "0" })
+	brokertest.Run(t, func(t testing.TB) {
+		brokers := brokertest.NewCluster(t, 2, openToAnonymous()...).OnZooKeeper().StartAll().Running()
+		first, second := brokers[0].Dial(), brokers[1].Dial()
+		if got := create(first, 3, aliceReads("t"), aliceReads("p", asPrefix), aliceReads("a/b")); !slices.Equal(got, []int16{0, 0, 42}) {
+			t.Fatalf("got %v", got)
+		}
+		waittest.For(t, func() bool { return list(second, 3) == "0 p:1 t:1" })
+		mustCreate(t, first, aliceReads("u"))
+		if got := remove(second, 3, named(nil)); got != "0:3" {
+			t.Errorf("deleting at once on another broker: got %s", got)
+		}
+		waittest.For(t, func() bool { return list(first, 3) == "0" })
+	})
 }
 
 func TestAnUnreadableTreeStopsTheStart(t *testing.T) {
@@ -56,7 +58,7 @@ func TestAnUnreadableTreeStopsTheStart(t *testing.T) {
 // follower is an authorizer on a ZooKeeper that the test changes as a Kafka broker would.
 type follower struct {
 	*authorizer.Authorizer
-	t       *testing.T
+	t       testing.TB
 	server  *brokertest.ZooKeeper
 	session *brokertest.Session
 
@@ -64,7 +66,7 @@ type follower struct {
 	emptied             atomic.Bool
 }
 
-func startFollower(t *testing.T) *follower {
+func startFollower(t testing.TB) *follower {
 	f := &follower{t: t, server: brokertest.NewZooKeeper(t)}
 	f.session = f.server.Session()
 	for _, path := range []string{"/kafka-acl", "/kafka-acl/Topic", aclstore.LiteralChanges} {
@@ -94,7 +96,7 @@ func (f *follower) change(ops ...meta.Op) {
 	brokertest.Must(f.t, f.server.Multi(f.t.Context(), ops...))
 }
 
-func (f *follower) await(acls int) { kafkatest.WaitFor(f.t, func() bool { return f.Len() == acls }) }
+func (f *follower) await(acls int) { waittest.For(f.t, func() bool { return f.Len() == acls }) }
 
 func securityNode(topic string) meta.Op {
 	return meta.CreateOp("/kafka-acl/Topic/"+topic, []byte(oneACL), meta.Persistent)
@@ -124,7 +126,7 @@ func TestAnEmptiedTreeDoesNotLiftTheACLs(t *testing.T) {
 	f.await(1)
 	f.emptied.Store(true)
 	f.change(meta.DeleteOp("/kafka-acl/Topic/a", meta.AnyVersion), notification("TOPIC:a"))
-	kafkatest.WaitFor(t, func() bool { return f.rejections.Load() >= 2 })
+	waittest.For(t, func() bool { return f.rejections.Load() >= 2 })
 	if f.Len() != 1 {
 		t.Fatal("the ACL is gone")
 	}
@@ -138,7 +140,7 @@ func TestOldNotificationsAreDeleted(t *testing.T) {
 	f.await(1)
 	f.minutes.Store(16)
 	f.change(securityNode("b"), notification("TOPIC:b"))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		names, _ := f.server.Children(t.Context(), aclstore.LiteralChanges)
 		return f.Len() == 2 && len(names) <= 1
 	})

@@ -31,7 +31,7 @@ func logged() (broker.Config, *kafkatest.LogBuffer) {
 	return broker.Config{Logger: slog.New(slog.NewTextHandler(out, nil))}, out
 }
 
-func wantIn(t *testing.T, text string, parts ...string) {
+func wantIn(t testing.TB, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
@@ -60,7 +60,7 @@ func create(c *kafkatest.Client, version int16, all ...creation) (codes []int16)
 	return codes
 }
 
-func mustCreate(t *testing.T, c *kafkatest.Client, all ...creation) {
+func mustCreate(t testing.TB, c *kafkatest.Client, all ...creation) {
 	t.Helper()
 	for _, code := range create(c, 3, all...) {
 		brokertest.Must(t, kerr.ErrorForCode(code))

@@ -17,6 +17,7 @@ import (
 	credentials "gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 func withSCRAM(settings ...string) []string {
@@ -138,21 +139,23 @@ func TestTokensAreOffWithoutASecretKey(t *testing.T) {
 }
 
 func TestUsersAndTokensReachAllBrokers(t *testing.T) {
-	cluster := brokertest.StartCluster(t, 2, withSCRAM("delegation.token.master.key", "key",
-		"listeners", "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name", "PLAINTEXT")...)
-	admin, other := cluster.Brokers[0].DialAs("admin"), cluster.Brokers[1]
-	token := createToken(admin, "")
-	kafkatest.WaitFor(t, func() bool { return tryLogin(other, authOf(token)) != nil })
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2, withSCRAM("delegation.token.master.key", "key",
+			"listeners", "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name", "PLAINTEXT")...).OnZooKeeper().StartAll()
+		admin, other := cluster.Brokers[0].DialAs("admin"), cluster.Brokers[1]
+		token := createToken(admin, "")
+		waittest.For(t, func() bool { return tryLogin(other, authOf(token)) != nil })
 
-	decoy := saltOf(other, "u")
-	if decoy != saltOf(cluster.Brokers[0], "u") {
-		t.Error("the brokers give an unknown user different salts")
-	}
-	upsertions := []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{kafkatest.ScramUpsertion("u", 2, 8192)}
-	kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](admin, 0, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: upsertions})
-	kafkatest.WaitFor(t, func() bool { return saltOf(other, "u") != decoy })
+		decoy := saltOf(other, "u")
+		if decoy != saltOf(cluster.Brokers[0], "u") {
+			t.Error("the brokers give an unknown user different salts")
+		}
+		upsertions := []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{kafkatest.ScramUpsertion("u", 2, 8192)}
+		kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](admin, 0, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: upsertions})
+		waittest.For(t, func() bool { return saltOf(other, "u") != decoy })
 
-	tool := credentials.Offline{Tree: cluster.ZooKeeper, Shared: true}
-	brokertest.Must(t, tool.Set(t.Context(), "u", "new", credentials.Mechanisms()))
-	kafkatest.WaitFor(t, func() bool { return tryLogin(other, scram.Auth{User: "u", Pass: "new"}) != nil })
+		tool := credentials.Offline{Tree: cluster.ZooKeeper, Shared: true}
+		brokertest.Must(t, tool.Set(t.Context(), "u", "new", credentials.Mechanisms()))
+		waittest.For(t, func() bool { return tryLogin(other, scram.Auth{User: "u", Pass: "new"}) != nil })
+	})
 }

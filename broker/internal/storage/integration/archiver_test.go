@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -37,7 +38,7 @@ func settings(dir string, more ...string) []string {
 }
 
 // archived returns the committed values of each topic that has had a name, and fails at gaps and damage.
-func archived(t *testing.T, topic string, dirs ...string) (topics []string) {
+func archived(t testing.TB, topic string, dirs ...string) (topics []string) {
 	t.Helper()
 	found, err := broker.FindArchives(dirs, topic)
 	brokertest.Must(t, append(found.Problems, err)...)
@@ -59,7 +60,7 @@ func archived(t *testing.T, topic string, dirs ...string) (topics []string) {
 	return topics
 }
 
-func wantArchived(t *testing.T, dir, topic string, want ...string) {
+func wantArchived(t testing.TB, dir, topic string, want ...string) {
 	t.Helper()
 	if got := archived(t, topic, dir); !slices.Equal(got, want) {
 		t.Fatalf("the archive of %s has %v, want %v", topic, got, want)
@@ -72,12 +73,12 @@ func logStart(b *brokertest.Broker, topic string) int64 {
 
 func awaitStart(b *brokertest.Broker, topic string, offset int64) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return logStart(b, topic) == offset })
+	waittest.For(b.T, func() bool { return logStart(b, topic) == offset })
 }
 
 func awaitMetric(b *brokertest.Broker, line string) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return strings.Contains(b.Scrape(), "\n"+line+"\n") })
+	waittest.For(b.T, func() bool { return strings.Contains(b.Scrape(), "\n"+line+"\n") })
 }
 
 // expire lets all records of a topic expire.
@@ -237,12 +238,12 @@ func TestArchiveRetention(t *testing.T) {
 // The first leader's archive fails part of the way. No follower deletes the rest, and the next leader archives it.
 func TestFailover(t *testing.T) {
 	for name, folders := range map[string][]string{"shared": {"all", "all", "all"}, "own": {"a", "b", "c"}} {
-		t.Run(name, func(t *testing.T) {
-			root, faults, cluster := t.TempDir(), faultfs.New(vfs.OS()), brokertest.NewCluster(t, 3)
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			root, faults, cluster := t.TempDir(), faultfs.New(vfs.OS()), brokertest.NewCluster(t, 3).OnZooKeeper()
 			for id, config := range []broker.Config{{}, {FS: faults}, {}} {
 				segmentBytes := fmt.Sprint(100 + 60*id) // so that the replicas roll at different offsets
 				dir := filepath.Join(root, folders[id])
-				cluster.Start(int32(id), config, settings(dir, "log.segment.bytes", segmentBytes)...)
+				cluster.StartWith(int32(id), config, settings(dir, "log.segment.bytes", segmentBytes)...)
 			}
 			cluster.CreateTopic("a", []int32{1, 2, 0}, "gregor.archive", "true", "retention.ms", "-1")
 			first := cluster.WaitForISR("a", 0, 0, 1, 2)
@@ -255,7 +256,7 @@ func TestFailover(t *testing.T) {
 			expire(c, "a")
 			awaitMetric(first, "gregor_archive_blocked_partitions 1")
 			for _, b := range cluster.Brokers {
-				kafkatest.WaitFor(t, func() bool { return b.Topic("a").Config().RetentionMs == 1 })
+				waittest.For(t, func() bool { return b.Topic("a").Config().RetentionMs == 1 })
 				awaitStart(b, "a", 4)
 			}
 			wantArchived(t, root, "a", "[0 1 2 3]")
@@ -271,37 +272,39 @@ func TestFailover(t *testing.T) {
 
 // The writes of a restore keep their offsets on every replica, and cannot be made twice.
 func TestRestoringTopicOnCluster(t *testing.T) {
-	cluster := brokertest.StartCluster(t, 2)
-	cluster.CreateTopic("a", []int32{1, 0}, "gregor.restoring", "true")
-	leader := cluster.WaitForISR("a", 0, 0, 1)
-	c := leader.Dial()
-	record := kafkatest.NewRecord("k", "restored", kafkatest.NowMillis())
-	request := func(from, at int64) []byte {
-		empty := batch.AppendEmpty(nil, &batch.Header{
-			BaseOffset: from, LastDelta: int32(at - from - 1), Magic: 2, MaxTimestamp: -1, ProducerID: -1,
-		})
-		records := kafkatest.Batch(t, batch.None, record)
-		batch.Stamp(records, at, 0)
-		return append(empty, records...)
-	}
-	kafkatest.WantCode(t, "restoring", c.Produce("a", 0, request(0, 1e9)).ErrorCode, nil)
-	leader.Kill()
-	c = cluster.Leader("a", 0).Dial()
-	whole := request(1e9+1, 3e9)
-	for what, records := range map[string][]byte{
-		"repeated": request(0, 1e9), "ahead": request(1e9+2, 2e9), "truncated": whole[:len(whole)-1], "nothing": nil,
-		"out of order": append(request(1e9+1, 2e9), request(5, 7)...),
-		"idempotent":   kafkatest.ProducerBatch(t, batch.None, 1, 0, 0, record),
-	} {
-		kafkatest.WantCode(t, what, c.Produce("a", 0, records).ErrorCode, kerr.InvalidRecord)
-	}
-	kafkatest.WantCode(t, "going on", c.Produce("a", 0, whole).ErrorCode, nil)
-	for _, offset := range []int64{1e9, 3e9} {
-		got := kafkatest.Values(t, c.Fetch("a", 0, offset, 0).RecordBatches, offset)
-		if fmt.Sprint(got) != "[restored]" {
-			t.Errorf("offset %d has %v", offset, got)
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := brokertest.NewCluster(t, 2).OnZooKeeper().StartAll()
+		cluster.CreateTopic("a", []int32{1, 0}, "gregor.restoring", "true")
+		leader := cluster.WaitForISR("a", 0, 0, 1)
+		c := leader.Dial()
+		record := kafkatest.NewRecord("k", "restored", kafkatest.NowMillis())
+		request := func(from, at int64) []byte {
+			empty := batch.AppendEmpty(nil, &batch.Header{
+				BaseOffset: from, LastDelta: int32(at - from - 1), Magic: 2, MaxTimestamp: -1, ProducerID: -1,
+			})
+			records := kafkatest.Batch(t, batch.None, record)
+			batch.Stamp(records, at, 0)
+			return append(empty, records...)
 		}
-	}
+		kafkatest.WantCode(t, "restoring", c.Produce("a", 0, request(0, 1e9)).ErrorCode, nil)
+		leader.Kill()
+		c = cluster.Leader("a", 0).Dial()
+		whole := request(1e9+1, 3e9)
+		for what, records := range map[string][]byte{
+			"repeated": request(0, 1e9), "ahead": request(1e9+2, 2e9), "truncated": whole[:len(whole)-1], "nothing": nil,
+			"out of order": append(request(1e9+1, 2e9), request(5, 7)...),
+			"idempotent":   kafkatest.ProducerBatch(t, batch.None, 1, 0, 0, record),
+		} {
+			kafkatest.WantCode(t, what, c.Produce("a", 0, records).ErrorCode, kerr.InvalidRecord)
+		}
+		kafkatest.WantCode(t, "going on", c.Produce("a", 0, whole).ErrorCode, nil)
+		for _, offset := range []int64{1e9, 3e9} {
+			got := kafkatest.Values(t, c.Fetch("a", 0, offset, 0).RecordBatches, offset)
+			if fmt.Sprint(got) != "[restored]" {
+				t.Errorf("offset %d has %v", offset, got)
+			}
+		}
+	})
 }
 
 func TestArchiveWaitsForMissingOffsets(t *testing.T) {
@@ -314,7 +317,7 @@ func TestArchiveWaitsForMissingOffsets(t *testing.T) {
 
 		b = brokertest.Start(t, data, settings(dir)...)
 		expire(b.Dial(), "a")
-		kafkatest.WaitFor(t, func() bool { return !strings.Contains(b.Scrape(), "gregor_archive_failures_total 0") })
+		waittest.For(t, func() bool { return !strings.Contains(b.Scrape(), "gregor_archive_failures_total 0") })
 		awaitCheck(b, "other")
 		b.Stop()
 		putBack()

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 )
 
 const deleteKey = "gregor.disk.delete.percent"
@@ -118,5 +119,5 @@ func TestDeletionIsOffUntilItIsSet(t *testing.T) {
 	wantRejected(c, "a")
 	f.wantLog(0, "segments deleted")
 	c.MustAlter(kafkatest.BrokerResource, "", kafkatest.Set(deleteKey, "93"))
-	kafkatest.WaitFor(t, func() bool { return produce(c, "a", 0) == 0 })
+	waittest.For(t, func() bool { return produce(c, "a", 0) == 0 })
 }

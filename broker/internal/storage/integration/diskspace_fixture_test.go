@@ -64,13 +64,13 @@ type fixture struct {
 	log  kafkatest.LogBuffer
 }
 
-func start(t *testing.T, settings ...string) *fixture {
+func start(t testing.TB, settings ...string) *fixture {
 	f := &fixture{disk: newDisk(), dir: t.TempDir()}
 	f.start(t, settings...)
 	return f
 }
 
-func (f *fixture) start(t *testing.T, settings ...string) {
+func (f *fixture) start(t testing.TB, settings ...string) {
 	config := broker.Config{FS: f.disk, Logger: slog.New(slog.NewTextHandler(&f.log, nil))}
 	f.Broker = brokertest.New(t, config, f.dir, settings...).MustStart()
 }

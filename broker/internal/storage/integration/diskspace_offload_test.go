@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/internal/testkit/waittest"
 )
 
 const tieredKey = "remote.storage.enable"
@@ -32,7 +33,7 @@ func TestCopiedSegmentsGoBeforeAnyRecordIsDeleted(t *testing.T) {
 	segmented(c, "plain", []time.Duration{99, 99, 99})
 	segmented(c, "copied", old, tieredKey, "true")
 	segmented(c, "uncopied", old, tieredKey, "true", "remote.log.copy.disable", "true")
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		copied, _ := brokertest.Part[*maintenance.Manager](f.Broker).Copied(t.Context(), f.Partition("copied", 0))
 		return len(copied) == 7
 	})
@@ -54,7 +55,7 @@ func TestAnActiveSegmentThatFillsTheDiskIsCopied(t *testing.T) {
 	c.CreateTopic("t", 1, tieredKey, "true")
 	write(c, "t", make([]time.Duration, 30)...)
 	f.fill(980)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		f.guard().Wake()
 		return produce(c, "t", 0) == 0
 	})
@@ -67,18 +68,18 @@ func TestABrokerWithoutItsStoreKeepsTheRemoteRecordsInTheLog(t *testing.T) {
 	often := []string{"log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20"}
 	f := startTiered(t, often...)
 	segmented(f.Dial(), "t", []time.Duration{9, 9, 9}, tieredKey, "true", "local.retention.ms", "1")
-	kafkatest.WaitFor(t, func() bool { return f.localStart("t") == 3 })
+	waittest.For(t, func() bool { return f.localStart("t") == 3 })
 	f.Kill()
 
 	f.start(t, often...)
 	c := f.Dial()
 	write(c, "t", 9, 9)
 	f.SetTopicConfig("t", tieredKey, "true", "retention.ms", "60000")
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(f.log.String(), "offsets 0 to 2 are only in a remote store") })
+	waittest.For(t, func() bool { return strings.Contains(f.log.String(), "offsets 0 to 2 are only in a remote store") })
 	l := f.Partition("t", 0).Log
 	if l.StartOffset() != 0 || f.localStart("t") != 3 {
 		t.Fatalf("the log starts at %d, locally at %d", l.StartOffset(), f.localStart("t"))
 	}
 	kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 2, kafkatest.DeleteRecordsRequest("t", 0, 3))
-	kafkatest.WaitFor(t, func() bool { return l.StartOffset() == 5 })
+	waittest.For(t, func() bool { return l.StartOffset() == 5 })
 }

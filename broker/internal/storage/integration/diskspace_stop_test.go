@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -53,7 +54,7 @@ func TestProduceStopsAndResumes(t *testing.T) {
 	f.fill(955)
 	wantRejected(c, "large")
 	f.disk.fill(f.dir, 945)
-	kafkatest.WaitFor(t, func() bool { return send().ErrorCode == 0 })
+	waittest.For(t, func() bool { return send().ErrorCode == 0 })
 	if got := send(); got.ErrorCode != 0 || got.BaseOffset != int64(sequence) {
 		t.Errorf("the rejected sequence %d is at offset %d, error %d", sequence, got.BaseOffset, got.ErrorCode)
 	}
@@ -74,7 +75,7 @@ func TestEverythingElseGoesOn(t *testing.T) {
 	f.fill(995)
 	wantRejected(c, "b")
 	kafkatest.WantCode(t, "commit of the transaction", txn.End(true), nil)
-	kafkatest.WaitFor(t, func() bool { return f.LastStable("a", 0) == 2 })
+	waittest.For(t, func() bool { return f.LastStable("a", 0) == 2 })
 	c.FindCoordinator("g")
 	kafkatest.WantCode(t, "offset commit", kafkatest.Retry(t, func() int16 { return c.CommitOffset("g", "a", 1) }), nil)
 	deleted := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 5, kafkatest.DeleteTopicsRequest("b"))
@@ -140,41 +141,42 @@ func TestEachFileSystemStopsByItself(t *testing.T) {
 	}
 	kafkatest.WantCode(t, "move to the full disk", move(1-onFull, full), kerr.KafkaStorageError)
 	kafkatest.WantCode(t, "move away from it", move(onFull, empty), nil)
-	kafkatest.WaitFor(t, func() bool { return produce(c, "a", onFull) == 0 })
+	waittest.For(t, func() bool { return produce(c, "a", onFull) == 0 })
 }
 
 func TestFollowerOnAFullDisk(t *testing.T) {
-	t.Parallel()
-	cluster, disk := brokertest.NewCluster(t, 2, "replica.fetch.backoff.ms", "10"), newDisk()
-	follower, leader := cluster.Start(0, broker.Config{FS: disk}), cluster.Start(1, broker.Config{})
-	guard := brokertest.Part[*diskspace.Guard](follower)
-	fill := func(permille int64) {
-		disk.fill(cluster.Dirs[0], permille)
-		guard.Stopped(cluster.Dirs[0])
-	}
-	cluster.CreateTopic("a", []int32{1, 0})
-	cluster.WaitForISR("a", 0, 0, 1)
-	c, copied := leader.Dial(), follower.Partition("a", 0).Log
+	brokertest.Run(t, func(t testing.TB) {
+		cluster, disk := brokertest.NewCluster(t, 2, "replica.fetch.backoff.ms", "10").OnZooKeeper(), newDisk()
+		follower, leader := cluster.StartWith(0, broker.Config{FS: disk}), cluster.StartWith(1, broker.Config{})
+		guard := brokertest.Part[*diskspace.Guard](follower)
+		fill := func(permille int64) {
+			disk.fill(cluster.Dirs[0], permille)
+			guard.Stopped(cluster.Dirs[0])
+		}
+		cluster.CreateTopic("a", []int32{1, 0})
+		cluster.WaitForISR("a", 0, 0, 1)
+		c, copied := leader.Dial(), follower.Partition("a", 0).Log
 
-	fill(972) // where its own producers are rejected
-	write(c, "a", 0)
+		fill(972) // where its own producers are rejected
+		write(c, "a", 0)
 
-	fill(990)
-	unacknowledged := kafkatest.ProduceRequest("a", 0, 1, kafkatest.Batch(t, batch.None, record(0)))
-	kafkatest.Do[*kmsg.ProduceResponse](c, 9, unacknowledged)
-	kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("a", 0, 1))
-	kafkatest.WaitFor(t, func() bool { return copied.StartOffset() == 1 })
-	if copied.EndOffset() != 1 || !guard.Stats()[0].CopyingStopped {
-		t.Errorf("the follower has copied up to %d: %+v", copied.EndOffset(), guard.Stats())
-	}
+		fill(990)
+		unacknowledged := kafkatest.ProduceRequest("a", 0, 1, kafkatest.Batch(t, batch.None, record(0)))
+		kafkatest.Do[*kmsg.ProduceResponse](c, 9, unacknowledged)
+		kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("a", 0, 1))
+		waittest.For(t, func() bool { return copied.StartOffset() == 1 })
+		if copied.EndOffset() != 1 || !guard.Stats()[0].CopyingStopped {
+			t.Errorf("the follower has copied up to %d: %+v", copied.EndOffset(), guard.Stats())
+		}
 
-	disk.fill(cluster.Dirs[0], 955)
-	kafkatest.WaitFor(t, func() bool { return copied.EndOffset() == 2 })
-	leader.Kill()
-	c = cluster.WaitForISR("a", 0, 0).Dial()
-	wantRejected(c, "a")
-	fill(900)
-	write(c, "a", 0)
+		disk.fill(cluster.Dirs[0], 955)
+		waittest.For(t, func() bool { return copied.EndOffset() == 2 })
+		leader.Kill()
+		c = cluster.WaitForISR("a", 0, 0).Dial()
+		wantRejected(c, "a")
+		fill(900)
+		write(c, "a", 0)
+	})
 }
 
 func TestAdmitDoesNotAllocate(t *testing.T) {

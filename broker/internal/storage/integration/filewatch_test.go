@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -32,7 +33,7 @@ func reportsVanished(b *brokertest.Broker, path string) bool {
 // awaitVanished waits until the broker names path, and checks that it rejects a record.
 func awaitVanished(b *brokertest.Broker, partition int32, path string) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return reportsVanished(b, path) && b.Partition("a", partition).Log.Err() != nil })
+	waittest.For(b.T, func() bool { return reportsVanished(b, path) && b.Partition("a", partition).Log.Err() != nil })
 	if err := produceValue(b, partition, "rejected"); !errors.Is(err, kerr.KafkaStorageError) {
 		b.T.Fatalf("producing returns %v", err)
 	}
@@ -93,7 +94,7 @@ func TestTopicWhoseDirectoryHasVanishedCanBeDeleted(t *testing.T) {
 	brokertest.Must(t, produceValue(b, 0, "lost"), os.RemoveAll(filepath.Join(dir, "a-0")))
 	awaitVanished(b, 0, dir)
 	b.DeleteTopic("a")
-	kafkatest.WaitFor(t, func() bool { return !reportsVanished(b, dir) })
+	waittest.For(t, func() bool { return !reportsVanished(b, dir) })
 	b.Dial().CreateTopic("a", 1)
 	brokertest.Must(t, produceValue(b, 0, "new"))
 }
@@ -105,9 +106,9 @@ func TestSegmentsAreSyncedWhenTheCommitLogVanishes(t *testing.T) {
 	b.Dial().CreateTopic("a", 1)
 	l := b.Partition("a", 0).Log
 	synced := func() bool { return l.RecoveryPoint() == l.EndOffset() }
-	kafkatest.WaitFor(t, func() bool { return produceValue(b, 0, "small") == nil && !synced() })
+	waittest.For(t, func() bool { return produceValue(b, 0, "small") == nil && !synced() })
 	brokertest.Must(t, os.Remove(filepath.Join(dir, "gregor-commitlog")))
-	kafkatest.WaitFor(t, synced)
+	waittest.For(t, synced)
 	brokertest.Must(t, produceValue(b, 0, "later"))
 }
 
@@ -122,7 +123,7 @@ func TestRemovedOlderSegmentIsReportedAndNotSkipped(t *testing.T) {
 	b.Stop() // an open segment would still be served
 	b = brokertest.Start(t, dir)
 	brokertest.Must(t, os.Remove(filepath.Join(dir, "a-0", "00000000000000000001.log")))
-	kafkatest.WaitFor(t, func() bool { return len(brokertest.Part[*health.Checks](b).Problems()) > 0 })
+	waittest.For(t, func() bool { return len(brokertest.Part[*health.Checks](b).Problems()) > 0 })
 	if got := b.Dial().Fetch("a", 0, 1, 0); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("the fetch has error %d and %d bytes", got.ErrorCode, len(got.RecordBatches))
 	}

@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // Groups, their offsets and transactional ids are the same after their topics were compacted and the broker came back:
@@ -45,7 +45,7 @@ func TestCleanerInternalTopics(t *testing.T) {
 		}
 		b, c = brokertest.StartTxns(t, dir, settings...)
 		for group, want := range map[string]int64{"plain": 29, "other": 29, "atomic": 28} {
-			kafkatest.WaitFor(t, func() bool { return c.FetchOffset(group, "a").ErrorCode == 0 })
+			waittest.For(t, func() bool { return c.FetchOffset(group, "a").ErrorCode == 0 })
 			if got := c.FetchOffset(group, "a"); got.Offset != want {
 				t.Errorf("round %d: offset of group %s is %d, want %d", round, group, got.Offset, want)
 			}

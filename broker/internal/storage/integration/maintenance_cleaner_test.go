@@ -16,7 +16,7 @@ import (
 )
 
 // rewritten makes a compacted topic with many small segments, in which three keys have ten values each.
-func rewritten(t *testing.T, c *kafkatest.Client, topic string, config ...string) {
+func rewritten(t testing.TB, c *kafkatest.Client, topic string, config ...string) {
 	t.Helper()
 	c.CreateTopic(topic, 1, append([]string{"segment.bytes", "200", "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0"}, config...)...)
 	for i := range 30 {
@@ -38,7 +38,7 @@ func awaitCleaner(b *brokertest.Broker, c *kafkatest.Client, right func(maintena
 }
 
 // read reads a topic as a consumer does, segment by segment.
-func read(t *testing.T, c *kafkatest.Client, topic string) string {
+func read(t testing.TB, c *kafkatest.Client, topic string) string {
 	t.Helper()
 	var all []string
 	for next := int64(0); ; {

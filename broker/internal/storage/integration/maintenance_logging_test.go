@@ -11,6 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestDeletionsAreLogged(t *testing.T) {
@@ -26,7 +27,7 @@ func TestDeletionsAreLogged(t *testing.T) {
 	for range 2 { // the second request changes nothing
 		kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 2))
 	}
-	kafkatest.WaitFor(t, func() bool { return strings.Count(lines.String(), "segments deleted") == 3 })
+	waittest.For(t, func() bool { return strings.Count(lines.String(), "segments deleted") == 3 })
 	for _, want := range []string{
 		fmt.Sprintf("topic=old partition=0 reason=retention.ms segments=5 bytes=%d log_start_offset=5", 5*segment),
 		fmt.Sprintf("topic=large partition=0 reason=retention.bytes segments=3 bytes=%d ", 3*segment),

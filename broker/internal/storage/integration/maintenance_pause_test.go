@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // During a long outage, an operator exempts one topic from retention and lowers the default. The notifications have
@@ -37,7 +37,7 @@ func TestRetentionWaitsUntilAllConfigurationsAreRead(t *testing.T) {
 		b.SetTopicConfig("exempt", "retention.ms", "-1")
 		return nil
 	}))
-	kafkatest.WaitFor(t, func() bool { return b.Topic("other").Partition(0).Log.StartOffset() == 5 })
+	waittest.For(t, func() bool { return b.Topic("other").Partition(0).Log.StartOffset() == 5 })
 	if start := b.Topic("exempt").Partition(0).Log.StartOffset(); start != 0 {
 		t.Errorf("the exempt topic lost its records below offset %d", start)
 	}

@@ -11,6 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -59,7 +60,7 @@ func TestProducersExpireOnAnIdlePartition(t *testing.T) {
 		t.Fatalf("producers after 23 hours: %v", got)
 	}
 	hours.Store(25) // the restart did not reset the idle time
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		manager(b).TopicsChanged() // must not postpone the check
 		return slices.Equal(producerIDsOf(c, "a"), []int64{2})
 	})

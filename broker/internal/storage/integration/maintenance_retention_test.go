@@ -13,6 +13,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -35,7 +36,7 @@ func TestRetentionAtOnce(t *testing.T) {
 	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "new", time.Now().UnixMilli()))); got.BaseOffset != 5 || got.LogStartOffset != 5 {
 		t.Fatalf("next record: offset %d, log start %d", got.BaseOffset, got.LogStartOffset)
 	}
-	kafkatest.WaitFor(t, func() bool { return b.CountFiles("a-0", ".log.deleted") == 5 })
+	waittest.For(t, func() bool { return b.CountFiles("a-0", ".log.deleted") == 5 })
 	b.Stop()
 	b = brokertest.Start(t, dir)
 	c = b.Dial()
@@ -149,7 +150,7 @@ func TestFirstRetentionCheckAfterInitialDelay(t *testing.T) {
 	if delay := manager(b).Settings().FirstRetentionCheck; delay != 0 {
 		t.Fatalf("the first check is after %v", delay)
 	}
-	kafkatest.WaitFor(t, func() bool { return b.Topic("a").Partition(0).Log.StartOffset() == 1 })
+	waittest.For(t, func() bool { return b.Topic("a").Partition(0).Log.StartOffset() == 1 })
 }
 
 // Retention frees disk space even when the log start offsets cannot be written.
@@ -162,7 +163,7 @@ func TestRetentionOnFullDisk(t *testing.T) {
 	before := b.CountFiles("a-0", ".log")
 	room := faults.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})
 	b.SetTopicConfig("a", "retention.bytes", "100")
-	kafkatest.WaitFor(t, func() bool { return b.CountFiles("a-0", ".log") < before })
+	waittest.For(t, func() bool { return b.CountFiles("a-0", ".log") < before })
 	room()
 	b.Stop()
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -99,7 +100,7 @@ func TestScheduleDelaysRetention(t *testing.T) {
 	want(8, 7)
 
 	kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("age", 0, 9))
-	kafkatest.WaitFor(t, func() bool { return b.CountFiles("age-0", ".log") == 2 })
+	waittest.For(t, func() bool { return b.CountFiles("age-0", ".log") == 2 })
 	c.MustAlter(kafkatest.TopicResource, "size", kafkatest.Delete(scheduleKey))
 	want(9, 9)
 }
@@ -156,27 +157,29 @@ func TestScheduleWaitsForKeepers(t *testing.T) {
 
 // The run needs no other check, and every replica has its own.
 func TestScheduleRunsByItselfOnACluster(t *testing.T) {
-	var clock calendar
-	clock.ms.Store(hour(4).UnixMilli() - 20) // so that the timer for the run comes round every 20 ms
-	cluster := brokertest.NewCluster(t, 2)
-	for id := range int32(2) {
-		cluster.Start(id, broker.Config{Now: clock.now})
-	}
-	cluster.CreateTopic("a", []int32{1, 0}, "segment.bytes", "100", "retention.ms", "7200000", scheduleKey, atFour)
-	writeAt(cluster.WaitForISR("a", 0, 0, 1).Dial(), "a", 0, 1, 3)
-	survivor := cluster.Brokers[0]
-	cluster.Brokers[1].Kill()
-	cluster.WaitForISR("a", 0, 0)
-	l := survivor.Partition("a", 0).Log
-	kafkatest.WaitFor(t, func() bool { return l.HighWatermark() == 3 && manager(survivor).Planned() })
-	if l.StartOffset() != 0 {
-		t.Fatal("segments went before the run")
-	}
-	clock.set(4)
-	kafkatest.WaitFor(t, func() bool { return l.StartOffset() == 2 })
-	if n := manager(survivor).ScheduledRuns(); n != 1 {
-		t.Errorf("%d runs", n)
-	}
+	brokertest.Run(t, func(t testing.TB) {
+		var clock calendar
+		clock.ms.Store(hour(4).UnixMilli() - 20) // so that the timer for the run comes round every 20 ms
+		cluster := brokertest.NewCluster(t, 2).OnZooKeeper()
+		for id := range int32(2) {
+			cluster.StartWith(id, broker.Config{Now: clock.now})
+		}
+		cluster.CreateTopic("a", []int32{1, 0}, "segment.bytes", "100", "retention.ms", "7200000", scheduleKey, atFour)
+		writeAt(cluster.WaitForISR("a", 0, 0, 1).Dial(), "a", 0, 1, 3)
+		survivor := cluster.Brokers[0]
+		cluster.Brokers[1].Kill()
+		cluster.WaitForISR("a", 0, 0)
+		l := survivor.Partition("a", 0).Log
+		waittest.For(t, func() bool { return l.HighWatermark() == 3 && manager(survivor).Planned() })
+		if l.StartOffset() != 0 {
+			t.Fatal("segments went before the run")
+		}
+		clock.set(4)
+		waittest.For(t, func() bool { return l.StartOffset() == 2 })
+		if n := manager(survivor).ScheduledRuns(); n != 1 {
+			t.Errorf("%d runs", n)
+		}
+	})
 }
 
 func TestScheduleIsValidated(t *testing.T) {

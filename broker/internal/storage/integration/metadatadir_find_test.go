@@ -18,7 +18,7 @@ import (
 )
 
 // twoUsedDirs leaves a topic with a setting in the relative log directories a and b.
-func twoUsedDirs(t *testing.T, settings ...string) {
+func twoUsedDirs(t testing.TB, settings ...string) {
 	t.Chdir(t.TempDir())
 	b := brokertest.Start(t, "a,b", append(settings, "broker.id", "7")...)
 	b.Dial().CreateTopic("t", 2, "retention.ms", "123456789")
@@ -26,7 +26,7 @@ func twoUsedDirs(t *testing.T, settings ...string) {
 }
 
 // wantSettingKept starts a broker on the data of twoUsedDirs and returns its log.
-func wantSettingKept(t *testing.T, dirs, home string, settings ...string) string {
+func wantSettingKept(t testing.TB, dirs, home string, settings ...string) string {
 	t.Helper()
 	var lines kafkatest.LogBuffer
 	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))}, dirs, settings...)

@@ -27,7 +27,7 @@ import (
 )
 
 // startBackedUp starts a broker in virtual time, and returns a function that adds a record to it.
-func startBackedUp(t *testing.T, config broker.Config, store objectstore.Store) (_ *brokertest.Broker, produce func()) {
+func startBackedUp(t testing.TB, config broker.Config, store objectstore.Store) (_ *brokertest.Broker, produce func()) {
 	host := simnet.New(1).Boot("node")
 	b := tieredtest.New(t, config, t.TempDir(), store,
 		"listeners", "PLAINTEXT://:9092", "advertised.listeners", "PLAINTEXT://node:9092",
@@ -44,7 +44,7 @@ func startBackedUp(t *testing.T, config broker.Config, store objectstore.Store) 
 	}
 }
 
-func isRestorable(t *testing.T, store objectstore.Store) bool {
+func isRestorable(t testing.TB, store objectstore.Store) bool {
 	b, skipped, err := backup.Load(t.Context(), store)
 	if err != nil || skipped != nil {
 		return false

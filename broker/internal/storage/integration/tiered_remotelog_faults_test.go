@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -28,11 +29,11 @@ import (
 
 func awaitProblem(b *brokertest.Broker, text string) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return strings.Contains(fmt.Sprint(status(b).Err), text) })
+	waittest.For(b.T, func() bool { return strings.Contains(fmt.Sprint(status(b).Err), text) })
 }
 
 // stallAt makes the nth call of a kind on a segment hang, and all after it. The result waits for that call.
-func stallAt(t *testing.T, store *memstore.Store, kind memstore.Op, n int32) (await func()) {
+func stallAt(t testing.TB, store *memstore.Store, kind memstore.Op, n int32) (await func()) {
 	var calls atomic.Int32
 	store.SetFaults(func(op memstore.Op, key string) memstore.Fault {
 		if op == kind && strings.HasPrefix(key, topic) && calls.Add(1) >= n {
@@ -40,7 +41,7 @@ func stallAt(t *testing.T, store *memstore.Store, kind memstore.Op, n int32) (aw
 		}
 		return memstore.None
 	})
-	return func() { kafkatest.WaitFor(t, func() bool { return calls.Load() >= n }) }
+	return func() { waittest.For(t, func() bool { return calls.Load() >= n }) }
 }
 
 func TestKillAtEachObject(t *testing.T) {
@@ -81,7 +82,7 @@ func TestOutageCostsOnlyDiskSpace(t *testing.T) {
 	tieredtest.Fill(b, topic, 3)
 	configure(b, "retention.bytes", "55000")
 	p := b.Partition(topic, 0)
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		s := status(b)
 		return s.Err != nil && s.PendingSegments == 3 && !s.PendingSince.IsZero() && p.Log.StartOffset() == 10 &&
 			tieredtest.Service(b).Totals().DeleteFailures > 10
@@ -90,7 +91,7 @@ func TestOutageCostsOnlyDiskSpace(t *testing.T) {
 		t.Errorf("the local log starts at %d, and %d segments are unfinished", p.Log.Tier().LocalStart(), len(v.Unfinished))
 	}
 	store.SetFaults(nil)
-	kafkatest.WaitFor(t, func() bool { s := status(b); return s.Err == nil && s.PendingBytes == 0 && s.PendingSince.IsZero() })
+	waittest.For(t, func() bool { s := status(b); return s.Err == nil && s.PendingBytes == 0 && s.PendingSince.IsZero() })
 	awaitObjects(t, store, 10, 20, 30, 40, 50, 60)
 }
 
@@ -260,7 +261,7 @@ func TestRemoteRetentionWaitsForGroups(t *testing.T) {
 	b, store := filled(t)
 	c := b.Dial()
 	c.FindCoordinator("audit")
-	kafkatest.WaitFor(t, func() bool { return c.CommitOffset("audit", topic, 25) == 0 })
+	waittest.For(t, func() bool { return c.CommitOffset("audit", topic, 25) == 0 })
 	c.MustAlter(kafkatest.TopicResource, topic, kafkatest.Set("gregor.retention.groups", "audit"),
 		kafkatest.Set("retention.ms", "1"), kafkatest.Set("local.retention.ms", "1"))
 	awaitObjects(t, store, 20, 30)

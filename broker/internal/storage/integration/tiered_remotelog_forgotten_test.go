@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -33,14 +34,14 @@ func forgetSegments(b *brokertest.Broker, store *memstore.Store) *brokertest.Bro
 func awaitWarning(b *brokertest.Broker, text string) {
 	b.T.Helper()
 	checks := brokertest.Part[*health.Checks](b)
-	kafkatest.WaitFor(b.T, func() bool { return strings.Contains(fmt.Sprint(checks.Problems()), text) })
+	waittest.For(b.T, func() bool { return strings.Contains(fmt.Sprint(checks.Problems()), text) })
 }
 
 // awaitWhole waits until nothing is missing from a filled topic, and reads its first record.
 func awaitWhole(b *brokertest.Broker, store *memstore.Store, start int64) {
 	b.T.Helper()
 	c := b.Dial()
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		v, err := tieredtest.Service(b).View(b.Partition(topic, 0))
 		return err == nil && v.FirstMissing(start) == 40 && status(b).Err == nil &&
 			bytes.Contains(c.Fetch(topic, 0, start, time.Second).RecordBatches, []byte(tieredtest.Value(start)))
@@ -93,7 +94,7 @@ func TestForgottenSegmentsOfTwoHistoriesAreNotMixed(t *testing.T) {
 }
 
 // unlisted returns a broker whose topic is not tiered, as with outdated settings, and whose metadata has only a claim.
-func unlisted(t *testing.T, claim segments.Leader) (*brokertest.Broker, *memstore.Store) {
+func unlisted(t testing.TB, claim segments.Leader) (*brokertest.Broker, *memstore.Store) {
 	b, store := filled(t)
 	b.SetTopicConfig(topic, "remote.storage.enable", "false")
 	journal, set := load(b)
@@ -111,7 +112,7 @@ func TestEmptyMetadataIsNoEvidenceOfAPurge(t *testing.T) {
 	t.Parallel()
 	b, store := unlisted(t, segments.Leader{})
 	l := b.Partition(topic, 0).Log
-	kafkatest.WaitFor(t, func() bool { return l.StartOffset() > 0 || status(b).Missing != nil })
+	waittest.For(t, func() bool { return l.StartOffset() > 0 || status(b).Missing != nil })
 	if start := l.StartOffset(); start != 0 {
 		t.Fatalf("the log starts at %d", start)
 	}
@@ -123,5 +124,5 @@ func TestEmptyMetadataIsNoEvidenceOfAPurge(t *testing.T) {
 func TestPurgeOfAnEarlierLeaderIsFinished(t *testing.T) {
 	t.Parallel()
 	b, _ := unlisted(t, segments.Leader{Purges: true})
-	kafkatest.WaitFor(t, func() bool { return b.Partition(topic, 0).Log.StartOffset() == 30 })
+	waittest.For(t, func() bool { return b.Partition(topic, 0).Log.StartOffset() == 30 })
 }

@@ -14,19 +14,19 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/testkit/waittest"
 )
 
 // load returns the journal of a topic that is not tiered, so that the test is its only writer.
 func load(b *brokertest.Broker) (j *metastore.Journal, set *segments.Set) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return b.Topic(topic) != nil })
+	waittest.For(b.T, func() bool { return b.Topic(topic) != nil })
 	j = brokertest.Part[*metastore.Store](b).Open(segments.Partition{Topic: topic, TopicID: b.Topic(topic).ID})
-	kafkatest.WaitFor(b.T, func() bool { _, err := j.Load(b.T.Context()); return err == nil })
+	waittest.For(b.T, func() bool { _, err := j.Load(b.T.Context()); return err == nil })
 	return j, j.Known().Set
 }
 
@@ -41,7 +41,7 @@ func tieredRecord(b *brokertest.Broker, from int64, thousands int, state segment
 			binary.BigEndian.PutUint64(s.ID[:], uint64(offset+1))
 			records = append(records, j.Known().Set.Partition.History(s)...)
 		}
-		kafkatest.WaitFor(b.T, func() bool {
+		waittest.For(b.T, func() bool {
 			set, _ := j.Load(b.T.Context())
 			_, err := j.Append(b.T.Context(), b.Partition(topic, 0).LeaderEpoch(), set.Version, records)
 			return err == nil
@@ -73,23 +73,24 @@ func TestMemoryOfManySegments(t *testing.T) {
 }
 
 func TestPrunedMetadataSurvivesItsCoordinator(t *testing.T) {
-	t.Parallel()
-	q, _ := startCluster(t)
-	q.CreateTopic(topic, []int32{0, 1, 2})
-	writer := q.Leader(topic, 0)
-	tieredRecord(writer, 0, 5, segments.CopyFinished) // more than one page
-	tieredRecord(writer, 5000, 6, segments.DeleteFinished)
-	_, want := load(writer)
-	index := want.Partition.MetadataPartition(3)
-	for _, b := range q.Brokers {
-		kafkatest.WaitFor(t, func() bool { return b.Partition(replica.RemoteMetadataTopic, index).Log.StartOffset() >= 30_000 })
-	}
-	q.Leader(replica.RemoteMetadataTopic, index).Kill()
-	for _, b := range q.Running() {
-		if _, got := load(b); got.Len() != 5000 || !slices.Equal(got.Finished, want.Finished) {
-			t.Errorf("broker %d has %d segments, or other ones", b.NodeID(), got.Len())
+	brokertest.Run(t, func(t testing.TB) {
+		q, _ := startCluster(t)
+		q.CreateTopic(topic, []int32{0, 1, 2})
+		writer := q.Leader(topic, 0)
+		tieredRecord(writer, 0, 5, segments.CopyFinished) // more than one page
+		tieredRecord(writer, 5000, 6, segments.DeleteFinished)
+		_, want := load(writer)
+		index := want.Partition.MetadataPartition(3)
+		for _, b := range q.Brokers {
+			waittest.For(t, func() bool { return b.Partition(replica.RemoteMetadataTopic, index).Log.StartOffset() >= 30_000 })
 		}
-	}
+		q.Leader(replica.RemoteMetadataTopic, index).Kill()
+		for _, b := range q.Running() {
+			if _, got := load(b); got.Len() != 5000 || !slices.Equal(got.Finished, want.Finished) {
+				t.Errorf("broker %d has %d segments, or other ones", b.NodeID(), got.Len())
+			}
+		}
+	})
 }
 
 func TestOutdatedWritersAreRejected(t *testing.T) {
@@ -113,14 +114,15 @@ func TestOutdatedWritersAreRejected(t *testing.T) {
 }
 
 func TestCoordinatorAnswersOnlyBrokers(t *testing.T) {
-	t.Parallel()
-	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir(),
-		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:ANONYMOUS")...)
-	user := brokertest.Part[*relay.Registry](c.Brokers[0]).NewCaller(
-		api.Principal{Type: "User", Name: "alice"}, netip.MustParseAddrPort("127.0.0.1:1"))
-	for _, q := range []relay.Question[any, any]{"read", "append", "deleted"} {
-		if _, err := relay.Ask(t.Context(), user, 1, "remote.segments."+q, nil); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			t.Errorf("%s: %v", q, err)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, tieredtest.Settings(t.TempDir(),
+			"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:ANONYMOUS")...).OnZooKeeper().StartAll()
+		user := brokertest.Part[*relay.Registry](c.Brokers[0]).NewCaller(
+			api.Principal{Type: "User", Name: "alice"}, netip.MustParseAddrPort("127.0.0.1:1"))
+		for _, q := range []relay.Question[any, any]{"read", "append", "deleted"} {
+			if _, err := relay.Ask(t.Context(), user, 1, "remote.segments."+q, nil); !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+				t.Errorf("%s: %v", q, err)
+			}
 		}
-	}
+	})
 }

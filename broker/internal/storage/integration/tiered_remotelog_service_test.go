@@ -19,12 +19,13 @@ import (
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 const topic = "orders"
 
 // filled starts a broker with four copied segments of ten records, of which only the last is local.
-func filled(t *testing.T, config ...string) (*brokertest.Broker, *memstore.Store) {
+func filled(t testing.TB, config ...string) (*brokertest.Broker, *memstore.Store) {
 	t.Helper()
 	store := memstore.New()
 	b := tieredtest.Start(t, t.TempDir(), store)
@@ -36,10 +37,10 @@ func filled(t *testing.T, config ...string) (*brokertest.Broker, *memstore.Store
 }
 
 // awaitObjects waits until the store has the three objects of the segments with these start offsets, and no others.
-func awaitObjects(t *testing.T, store objectstore.Store, starts ...int64) {
+func awaitObjects(t testing.TB, store objectstore.Store, starts ...int64) {
 	t.Helper()
 	want := slices.Sorted(slices.Values(slices.Repeat(starts, 3)))
-	kafkatest.WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		var got []int64
 		for object := range store.List(t.Context(), "") {
 			if name, ok := layout.ParseKey(object.Key); ok {

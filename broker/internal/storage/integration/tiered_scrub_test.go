@@ -22,6 +22,7 @@ import (
 	"gregor/broker/peers"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/waittest"
 )
 
 func scrub(b *brokertest.Broker) (result protocol.ScrubResult) {
@@ -81,7 +82,7 @@ func TestScrubCopiesLocalRecordsAgain(t *testing.T) {
 	if r := scrub(b); r.Damaged > 0 {
 		t.Fatalf("%+v", r)
 	}
-	kafkatest.WaitFor(t, func() bool { now := copyAt(b, 30); return now.StartOffset == 30 && now != lost })
+	waittest.For(t, func() bool { now := copyAt(b, 30); return now.StartOffset == 30 && now != lost })
 	checkCopies(b, store, 40)
 }
 
@@ -92,7 +93,7 @@ func TestRemoteDamageIsFoundByAPassAndOutlastsARestart(t *testing.T) {
 	for _, interval := range []string{"100", "86400000"} {
 		b.Stop()
 		b = tieredtest.Start(t, b.DataDir(), store, "gregor.scrub.interval.ms", interval)
-		kafkatest.WaitFor(t, func() bool { return strings.Contains(remoteDamage(b), "trim orders -p 0 --before 20") })
+		waittest.For(t, func() bool { return strings.Contains(remoteDamage(b), "trim orders -p 0 --before 20") })
 	}
 	saved, err := os.ReadFile(filepath.Join(b.DataDir(), "gregor-scrub.json"))
 	if !strings.Contains(string(saved), `"remote":[{"topic":"orders","partition":0,"offset":0}]`) {

@@ -17,7 +17,7 @@ func Must(t testing.TB, errs ...error) {
 }
 
 // WantStartError fails the test unless a broker on dirs refuses to start with an error that contains text.
-func WantStartError(t *testing.T, dirs, text string) {
+func WantStartError(t testing.TB, dirs, text string) {
 	t.Helper()
 	if err := New(t, broker.Config{}, dirs).Start(t.Context()); err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("log.dirs=%s: got %v, want an error with %q", dirs, err, text)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/backup"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs"
@@ -17,20 +18,20 @@ import (
 // Broker is a broker on a free port that stops when its test ends.
 type Broker struct {
 	*broker.Broker
-	T *testing.T
+	T testing.TB
 
 	parts     []any
 	replacers []func(pointer any)
 }
 
 // Start starts a broker with its data in dir. Settings are alternating keys and values.
-func Start(t *testing.T, dir string, settings ...string) *Broker {
+func Start(t testing.TB, dir string, settings ...string) *Broker {
 	t.Helper()
 	return New(t, broker.Config{}, dir, settings...).MustStart()
 }
 
 // StartFaulty is like Start, on a file system whose calls the test can block or fail.
-func StartFaulty(t *testing.T, dir string, settings ...string) (*Broker, *faultfs.FS) {
+func StartFaulty(t testing.TB, dir string, settings ...string) (*Broker, *faultfs.FS) {
 	t.Helper()
 	faults := faultfs.New(vfs.OS())
 	return New(t, broker.Config{FS: faults}, dir, settings...).MustStart(), faults
@@ -38,13 +39,13 @@ func StartFaulty(t *testing.T, dir string, settings ...string) (*Broker, *faultf
 
 // StartWithoutCommitLog is like StartFaulty, for a test that waits until a call of SyncsRecords is blocked. A commit
 // log syncs its headers in the background, and the test would take that for the sync of its record.
-func StartWithoutCommitLog(t *testing.T, settings ...string) (*Broker, *faultfs.FS) {
+func StartWithoutCommitLog(t testing.TB, settings ...string) (*Broker, *faultfs.FS) {
 	t.Helper()
 	return StartFaulty(t, t.TempDir(), append([]string{"gregor.commit.log.bytes", "0"}, settings...)...)
 }
 
 // New returns a broker that is not started yet.
-func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker {
+func New(t testing.TB, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
 	c.Settings = map[string]string{"log.dirs": dir, "listeners": "PLAINTEXT://127.0.0.1:0"}
 	for i := 0; i < len(settings); i += 2 {
@@ -55,6 +56,7 @@ func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker 
 	}
 	b := &Broker{T: t}
 	c.TestHook = b.visit
+	Replace(b, func(network.Network) network.Network { return kafkatest.Network(t) })
 	var err error
 	if b.Broker, err = broker.New(c); err != nil {
 		t.Fatal(err)
@@ -93,6 +95,7 @@ func (b *Broker) Stop() {
 // Kill stops the broker as kill -9 would.
 func (b *Broker) Kill() {
 	b.T.Helper()
+	Settle(b.T)
 	if err := Part[testhook.Kill](b)(); err != nil {
 		b.T.Error(err)
 	}

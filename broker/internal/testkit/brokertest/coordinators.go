@@ -6,10 +6,11 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // StartGroups starts a broker with kafkatest.QuickGroups and creates __consumer_offsets.
-func StartGroups(t *testing.T, dir string, settings ...string) (*Broker, *kafkatest.Client) {
+func StartGroups(t testing.TB, dir string, settings ...string) (*Broker, *kafkatest.Client) {
 	t.Helper()
 	b := Start(t, dir, kafkatest.QuickGroups(settings...)...)
 	c := b.Dial()
@@ -18,7 +19,7 @@ func StartGroups(t *testing.T, dir string, settings ...string) (*Broker, *kafkat
 }
 
 // StartTxns is like StartGroups, and also creates __transaction_state.
-func StartTxns(t *testing.T, dir string, settings ...string) (*Broker, *kafkatest.Client) {
+func StartTxns(t testing.TB, dir string, settings ...string) (*Broker, *kafkatest.Client) {
 	t.Helper()
 	settings = append([]string{"transaction.state.log.num.partitions", "4"}, settings...)
 	b := Start(t, dir, kafkatest.QuickGroups(settings...)...)
@@ -41,5 +42,5 @@ func (b *Broker) Transactions() *txncoord.Coordinator { return Part[*txncoord.Co
 // AwaitCoordinators waits until both coordinators have loaded and unloaded what their leadership requires.
 func (b *Broker) AwaitCoordinators() {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return b.Groups().Loading()+b.Transactions().Loading() == 0 })
+	waittest.For(b.T, func() bool { return b.Groups().Loading()+b.Transactions().Loading() == 0 })
 }

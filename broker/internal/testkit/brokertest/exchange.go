@@ -15,7 +15,7 @@ import (
 // Exchange is a request that the test polls in place of a connection. Time stands still for it until Expire, so a test
 // can tell a request that waits from one that is slow.
 type Exchange struct {
-	t       *testing.T
+	t       testing.TB
 	request kmsg.Request
 	reply   wire.Reply
 	woken   chan struct{}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // CountFiles counts a partition's files with a suffix.
@@ -26,8 +28,7 @@ func (b *Broker) CountFiles(partition, suffix string) (n int) {
 // Scrape reads the metrics of a broker that serves them.
 func (b *Broker) Scrape() string {
 	b.T.Helper()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get("http://" + b.MetricsAddr() + "/metrics")
+	resp, err := kafkatest.HTTPClient(b.T).Get("http://" + b.MetricsAddr() + "/metrics")
 	if err != nil {
 		b.T.Fatal(err)
 	}

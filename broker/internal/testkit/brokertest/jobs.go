@@ -6,14 +6,14 @@ import (
 
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 )
 
 // AwaitStuck waits until the broker lists a kind once, with a text. It hurries the grace periods of jobs.
 func (b *Broker) AwaitStuck(kind problem.Kind, text string) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		Part[*jobs.Supervisor](b).Tick()
 		found := b.problemsOfKind(kind)
 		return len(found) == 1 && strings.Contains(found[0].String(), text)
@@ -23,7 +23,7 @@ func (b *Broker) AwaitStuck(kind problem.Kind, text string) {
 // AwaitUnstuck waits until the broker does not list a kind.
 func (b *Broker) AwaitUnstuck(kind problem.Kind) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return len(b.problemsOfKind(kind)) == 0 })
+	waittest.For(b.T, func() bool { return len(b.problemsOfKind(kind)) == 0 })
 }
 
 func (b *Broker) problemsOfKind(kind problem.Kind) []problem.Problem {

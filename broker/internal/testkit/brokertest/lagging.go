@@ -25,7 +25,7 @@ type staleCopy struct {
 func (z *ZooKeeper) Lagging() *Lagging { return &Lagging{Session: z.Session()} }
 
 // Lag hides all further changes from reads and watches, until a Sync or Multi of this session has an outcome.
-func (l *Lagging) Lag(t *testing.T) {
+func (l *Lagging) Lag(t testing.TB) {
 	t.Helper()
 	l.server.mu.Lock()
 	defer l.server.mu.Unlock()
@@ -103,7 +103,7 @@ func (l *Lagging) Watch(ctx context.Context, path string) (<-chan meta.Event, er
 }
 
 // TimeOutWrite makes the next write of a node time out although it is made. The session lags from just before it.
-func (l *Lagging) TimeOutWrite(t *testing.T, path string) {
+func (l *Lagging) TimeOutWrite(t testing.TB, path string) {
 	l.Intercept(func(c Call) error {
 		if !c.Writes(path) {
 			return nil

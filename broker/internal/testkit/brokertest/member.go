@@ -12,7 +12,7 @@ import (
 
 // StartControlled starts a standalone broker that also accepts the requests of a controller, which the test plays. Its
 // id is 0 unless settings say otherwise, and its own controller epoch is 1.
-func StartControlled(t *testing.T, c broker.Config, dir string, settings ...string) *Broker {
+func StartControlled(t testing.TB, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
 	b := New(t, c, dir, append([]string{"broker.id", "0"}, settings...)...)
 	Replace(b, func(testhook.Cluster) testhook.Cluster { return testhook.Cluster{Controlled: true} })
@@ -21,7 +21,7 @@ func StartControlled(t *testing.T, c broker.Config, dir string, settings ...stri
 
 // NewMember returns a broker, not started yet, that joins the cluster in session. Unless settings say otherwise, its
 // id is 0 and it stops without a controlled shutdown, which would wait for brokers that a test has only registered.
-func NewMember(t *testing.T, session metatree.Tree, c broker.Config, dir string, settings ...string) *Broker {
+func NewMember(t testing.TB, session metatree.Tree, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
 	defaults := []string{"broker.id", "0", "zookeeper.connect", "unused.invalid:2181", "controlled.shutdown.enable", "false"}
 	b := New(t, c, dir, append(defaults, settings...)...)

@@ -1,14 +1,15 @@
 package brokertest
 
 import (
+	"fmt"
 	"testing"
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // Paused is the controller of a cluster whose events the test handles, so that it decides what happens between them.
@@ -19,13 +20,13 @@ type Paused struct {
 }
 
 // StartPaused starts broker 0 of a new cluster.
-func StartPaused(t *testing.T, c broker.Config, dir string, settings ...string) *Paused {
+func StartPaused(t testing.TB, c broker.Config, dir string, settings ...string) *Paused {
 	t.Helper()
 	return StartPausedOn(t, NewZooKeeper(t).Session(), c, dir, settings...)
 }
 
 // StartPausedOn is like StartPaused with a given session.
-func StartPausedOn(t *testing.T, session *Session, c broker.Config, dir string, settings ...string) *Paused {
+func StartPausedOn(t testing.TB, session *Session, c broker.Config, dir string, settings ...string) *Paused {
 	t.Helper()
 	b := NewMember(t, session, c, dir, settings...)
 	Replace(b, func(testhook.Cluster) testhook.Cluster { return testhook.Cluster{Paused: true} })
@@ -44,19 +45,17 @@ func (p *Paused) HandleEvent(path string) error {
 func (p *Paused) Until(what string, ok func() bool) {
 	p.T.Helper()
 	var last error
-	defer func() {
-		if p.T.Failed() {
-			p.T.Logf("waited until %s; the last error was %v", what, last)
-		}
-	}()
-	kafkatest.WaitFor(p.T, func() bool {
+	waittest.Until(p.T, func() error {
 		for _, path := range p.Events().Take() {
 			if err := p.HandleEvent(path); err != nil {
 				last = err
 				p.Events().Notify(path)
 			}
 		}
-		return ok()
+		if !ok() {
+			return fmt.Errorf("still waiting until %s; the last error of an event was %v", what, last)
+		}
+		return nil
 	})
 }
 
@@ -72,8 +71,9 @@ func (p *Paused) Reelect() {
 // ExpireSession ends the session and waits until the broker has noticed.
 func (p *Paused) ExpireSession() {
 	p.T.Helper()
+	Settle(p.T)
 	if err := p.Session.Expire(); err != nil {
 		p.T.Fatal(err)
 	}
-	kafkatest.WaitFor(p.T, func() bool { return !p.Controller().Seated() })
+	waittest.For(p.T, func() bool { return !p.Controller().Seated() })
 }

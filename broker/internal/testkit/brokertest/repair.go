@@ -20,7 +20,7 @@ func OpenForRepair(dirs string, settings ...string) (*unblock.Node, error) {
 }
 
 // Repair makes a choice for the one item of a kind that a stopped broker must have.
-func Repair(t *testing.T, dirs, kind, choice string, settings ...string) {
+func Repair(t testing.TB, dirs, kind, choice string, settings ...string) {
 	t.Helper()
 	node, err := OpenForRepair(dirs, settings...)
 	Must(t, err)

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -28,7 +29,7 @@ type Replicated struct {
 
 // StartReplicated starts a broker that leads partition 0 of ReplicatedTopic under epoch 1, with all three replicas in
 // sync.
-func StartReplicated(t *testing.T, c broker.Config, settings ...string) *Replicated {
+func StartReplicated(t testing.TB, c broker.Config, settings ...string) *Replicated {
 	t.Helper()
 	others := []cluster.Broker{silentBroker(t, 1), silentBroker(t, 2)}
 	settings = append([]string{
@@ -40,12 +41,9 @@ func StartReplicated(t *testing.T, c broker.Config, settings ...string) *Replica
 	return b
 }
 
-func silentBroker(t *testing.T, id int32) cluster.Broker {
+func silentBroker(t testing.TB, id int32) cluster.Broker {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	Must(t, err)
-	t.Cleanup(func() { l.Close() })
-	port := int32(l.Addr().(*net.TCPAddr).Port)
+	port := int32(kafkatest.Listen(t).Addr().(*net.TCPAddr).Port)
 	endpoint := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "127.0.0.1", Port: port}
 	node := meta.BrokerNode{Endpoints: []meta.Endpoint{endpoint}, Rack: fmt.Sprint("rack", id)}
 	return cluster.Broker{ID: id, Node: node}
@@ -90,7 +88,7 @@ func (b *Replicated) Write(values ...string) {
 func (b *Replicated) AwaitSync() {
 	b.T.Helper()
 	l := b.Partition().Log
-	kafkatest.WaitFor(b.T, func() bool { return l.DurableEnd() == l.EndOffset() })
+	waittest.For(b.T, func() bool { return l.DurableEnd() == l.EndOffset() })
 }
 
 // FollowerFetch returns a request of a follower for partition 0 that does not wait. It suits every version.
@@ -119,5 +117,5 @@ func (b *Replicated) Claim(offset int64, followers ...int32) {
 func (b *Replicated) Commit(offset int64) {
 	b.T.Helper()
 	b.Claim(offset, 1, 2)
-	kafkatest.WaitFor(b.T, func() bool { return b.Partition().Log.HighWatermark() >= offset })
+	waittest.For(b.T, func() bool { return b.Partition().Log.HighWatermark() >= offset })
 }

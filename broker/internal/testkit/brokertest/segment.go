@@ -8,7 +8,7 @@ import (
 )
 
 // RemoveSegment takes a segment out of the directory of a partition whose broker is stopped.
-func RemoveSegment(t *testing.T, dir string, base int64) (putBack func()) {
+func RemoveSegment(t testing.TB, dir string, base int64) (putBack func()) {
 	t.Helper()
 	path, kept := filepath.Join(dir, fmt.Sprintf("%020d.log", base)), filepath.Join(t.TempDir(), "kept")
 	Must(t, os.Rename(path, kept))

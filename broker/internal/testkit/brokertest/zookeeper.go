@@ -21,7 +21,7 @@ type ZooKeeper struct {
 }
 
 // NewZooKeeper returns an empty tree that is closed when the test ends.
-func NewZooKeeper(t *testing.T) *ZooKeeper {
+func NewZooKeeper(t testing.TB) *ZooKeeper {
 	t.Helper()
 	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), meta.FileName))
 	if err != nil {

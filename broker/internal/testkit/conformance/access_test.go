@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/twophase"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/wire"
 )
@@ -71,7 +72,7 @@ func TestWaitingFetchGetsNothingAfterItsRightIsGone(t *testing.T) {
 	setRights(admin, "ANONYMOUS")
 	admin.Produce("orders", 0, oneRecord(t))
 	var reply wire.Reply
-	kafkatest.WaitFor(t, func() (ready bool) {
+	waittest.For(t, func() (ready bool) {
 		reply, ready = waiting.Poll(time.Now())
 		return ready
 	})
@@ -217,19 +218,19 @@ func TestPreparingATransferNeedsClusterAction(t *testing.T) {
 }
 
 func TestDeniedControllerIsLoggedOnBothBrokers(t *testing.T) {
-	cluster := brokertest.NewCluster(t, 2, securedSettings()...)
+	cluster := brokertest.NewCluster(t, 2, securedSettings()...).OnZooKeeper()
 	var logs [2]kafkatest.LogBuffer
 	logger := func(id int) broker.Config {
 		return broker.Config{Logger: slog.New(slog.NewTextHandler(&logs[id], nil))}
 	}
-	admin := cluster.Start(0, logger(0)).DialAs(superUser)
+	admin := cluster.StartWith(0, logger(0)).DialAs(superUser)
 	setRights(admin, superUser, "cluster:CLUSTER_ACTION")
-	other := cluster.Start(1, logger(1), "super.users", "User:"+grantee)
+	other := cluster.StartWith(1, logger(1), "super.users", "User:"+grantee)
 	setRights(other.DialAs(grantee), superUser)
 
 	admin.CreateTopic("orders", 2)
 	for id := range logs {
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			return slices.ContainsFunc(strings.Split(logs[id].String(), "\n"), func(line string) bool {
 				return strings.Contains(line, "level=ERROR") && strings.Contains(line, "CLUSTER_ACTION") && strings.Contains(line, "super.users")
 			})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/testkit/brokertest"
 )
@@ -23,8 +22,8 @@ const (
 // startSecured starts the only broker of a cluster, so that it serves the requests between brokers too. Its settings
 // are those that compat/kafka/record gives Kafka.
 func startSecured(t *testing.T) *brokertest.Broker {
-	cluster := brokertest.NewCluster(t, 2, securedSettings()...)
-	cluster.Start(1, broker.Config{}) // the id that Kafka has
+	cluster := brokertest.NewCluster(t, 2, securedSettings()...).OnZooKeeper()
+	cluster.Start(1) // the id that Kafka has
 	return cluster.Controller()
 }
 

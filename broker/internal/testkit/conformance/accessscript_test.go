@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -81,7 +82,7 @@ func (p *accessPlay) setUp(step *adminStep) {
 		return
 	}
 	var response string
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		response = shown(p.send(superUser, step, step.first).tree)
 		return !strings.Contains(response, "COORDINATOR")
 	})

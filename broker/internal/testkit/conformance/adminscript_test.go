@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -269,7 +270,7 @@ func (p *adminPlay) prepare(words []string) {
 	case "producer":
 		r := kmsg.NewPtrInitProducerIDRequest()
 		var got *kmsg.InitProducerIDResponse
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			got = kafkatest.Do[*kmsg.InitProducerIDResponse](p.c, 1, r)
 			return got.ErrorCode == 0
 		})
@@ -284,7 +285,7 @@ func (p *adminPlay) produce(topic string, partition, count int32, as batch.Produ
 	p.t.Helper()
 	for i := range count {
 		b := kafkatest.ProducerBatch(p.t, 0, as.ID, as.Epoch, i, kafkatest.NewRecord("k", "v", time.Now().UnixMilli()))
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			r := kafkatest.ProduceRequest(topic, partition, -1, b)
 			return kafkatest.Do[*kmsg.ProduceResponse](p.c, 7, r).Topics[0].Partitions[0].ErrorCode == 0
 		})
@@ -308,7 +309,7 @@ func (p *adminPlay) makeTopic(name string, partitions int32, configs []string) {
 	if got := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 4, r).Topics[0]; got.ErrorCode != 0 {
 		p.t.Fatalf("topic %s is not made: error %d", name, got.ErrorCode)
 	}
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		found := p.lookUp(name)
 		return found.ErrorCode == 0 && len(found.Partitions) == int(partitions) && found.Partitions[0].Leader >= 0
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // TestClusterAsKafka compares answers about what this broker has not (ACLs, delegation tokens, other brokers) and about features with those of
@@ -148,7 +149,7 @@ func (p *clusterPlay) features(v int16) {
 		r := kmsg.NewPtrUpdateFeaturesRequest()
 		r.FeatureUpdates, r.ValidateOnly, r.TimeoutMillis = updates, validate, 10_000
 		if done := p.step(what, v, r).(*kmsg.UpdateFeaturesResponse); done.ErrorCode == 0 && !validate && len(updates) > 0 && p.texts {
-			kafkatest.WaitFor(p.t, func() bool { return p.level() == updates[len(updates)-1].MaxVersionLevel }) // Kafka needs a moment
+			waittest.For(p.t, func() bool { return p.level() == updates[len(updates)-1].MaxVersionLevel }) // Kafka needs a moment
 		}
 	}
 	if !p.knows(57, v) {

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -102,12 +103,12 @@ func newScriptRun(t *testing.T, addr, name string, isKafka bool) *scriptRun {
 	s := &scriptRun{name: name, names: map[[16]byte]string{}, titles: map[string]int{}}
 	s.adminPlay = adminPlay{t: t, addr: addr, c: kafkatest.Dial(t, addr), ranges: rangesOf(t, addr), slow: isKafka}
 	for kind, key := range []string{"group", "producer", "group:AAAAAAAAAAAAAAAAAAAAAg:0"} {
-		kafkatest.WaitFor(t, func() bool {
+		waittest.For(t, func() bool {
 			_, _, code := s.c.Coordinator(6, int8(kind), key)
 			return code == 0
 		})
 	}
-	kafkatest.WaitFor(t, func() bool { return s.c.FetchOffset("group", "topic").ErrorCode == 0 })
+	waittest.For(t, func() bool { return s.c.FetchOffset("group", "topic").ErrorCode == 0 })
 	s.letKafkaCatchUp()
 	return s
 }
@@ -206,7 +207,7 @@ func (s *scriptRun) ask(name string, version int16, r kmsg.Request) kmsg.Respons
 func askUntil[R kmsg.Response](s *scriptRun, name string, version int16, r kmsg.Request, done func(R) bool) (resp R) {
 	s.t.Helper()
 	defer func() { s.note(name, resp) }() // also the last response before a timeout
-	kafkatest.WaitFor(s.t, func() bool {
+	waittest.For(s.t, func() bool {
 		resp = kafkatest.Do[R](s.c, version, r)
 		return done(resp)
 	})

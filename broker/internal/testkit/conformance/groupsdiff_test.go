@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // TestGroupsAsKafka compares answers with those of Apache Kafka (testdata/groups, written by TestRecordGroups against brokers with
@@ -78,16 +79,16 @@ func (p *groupPlay) prepare() {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "play", 2, 1
 	r.Topics, r.TimeoutMillis = append(r.Topics, topic), 10_000
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		code := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
 		return code == 0 || code == kerr.TopicAlreadyExists.Code
 	})
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		f := kmsg.NewPtrFindCoordinatorRequest()
 		f.CoordinatorKey = "g"
 		return kafkatest.Do[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
 	})
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		l := kmsg.NewPtrOffsetFetchRequest()
 		l.Group = "ready"
 		return kafkatest.Do[*kmsg.OffsetFetchResponse](p.c, 5, l).ErrorCode == 0
@@ -96,7 +97,7 @@ func (p *groupPlay) prepare() {
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	if p.ranges[3][1] >= 10 {
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			got := kafkatest.Do[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
 			p.topicID = got.TopicID
 			return got.ErrorCode == 0 && len(got.Partitions) == 2

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // life takes one group from its first member to its deletion, all at one version or the newest below it.
@@ -91,7 +92,7 @@ func (p *groupPlay) second(id string, v int16, j *kmsg.JoinGroupResponse) {
 	// The join is parked when heartbeats tell the first member of it.
 	h := kmsg.NewPtrHeartbeatRequest()
 	h.Group, h.Generation, h.MemberID = id, j.Generation, j.MemberID
-	kafkatest.WaitFor(p.t, func() bool { return kafkatest.Do[*kmsg.HeartbeatResponse](p.c, 0, h).ErrorCode != 0 })
+	waittest.For(p.t, func() bool { return kafkatest.Do[*kmsg.HeartbeatResponse](p.c, 0, h).ErrorCode != 0 })
 	p.beats(id, v, j, "rebalance")
 	p.commits(id, v, j, "rebalance")
 	p.admin(id, v, "rebalance")

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 // An error message that repeats the longest name is longer than a string may be.
@@ -50,7 +51,7 @@ func TestOverlongStringClosesTheConnection(t *testing.T) {
 			t.Errorf("%s: reading the response returns %v, want EOF", kmsg.NameForKey(r.Key()), err)
 		}
 	}
-	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "longer than 32767 bytes") })
+	waittest.For(t, func() bool { return strings.Contains(logged.String(), "longer than 32767 bytes") })
 }
 
 // requestsWith returns a request of each API, with text in all its strings.

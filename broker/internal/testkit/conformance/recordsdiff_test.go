@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -87,7 +88,7 @@ func (p *recordsPlay) prepare(topic string, configs ...string) {
 	p.c.CreateWithFormat(topic, append(configs, "retention.ms", "-1")...)
 	for range 3 {
 		r := kafkatest.ProduceRequest(topic, 0, 1, kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime)))
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			return kafkatest.Do[*kmsg.ProduceResponse](p.c, 9, r).Topics[0].Partitions[0].ErrorCode == 0
 		})
 	}
@@ -192,7 +193,7 @@ func (p *recordsPlay) lookups() {
 }
 
 func (p *recordsPlay) offsetDeletes() {
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		kafkatest.Do[kmsg.Response](p.c, 2, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
 		committed := kafkatest.Do[*kmsg.OffsetCommitResponse](p.c, 8, kafkatest.OffsetCommitRequest("g", "plain", 0, 2))
 		listed := kafkatest.Do[*kmsg.ListGroupsResponse](p.c, 0, kmsg.NewPtrListGroupsRequest())

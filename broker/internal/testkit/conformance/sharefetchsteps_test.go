@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 func playShareSessions(s *scriptRun) {
@@ -138,7 +139,7 @@ func playShareOffsetReset(s *scriptRun) {
 	// The first fetch chooses the latest offset, but may be answered before it has.
 	latest := s.worker(s.group("latest"), "a", topic)
 	var resp *kmsg.ShareFetchResponse
-	kafkatest.WaitFor(s.t, func() bool {
+	waittest.For(s.t, func() bool {
 		s.write(topic, 0, 1)
 		resp = latest.sendFetch(expectingNothing)
 		return len(acquiredIn(resp)) > 0
@@ -171,7 +172,7 @@ func playShareIsolation(s *scriptRun) {
 	}
 	end := func(producer *kafkatest.TxnClient, commit bool, stableOffset int64) {
 		s.mustSucceed("ending the transaction", producer.End(commit))
-		kafkatest.WaitFor(s.t, func() bool { return s.c.Fetch(topic.name, 0, 0, 0).LastStableOffset == stableOffset })
+		waittest.For(s.t, func() bool { return s.c.Fetch(topic.name, 0, 0, 0).LastStableOffset == stableOffset })
 	}
 	end(transaction("committed"), true, 3)
 	end(transaction("aborted"), false, 6)
@@ -343,7 +344,7 @@ func playDeadLetters(s *scriptRun) {
 func (s *scriptRun) awaitDeadLetters(name string, queue scriptTopic, count int64) {
 	s.t.Helper()
 	var got kmsg.FetchResponseTopicPartition
-	kafkatest.WaitFor(s.t, func() bool {
+	waittest.For(s.t, func() bool {
 		got = s.c.Fetch(queue.name, 0, 0, 0)
 		return got.HighWatermark >= count && len(got.RecordBatches) > 0
 	})

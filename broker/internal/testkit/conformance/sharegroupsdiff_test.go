@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 const shareGroupsFolder = "testdata/sharegroups"
@@ -82,7 +83,7 @@ func (s *scriptRun) shareMember(group, id string, topic scriptTopic) *shareMembe
 func (s *scriptRun) worker(group, id string, topic scriptTopic) *shareMember {
 	s.t.Helper()
 	m := s.shareMember(group, id, topic)
-	kafkatest.WaitFor(s.t, func() bool {
+	waittest.For(s.t, func() bool {
 		resp := kafkatest.Do[*shareHeartbeatResponse](m.c, 1, m.heartbeat(m.epoch, topic))
 		s.mustSucceed("joining", resp.ErrorCode)
 		m.epoch = resp.MemberEpoch
@@ -203,7 +204,7 @@ func acquiredIn(resp *kmsg.ShareFetchResponse) []kmsg.ShareFetchResponseTopicPar
 func (m *shareMember) awaitRecords(name string, options ...shareFetchOption) (first, last int64) {
 	m.s.t.Helper()
 	var resp *kmsg.ShareFetchResponse
-	kafkatest.WaitFor(m.s.t, func() bool {
+	waittest.For(m.s.t, func() bool {
 		resp = m.sendFetch(append(options, func(r *shareFetch) { r.MaxWaitMillis = 100 })...)
 		m.s.mustSucceed(name, resp.ErrorCode)
 		return len(acquiredIn(resp)) > 0

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 )
 
 const streamsGroupsFolder = "testdata/streamsgroups"
@@ -178,7 +179,7 @@ func (m *streamsMember) awaitTasks(name string) {
 	m.s.letKafkaCatchUp()
 	var resp *streamsResponse
 	defer func() { m.s.note(name, resp) }()
-	kafkatest.WaitFor(m.s.t, func() bool {
+	waittest.For(m.s.t, func() bool {
 		resp = kafkatest.Do[*streamsResponse](m.s.c, m.version, m.request())
 		m.learn(resp)
 		return len(resp.ActiveTasks) > 0 || resp.ErrorCode != 0

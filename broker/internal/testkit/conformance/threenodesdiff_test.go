@@ -19,7 +19,7 @@ func threeNodesScripts(t *testing.T) []adminScript {
 // TestThreeNodesAsKafka is TestAdminAsKafka for the nodes 0, 1 and 2 of a cluster. All requests go to node 1, which is
 // not the controller. Unlike Kafka, it gets no time to show a change before the next request.
 func TestThreeNodesAsKafka(t *testing.T) {
-	q := brokertest.NewQuorum(t, 3, "offsets.topic.replication.factor", "1", "default.replication.factor", "1",
+	q := brokertest.NewCluster(t, 3, "offsets.topic.replication.factor", "1", "default.replication.factor", "1",
 		"min.insync.replicas", "1", "transaction.state.log.replication.factor", "1", "transaction.state.log.min.isr", "1")
 	q.StartAll()
 	if q.Controller().NodeID() == 1 {

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/twophase"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -158,7 +159,7 @@ func (p *txnPlay) settled(name string, version int16, r kmsg.Request) kmsg.Respo
 	span := p.ranges[r.Key()]
 	r.SetVersion(min(max(version, span[0]), span[1]))
 	var resp kmsg.Response
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		p.c.Send(r)
 		resp = p.c.Receive(r, p.c.CorrelationID)
 		return !passing(codeOf(resp))
@@ -173,12 +174,12 @@ func (p *txnPlay) prepare() {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "play", 3, 1
 	r.Topics, r.TimeoutMillis = append(r.Topics, topic), 10_000
-	kafkatest.WaitFor(p.t, func() bool {
+	waittest.For(p.t, func() bool {
 		code := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
 		return code == 0 || code == kerr.TopicAlreadyExists.Code
 	})
 	for kind := range int8(2) {
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			f := kmsg.NewPtrFindCoordinatorRequest()
 			f.CoordinatorType, f.CoordinatorKey = kind, "play"
 			return kafkatest.Do[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
@@ -195,17 +196,17 @@ func (p *txnPlay) prepare() {
 	}
 	for _, id := range ids { // each may be in a partition that is not loaded yet
 		p.txn = id
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			return !passing(kafkatest.Do[*kmsg.EndTxnResponse](p.c, 1, p.endRequest(batch.Producer{}, true)).ErrorCode)
 		})
 	}
 	none := kmsg.NewPtrInitProducerIDRequest()
-	kafkatest.WaitFor(p.t, func() bool { return kafkatest.Do[*kmsg.InitProducerIDResponse](p.c, 1, none).ErrorCode == 0 })
+	waittest.For(p.t, func() bool { return kafkatest.Do[*kmsg.InitProducerIDResponse](p.c, 1, none).ErrorCode == 0 })
 	name := "play"
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	if p.ranges[3][1] >= 10 {
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			got := kafkatest.Do[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
 			p.topicID = got.TopicID
 			return got.ErrorCode == 0 && len(got.Partitions) == 3

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -119,7 +120,7 @@ func (p *txnPlay) transaction(v int16, group string, commit bool) {
 	p.settled(when+", the opposite", old(v, 4), p.endRequest(p.who, !commit))
 	p.describe(when + ", ended")
 	if commit {
-		kafkatest.WaitFor(p.t, func() bool {
+		waittest.For(p.t, func() bool {
 			return kafkatest.Do[*kmsg.OffsetFetchResponse](p.c, 5, f).Topics[0].Partitions[0].Offset == 7
 		})
 	}

@@ -33,7 +33,7 @@ func (v variant) String() string {
 
 // scene is a broker or a cluster, and what its clients were promised.
 type scene struct {
-	*brokertest.Quorum
+	*brokertest.Cluster
 	killed    bool
 	settings  []string
 	records   map[string]map[int64]string // by topic and offset: what a read_committed consumer must get
@@ -51,10 +51,9 @@ func prepare(t *testing.T, v variant) *scene {
 		"rlmm.config.remote.log.metadata.topic.num.partitions", "1", "log.cleaner.backoff.ms", "50",
 		"replica.fetch.backoff.ms", "20", "controlled.shutdown.enable", "false")
 	if v.nodes > 1 {
-		s.Quorum = brokertest.StartQuorum(t, v.nodes, s.settings...)
+		s.Cluster = brokertest.StartCluster(t, v.nodes, s.settings...)
 	} else {
-		s.Quorum = &brokertest.Quorum{Cluster: &brokertest.Cluster{T: t, Dirs: []string{t.TempDir()},
-			Brokers: make([]*brokertest.Broker, 1)}}
+		s.Cluster = &brokertest.Cluster{T: t, Dirs: []string{t.TempDir()}, Brokers: make([]*brokertest.Broker, 1)}
 		brokertest.Must(t, s.startVictim())
 	}
 	s.create("plain", "gregor.key.index", "true")

@@ -20,13 +20,13 @@ func NewRecord(key, value string, timestamp int64) Record { return Record{key, v
 func NowMillis() int64 { return time.Now().UnixMilli() }
 
 // Batch makes a batch of records as an idempotence-free client would.
-func Batch(t *testing.T, codec batch.Codec, records ...Record) []byte {
+func Batch(t testing.TB, codec batch.Codec, records ...Record) []byte {
 	t.Helper()
 	return ProducerBatch(t, codec, -1, -1, -1, records...)
 }
 
 // ProducerBatch makes a batch of an idempotent producer; id -1 is none.
-func ProducerBatch(t *testing.T, codec batch.Codec, id int64, epoch int16, sequence int32, records ...Record) []byte {
+func ProducerBatch(t testing.TB, codec batch.Codec, id int64, epoch int16, sequence int32, records ...Record) []byte {
 	t.Helper()
 	o := batch.Options{Codec: codec, LeaderEpoch: -1}
 	if id >= 0 {
@@ -45,7 +45,7 @@ func ProducerBatch(t *testing.T, codec batch.Codec, id int64, epoch int16, seque
 }
 
 // Values lists the values of all records in a fetched set of batches, from an offset on.
-func Values(t *testing.T, set []byte, from int64) []string {
+func Values(t testing.TB, set []byte, from int64) []string {
 	t.Helper()
 	var out []string
 	for len(set) >= batch.HeaderSize {

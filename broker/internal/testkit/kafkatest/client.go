@@ -13,16 +13,16 @@ import (
 
 // Client is one raw connection. It fails its test on any error.
 type Client struct {
-	T             *testing.T
+	T             testing.TB
 	Conn          net.Conn
 	CorrelationID int32
 	ID            string
 }
 
 // Dial connects to a broker until the test ends.
-func Dial(t *testing.T, addr string) *Client {
+func Dial(t testing.TB, addr string) *Client {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
+	conn, err := Connect(t, addr)
 	if err != nil {
 		t.Fatal(err)
 	}

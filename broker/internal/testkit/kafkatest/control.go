@@ -143,7 +143,7 @@ func PartitionState(partition, leader, epoch int32) kmsg.UpdateMetadataRequestTo
 }
 
 // WantCode checks an error code. A nil want stands for success.
-func WantCode(t *testing.T, what string, got int16, want *kerr.Error) {
+func WantCode(t testing.TB, what string, got int16, want *kerr.Error) {
 	t.Helper()
 	code := int16(0)
 	if want != nil {

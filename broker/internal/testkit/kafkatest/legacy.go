@@ -38,7 +38,7 @@ type LegacyRecord struct {
 
 // LegacyRecords decodes a message set as clients before Fetch v4 do, from an offset up to the first partial message. It
 // fails the test on a newer magic.
-func LegacyRecords(t *testing.T, set []byte, magic byte, from int64) (list []LegacyRecord) {
+func LegacyRecords(t testing.TB, set []byte, magic byte, from int64) (list []LegacyRecord) {
 	t.Helper()
 	for len(set) >= batch.OverheadSize {
 		size := int(int32(uint32(set[8])<<24|uint32(set[9])<<16|uint32(set[10])<<8|uint32(set[11]))) + batch.OverheadSize

@@ -10,7 +10,7 @@ import (
 )
 
 // MessageSet encodes records as an old client sends them.
-func MessageSet(t *testing.T, magic byte, codec batch.Codec, records ...Record) []byte {
+func MessageSet(t testing.TB, magic byte, codec batch.Codec, records ...Record) []byte {
 	t.Helper()
 	var d batch.Downgrader
 	out, err := d.Set(nil, Batch(t, batch.None, records...), batch.SetOptions{Magic: int8(magic), Codec: codec})

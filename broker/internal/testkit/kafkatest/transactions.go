@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -37,10 +38,10 @@ type TxnClient struct {
 }
 
 // Retry asks until the response's code is not CONCURRENT_TRANSACTIONS.
-func Retry(t *testing.T, try func() int16) int16 {
+func Retry(t testing.TB, try func() int16) int16 {
 	t.Helper()
 	code := kerr.ConcurrentTransactions.Code
-	WaitFor(t, func() bool {
+	waittest.For(t, func() bool {
 		code = try()
 		return code != kerr.ConcurrentTransactions.Code && code != kerr.CoordinatorLoadInProgress.Code
 	})

@@ -13,6 +13,7 @@ const (
 	// lookupTimeout is how long a resolver with the usual settings waits for a silent name server.
 	lookupTimeout = 10 * time.Second
 	backlog       = 1024
+	firstFreePort = 20000 // of listeners that ask for port 0
 	firstPort     = 32768 // of outgoing connections
 )
 
@@ -31,6 +32,7 @@ type Host struct {
 	state     hostState
 	listeners map[uint16]*listener
 	dials     uint16
+	assigned  uint16 // counts the ports chosen for listeners, so that none is chosen twice
 }
 
 // Kill ends the process. What it has written still arrives.
@@ -114,6 +116,10 @@ func (h *Host) Listen(_ context.Context, network, address string) (net.Listener,
 	}
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
+	if port == 0 {
+		port = firstFreePort + h.assigned
+		h.assigned++
+	}
 	if h.listeners[port] != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Err: syscall.EADDRINUSE}
 	}

@@ -58,6 +58,13 @@ func New(seed uint64) *Network {
 	}
 }
 
+// Loopback returns the only machine of a new network. It is localhost, at 127.0.0.1.
+func Loopback(seed uint64) *Host {
+	n := New(seed)
+	n.names["localhost"] = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	return n.Boot("localhost")
+}
+
 // Boot starts a process on the machine with this name. An earlier process there counts as killed from now on.
 func (n *Network) Boot(name string) (h *Host) {
 	n.change(func() {

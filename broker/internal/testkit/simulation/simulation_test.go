@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"gregor/broker/internal/testkit/virtualtime"
 	"gregor/internal/testkit/seedtest"
 )
 
@@ -25,12 +24,9 @@ var (
 
 // simulate does one run in a bubble of its own.
 func simulate(t *testing.T, run func(Options) Result, o Options) (result Result) {
-	letTimePassDuringMutexWaits(t)
-	// Few goroutines can run at one virtual instant, so more threads would only spend their time waking each other.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
 	o.Dir = memoryDir(t)
-	synctest.Test(t, func(*testing.T) { result = run(o) })
+	virtualtime.Test(t, func(*testing.T) { result = run(o) })
 	return result
 }
 

@@ -13,11 +13,12 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
 // Settings returns those of a broker that acts at once and has its store in folder, followed by more. They also suit
-// brokertest.StartQuorum.
+// brokertest.StartCluster.
 func Settings(folder string, more ...string) []string {
 	return append([]string{
 		"gregor.remote.url", "file://" + folder,
@@ -37,7 +38,7 @@ func TopicConfig(more ...string) []string {
 }
 
 // New returns a broker that is not started yet, and uses store, such as a memstore.Store.
-func New(t *testing.T, c broker.Config, dir string, store objectstore.Store, settings ...string) *brokertest.Broker {
+func New(t testing.TB, c broker.Config, dir string, store objectstore.Store, settings ...string) *brokertest.Broker {
 	t.Helper()
 	b := brokertest.New(t, c, dir, Settings(t.TempDir(), settings...)...)
 	brokertest.Replace(b, func(objectstore.Store) objectstore.Store { return store })
@@ -45,7 +46,7 @@ func New(t *testing.T, c broker.Config, dir string, store objectstore.Store, set
 }
 
 // Start starts a broker that uses store.
-func Start(t *testing.T, dir string, store objectstore.Store, settings ...string) *brokertest.Broker {
+func Start(t testing.TB, dir string, store objectstore.Store, settings ...string) *brokertest.Broker {
 	t.Helper()
 	return New(t, broker.Config{}, dir, store, settings...).MustStart()
 }
@@ -72,7 +73,7 @@ func Produce(b *brokertest.Broker, topic string, records int) {
 func Roll(b *brokertest.Broker, topic string) {
 	b.T.Helper()
 	l := b.Partition(topic, 0).Log
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		_, err := l.Tier().Expired(b.T.Context(), -1, 0, true)
 		return err == nil && l.SegmentAt(math.MaxInt64).Size() == 0
 	})
@@ -90,13 +91,13 @@ func Fill(b *brokertest.Broker, topic string, segments int) {
 // AwaitCopied waits until b knows that partition 0 is in the store below an offset.
 func AwaitCopied(b *brokertest.Broker, topic string, below int64) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool { return Service(b).CopiedBelow(b.Partition(topic, 0)) >= below })
+	waittest.For(b.T, func() bool { return Service(b).CopiedBelow(b.Partition(topic, 0)) >= below })
 }
 
 // AwaitLocalStart waits until the records of partition 0 below an offset have left the disk of b.
 func AwaitLocalStart(b *brokertest.Broker, topic string, offset int64) {
 	b.T.Helper()
-	kafkatest.WaitFor(b.T, func() bool {
+	waittest.For(b.T, func() bool {
 		brokertest.Part[remotelog.Config](b).Maintenance.CheckLocalRetention()
 		return b.Partition(topic, 0).Log.Tier().LocalStart() >= offset
 	})

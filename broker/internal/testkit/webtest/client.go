@@ -17,7 +17,7 @@ import (
 // Client sends requests to one console. It keeps cookies, follows no redirects, and fails its test if there is no
 // response.
 type Client struct {
-	T      *testing.T
+	T      testing.TB
 	Broker *brokertest.Broker // nil if the console is not a broker's
 	URL    string             // such as http://127.0.0.1:1234
 	HTTP   *http.Client
@@ -31,7 +31,7 @@ func Settings(more ...string) []string {
 }
 
 // Start starts a broker whose console needs no login. Settings are alternating keys and values.
-func Start(t *testing.T, settings ...string) *Client {
+func Start(t testing.TB, settings ...string) *Client {
 	t.Helper()
 	return For(brokertest.Start(t, t.TempDir(), Settings(settings...)...))
 }
@@ -44,10 +44,10 @@ func For(b *brokertest.Broker) *Client {
 }
 
 // NewClient returns a client of the console at a URL.
-func NewClient(t *testing.T, url string) *Client {
+func NewClient(t testing.TB, url string) *Client {
 	jar, _ := cookiejar.New(nil) // never fails
 	c := &Client{T: t, URL: url, header: http.Header{}, HTTP: &http.Client{
-		Transport:     &http.Transport{ExpectContinueTimeout: kafkatest.Timeout},
+		Transport:     &http.Transport{DialContext: kafkatest.Network(t).DialContext, ExpectContinueTimeout: kafkatest.Timeout},
 		Jar:           jar,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}

@@ -15,7 +15,7 @@ type Event struct{ Name, ID, Data string }
 
 // Events is an open event stream. It is closed when its test ends.
 type Events struct {
-	t     *testing.T
+	t     testing.TB
 	body  io.Closer
 	lines *bufio.Reader
 }

@@ -26,7 +26,7 @@ type Security struct {
 }
 
 // NewSecurity returns the Security for these users, of whom the first is a super user.
-func NewSecurity(t *testing.T, users ...string) *Security {
+func NewSecurity(t testing.TB, users ...string) *Security {
 	ca := certtest.NewAuthority(t, "console")
 	return &Security{authority: ca, users: users, Settings: append(brokertest.WithUsers(users...),
 		"gregor.http.listener", "https://127.0.0.1:0",
@@ -66,7 +66,7 @@ func SetPassword(b *brokertest.Broker, admin *kafkatest.Client, user, password s
 
 // StartSecure starts a broker with NewSecurity and returns a client that has not logged in. Kafka clients connect with
 // Broker.DialAs.
-func StartSecure(t *testing.T, users ...string) *Client {
+func StartSecure(t testing.TB, users ...string) *Client {
 	t.Helper()
 	s := NewSecurity(t, users...)
 	return s.For(brokertest.Start(t, t.TempDir(), s.Settings...))

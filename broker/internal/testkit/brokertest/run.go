@@ -1,0 +1,56 @@
+package brokertest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/simnet"
+	"gregor/broker/internal/testkit/virtualtime"
+	"gregor/internal/testkit/seedtest"
+)
+
+// Run runs a test on virtual time and a simulated network, whose delays TEST_SEED chooses. In a build without virtual
+// time it uses the real clock and sockets, and then runs in parallel with other tests because it mostly waits.
+//
+// The test must reach the network through kafkatest or NewClient. A goroutine that waits for a real socket, or that
+// never blocks, stops virtual time.
+func Run(t *testing.T, test func(testing.TB)) {
+	if !virtualtime.Available {
+		t.Parallel()
+		test(t)
+		return
+	}
+	now := time.Now()
+	virtualtime.Test(t, func(t *testing.T) {
+		<-time.After(time.Until(now)) // a bubble begins in the year 2000, but its files get the real time
+		// The clock stops with the test, when goroutines of closed clients may still be waiting for a timer.
+		t.Cleanup(func() { <-time.After(time.Second) })
+		test(kafkatest.WithNetwork(t, simnet.Loopback(seedtest.One(t))))
+	})
+}
+
+// Subtest is Run in a subtest.
+func Subtest(t *testing.T, name string, test func(testing.TB)) {
+	t.Run(name, func(t *testing.T) { Run(t, test) })
+}
+
+// Settle lets the brokers finish what they can do without time passing, so that a fault that follows always hits the
+// same state. On the real clock it does nothing.
+func Settle(t testing.TB) {
+	if _, simulated := kafkatest.Network(t).(*simnet.Host); simulated {
+		synctest.Wait()
+	}
+}
+
+// NewClient returns a franz-go client on the test's network, which is closed when the test ends.
+func NewClient(t testing.TB, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.Dialer(kafkatest.Network(t).DialContext)}, options...)...)
+	Must(t, err)
+	t.Cleanup(client.Close)
+	return client
+}

@@ -1,0 +1,8 @@
+//go:build !simulation && (!virtualtime || go1.27)
+
+package virtualtime
+
+// Available reports whether this build can call Test.
+const Available = false
+
+func setMutexWaitsIdle(bool) bool { return false }
