@@ -46,6 +46,8 @@ func exceptions() map[string]string {
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 
+		"variable broker/internal/testkit/virtualtime/runtime.go:isIdleInSynctest": "belongs to the runtime",
+
 		// No condition tells these tests when to go on.
 		"sleep broker/internal/coordinator/integration/txncoord_crash_test.go": "lets a premature response arrive",
 		"sleep broker/internal/testkit/conformance/accessscript_test.go":       "only while recording Apache Kafka",

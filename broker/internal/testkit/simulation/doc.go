@@ -2,7 +2,7 @@
 // of testing/synctest, the network of simnet and the disks of crashfs. docs/design/simulation.md describes the faults,
 // the checks and what a seed reproduces.
 //
-// Its tests need a build tag and a flag of the linker; mutex_test.go says why. Run them with `make simulation`.
+// Its tests need a build tag and a flag of the linker; package virtualtime says why. Run them with `make simulation`.
 //
 // Run heals each fault before its checks. RunLiveness leaves some nodes broken, and requires progress from the others.
 //
