@@ -111,7 +111,7 @@ func TestGapJoinsNoTransactionsAndIsNotCalledWhole(t *testing.T) {
 		begin("last")
 		lost := s.flush(old, "t")
 		s.must(producer.EndTransaction(t.Context(), kgo.TryCommit))
-		waittest.For(t, func() bool { return len(s.values(old, "t")) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.values(old, "t")), 2) })
 		old.Stop()
 		s.must(s.store.Delete(t.Context(), lost.Key()))
 

@@ -25,6 +25,7 @@ import (
 // transfer copies topic in to debit and credit, a transaction for each record, until the test ends. It aborts some.
 func (s *site) transfer(b *brokertest.Broker) {
 	session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(b.Addr()), kgo.TransactionalID("transfers"),
+		kgo.Dialer(kafkatest.Network(s).DialContext),
 		kgo.ConsumerGroup("g"), kgo.ConsumeTopics("in"), kgo.MetadataMinAge(10*time.Millisecond), kgo.ProducerLinger(0),
 		kgo.FetchMaxWait(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
 	s.must(err)

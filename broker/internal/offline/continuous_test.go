@@ -152,7 +152,7 @@ func TestBucketInUseKeepsItsScope(t *testing.T) {
 		b.Dial().CreateTopic("plain", 1)
 		s.put(b, "plain", "a record")
 		b.DeleteTopic("t")
-		waittest.For(t, func() bool { return len(s.keys("t-")) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.keys("t-")), 0) })
 		s.want("moment", s.awaitBackup().Moment, nil)
 
 		s.setDefault(b, "gregor.backup.scope", "all")
@@ -205,7 +205,7 @@ func TestRestoreThePast(t *testing.T) {
 func (s *site) compact(b *brokertest.Broker, topic, want string) {
 	s.Helper()
 	tieredtest.Roll(b, topic)
-	waittest.For(s.TB, func() bool { return fmt.Sprint(s.values(b, topic)) == want })
+	waittest.Until(s.TB, func() error { return waittest.Equal(fmt.Sprint(s.values(b, topic)), want) })
 }
 
 func quickCompaction(more ...string) []string {
@@ -303,7 +303,7 @@ func TestLostPackIsRefusedAndStoredAgain(t *testing.T) {
 		s.want("around the gap", s.values(s.restoreWith(restore.Options{ReadOnly: true, AcceptMissing: true}), "t"), "[a c]")
 
 		s.start(dir)
-		waittest.For(t, func() bool { return s.awaitBackup().Partitions.Packs()[pack] == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(s.awaitBackup().Partitions.Packs()[pack], 0) })
 		s.want("after the repair", s.values(s.drill(), "t"), "[a b c]")
 	})
 }

@@ -40,7 +40,7 @@ func (s *site) startOffloaded(dir string) *brokertest.Broker {
 			tieredtest.Roll(b, "t")
 		case '!':
 			s.must(aborting.EndTransaction(s.Context(), kgo.TryAbort))
-			waittest.For(s.TB, func() bool { return b.Partition("t", 0).Log.LastStable() == 8 })
+			waittest.Until(s.TB, func() error { return waittest.Equal(b.Partition("t", 0).Log.LastStable(), 8) })
 		case 'X':
 			s.must(aborting.ProduceSync(s.Context(), record).FirstErr())
 		default:
@@ -84,7 +84,7 @@ func TestRecallMakesTheExportWhole(t *testing.T) {
 
 		b = s.start(dir, "log.initial.task.delay.ms", "0")
 		b.Dial().SetTopicConfig("t", "remote.log.delete.on.disable", "true")
-		waittest.For(t, func() bool { return len(s.keys("t-")) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.keys("t-")), 0) })
 		s.want("records without the objects", s.read(b), "bcde-f.")
 	})
 }

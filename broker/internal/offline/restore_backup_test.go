@@ -153,7 +153,7 @@ func TestBackupsThatCannotBeDeletedAreAProblem(t *testing.T) {
 		b.AwaitStuck(problem.JobStalled, "old backups cannot be deleted")
 		store.SetFaults(nil)
 		b.AwaitUnstuck(problem.JobStalled)
-		waittest.For(t, func() bool { return len(s.indexes()) == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.indexes()), 3) })
 	})
 }
 

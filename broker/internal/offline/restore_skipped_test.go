@@ -42,7 +42,7 @@ func askBroker[In, Out any](s *site, c *kafkatest.Client, q protocol.Question[In
 func (s *site) wantPositionKept(b *brokertest.Broker, position int64) {
 	s.Helper()
 	l := b.Partition("t", 0).Log
-	waittest.For(s.TB, func() bool { return l.HighWatermark() == l.EndOffset() })
+	waittest.Until(s.TB, func() error { return waittest.Equal(l.HighWatermark(), l.EndOffset()) })
 	s.want("offsets are skipped", l.EndOffset() > 1<<20, true)
 	_, err := l.Retain(s.Context(), log.Retention{Ms: -1, Bytes: 0})
 	s.must(err)

@@ -51,7 +51,7 @@ func TestRestoreRecordsAndGroups(t *testing.T) {
 		s.want("group that was behind", s.read(b, kgo.ConsumerGroup("behind")), "cdxy.")
 		s.want("all records", s.read(b), "abcdxy..")
 		b.DeleteTopic("t")
-		waittest.For(t, func() bool { return len(s.keys("t-")) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.keys("t-")), 0) })
 	})
 }
 
@@ -170,7 +170,7 @@ func TestRestoreTransactionWhoseMarkerIsLost(t *testing.T) {
 			}
 			s.must(p.EndTransaction(t.Context(), values == "cd"))
 		}
-		waittest.For(t, func() bool { return len(s.keys("t-")) == 6*3 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.keys("t-")), 6*3) })
 		s.awaitBackup()
 		old.Kill()
 

@@ -3,6 +3,7 @@ package waittest
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 )
@@ -25,7 +26,7 @@ func Until(t testing.TB, check func() error) {
 			t.Fatalf("after %v: %v", Timeout, err)
 		}
 		// Many checks send requests, so a long wait polls less often.
-		<-time.After(min(time.Millisecond+waited/20, 50*time.Millisecond))
+		time.Sleep(min(time.Millisecond+waited/20, 50*time.Millisecond))
 	}
 }
 
@@ -40,4 +41,12 @@ func For(t testing.TB, ok func() bool) {
 		}
 		return nil
 	})
+}
+
+// Equal returns an error that shows both values, unless they are equal.
+func Equal[T comparable](got, want T) error {
+	if got != want {
+		return fmt.Errorf("got %v, want %v", got, want)
+	}
+	return nil
 }

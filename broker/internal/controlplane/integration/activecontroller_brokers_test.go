@@ -86,9 +86,7 @@ func TestLeaderOfLostAnswer(t *testing.T) {
 		b.Dial().CreateTopic("a", 1)
 		b.Reelect()
 		topics, err := b.Controller().LoadTopics(t.Context(), "a")
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		if _, err := b.Controller().ElectLeaders(t.Context(), topics, nil, nil); err != nil {
 			t.Fatal(err)
 		}
@@ -96,9 +94,7 @@ func TestLeaderOfLostAnswer(t *testing.T) {
 		if _, err := b.Controller().ElectLeaders(t.Context(), topics, []int32{b.NodeID()}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.HandleEvent(meta.BrokersPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.HandleEvent(meta.BrokersPath))
 		if got, want := b.Topic("a").Partition(0).LeaderEpoch(), topics[0].Partitions[0].LeaderEpoch; got != want {
 			t.Errorf("leader epoch %d is known, the tree has %d", got, want)
 		}
@@ -112,9 +108,7 @@ func TestUnregisteredControllerStands(t *testing.T) {
 		b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 		b.Dial().CreateTopic("a", 1)
 		b.Reelect()
-		if err := b.Tree().Multi(t.Context(), meta.DeleteOp(meta.BrokerPath(b.NodeID()), meta.AnyVersion)); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.Tree().Multi(t.Context(), meta.DeleteOp(meta.BrokerPath(b.NodeID()), meta.AnyVersion)))
 		if err := b.HandleEvent(meta.BrokersPath); !errors.Is(err, activecontroller.ErrNotRegistered) {
 			t.Errorf("followed with %v", err)
 		}
@@ -134,18 +128,14 @@ func TestTopicOfAToolWhileNotRegistered(t *testing.T) {
 		for _, op := range []meta.Op{
 			meta.DeleteOp(own, meta.AnyVersion), meta.CreateOp(meta.TopicPath("a"), []byte(`{"version":2,"partitions":{"0":[0]}}`), meta.Persistent),
 		} {
-			if err := b.Tree().Multi(t.Context(), op); err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, b.Tree().Multi(t.Context(), op))
 		}
 		c := b.Dial()
 		if err := b.HandleEvent(meta.TopicsPath); !errors.Is(err, activecontroller.ErrNotRegistered) {
 			t.Errorf("the look ends with %v", err)
 		}
 		for _, path := range []string{own, meta.TopicsPath} {
-			if err := b.HandleEvent(path); err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, b.HandleEvent(path))
 		}
 		if got := c.TopicMetadata("a"); got != "0:0:0" {
 			t.Errorf("the topic is %s", got)

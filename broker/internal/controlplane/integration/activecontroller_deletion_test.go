@@ -32,9 +32,7 @@ func TestNewControllerFindsMarkedTopic(t *testing.T) {
 			b.Dial().CreateTopic("a", 2)
 			b.MarkForDeletion("a")
 			b.Reelect()
-			if err := b.HandleEvent(meta.DeleteTopicsPath); err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, b.HandleEvent(meta.DeleteTopicsPath))
 			kept := enabled == "false"
 			if b.Exists(meta.DeleteTopicPath("a")) {
 				t.Error("it is marked still")
@@ -74,9 +72,7 @@ func TestMadeAndMarked(t *testing.T) {
 		b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 		b.Change(brokertest.ToolTopic("a", `"0":[0]`))
 		b.MarkForDeletion("a")
-		if err := b.HandleEvent(meta.DeleteTopicsPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.HandleEvent(meta.DeleteTopicsPath))
 		b.Until("it is gone", gone("a", b.Broker))
 	})
 }
@@ -172,9 +168,7 @@ func TestLateReplyOfOlderDeletion(t *testing.T) {
 			first = cmp.Or(first, b.Topic("a").ID)
 			b.DeleteTopic("a")
 			brokertest.Part[*topics.Admin](b.Broker).ReplicasDeleted("a", first, brokertest.Neighbour)
-			if err := b.HandleEvent(meta.DeleteTopicsPath); err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, b.HandleEvent(meta.DeleteTopicsPath))
 			if got := b.Exists(meta.TopicPath("a")); got != (round == 1) {
 				t.Fatalf("round %d: the topic is in the tree: %v", round, got)
 			}

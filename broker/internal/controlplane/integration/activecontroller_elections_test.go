@@ -81,7 +81,7 @@ func TestUncleanElection(t *testing.T) {
 			c.WaitForISR("a", 0, 1)
 			c.produce("lost")
 			c.Brokers[1].Kill()
-			waittest.For(t, func() bool { return c.active().Stats().OfflinePartitions == 2 })
+			waittest.Until(t, func() error { return waittest.Equal(c.active().Stats().OfflinePartitions, 2) })
 			c.elect(2, 1, kerr.EligibleLeadersNotAvailable)
 			c.Start(2)
 			if state := c.State("a", 0); state.Leader != -1 {

@@ -52,13 +52,11 @@ func TestLostReplicas(t *testing.T) {
 		if err != nil || res[0].Err != nil {
 			t.Fatal(err, res[0].Err)
 		}
-		if err := here.HandleEvent(meta.TopicsPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, here.HandleEvent(meta.TopicsPath))
 		seenBy := func(b *brokertest.Broker, want string) {
 			t.Helper()
 			c := b.Dial()
-			waittest.For(t, func() bool { return c.TopicMetadata("a") == want })
+			waittest.Until(t, func() error { return waittest.Equal(c.TopicMetadata("a"), want) })
 		}
 		seenBy(there, "7:0:0 0:0:0")
 		for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
@@ -68,12 +66,8 @@ func TestLostReplicas(t *testing.T) {
 			t.Fatalf("produced with code %d", got.ErrorCode)
 		}
 		event := meta.SequentialOp(meta.LogDirEventPrefix, meta.LogDirEvent{Broker: brokertest.Neighbour}.Encode())
-		if err := here.Tree().Multi(t.Context(), event); err != nil {
-			t.Fatal(err)
-		}
-		if err := here.HandleEvent(meta.LogDirEventsPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, here.Tree().Multi(t.Context(), event))
+		brokertest.Must(t, here.HandleEvent(meta.LogDirEventsPath))
 		leaderless := "-1:1:5 0:0:0"
 		here.Until("the replica is offline", here.Shows("a", leaderless))
 		seenBy(here.Broker, leaderless)
@@ -86,9 +80,7 @@ func TestLostReplicas(t *testing.T) {
 		}
 		// Asked again, the broker gives the same response.
 		here.Change(event)
-		if err := here.HandleEvent(meta.LogDirEventsPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, here.HandleEvent(meta.LogDirEventsPath))
 		awaitEvent(here, activecontroller.BacklogEvent)
 		seenBy(here.Broker, leaderless)
 
@@ -98,9 +90,7 @@ func TestLostReplicas(t *testing.T) {
 		}
 		there = brokertest.StartControlled(t, broker.Config{}, dir, "broker.id", id)
 		register(here, there)
-		if err := here.HandleEvent(meta.BrokersPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, here.HandleEvent(meta.BrokersPath))
 		seenBy(here.Broker, "7:2:0 0:0:0")
 		seenBy(there, "7:2:0 0:0:0")
 		if got := offlineNow(here.Dial(), "a"); len(got) > 0 {
@@ -173,7 +163,7 @@ func TestReplicaInTheDirectoryOfAnotherTopic(t *testing.T) {
 		topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}
 		created := kafkatest.Do[*kmsg.CreateTopicsResponse](c.Controller().Dial(), 7, kafkatest.CreateTopicsRequest(topic))
 		kafkatest.WantCode(t, "creation", created.Topics[0].ErrorCode, nil)
-		waittest.For(t, func() bool { return c.State("b", 0).Leader == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(c.State("b", 0).Leader, 2) })
 		c.WaitForISR("b", 0, 2)
 	})
 }

@@ -46,9 +46,7 @@ func TestMendedConfigElsewhere(t *testing.T) {
 		here, there := withNeighbour(t)
 		there.Change(meta.CreateOp(meta.TopicConfigPath("a"), []byte("{"), meta.Persistent)) // the two have trees of their own here
 		here.Until("the neighbour lives", func() bool { return here.Cluster().Snapshot().IsLive(brokertest.Neighbour) })
-		if err := here.Tree().Multi(t.Context(), brokertest.ToolTopic("a", `"0":[7]`)); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, here.Tree().Multi(t.Context(), brokertest.ToolTopic("a", `"0":[7]`)))
 		here.Until("it is led", there.Shows("a", "7:0:0"))
 		if policy, set := there.Topic("a").Overrides()["cleanup.policy"]; !set || policy != "" {
 			t.Errorf("its policy is %q, set: %v", policy, set)
@@ -108,13 +106,9 @@ func TestWatchesOfTopicsEnd(t *testing.T) {
 		path := meta.TopicPath("a")
 		watched := func(want int) {
 			t.Helper()
-			if err := b.HandleEvent(meta.TopicsPath); err != nil {
-				t.Fatal(err)
-			}
-			if err := b.HandleEvent(path); err != nil {
-				t.Fatal(err)
-			}
-			waittest.For(t, func() bool { return tree.of(path) == want })
+			brokertest.Must(t, b.HandleEvent(meta.TopicsPath))
+			brokertest.Must(t, b.HandleEvent(path))
+			waittest.Until(t, func() error { return waittest.Equal(tree.of(path), want) })
 		}
 		for range 3 {
 			b.Dial().CreateTopic("a", 1)
@@ -130,9 +124,7 @@ func TestWatchesOfTopicsEnd(t *testing.T) {
 			t.Errorf("topic is %s", got)
 		}
 		b.MarkForDeletion("a")
-		if err := b.HandleEvent(meta.DeleteTopicsPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.HandleEvent(meta.DeleteTopicsPath))
 		watched(0)
 	})
 }

@@ -43,7 +43,7 @@ func TestAGoneNodeIsReplacedAcrossAChangeOfController(t *testing.T) {
 		q.Brokers[gone].Stop()
 		waittest.For(t, func() bool { return strings.Contains(first.Scrape(), "gregor_automatic_moves_in_progress 1") })
 		waittest.For(t, func() bool { return len(q.Brokers[leader].Partition("a", 0).Leadership().Replicas) == 4 })
-		waittest.For(t, func() bool { return len(q.Brokers[leader].Topic("a").Overrides()) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(q.Brokers[leader].Topic("a").Overrides()), 2) })
 		webtest.For(first).Get("/brokers").Want(200, "Automatic moves", "is gone")
 		webtest.For(first).Get("/api/v1/moves").Want(200, `"total":1`, `"automatic":{`, `"kind":"replace"`)
 		webtest.For(first).Get("/moves").Want(200, "Automatically: ", "is gone")
@@ -82,7 +82,7 @@ func TestAGoneBrokerIsReplacedOnZooKeeperIfTheKeyIsSet(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startOnZooKeeper(t, 3, []int32{0, 1}, "gregor.auto.replace.after.ms", "1000")
 		c.Brokers[1].Stop()
-		waittest.For(t, func() bool { return c.assignment() == "[0 2] [] []" })
+		waittest.Until(t, func() error { return waittest.Equal(c.assignment(), "[0 2] [] []") })
 		c.Brokers[0].Stop()
 		c.waitForLeader(2, "first")
 	})

@@ -40,7 +40,7 @@ func TestShorterRetentionAppliesWhenTheRollEnds(t *testing.T) {
 		f.Start(1)
 		for _, b := range f.Brokers {
 			b.AwaitUnstuck(problem.SettingsDiffer)
-			waittest.For(t, func() bool { return b.Partition("t", 0).Log.StartOffset() == 1 })
+			waittest.Until(t, func() error { return waittest.Equal(b.Partition("t", 0).Log.StartOffset(), 1) })
 		}
 	})
 }
@@ -66,7 +66,7 @@ func TestRetentionOfABrokerThatIsDownApplies(t *testing.T) {
 		b.StoreConfig(meta.DefaultBrokerConfigPath, map[string]string{"log.retention.bytes": "0"})
 		b.Change(brokertest.ConfigNotification("brokers/<default>"))
 		b.AwaitUnstuck(problem.SettingsDiffer)
-		waittest.For(t, func() bool { return b.Partition("t", 0).Log.StartOffset() == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(b.Partition("t", 0).Log.StartOffset(), 1) })
 	})
 }
 

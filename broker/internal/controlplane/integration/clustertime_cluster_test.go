@@ -56,7 +56,7 @@ func newFixture(t testing.TB, n int, first *wallClock) *fixture {
 		f.Start(id)
 	}
 	for _, b := range f.Brokers {
-		waittest.For(t, func() bool { return len(clockOf(b).Offsets()) == n })
+		waittest.Until(t, func() error { return waittest.Equal(len(clockOf(b).Offsets()), n) })
 	}
 	return f
 }
@@ -122,7 +122,7 @@ func (f *fixture) awaitOffsetExpiry(c *kafkatest.Client) {
 		r.Topics[0].Partitions[0].Timestamp = kafkatest.OldTime
 		resp := kafkatest.Do[*kmsg.OffsetCommitResponse](c, 1, r)
 		kafkatest.WantCode(f.T, "commit", resp.Topics[0].Partitions[0].ErrorCode, nil)
-		waittest.For(f.T, func() bool { return c.FetchOffset("probe", "t").Offset == -1 })
+		waittest.Until(f.T, func() error { return waittest.Equal(c.FetchOffset("probe", "t").Offset, -1) })
 	}
 }
 
@@ -240,7 +240,7 @@ func TestFollowerDeletesByAgeOnlyAfterItsLeader(t *testing.T) {
 		f.CreateTopic("t", []int32{0, 1})
 		f.produce(f.Brokers[0], "t", kafkatest.NowMillis()-time.Hour.Milliseconds())
 		l := follower.Partition("t", 0).Log
-		waittest.For(t, func() bool { return l.HighWatermark() == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(l.HighWatermark(), 1) })
 		f.wantRecords("t")
 
 		kafkatest.WantCode(t, "alter", f.Brokers[0].Dial().SetTopicConfig("t", "retention.ms", "1"), nil)

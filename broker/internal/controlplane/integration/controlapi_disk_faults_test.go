@@ -51,9 +51,7 @@ func TestRequestWithOneBadPartition(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		dir := t.TempDir()
 		b := brokertest.StartControlled(t, broker.Config{}, dir)
-		if err := os.Mkdir(filepath.Join(dir, "way-1"), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, os.Mkdir(filepath.Join(dir, "way-1"), 0o700))
 		o := b.Dial().AsController()
 		r := kafkatest.LeaderAndISRRequest(7, "way", [16]byte{1}, kafkatest.SoleReplica(0, 0, 0))
 		r.TopicStates[0].PartitionStates = append(r.TopicStates[0].PartitionStates, kafkatest.SoleReplica(1, 0, 0), kafkatest.SoleReplica(2, 0, 0))

@@ -68,7 +68,7 @@ func TestDeletingConfigThatHasNotArrivedYet(t *testing.T) {
 
 // No watch covers partition states, so a controller that missed its own write would never announce it.
 func TestLoadSeesWriteThatTimedOut(t *testing.T) {
-	ctx := t.Context()
+	ctx := context.Background() // a channel from outside would stop the virtual time of the subtests
 	for name, load := range map[string]func(*controller.Controller) ([]controller.Topic, error){
 		"Load":       func(c *controller.Controller) ([]controller.Topic, error) { return c.Load(ctx) },
 		"LoadTopics": func(c *controller.Controller) ([]controller.Topic, error) { return c.LoadTopics(ctx, "a") },

@@ -116,9 +116,7 @@ func TestLostLogIsToldToTheController(t *testing.T) {
 			t.Fatalf("produced with code %d", got.ErrorCode)
 		}
 		waittest.For(t, func() bool { return slices.Contains(b.Events().Take(), membership.LogFailureEvent) })
-		if err := b.HandleEvent(membership.LogFailureEvent); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.HandleEvent(membership.LogFailureEvent))
 		data, _, err := b.Tree().Get(t.Context(), meta.LogDirEventPrefix+"0000000000")
 		if want := `{"version":1,"broker":0,"event":1}`; err != nil || string(data) != want {
 			t.Errorf("%s left, %v; want %s", data, err, want)
@@ -145,9 +143,7 @@ func TestDeletedWhileAway(t *testing.T) {
 		b.Controller().Resign()
 		b.Change(meta.DeleteOp(meta.ControllerPath, meta.AnyVersion), meta.CreateOp(meta.ControllerPath, meta.ControllerNode{Broker: brokertest.Neighbour}.Encode(), meta.Ephemeral),
 			brokertest.ToolTopic("b", `"0":[7]`))
-		if err := b.HandleEvent(meta.ControllerPath); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.HandleEvent(meta.ControllerPath))
 		if a, b := b.Topic("a"), b.Topic("b"); a != nil || b == nil {
 			t.Errorf("the deleted topic is there: %v; the other: %v", a != nil, b != nil)
 		}

@@ -110,7 +110,7 @@ func TestNoControlledShutdown(t *testing.T) {
 		s := startStopping(t, 0).createTopic()
 		s.Brokers[1].Stop()
 		s.Brokers[2].Stop()
-		waittest.For(t, func() bool { return len(s.leader.Cluster().Snapshot().Brokers) == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(len(s.leader.Cluster().Snapshot().Brokers), 1) })
 		s.leader.Stop()
 		s.wantLogged("")
 	})

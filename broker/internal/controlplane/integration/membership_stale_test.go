@@ -62,6 +62,6 @@ func TestFirstNotificationOfNewSessionReadsAllConfigs(t *testing.T) {
 		session.next.Store(new(make(chan struct{})))
 		b.StoreConfig(meta.TopicConfigPath("a"), map[string]string{"retention.ms": "-1"})
 		b.Change(brokertest.ConfigNotification("brokers/<default>"))
-		waittest.For(t, func() bool { return b.Topic("a").Overrides()["retention.ms"] == "-1" })
+		waittest.Until(t, func() error { return waittest.Equal(b.Topic("a").Overrides()["retention.ms"], "-1") })
 	})
 }

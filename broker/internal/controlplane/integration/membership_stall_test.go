@@ -122,7 +122,7 @@ func (n node) createByTool(name string) {
 func (n node) alterByTool(name string) {
 	keys := meta.EncodeConfig(map[string]string{"retention.ms": "9000"})
 	n.Change(meta.SetOp(meta.TopicConfigPath(name), keys, meta.AnyVersion), brokertest.ConfigNotification("topics/"+name))
-	waittest.For(n.T, func() bool { return n.Topic(name).Config().RetentionMs == 9000 })
+	waittest.Until(n.T, func() error { return waittest.Equal(n.Topic(name).Config().RetentionMs, 9000) })
 }
 
 // failOver ends the registration of broker 9, which leads the topic.

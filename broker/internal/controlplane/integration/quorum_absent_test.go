@@ -83,7 +83,7 @@ func TestAbsentNodeCleansUpAfterDeletions(t *testing.T) {
 			t.Errorf("the replica has %d records", end)
 		}
 		wantValues(t, connect(t, q, kgo.ConsumeTopics("t")), "new")
-		waittest.For(t, func() bool { return tombstones(t, q, absent) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(tombstones(t, q, absent), 0) })
 		for pattern, want := range map[string]int{"gone-0": 0, "*-stray": 0, "brought-0": 1} {
 			if found, _ := filepath.Glob(filepath.Join(q.Dirs[absent], pattern)); len(found) != want {
 				t.Errorf("%s: found %v", pattern, found)

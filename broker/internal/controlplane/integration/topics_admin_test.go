@@ -141,9 +141,7 @@ func TestInterruptedDeletion(t *testing.T) {
 		old := c.CreateTopic("gone", 2)
 		c.CreateTopic("kept", 1)
 		c.Produce("gone", 1, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "old", 1)))
-		if err := b.Controller().DeleteTopics(t.Context(), []string{"gone"}); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, b.Controller().DeleteTopics(t.Context(), []string{"gone"}))
 		b.Stop()
 		b = brokertest.Start(t, dir, "auto.create.topics.enable", "false")
 		c = b.Dial()
@@ -151,9 +149,7 @@ func TestInterruptedDeletion(t *testing.T) {
 			t.Errorf("topics are %v", got)
 		}
 		entries, err := os.ReadDir(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		for _, e := range entries {
 			if strings.HasPrefix(e.Name(), "gone-") && !strings.HasSuffix(e.Name(), "-delete") {
 				t.Errorf("%s is left", e.Name())
@@ -197,13 +193,9 @@ func TestDeletionSparesOlderTopic(t *testing.T) {
 		b.Dial().CreateTopic("a", 2)
 		b.Stop()
 		older := filepath.Join(dir, "a-0")
-		if err := os.WriteFile(filepath.Join(older, "partition.metadata"), []byte("version: 0\ntopic_id: kALPolkCTO2ScoCqTgFPoQ"), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, os.WriteFile(filepath.Join(older, "partition.metadata"), []byte("version: 0\ntopic_id: kALPolkCTO2ScoCqTgFPoQ"), 0o644))
 		b = brokertest.Start(t, dir)
-		if err := brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic("a")); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic("a")))
 		if b.Exists(meta.TopicPath("a")) {
 			t.Error("the topic is in the tree still")
 		}

@@ -198,7 +198,7 @@ func TestNodeThatRestartsWithoutTheRegistry(t *testing.T) {
 
 		q.Settings[2] = registry
 		q.Start(2)
-		waittest.For(t, func() bool { return s.alter("plain", []string{validationKey, "true"}) == "" })
+		waittest.Until(t, func() error { return waittest.Equal(s.alter("plain", []string{validationKey, "true"}), "") })
 		if left := missing(); len(left) > 0 {
 			t.Errorf("after the fix: %v", left)
 		}

@@ -47,7 +47,7 @@ func TestGroupMoves(t *testing.T) {
 		join := kafkatest.JoinRequest("a", "")
 		join.SetVersion(3)
 		parked.Send(join)
-		waittest.For(t, func() bool { return len(c.DescribeGroup("a", 0).Members) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(c.DescribeGroup("a", 0).Members), 2) })
 
 		b.SetLeader(replica.OffsetsTopic, at, brokertest.Neighbour, 1)
 		moved := kerr.NotCoordinator.Code
@@ -140,7 +140,7 @@ func TestLostWhileStoring(t *testing.T) {
 		remove.Groups = []string{"a"}
 		remove.SetVersion(2)
 		other.Send(remove)
-		waittest.For(t, func() bool { return b.Groups().At("a").InFlight() == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.Groups().At("a").InFlight(), 2) })
 		b.SetLeader(replica.OffsetsTopic, int32(coordinator.PartitionForKey("a", 4)), brokertest.Neighbour, 1)
 		if got := c.Receive(commit, c.CorrelationID).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.NotCoordinator.Code {
 			t.Errorf("commit: error %d", got)
@@ -259,9 +259,7 @@ func TestFoundBeforeTheMove(t *testing.T) {
 		groups, txns := b.Groups().At("g"), b.Transactions().At("t")
 		sender, out := txn.Producer{ID: p.Producer.ID, Epoch: p.Producer.Epoch}, []txn.Partition{{Topic: "out"}}
 		guard, err := b.Transactions().Guard(txncoord.Write{TransactionalID: "t", Producer: sender, Partitions: out})
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		b.SetLeader(replica.OffsetsTopic, 0, brokertest.Neighbour, 1)
 		b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
 		b.AwaitCoordinators()

@@ -137,7 +137,7 @@ func TestFollowersHighWatermarkCompletesNoWrite(t *testing.T) {
 		commit := l.startCommit("a", 2).WantWaiting("no follower has it")
 		l.elect(offsets, partitionOfA, 1, 2, 0, 1, 2)
 		p := l.Topic(offsets).Partition(partitionOfA)
-		waittest.For(t, func() bool { return p.Log.DurableEnd() == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(p.Log.DurableEnd(), 1) })
 		brokertest.Must(t, p.Leadership().Follower.SetHighWatermark(1))
 		close(resume)
 		l.want("commit", commit, kerr.NotCoordinator)
@@ -309,18 +309,18 @@ func TestMarkersCountWhenReplicated(t *testing.T) {
 		l.elect("t", 0, 0, 1, 0)
 		l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
 		kafkatest.WantCode(t, "commit", p.End(true), nil)
-		waittest.For(t, func() bool { return l.log(offsets, partitionOfA).DurableEnd() == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(l.log(offsets, partitionOfA).DurableEnd(), 2) })
 		l.wantOffset("a", -1, nil)
 		l.replicate(offsets, partitionOfA)
 		l.awaitOffset("a", 5)
 
 		l.elect("t", 0, 0, 2, 0, 1) // until now it had too few replicas for the marker
-		waittest.For(t, func() bool { return l.log("t", 0).DurableEnd() == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(l.log("t", 0).DurableEnd(), 2) })
 		if state := l.txnState(); state != "PrepareCommit" {
 			t.Errorf("state %s while a marker is on the leader alone", state)
 		}
 		l.replicate("t", 0)
-		waittest.For(t, func() bool { return l.txnState() == "CompleteCommit" })
+		waittest.Until(t, func() error { return waittest.Equal(l.txnState(), "CompleteCommit") })
 	})
 }
 

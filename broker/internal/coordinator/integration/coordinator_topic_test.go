@@ -184,7 +184,7 @@ func TestOffsetsTopicDeleted(t *testing.T) {
 		again, parked := b.Dial(), kafkatest.JoinRequest("g", "")
 		parked.SetVersion(3)
 		again.Send(parked)
-		waittest.For(t, func() bool { return len(c.DescribeGroup("g", 0).Members) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(c.DescribeGroup("g", 0).Members), 2) })
 		// Clients are refused, but the controller of Apache Kafka deletes it.
 		brokertest.Must(t, brokertest.Part[*topics.Admin](b).Delete(t.Context(), b.Topic(replica.OffsetsTopic)))
 		if got := again.Receive(parked, again.CorrelationID).(*kmsg.JoinGroupResponse).ErrorCode; got != kerr.NotCoordinator.Code {

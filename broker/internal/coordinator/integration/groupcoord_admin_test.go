@@ -109,7 +109,7 @@ func TestDeleteGroups(t *testing.T) {
 		b.Stop()
 		b, c = brokertest.StartGroups(t, dir)
 		b.AwaitCoordinators()
-		waittest.For(t, func() bool { return c.DescribeGroup("live", 0).State == "Stable" })
+		waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("live", 0).State, "Stable") })
 		if got := c.DescribeGroup("simple", 0).State; got != "Dead" {
 			t.Errorf("after a restart the deleted group is %s", got)
 		}

@@ -38,9 +38,7 @@ func TestCompaction(t *testing.T) {
 		p := b.Groups().Shards()[0]
 		for range 5 {
 			before := p.Partition.Log.StartOffset()
-			if err := p.Compact(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, p.Compact(t.Context()))
 			if p.Partition.Log.StartOffset() <= before {
 				t.Errorf("log start stays at %d", before)
 			}
@@ -85,7 +83,7 @@ func TestCompactionAndFirstTransaction(t *testing.T) {
 		if got := p.End(true); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waittest.For(t, func() bool { return c.FetchOffset("g", "out").Offset == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "out").Offset, 2) })
 		b.Kill()
 		b, c = brokertest.StartGroups(t, dir)
 		b.AwaitCoordinators()

@@ -206,7 +206,7 @@ func TestConsumerGroupOnCluster(t *testing.T) {
 
 		leader.Kill()
 		c := follower.Dial()
-		waittest.For(t, func() bool { return describeConsumers(c).State == "Stable" })
+		waittest.Until(t, func() error { return waittest.Equal(describeConsumers(c).State, "Stable") })
 		wantUndisturbed(follower, one)
 	})
 }
@@ -222,7 +222,7 @@ func TestNextCoordinatorKnowsTheRackOfTheLostOne(t *testing.T) {
 
 		leader.Kill()
 		c := follower.Dial()
-		waittest.For(t, func() bool { return describeConsumers(c).State == "Stable" })
+		waittest.Until(t, func() error { return waittest.Equal(describeConsumers(c).State, "Stable") })
 		wantUndisturbed(follower, one)
 	})
 }
@@ -238,7 +238,7 @@ func TestConsumerGroupFollowsTopics(t *testing.T) {
 		one.commit(one.epoch, 1)
 		b.DeleteTopic("t")
 		one.await(2)
-		waittest.For(t, func() bool { return c.FetchOffset("g", "t").Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "t").Offset, -1) })
 	})
 }
 
@@ -300,7 +300,7 @@ func TestTransactionOutlivesItsKindOfGroup(t *testing.T) {
 			t.Errorf("offset is %d while the transaction is open", got)
 		}
 		kafkatest.WantCode(t, "end", p.End(true), nil)
-		waittest.For(t, func() bool { return c.FetchOffset("g", "t").Offset == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "t").Offset, 3) })
 	})
 }
 
@@ -339,7 +339,7 @@ func TestConsumerGroupExpires(t *testing.T) {
 		commitLongAgo(c, "t", "unused")
 		one := newConsumer(c, "one").await(4)
 		b.Groups().Expire()
-		waittest.For(t, func() bool { return c.FetchOffset("g", "unused").Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "unused").Offset, -1) })
 		if got := c.FetchOffset("g", "t").Offset; got != 1 {
 			t.Errorf("offset of the subscribed topic is %d", got)
 		}

@@ -64,7 +64,7 @@ func TestKilledShareConsumerIsReplaced(t *testing.T) {
 		c.want(c.fetch("killed", 0, true), "[0 0]")
 		c.Conn.Close()
 		c.Client = c.broker.Dial()
-		waittest.For(t, func() bool { return len(c.describe().Members) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(c.describe().Members), 0) })
 		c.join("next", 2)
 		c.want(c.fetch("next", 0, true), "[0 0]")
 	})
@@ -77,6 +77,6 @@ func TestKilledStreamsThreadLeaves(t *testing.T) {
 		killed := b.Dial()
 		settleThreads(newThread(killed, "killed"))
 		killed.Conn.Close()
-		waittest.For(t, func() bool { return len(describeStreams(c).Members) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(describeStreams(c).Members), 0) })
 	})
 }

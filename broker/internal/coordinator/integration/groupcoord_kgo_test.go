@@ -106,12 +106,12 @@ func groupOfClients(t testing.TB, opts ...kgo.Opt) {
 		send(c, 6)
 		return y.of(one) > 0 && y.of(two) > 0
 	})
-	waittest.For(t, func() bool { return y.values() == sent })
+	waittest.Until(t, func() error { return waittest.Equal(y.values(), sent) })
 	two.stop()
 	send(c, 60)
 	waittest.For(t, func() bool { return y.values() == sent && committed(c, "kgo", "work", 6) == int64(sent) })
 	one.stop()
-	waittest.For(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Empty" })
+	waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("kgo", 0).State, "Empty") })
 	b.Stop()
 
 	b = brokertest.Start(t, dir, settings...)
@@ -143,7 +143,7 @@ func TestStaticClient(t *testing.T) {
 		c.AutoCreate("work")
 		y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 		first := y.consume(t, b, kgo.InstanceID("i"))
-		waittest.For(t, func() bool { return c.DescribeGroup("kgo", 0).State == "Stable" })
+		waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("kgo", 0).State, "Stable") })
 		before := c.DescribeGroup("kgo", 0).Members[0]
 		first.stop()
 		if d := c.DescribeGroup("kgo", 0); d.State != "Stable" || len(d.Members) != 1 {

@@ -197,7 +197,7 @@ func migrate(t testing.TB, balancer kgo.GroupBalancer) {
 			c.Produce("work", p, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(sent), 1)))
 			sent++
 		}
-		waittest.For(t, func() bool { return committed(c, "kgo", "work", partitions) == int64(sent) })
+		waittest.Until(t, func() error { return waittest.Equal(committed(c, "kgo", "work", partitions), int64(sent)) })
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()

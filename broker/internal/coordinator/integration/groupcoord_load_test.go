@@ -107,15 +107,11 @@ func TestDamagedPartition(t *testing.T) {
 		b.Stop()
 		file := filepath.Join(dir, fmt.Sprintf("%s-%d", replica.OffsetsTopic, coordinator.PartitionForKey("a", 4)), "00000000000000000000.log")
 		raw, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		raw[len(raw)-3] ^= 1
-		if err := os.WriteFile(file, raw, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, os.WriteFile(file, raw, 0o600))
 		_, c = brokertest.StartGroups(t, dir)
-		waittest.For(t, func() bool { return c.FetchOffset("b", "t").Offset == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("b", "t").Offset, 2) })
 		if got := kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, kafkatest.OffsetFetchRequest("a", "t", 0)).ErrorCode; got != kerr.NotCoordinator.Code {
 			t.Errorf("fetch: error %d", got)
 		}
@@ -142,9 +138,7 @@ func TestTransactionalOffsets(t *testing.T) {
 			if err == nil {
 				_, err = l.AppendOwn(raw, h, 0)
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, err)
 		}
 		offset := func(producer, n int64) {
 			var w batch.Builder

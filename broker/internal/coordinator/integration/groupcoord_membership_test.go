@@ -109,11 +109,11 @@ func TestParkedRequests(t *testing.T) {
 		}
 		first.MemberID = one.Join(2, first).MemberID
 		two.Send(second)
-		waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 2) })
 		ghost.Send(lost)
-		waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 3) })
 		ghost.Conn.Close()
-		waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 2) })
 		one.Send(first) // both have waited for it
 		a, z := one.Receive(first, one.CorrelationID).(*kmsg.JoinGroupResponse), two.Receive(second, two.CorrelationID).(*kmsg.JoinGroupResponse)
 		if a.Generation != z.Generation || a.LeaderID != a.MemberID || z.LeaderID != a.MemberID || len(a.Members) != 2 || len(z.Members) != 0 {
@@ -137,7 +137,7 @@ func TestSessionTimeout(t *testing.T) {
 		r := kafkatest.JoinRequest("g", "")
 		r.SessionTimeoutMillis = 50
 		c.Join(3, r)
-		waittest.For(t, func() bool { return c.DescribeGroup("g", 0).State == "Empty" })
+		waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("g", 0).State, "Empty") })
 	})
 }
 
@@ -151,9 +151,9 @@ func TestRetriedJoins(t *testing.T) {
 			r := kafkatest.JoinRequest("g", "")
 			r.SetVersion(2)
 			c.Send(r)
-			waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 1 })
+			waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 1) })
 			c.Conn.Close()
-			waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 0 })
+			waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 0) })
 		}
 	})
 }
@@ -207,7 +207,7 @@ func TestHalfVanish(t *testing.T) {
 				kafkatest.Do[*kmsg.LeaveGroupResponse](clients[i], 0, kafkatest.LeaveRequest("g", joins[i].MemberID))
 				clients[i].Conn.Close()
 			}
-			waittest.For(t, func() bool { return len(admin.DescribeGroup("g", 0).Members) == 0 })
+			waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 0) })
 		}
 	})
 }

@@ -185,7 +185,7 @@ func TestTopicDeletionRemovesOffsets(t *testing.T) {
 		c.CommitOffset("g", "u", 6)
 		b.DeleteTopic("t")
 		c.AutoCreate("t")
-		waittest.For(t, func() bool { return c.FetchOffset("g", "t").Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "t").Offset, -1) })
 		if got := c.FetchOffset("g", "u").Offset; got != 6 {
 			t.Errorf("the other topic has %d", got)
 		}
@@ -268,9 +268,7 @@ func TestOffsetsCodec(t *testing.T) {
 			c.CommitOffset("g", "t", 42)
 			b.Kill()
 			text, err := os.ReadFile(filepath.Join(dir, replica.OffsetsTopic+"-0", "00000000000000000000.log"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			brokertest.Must(t, err)
 			h, err := batch.ReadHeader(text)
 			if err != nil || h.Codec() != tc.codec {
 				t.Errorf("codec %s: stored with %v: %v", tc.number, h.Codec(), err)
@@ -313,7 +311,7 @@ func TestOffsetsOfARecreatedTopic(t *testing.T) {
 		if got := fetch(old); got.ErrorCode != kerr.UnknownTopicID.Code || got.Offset != -1 {
 			t.Errorf("offset of the old topic: %+v", got)
 		}
-		waittest.For(t, func() bool { return fetch(b.Topic("t").ID).Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(fetch(b.Topic("t").ID).Offset, -1) })
 		if got := fetch(b.Topic("t").ID); got.ErrorCode != 0 {
 			t.Errorf("offset of the new topic: %+v", got)
 		}
@@ -334,7 +332,7 @@ func TestTopicMadeAgainElsewhere(t *testing.T) {
 			t.Fatalf("commit: error %d", got)
 		}
 		place(2)
-		waittest.For(t, func() bool { return c.FetchOffset("a", "t").Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("a", "t").Offset, -1) })
 	})
 }
 
@@ -352,6 +350,6 @@ func TestExpiry(t *testing.T) {
 		short.RetentionTimeMillis = 0
 		kafkatest.Do[*kmsg.OffsetCommitResponse](c, 3, short)
 		b.Groups().Expire()
-		waittest.For(t, func() bool { return c.DescribeGroup("short", 0).State == "Dead" })
+		waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("short", 0).State, "Dead") })
 	})
 }

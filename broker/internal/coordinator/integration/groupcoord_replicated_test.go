@@ -36,7 +36,7 @@ func TestFollowerAdoptsTheRewrite(t *testing.T) {
 		waittest.For(t, func() bool { return follower.Partition(replica.OffsetsTopic, 0).Log.StartOffset() == 10 })
 		leader.Kill()
 		client = follower.Dial()
-		waittest.For(t, func() bool { return client.FetchOffset("g", "t").Offset == 9 })
+		waittest.Until(t, func() error { return waittest.Equal(client.FetchOffset("g", "t").Offset, 9) })
 	})
 }
 
@@ -60,7 +60,7 @@ func TestDamagedCoordinatorLoadsAfterItsRepair(t *testing.T) {
 		c.CreateTopic(replica.OffsetsTopic, []int32{1, 2, 0})
 		c.CreateTopic("t", []int32{1})
 		client := c.Brokers[1].Dial()
-		waittest.For(t, func() bool { return client.CommitOffset("g", "t", 5) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(client.CommitOffset("g", "t", 5), 0) })
 
 		segment := filepath.Join(c.Dirs[2], replica.OffsetsTopic+"-0", "00000000000000000000.log")
 		f, err := os.OpenFile(segment, os.O_WRONLY, 0)
@@ -70,6 +70,6 @@ func TestDamagedCoordinatorLoadsAfterItsRepair(t *testing.T) {
 		c.Brokers[1].Kill()
 
 		client = c.Brokers[2].Dial()
-		waittest.For(t, func() bool { return client.FetchOffset("g", "t").Offset == 5 })
+		waittest.Until(t, func() error { return waittest.Equal(client.FetchOffset("g", "t").Offset, 5) })
 	})
 }

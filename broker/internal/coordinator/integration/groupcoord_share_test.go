@@ -77,7 +77,7 @@ func TestShareGroupFollowsItsTopic(t *testing.T) {
 		c.want(c.offsets(), "t-0 -1/-1, t-1 -1/-1, t-2 0/0")
 
 		c.broker.DeleteTopic("t")
-		waittest.For(t, func() bool { return len(c.heartbeat("m", 0, "t").Assignment.TopicPartitions) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(c.heartbeat("m", 0, "t").Assignment.TopicPartitions), 0) })
 		c.want(c.offsets(), "")
 		c.CreateTopic("t", 1)
 		if got := c.join("m", 1).Assignment.TopicPartitions[0].TopicID; got != c.key().TopicID {
@@ -97,7 +97,7 @@ func TestTopicReplacedWhileTheShareGroupIsNotLoaded(t *testing.T) {
 		c.CreateTopic("t", 1)
 		end := offsetsEnd(b)
 		b.SetLeader(replica.OffsetsTopic, 0, b.NodeID(), epoch+2)
-		waittest.For(t, func() bool { return offsetsEnd(b) == end+1 })
+		waittest.Until(t, func() error { return waittest.Equal(offsetsEnd(b), end+1) })
 		b.AwaitCoordinators()
 		c.want(c.offsets(), "")
 	})
@@ -172,7 +172,7 @@ func TestShareGroupDeletionRemovesTheStateFirst(t *testing.T) {
 		c.broker.Stop()
 
 		c = openShares(t, dir)
-		waittest.For(t, func() bool { return c.stateEpoch() == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(c.stateEpoch(), 0) })
 		c.want(c.deleteGroup(), "ok")
 		c.broker.Stop()
 		c = openShares(t, dir)
@@ -184,9 +184,7 @@ func TestShareInitializationIsRetried(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startShares(t)
 		leftover := []sharecoord.Initialization{{Key: c.key(), StateEpoch: 1000, StartOffset: 7}}
-		if err := c.state.Initialize(t.Context(), leftover)[0]; err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, c.state.Initialize(t.Context(), leftover)[0])
 		c.state.failing.Store(true)
 		c.heartbeat("m", 0, "t")
 		waittest.For(t, func() bool { return c.state.failed.Load() > 0 })
@@ -255,14 +253,14 @@ func TestShareGroupInACluster(t *testing.T) {
 		c := dial(1)
 		c.Coordinator(4, coordinator.GroupKey, "g")
 		dial(2).write(4)
-		waittest.For(t, func() bool { return c.alter("t", 1) == "ok" })
+		waittest.Until(t, func() error { return waittest.Equal(c.alter("t", 1), "ok") })
 		epoch := c.join("m", 1).MemberEpoch
 		c.want(c.offsets(), "t-0 1/3")
 		c.want(dial(0).offsets(), "NOT_COORDINATOR")
 
 		cluster.Brokers[1].Kill()
 		c = dial(0)
-		waittest.For(t, func() bool { return c.offsets() == "t-0 1/3" })
+		waittest.Until(t, func() error { return waittest.Equal(c.offsets(), "t-0 1/3") })
 		c.want(errorName(c.heartbeat("m", epoch).ErrorCode), "ok")
 	})
 }

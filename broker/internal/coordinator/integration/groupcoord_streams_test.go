@@ -113,7 +113,7 @@ func TestStreamsGroupOnFullDisk(t *testing.T) {
 		one.leave()
 		defer fillDisk(faults)()
 		kafkatest.Do[*kmsg.JoinGroupResponse](c, 9, kafkatest.JoinRequest("g", ""))
-		waittest.For(t, func() bool { return listGroups(c) == "g streams Empty" })
+		waittest.Until(t, func() error { return waittest.Equal(listGroups(c), "g streams Empty") })
 		wantOffsetOfG(c, 7)
 	})
 }
@@ -129,7 +129,7 @@ func TestTransactionOfAStreamsGroupSurvivesALoad(t *testing.T) {
 		reload(b)
 		wantOffsetOfG(c, -1)
 		kafkatest.WantCode(t, "end", p.End(true), nil)
-		waittest.For(t, func() bool { return c.FetchOffset("g", "t").Offset == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "t").Offset, 3) })
 	})
 }
 
@@ -148,7 +148,7 @@ func TestStreamsGroupIsDeletedOrExpires(t *testing.T) {
 		settleThreads(two)
 		reload(b) // what the group reads must be known before any heartbeat
 		b.Groups().Expire()
-		waittest.For(t, func() bool { return c.FetchOffset("g", "unused").Offset == -1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "unused").Offset, -1) })
 		wantOffsetOfG(c, 1)
 		two.leave()
 		waittest.For(t, func() bool { b.Groups().Expire(); return listGroups(c) == "" })

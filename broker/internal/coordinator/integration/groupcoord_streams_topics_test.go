@@ -27,9 +27,9 @@ func TestInternalTopicsAreCreatedWithTheRightsOfTheMember(t *testing.T) {
 		kafkatest.Do[*kmsg.CreateTopicsResponse](admin, 7, kafkatest.CreateTopicsRequest(offsets, kafkatest.NewTopic("t", 4, 1)))
 
 		one := newThread(other.DialAs("alice"), "one", "first", "second")
-		waittest.For(t, func() bool { return one.heartbeat() == kerr.GroupAuthorizationFailed.Code })
+		waittest.Until(t, func() error { return waittest.Equal(one.heartbeat(), kerr.GroupAuthorizationFailed.Code) })
 		allowAlice(admin, kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "g")
-		waittest.For(t, func() bool { return one.heartbeat() == kerr.TopicAuthorizationFailed.Code })
+		waittest.Until(t, func() error { return waittest.Equal(one.heartbeat(), kerr.TopicAuthorizationFailed.Code) })
 		allowAlice(admin, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "*")
 		one.awaitStatus("; Unauthorized to CREATE on topics first,second.")
 		allowAlice(admin, kmsg.ACLOperationCreate, kmsg.ACLResourceTypeTopic, "first")

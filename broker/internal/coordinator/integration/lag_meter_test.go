@@ -84,7 +84,7 @@ func TestMeasure(t *testing.T) {
 		txn.Write(12, "a", 0, "v")
 		expect("open transaction", 6, 0, 0)
 		txn.End(true)
-		waittest.For(t, func() bool { return local.Log.LastStable() == 8 })
+		waittest.Until(t, func() error { return waittest.Equal(local.Log.LastStable(), 8) })
 		expect("only a marker is left", 7, 0, 0)
 		c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", now.UnixMilli()-1000)))
 		expect("record after a marker", 7, 1, time.Second)

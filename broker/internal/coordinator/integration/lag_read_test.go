@@ -23,7 +23,7 @@ func TestReadGoesOnWhereItRanOutOfPatience(t *testing.T) {
 		p := c.InitTxn("p", true)
 		kafkatest.WantCode(t, "write", p.Write(12, "a", 0, "v"), nil)
 		kafkatest.WantCode(t, "commit", p.End(true), nil)
-		waittest.For(t, func() bool { return b.LastStable("a", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("a", 0), 2) })
 
 		meter := lag.NewMeter(nil, time.Now)
 		read := func(offset int64, patience time.Duration) lag.Reading {

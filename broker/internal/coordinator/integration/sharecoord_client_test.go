@@ -58,7 +58,7 @@ func TestLocalCalls(t *testing.T) {
 			t.Error("the topic exists before its first use")
 		}
 		exercise(t, n, n.newKeys("t", 1)[0])
-		waittest.For(t, func() bool { return n.coordinator().Stored() == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(n.coordinator().Stored(), 0) })
 	})
 }
 

@@ -85,7 +85,7 @@ func TestStateOfDeletedTopicsIsRemoved(t *testing.T) {
 		n.newKeys("second", 3)
 		wantError(t, "write", await(t, n.accept(kept, 0)), nil)
 		n.DeleteTopic("first")
-		waittest.For(t, func() bool { return n.coordinator().Stored() == 4 })
+		waittest.Until(t, func() error { return waittest.Equal(n.coordinator().Stored(), 4) })
 
 		makeRoom := faults.Add(faultfs.Rule{Kind: faultfs.Write, Path: replica.ShareStateTopic, Err: syscall.ENOSPC})
 		n.DeleteTopic("second") // its tombstones fail, so the next load has to notice
@@ -95,7 +95,7 @@ func TestStateOfDeletedTopicsIsRemoved(t *testing.T) {
 
 		n = start(t, dir)
 		n.wantAccepted(kept, 0)
-		waittest.For(t, func() bool { return n.coordinator().Stored() == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(n.coordinator().Stored(), 1) })
 	})
 }
 

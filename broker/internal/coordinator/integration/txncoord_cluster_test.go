@@ -82,7 +82,7 @@ func TestTransactionCoordinatorMoves(t *testing.T) {
 		if got := p.End(true); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 		if got := coordinatorEpoch(b, "out", 0, p.Producer.ID); got != 5 {
 			t.Errorf("the marker has coordinator epoch %d", got)
 		}
@@ -117,12 +117,12 @@ func TestMarkersElsewhere(t *testing.T) {
 		if got := p.End(true); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waittest.For(t, func() bool { return here.LastStable("own", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(here.LastStable("own", 0), 2) })
 		if got := there.LastStable("out", 0); got != 0 {
 			t.Errorf("last stable offset is %d before the broker is known", got)
 		}
 		here.AddPeer(there, here.NodeID())
-		waittest.For(t, func() bool { return there.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(there.LastStable("out", 0), 2) })
 		// The next transaction begins when this one is complete.
 		if got := p.AddPartitions("own", 0); got != 0 {
 			t.Errorf("add: error %d", got)
@@ -159,9 +159,7 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 		}
 		waittest.For(t, waiting)
 		stored, err := b.Controller().LoadTopics(t.Context(), "out")
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		b.Apply(replica.UpdateOf(&stored[0]))
 		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 && !waiting() })
 	})
@@ -208,7 +206,7 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 			all += committed[i]
 		}
 		log := b.Topic("out").Partition(0).Log
-		waittest.For(t, func() bool { return log.LastStable() == log.EndOffset() })
+		waittest.Until(t, func() error { return waittest.Equal(log.LastStable(), log.EndOffset()) })
 		seen := 0
 		r := kafkatest.FetchRequest("out", 0, 0, 0)
 		r.IsolationLevel = 1
@@ -246,9 +244,7 @@ func committedIn(t testing.TB, p kmsg.FetchResponseTopicPartition, from int64) (
 	next = from
 	for set := p.RecordBatches; len(set) >= batch.HeaderSize; {
 		h, err := batch.ReadHeader(set)
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		if h.Size() > len(set) {
 			break
 		}

@@ -47,8 +47,8 @@ func TestTransactionByHand(t *testing.T) {
 			if got := p.End(true); got != 0 {
 				t.Fatalf("end: error %d", got)
 			}
-			waittest.For(t, func() bool { return b.LastStable("out", 0) == 3*(round+1) })
-			waittest.For(t, func() bool { return c.FetchOffset("g", "out").Offset == round+1 })
+			waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 3*(round+1)) })
+			waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "out").Offset, round+1) })
 		}
 	})
 }
@@ -77,8 +77,8 @@ func TestTransactionByHandV2(t *testing.T) {
 			}
 			t.Log(time.Since(begin))
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 12 })
-		waittest.For(t, func() bool { return c.FetchOffset("g", "out").Offset == 4 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 12) })
+		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "out").Offset, 4) })
 	})
 }
 

@@ -73,9 +73,7 @@ func (l *ledgerEntry) value(p int32) string { return fmt.Sprintf("%s/%d/%d", l.i
 func (w *crashWorld) start(fs vfs.FS) (*brokertest.Broker, *kafkatest.Client) {
 	w.t.Helper()
 	b := brokertest.New(w.t, broker.Config{FS: fs}, w.dir, kafkatest.QuickGroups("transaction.state.log.num.partitions", "3", "num.partitions", fmt.Sprint(crashPartitions))...)
-	if err := b.Start(w.t.Context()); err != nil {
-		w.t.Fatal(err)
-	}
+	brokertest.Must(w.t, b.Start(w.t.Context()))
 	w.t.Cleanup(b.Kill)
 	c := b.Dial()
 	c.FindTxnCoordinator("t")
@@ -192,7 +190,7 @@ func (w *crashWorld) check() {
 	var seen [crashPartitions][]string
 	for p := range int32(crashPartitions) {
 		log := b.Topic("out").Partition(p).Log
-		waittest.For(w.t, func() bool { return log.LastStable() == log.EndOffset() })
+		waittest.Until(w.t, func() error { return waittest.Equal(log.LastStable(), log.EndOffset()) })
 		seen[p] = c.CommittedValues("out", p)
 	}
 	offsets := map[string]int64{}
@@ -203,7 +201,7 @@ func (w *crashWorld) check() {
 		}
 	}
 	for id, n := range offsets {
-		waittest.For(w.t, func() bool { return c.FetchOffset(id, "out").Offset == n })
+		waittest.Until(w.t, func() error { return waittest.Equal(c.FetchOffset(id, "out").Offset, n) })
 	}
 	w.checkOrder(&seen)
 	// The disk that the broker used meanwhile is the next one's.

@@ -120,7 +120,7 @@ func TestKgoTransactionsThroughFailover(t *testing.T) {
 		}
 		leader := c.Leader("out", 0)
 		stored := leader.Partition("out", 0).Log
-		waittest.For(t, func() bool { return stored.LastStable() == stored.EndOffset() })
+		waittest.Until(t, func() error { return waittest.Equal(stored.LastStable(), stored.EndOffset()) })
 		if got := leader.Dial().CommittedValues("out", 0); len(got) != 2*transactions {
 			t.Errorf("values %q", got)
 		}

@@ -34,7 +34,7 @@ func TestTransactionTimeout(t *testing.T) {
 		if got := p.Write(9, "out", 0, "a"); got != 0 {
 			t.Fatalf("write: error %d", got)
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 		p.Producer.Sequence++
 		if got := p.Write(9, "out", 0, "b"); got != kerr.InvalidProducerEpoch.Code {
 			t.Errorf("write after the timeout: error %d", got)
@@ -92,7 +92,7 @@ func TestTransactionsComeBack(t *testing.T) {
 				log := b.Topic("out").Partition(0).Log
 				return log.LastStable() >= 3 && log.LastStable() == log.EndOffset()
 			})
-			waittest.For(t, func() bool { return c.FetchOffset("g", "out").Offset == 5 })
+			waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "out").Offset, 5) })
 			if got := fmt.Sprint(c.CommittedValues("out", 0)); got != "[a b]" {
 				t.Errorf("a reader gets %v", got)
 			}
@@ -139,7 +139,7 @@ func TestEnlistingOutlivesConnection(t *testing.T) {
 		if got := p.End(true); got != 0 {
 			t.Errorf("end: error %d", got)
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 		if got := fmt.Sprint(c.CommittedValues("out", 0)); got != "[b]" {
 			t.Errorf("a reader gets %v", got)
 		}
@@ -181,7 +181,7 @@ func TestTransactionOnFullDisk(t *testing.T) {
 		if got := p.End(true); got != 0 || p.Producer.Epoch != epoch+1 {
 			t.Fatalf("end with room again: error %d, epoch %d after %d", got, p.Producer.Epoch, epoch)
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 	})
 }
 
@@ -206,7 +206,7 @@ func TestMarkerOnFullDisk(t *testing.T) {
 			t.Errorf("next transaction: error %d", got)
 		}
 		room()
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 	})
 }
 
@@ -226,7 +226,7 @@ func TestDeletedTopicInTransaction(t *testing.T) {
 		if got := p.End(true); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 		if got := kafkatest.Retry(t, func() int16 { return p.Write(12, "out", 0, "b") }); got != 0 {
 			t.Errorf("next transaction: error %d", got)
 		}

@@ -48,9 +48,7 @@ func runEtl(t testing.TB, versions *kversion.Versions, level int16) {
 	for i := range inputs {
 		records = append(records, kgo.StringRecord(fmt.Sprint(i)))
 	}
-	if err := fill.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
+	brokertest.Must(t, fill.ProduceSync(ctx, records...).FirstErr())
 	etl(ctx, t, opts, inputs, perTxn)
 	seen := readCommitted(ctx, t, opts, inputs)
 	for i := range inputs {
@@ -68,23 +66,17 @@ func etl(ctx context.Context, t testing.TB, opts []kgo.Opt, inputs, perTxn int) 
 	t.Helper()
 	s, err := kgo.NewGroupTransactSession(append(opts, kgo.TransactionalID("etl"), kgo.ConsumerGroup("etl"), kgo.ConsumeTopics("in"),
 		kgo.DefaultProduceTopic("out"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	brokertest.Must(t, err)
 	defer s.Close()
 	for done, n := 0, 0; done < inputs; n++ {
 		fetches := s.PollRecords(ctx, perTxn)
 		if ctx.Err() != nil {
 			t.Fatalf("only %d records were copied in time", done)
 		}
-		if err := s.Begin(); err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, s.Begin())
 		fetches.EachRecord(func(r *kgo.Record) { s.Produce(ctx, kgo.StringRecord(string(r.Value)), nil) })
 		committed, err := s.End(ctx, kgo.TransactionEndTry(n%3 != 1))
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.Must(t, err)
 		if committed {
 			done += fetches.NumRecords()
 		}

@@ -20,21 +20,13 @@ func inTransaction(b *brokertest.Broker, topic string, id int64, sequence int32,
 	w.Reset(batch.Options{LeaderEpoch: -1, Producer: &batch.Producer{ID: id, Sequence: sequence}, Transactional: true})
 	w.Append(kafkatest.NowMillis(), nil, []byte(value))
 	raw, err := w.Finish(nil)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	brokertest.Must(b.T, err)
 	h, err := batch.ReadHeader(raw)
-	if err != nil {
-		b.T.Fatal(err)
-	}
+	brokertest.Must(b.T, err)
 	p := b.Topic(topic).Partition(0)
 	appended, err := p.Log.Append(raw, h, p.LeaderEpoch())
-	if err != nil {
-		b.T.Fatal(err)
-	}
-	if err := p.Log.Flush(); err != nil {
-		b.T.Fatal(err)
-	}
+	brokertest.Must(b.T, err)
+	brokertest.Must(b.T, p.Log.Flush())
 	return appended.BaseOffset
 }
 

@@ -96,12 +96,12 @@ func TestVerifiedElsewhere(t *testing.T) {
 			if got := p.End(round != 1); got != 0 {
 				t.Fatalf("end: error %d", got)
 			}
-			waittest.For(t, func() bool { return there.LastStable("out", 0) == 4*(round+1) })
+			waittest.Until(t, func() error { return waittest.Equal(there.LastStable("out", 0), 4*(round+1)) })
 			want := round + 1
 			if round == 1 {
 				want = 1 // aborted
 			}
-			waittest.For(t, func() bool { return q.FetchOffset("g", "out").Offset == want })
+			waittest.Until(t, func() error { return waittest.Equal(q.FetchOffset("g", "out").Offset, want) })
 		}
 		if got := q.Write(9, "out", 0, "late"); got != kerr.InvalidTxnState.Code && got != kerr.NotEnoughReplicas.Code {
 			t.Errorf("write after the end: error %d", got)
@@ -114,7 +114,7 @@ func TestVerifiedElsewhere(t *testing.T) {
 func noVerifications(t testing.TB, b *brokertest.Broker, topic string) {
 	t.Helper()
 	v := &b.Topic(topic).Partition(0).Verifications
-	waittest.For(t, func() bool { return v.Len() == 0 })
+	waittest.Until(t, func() error { return waittest.Equal(v.Len(), 0) })
 }
 
 // TestAddedElsewhere: for a client of transaction version 2 the partition is put into the transaction at its
@@ -136,8 +136,8 @@ func TestAddedElsewhere(t *testing.T) {
 			if got := p.End(true); got != 0 {
 				t.Fatalf("end: error %d", got)
 			}
-			waittest.For(t, func() bool { return there.LastStable("out", 0) == 2*(round+1) })
-			waittest.For(t, func() bool { return other.FetchOffset("g", "out").Offset == round })
+			waittest.Until(t, func() error { return waittest.Equal(there.LastStable("out", 0), 2*(round+1)) })
+			waittest.Until(t, func() error { return waittest.Equal(other.FetchOffset("g", "out").Offset, round) })
 		}
 	})
 }

@@ -90,14 +90,14 @@ func TestPreparedTransaction(t *testing.T) {
 			if got := last.End(commit); got != 0 || last.Producer.Epoch != epoch+1 {
 				t.Fatalf("end: error %d, %+v", got, last.Producer)
 			}
-			waittest.For(t, func() bool { return b.LastStable("out", 0) == 2 })
+			waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 2) })
 			if got := last.Write(12, "out", 0, "b"); got != 0 {
 				t.Errorf("write in the next transaction: error %d", got)
 			}
 			if got := last.End(true); got != 0 {
 				t.Errorf("end of the next transaction: error %d", got)
 			}
-			waittest.For(t, func() bool { return b.LastStable("out", 0) == 4 })
+			waittest.Until(t, func() error { return waittest.Equal(b.LastStable("out", 0), 4) })
 			checkOutcome(t, c, commit)
 			b.Kill()
 		}

@@ -53,7 +53,7 @@ func (s *side) userKey(user, key string) string {
 
 func (s *side) awaitUserKey(user, key, value string) {
 	s.T.Helper()
-	waittest.For(s.T, func() bool { return s.userKey(user, key) == value })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.userKey(user, key), value) })
 }
 
 // stopResult repeats a promotion until it has gone ahead or is refused.
@@ -162,7 +162,7 @@ func TestACleanUpAtTheSourceStopsNoMovedApplication(t *testing.T) {
 		for _, text := range []string{"these rights stay", "users do not follow", "quotas do not follow", "DENY rules of the source"} {
 			mirror.awaitWarning(text)
 		}
-		waittest.For(t, func() bool { return mirror.acls() == rights })
+		waittest.Until(t, func() error { return waittest.Equal(mirror.acls(), rights) })
 		mirror.awaitUserKey("app", sha256Key, credential)
 		mirror.awaitUserKey("app", byteRate, "5000")
 		user.write("t", "d")

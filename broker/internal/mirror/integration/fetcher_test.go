@@ -51,7 +51,7 @@ func awaitEnd(t testing.TB, b *brokertest.Broker, end int64) *log.Log {
 
 func awaitPromotion(t testing.TB, b *brokertest.Broker) {
 	t.Helper()
-	waittest.For(t, func() bool { return b.Topic("t").Config().Mirror == "" })
+	waittest.Until(t, func() error { return waittest.Equal(b.Topic("t").Config().Mirror, "") })
 }
 
 func wantCodes(t testing.TB, want int16, codes ...int16) {
@@ -106,7 +106,7 @@ func TestReadOnlyUntilFailover(t *testing.T) {
 		askUntilAnswered[mirrorapi.Result](t, b, mirrorapi.Failover, mirrorapi.StopRequest{})
 		waittest.For(t, func() bool { return len(engine.Stats()) > 0 })
 		wantCodes(t, 0, ours.Write(9, "t", 0, "local"), ours.End(true))
-		waittest.For(t, func() bool { return l.LastStable() == 5 })
+		waittest.Until(t, func() error { return waittest.Equal(l.LastStable(), 5) })
 		if got := ours.CommittedValues("t", 0); len(got) != 1 || !strings.Contains(got[0], "local") {
 			t.Fatalf("read %q", got)
 		}

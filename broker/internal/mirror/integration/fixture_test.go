@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -103,19 +104,15 @@ func (s *side) refuses(question string, in any, text string) {
 
 func (s *side) await(ok func(mirrorapi.Link) bool) (l mirrorapi.Link) {
 	s.T.Helper()
-	var err error
-	defer func() {
-		if s.T.Failed() {
-			s.T.Logf("last status: %+v, %v", l, err)
+	waittest.Until(s.T, func() error {
+		report, err := ask[mirrorapi.Report](s, mirrorapi.Status, mirrorapi.StatusRequest{Partitions: true})
+		if err != nil {
+			return err
 		}
-	}()
-	waittest.For(s.T, func() bool {
-		var report mirrorapi.Report
-		if report, err = ask[mirrorapi.Report](s, mirrorapi.Status, mirrorapi.StatusRequest{Partitions: true}); err != nil {
-			return false
+		if l = report.Links[0]; !ok(l) {
+			return fmt.Errorf("the status is %+v", l)
 		}
-		l = report.Links[0]
-		return ok(l)
+		return nil
 	})
 	return l
 }
@@ -177,7 +174,7 @@ func (s *side) tryWrite(topic, value string) int16 {
 func (s *side) write(topic string, values ...string) {
 	s.T.Helper()
 	for _, value := range values {
-		waittest.For(s.T, func() bool { return s.tryWrite(topic, value) == 0 })
+		waittest.Until(s.T, func() error { return waittest.Equal(s.tryWrite(topic, value), 0) })
 	}
 }
 
@@ -200,7 +197,7 @@ func (s *side) commit(group string, offset int64) {
 
 func (s *side) awaitOffset(group string, offset int64) {
 	s.T.Helper()
-	waittest.For(s.T, func() bool { return s.FetchOffset(group, "t").Offset == offset })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.FetchOffset(group, "t").Offset, offset) })
 }
 
 func (s *side) wantClosed(topic string) {

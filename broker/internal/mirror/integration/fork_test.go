@@ -34,7 +34,7 @@ func (s *side) writeFirstBatch(value string) int64 {
 
 func (s *side) awaitEnd(topic string, end int64) {
 	s.T.Helper()
-	waittest.For(s.T, func() bool { return s.Fetch(topic, 0, 0, 0).HighWatermark == end })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.Fetch(topic, 0, 0, 0).HighWatermark, end) })
 }
 
 func (s *side) failOver() mirrorapi.Partition {

@@ -72,7 +72,7 @@ func (s *side) awaitShare(group, want string) {
 
 func (s *queueSide) awaitGroupKey(group, key, want string) {
 	s.T.Helper()
-	waittest.For(s.T, func() bool { return s.stores.GroupSettings.Keys(group)[key] == want })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.stores.GroupSettings.Keys(group)[key], want) })
 }
 
 func (s *side) awaitDelivered(floor int64) {

@@ -124,7 +124,7 @@ func TestACLsAreCopiedAndOnlyThoseRemoved(t *testing.T) {
 		}
 		mirror.promoteUntil("", "t2")
 		source.revokeAll()
-		waittest.For(t, func() bool { return mirror.acls() == "g READ, t2 WRITE" })
+		waittest.Until(t, func() error { return waittest.Equal(mirror.acls(), "g READ, t2 WRITE") })
 	})
 }
 

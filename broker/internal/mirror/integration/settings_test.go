@@ -104,7 +104,7 @@ func withStore(t testing.TB) []string {
 
 func (s *side) awaitLocalStart(offset int64) {
 	s.T.Helper()
-	waittest.For(s.T, func() bool { return s.broker.Topic("t").Partition(0).Log.Tier().LocalStart() == offset })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.broker.Topic("t").Partition(0).Log.Tier().LocalStart(), offset) })
 }
 
 func TestAMirrorIsTiered(t *testing.T) {
@@ -132,7 +132,7 @@ func TestAMirrorIsTiered(t *testing.T) {
 		mirror = startIn(t, mirror.broker.DataDir(), store...)
 		mirror.awaitLocalStart(7)
 		kafkatest.Do[*kmsg.DeleteRecordsResponse](source.Client, 2, kafkatest.DeleteRecordsRequest("t", 0, 4))
-		waittest.For(t, func() bool { return mirror.broker.Topic("t").Partition(0).Log.StartOffset() == 4 })
+		waittest.Until(t, func() error { return waittest.Equal(mirror.broker.Topic("t").Partition(0).Log.StartOffset(), 4) })
 		mirror.promoteUntil("")
 		mirror.write("t", "d")
 		for offset := int64(4); offset < 8; offset++ {

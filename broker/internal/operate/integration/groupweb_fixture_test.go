@@ -95,12 +95,7 @@ func (f groupPages) want(got, want string) {
 // await waits for a text, since a busy machine may leave batch headers to the next request.
 func (f groupPages) await(get func() string, want string) {
 	f.T.Helper()
-	var got string
-	defer func() { f.want(got, want) }() // also after a timeout, to show the difference
-	waittest.For(f.T, func() bool {
-		got = get()
-		return got == want
-	})
+	waittest.Until(f.T, func() error { return waittest.Equal(get(), want) })
 }
 
 func number(n *int64) string {

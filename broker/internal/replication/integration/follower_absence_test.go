@@ -190,7 +190,7 @@ func (s *absences) clean() {
 func (s *absences) awaitReplicas() {
 	end := s.leader().EndOffset()
 	for _, b := range s.cluster.Running() {
-		waittest.For(s.t, func() bool { return b.Partition("a", 0).Log.HighWatermark() == end })
+		waittest.Until(s.t, func() error { return waittest.Equal(b.Partition("a", 0).Log.HighWatermark(), end) })
 	}
 }
 

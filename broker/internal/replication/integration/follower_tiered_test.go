@@ -131,7 +131,7 @@ func TestADamagedTieredReplicaIsRebuiltFromTheLocalStart(t *testing.T) {
 		c.write("first", 12)
 		c.awaitOffloaded(1, 2)
 		brokertest.Must(t, os.Remove(filepath.Join(c.dir(2), "00000000000000000008.log")))
-		waittest.For(t, func() bool { return c.scrubbed(2).Repairs == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(2).Repairs, 1) })
 		c.wantServedBy(2, 0)
 	})
 }

@@ -169,7 +169,7 @@ func TestProposedMemberHoldsTheHighWatermark(t *testing.T) {
 		l.results <- &kmsg.AlterPartitionResponseTopicPartition{LeaderEpoch: 4, PartitionEpoch: 1, ISR: []int32{0, 1}}
 		l.fetch(1, 1)
 		l.waitForCommit(a)
-		waittest.For(t, func() bool { return len(l.Leadership().ISR) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(l.Leadership().ISR), 2) })
 	})
 }
 
@@ -241,7 +241,7 @@ func TestTopicWithoutIDNeedsNoRequest(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		l := startLeader(t, [16]byte{}, 0)
 		l.fetch(2, 0)
-		waittest.For(t, func() bool { return len(l.Leadership().ISR) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(len(l.Leadership().ISR), 2) })
 		l.wantStored(1, 0, 2)
 	})
 }

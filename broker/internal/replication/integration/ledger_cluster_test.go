@@ -229,7 +229,7 @@ func TestMetadataFromBeforeAnElection(t *testing.T) {
 			t.Fatalf("the stray has %q: %v", got, err)
 		}
 		brokertest.Must(t, os.RemoveAll(stray))
-		waittest.For(t, func() bool { return healthReport(c.Brokers[1]) == "" })
+		waittest.Until(t, func() error { return waittest.Equal(healthReport(c.Brokers[1]), "") })
 	})
 }
 
@@ -309,7 +309,7 @@ func TestConfigurationNodeThatGoesBack(t *testing.T) {
 		wantHealthy(t, b) // lower versions with the same keys have lost nothing
 
 		b.Change(meta.DeleteOp(meta.TopicConfigPath("t"), meta.AnyVersion), brokertest.ConfigNotification("topics/t"))
-		waittest.For(t, func() bool { return len(b.Topic("t").Overrides()) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(b.Topic("t").Overrides()), 0) })
 		wantProblem(t, b, "retention_held", "gregor topic alter t -c retention.ms=8000000000")
 	})
 }

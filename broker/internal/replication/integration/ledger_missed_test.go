@@ -279,7 +279,7 @@ func TestOthersActOnAnOldRetention(t *testing.T) {
 	}
 	set := func(c restoredCluster, key, value string) { c.Brokers[0].Dial().SetTopicConfig("t", key, value) }
 	awaitStart := func(c restoredCluster, start int64) {
-		waittest.For(c.T, func() bool { return c.Leader("t", 0).Partition("t", 0).Log.StartOffset() == start })
+		waittest.Until(c.T, func() error { return waittest.Equal(c.Leader("t", 0).Partition("t", 0).Log.StartOffset(), start) })
 	}
 	for name, act := range map[string]func(restoredCluster){
 		"they delete":            func(restoredCluster) {},

@@ -62,7 +62,7 @@ func TestMetadataFromBeforeARaisedRetention(t *testing.T) {
 			wantHealthy(t, b)
 			wantValues(t, b, "t", "old")
 			set(b, "1000")
-			waittest.For(t, func() bool { return b.Partition("t", 0).Log.StartOffset() == 1 })
+			waittest.Until(t, func() error { return waittest.Equal(b.Partition("t", 0).Log.StartOffset(), 1) })
 		})
 	}
 }

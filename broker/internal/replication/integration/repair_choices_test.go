@@ -183,7 +183,7 @@ func TestForceAcceptsAGapInATransactionAndIsAudited(t *testing.T) {
 		if codes != [3]int16{} {
 			t.Fatalf("the transaction gives %v", codes)
 		}
-		waittest.For(t, func() bool { return b.LastStable("t", 0) == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("t", 0), 2) })
 		produceValue(t, b, "t", 0, "last")
 		b.Stop()
 		brokertest.RemoveSegment(t, filepath.Join(dir, "t-0"), 1)
@@ -196,7 +196,7 @@ func TestForceAcceptsAGapInATransactionAndIsAudited(t *testing.T) {
 			t.Fatalf("%+v does not hold the transaction back", item)
 		}
 		choose(t, b, "missing_offsets", "force")
-		waittest.For(t, func() bool { return b.LastStable("t", 0) == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(b.LastStable("t", 0), 3) })
 		line := regexp.MustCompile(`msg=repair .*User:ANONYMOUS.* change=force kind=missing_offsets id=` + item.ID + ` topic=t`)
 		if !line.MatchString(logged.String()) {
 			t.Errorf("the choice is not in the audit log:\n%s", logged)

@@ -20,7 +20,7 @@ import (
 // startWithLastInSync has a segment for each record, and leaves broker 2 alone in the ISR.
 func startWithLastInSync(t testing.TB) repairCluster {
 	c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100")
-	waittest.For(t, func() bool { return c.Brokers[1].Partition(topic, 0).Log.HighWatermark() == 2 })
+	waittest.Until(t, func() error { return waittest.Equal(c.Brokers[1].Partition(topic, 0).Log.HighWatermark(), 2) })
 	c.Brokers[1].Stop()
 	c.WaitForISR(topic, 0, 2)
 	return c

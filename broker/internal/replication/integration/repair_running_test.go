@@ -21,7 +21,7 @@ func TestDamagedLeaderIsRepaired(t *testing.T) {
 			c.flip(leader, "second")
 			losses()["wiped"](c, 2)
 			c.Start(2)
-			waittest.For(t, func() bool { return c.scrubbed(leader).Repairs == 1 })
+			waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(leader).Repairs, 1) })
 			c.wantRepaired("first", "second")
 			c.produce("third")
 			c.wantRepaired("first", "second", "third")
@@ -36,7 +36,7 @@ func TestDamagedFollowerIsRepaired(t *testing.T) {
 		if c.Brokers[2].Partition(topic, 0).Log.Verify(0, 1) == nil {
 			t.Fatal("the batch is not damaged")
 		}
-		waittest.For(t, func() bool { return c.scrubbed(2).Repairs == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(2).Repairs, 1) })
 		c.wantRepaired("first", "second")
 	})
 }

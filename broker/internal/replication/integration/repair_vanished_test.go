@@ -43,7 +43,7 @@ func TestReplicaWhoseOlderSegmentIsRemovedIsRebuilt(t *testing.T) {
 		large := strings.Repeat("x", 1048400)
 		c.produce(large)
 		c.removeAndAwaitCopy(1, c.segment(1))
-		waittest.For(t, func() bool { return c.scrubbed(1).Repairs == 1 })
+		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(1).Repairs, 1) })
 		c.wantRepaired("first", "second", large)
 	})
 }
@@ -83,7 +83,7 @@ func TestTopicWhoseOnlyReplicaHasVanishedCanBeDeleted(t *testing.T) {
 		brokertest.Must(t, os.RemoveAll(c.dir(1)))
 		waittest.For(t, func() bool { return c.State(topic, 0).Leader < 0 })
 		c.Controller().DeleteTopic(topic)
-		waittest.For(t, func() bool { return len(brokertest.Part[*logdir.Set](c.Brokers[1]).Partitions()) == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(len(brokertest.Part[*logdir.Set](c.Brokers[1]).Partitions()), 0) })
 		waittest.For(t, func() bool { return !c.Controller().Exists(meta.TopicPath(topic)) })
 		c.CreateTopic(topic, c.replicas)
 		c.produce("new")

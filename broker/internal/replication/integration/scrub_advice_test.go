@@ -153,7 +153,7 @@ func TestAdviceForALostAbortMarkerServesNoAbortedRecord(t *testing.T) {
 		if txn.Write(12, "t", 0, "aborted") != 0 || txn.End(false) != 0 {
 			t.Fatal("the transaction has failed")
 		}
-		waittest.For(t, func() bool { return b.Partition("t", 0).Log.LastStable() == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(b.Partition("t", 0).Log.LastStable(), 2) })
 		produceLarge(t, b, 6)
 
 		b = damageAndCutOut(t, b, dir, 1)

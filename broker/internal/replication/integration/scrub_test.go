@@ -32,7 +32,7 @@ func (c repairCluster) scrubbed(id int32) scrub.Stats { return scrubStats(c.Brok
 func (c repairCluster) awaitCommitted() {
 	for _, id := range c.replicas {
 		l := c.Brokers[id].Partition(topic, 0).Log
-		waittest.For(c.T, func() bool { return l.HighWatermark() == l.EndOffset() })
+		waittest.Until(c.T, func() error { return waittest.Equal(l.HighWatermark(), l.EndOffset()) })
 	}
 }
 
@@ -111,7 +111,7 @@ func TestSameDamageInAllReplicasIsReportedAndKept(t *testing.T) {
 
 		// One restored copy is enough for all.
 		brokertest.Must(t, os.WriteFile(c.segment(2), intact, 0o644))
-		waittest.For(t, func() bool { return c.scrubbed(1).Damaged+c.scrubbed(2).Damaged == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(1).Damaged+c.scrubbed(2).Damaged, 0) })
 		c.wantRepaired("first", "second")
 	})
 }
@@ -185,7 +185,7 @@ func TestSingleBrokerReportsDamageUntilItIsGone(t *testing.T) {
 		b = startSingle(t, dir, logs, "gregor.scrub.bytes.per.second", "0")
 		waittest.For(t, func() bool { return !slices.ContainsFunc(want, lacks) })
 		b.Dial().Send(kafkatest.DeleteRecordsRequest("b", 0, 1))
-		waittest.For(t, func() bool { return scrubStats(b).Damaged == 0 })
+		waittest.Until(t, func() error { return waittest.Equal(scrubStats(b).Damaged, 0) })
 	})
 }
 
@@ -209,7 +209,7 @@ func TestPassContinuesAfterARestart(t *testing.T) {
 		last := damageValue(t, dir, "c")
 		b = startSingle(t, dir, logs, "gregor.scrub.interval.ms", "100", "gregor.scrub.bytes.per.second", "1")
 		b.MustReload("gregor.scrub.interval.ms", "100", "gregor.scrub.bytes.per.second", "100000000")
-		waittest.For(t, func() bool { return scrubStats(b).Damaged == 2 })
+		waittest.Until(t, func() error { return waittest.Equal(scrubStats(b).Damaged, 2) })
 		if first := regexp.MustCompile("segment is damaged.*").FindString(logs.String()); !strings.Contains(first, last) {
 			t.Errorf("the pass has begun again: %s", first)
 		}

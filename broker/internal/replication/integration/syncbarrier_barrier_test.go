@@ -111,12 +111,8 @@ func (c *heldCall) summary() string {
 	c.reply.Body.Encode(&out, c.request.GetVersion())
 	resp := c.request.ResponseKind()
 	flat, err := out.Flatten()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if err := resp.ReadFrom(flat); err != nil {
-		c.t.Fatal(err)
-	}
+	brokertest.Must(c.t, err)
+	brokertest.Must(c.t, resp.ReadFrom(flat))
 	if r, ok := resp.(*kmsg.FetchResponse); ok {
 		p := r.Topics[0].Partitions[0]
 		return fmt.Sprintf("error %d end %d records %v", p.ErrorCode, p.HighWatermark, len(p.RecordBatches) > 0)
@@ -194,7 +190,7 @@ func TestRequestsThatNeedNoSync(t *testing.T) {
 		unacknowledged := h.call(ctx, 9, kafkatest.ProduceRequest("a", 0, -1, kafkatest.Batch(t, batch.None, kafkatest.Record{})), true)
 		defer unacknowledged.reply.Pending.Cancel()
 		h.gate <- struct{}{}
-		waittest.For(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(h.part.Log.HighWatermark(), 3) })
 		h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", kafkatest.TimeLatest, 0), false).want("error 0 offset 3")
 		h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
 	})
@@ -266,7 +262,7 @@ func TestStuckSyncDelaysFetchesOnce(t *testing.T) {
 
 		h.write(1, 103)
 		h.gate <- struct{}{}
-		waittest.For(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+		waittest.Until(t, func() error { return waittest.Equal(h.part.Log.HighWatermark(), 3) })
 		again := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), true)
 		h.release()
 		again.want("error 0 end 4 records true")

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +17,7 @@ import (
 // Controller waits for a running broker to be the active controller, and returns it.
 func (c *Cluster) Controller() *Broker {
 	c.T.Helper()
-	return c.find(func(b *Broker) bool {
+	return c.find("the controller", func(b *Broker) bool {
 		return b.Controller().Seated() && b.Cluster().Snapshot().Controller == b.NodeID()
 	})
 }
@@ -24,20 +25,21 @@ func (c *Cluster) Controller() *Broker {
 // Leader waits for a running broker to lead a partition under its stored leader epoch, and returns it.
 func (c *Cluster) Leader(topic string, partition int32) *Broker {
 	c.T.Helper()
-	return c.find(func(b *Broker) bool {
+	return c.find(fmt.Sprint("the leader of ", topic, "-", partition), func(b *Broker) bool {
 		p := b.Partition(topic, partition)
 		return p != nil && p.Leadership().IsLeader && p.LeaderEpoch() == c.State(topic, partition).LeaderEpoch
 	})
 }
 
-func (c *Cluster) find(matches func(*Broker) bool) (found *Broker) {
+func (c *Cluster) find(role string, matches func(*Broker) bool) (found *Broker) {
 	c.T.Helper()
-	waittest.For(c.T, func() bool {
-		running := c.Running()
-		if i := slices.IndexFunc(running, matches); i >= 0 {
-			found = running[i]
+	waittest.Until(c.T, func() error {
+		for _, found = range c.Running() {
+			if matches(found) {
+				return nil
+			}
 		}
-		return found != nil
+		return fmt.Errorf("no running broker is %s", role)
 	})
 	return found
 }
@@ -75,17 +77,17 @@ func (c *Cluster) Tree() meta.Tree {
 		return c.ZooKeeper
 	}
 	tree := c.Running()[0].Tree().(metatree.Tree)
-	waittest.For(c.T, func() bool { return tree.Sync(c.T.Context()) == nil })
+	waittest.Until(c.T, func() error { return tree.Sync(c.T.Context()) })
 	return tree
 }
 
 // WaitForISR waits until a partition's leader has exactly these replicas in sync, and returns it.
 func (c *Cluster) WaitForISR(topic string, partition int32, members ...int32) (leader *Broker) {
 	c.T.Helper()
-	want := slices.Sorted(slices.Values(members))
-	waittest.For(c.T, func() bool {
+	text := func(isr []int32) string { return fmt.Sprint("the ISR ", slices.Sorted(slices.Values(isr))) }
+	waittest.Until(c.T, func() error {
 		leader = c.Leader(topic, partition)
-		return slices.Equal(slices.Sorted(slices.Values(leader.Partition(topic, partition).Leadership().ISR)), want)
+		return waittest.Equal(text(leader.Partition(topic, partition).Leadership().ISR), text(members))
 	})
 	return leader
 }

@@ -42,5 +42,5 @@ func (b *Broker) Transactions() *txncoord.Coordinator { return Part[*txncoord.Co
 // AwaitCoordinators waits until both coordinators have loaded and unloaded what their leadership requires.
 func (b *Broker) AwaitCoordinators() {
 	b.T.Helper()
-	waittest.For(b.T, func() bool { return b.Groups().Loading()+b.Transactions().Loading() == 0 })
+	waittest.Until(b.T, func() error { return waittest.Equal(b.Groups().Loading()+b.Transactions().Loading(), 0) })
 }

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -13,17 +14,20 @@ import (
 // AwaitStuck waits until the broker lists a kind once, with a text. It hurries the grace periods of jobs.
 func (b *Broker) AwaitStuck(kind problem.Kind, text string) {
 	b.T.Helper()
-	waittest.For(b.T, func() bool {
+	waittest.Until(b.T, func() error {
 		Part[*jobs.Supervisor](b).Tick()
 		found := b.problemsOfKind(kind)
-		return len(found) == 1 && strings.Contains(found[0].String(), text)
+		if len(found) != 1 || !strings.Contains(found[0].String(), text) {
+			return fmt.Errorf("got %v, want one problem with %q", found, text)
+		}
+		return nil
 	})
 }
 
 // AwaitUnstuck waits until the broker does not list a kind.
 func (b *Broker) AwaitUnstuck(kind problem.Kind) {
 	b.T.Helper()
-	waittest.For(b.T, func() bool { return len(b.problemsOfKind(kind)) == 0 })
+	waittest.Until(b.T, func() error { return waittest.Equal(len(b.problemsOfKind(kind)), 0) })
 }
 
 func (b *Broker) problemsOfKind(kind problem.Kind) []problem.Problem {

@@ -88,7 +88,7 @@ func (b *Replicated) Write(values ...string) {
 func (b *Replicated) AwaitSync() {
 	b.T.Helper()
 	l := b.Partition().Log
-	waittest.For(b.T, func() bool { return l.DurableEnd() == l.EndOffset() })
+	waittest.Until(b.T, func() error { return waittest.Equal(l.DurableEnd(), l.EndOffset()) })
 }
 
 // FollowerFetch returns a request of a follower for partition 0 that does not wait. It suits every version.

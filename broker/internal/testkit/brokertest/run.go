@@ -21,21 +21,27 @@ import (
 func Run(t *testing.T, test func(testing.TB)) {
 	if !virtualtime.Available {
 		t.Parallel()
+	}
+	run(t, test)
+}
+
+// Subtest is like Run for a subtest, and returns when that has ended.
+func Subtest(t *testing.T, name string, test func(testing.TB)) {
+	t.Run(name, func(t *testing.T) { run(t, test) })
+}
+
+func run(t *testing.T, test func(testing.TB)) {
+	if !virtualtime.Available {
 		test(t)
 		return
 	}
 	now := time.Now()
 	virtualtime.Test(t, func(t *testing.T) {
-		<-time.After(time.Until(now)) // a bubble begins in the year 2000, but its files get the real time
+		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, but its files get the real time
 		// The clock stops with the test, when goroutines of closed clients may still be waiting for a timer.
-		t.Cleanup(func() { <-time.After(time.Second) })
+		t.Cleanup(func() { time.Sleep(time.Second) })
 		test(kafkatest.WithNetwork(t, simnet.Loopback(seedtest.One(t))))
 	})
-}
-
-// Subtest is Run in a subtest.
-func Subtest(t *testing.T, name string, test func(testing.TB)) {
-	t.Run(name, func(t *testing.T) { Run(t, test) })
 }
 
 // Settle lets the brokers finish what they can do without time passing, so that a fault that follows always hits the

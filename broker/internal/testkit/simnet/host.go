@@ -13,7 +13,7 @@ const (
 	// lookupTimeout is how long a resolver with the usual settings waits for a silent name server.
 	lookupTimeout = 10 * time.Second
 	backlog       = 1024
-	firstFreePort = 20000 // of listeners that ask for port 0
+	firstFreePort = 61000 // for port 0; above the range of Linux, in case a test dials it on a real socket
 	firstPort     = 32768 // of outgoing connections
 )
 
