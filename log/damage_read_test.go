@@ -117,7 +117,7 @@ func TestCompactionStopsAtAWrongOffset(t *testing.T) {
 
 func TestOnlyTheOffsetsThatScrubNamesAreUnreadable(t *testing.T) {
 	for _, n := range shorttest.Sample([]int64{0, 10, 11, 58, 59}) {
-		for _, pos := range []int64{2, 7, 8, 10, 11, batch.MagicPos} {
+		for _, pos := range shorttest.Sample([]int64{2, 7, 8, 10, 11, batch.MagicPos}) {
 			for _, clean := range []bool{true, false} {
 				o, size := inheritedLog(t)
 				data, err := vfs.ReadFile(o.FS, testDir+"/"+fileName(0, logExt), 1<<20)

@@ -3,6 +3,7 @@ package log
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -70,13 +71,13 @@ func overwrite(t *testing.T, f vfs.File, b []byte) {
 func TestHintsAreNotTrusted(t *testing.T) {
 	for _, clean := range shorttest.Pick([]bool{true, false}, []bool{true}) {
 		for _, ext := range []string{indexExt, timeExt, snapshotExt, epochFile} {
-			for name, harm := range damage {
+			for _, name := range shorttest.Sample(slices.Sorted(maps.Keys(damage))) {
 				if ext == snapshotExt && name == "another segment's" {
 					continue // it has a right checksum, and says nowhere which offset it is for
 				}
 				t.Run(fmt.Sprintf("clean=%v/%s/%s", clean, ext, name), func(t *testing.T) {
 					o, want := hintLog(t, clean)
-					harmFiles(t, o, ext, harm)
+					harmFiles(t, o, ext, damage[name])
 					checkHints(t, o, want)
 				})
 			}

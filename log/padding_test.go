@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/vfs/crashfs"
 )
 
@@ -56,7 +57,7 @@ func TestRecordsBeyondAHoleDoNotComeBack(t *testing.T) {
 	for range 30 {
 		p.add(3000)
 	}
-	for seed := range uint64(40) {
+	for seed := range shorttest.Pick[uint64](40, 4) {
 		disk := p.mem.CrashClone(rng(seed), crashfs.Policy{Partial: 1})
 		l, _ := p.recover(disk, acknowledged, acknowledged, seed%2 == 0)
 		if b, ok := p.written[l.EndOffset()]; ok {

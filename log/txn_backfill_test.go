@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -102,7 +103,7 @@ func TestRetriesAfterRestart(t *testing.T) {
 			if before == "retention" && hint != "kept" {
 				continue // nothing tells of the deleted batches
 			}
-			for _, stop := range []string{"clean", "kill", "fast boot", "power cut"} {
+			for _, stop := range shorttest.Pick([]string{"clean", "kill", "fast boot", "power cut"}, []string{"kill"}) {
 				t.Run(before+"/"+hint+"/"+stop, func(t *testing.T) {
 					fsys := newFS(t)
 					o := options(fsys)

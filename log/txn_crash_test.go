@@ -223,7 +223,7 @@ func (m *crashModel) checkAborted(l *Log, h *txnHistory, from, to int64) {
 
 // TestCrashTransactions is TestCrash with hardly anything but transactions.
 func TestCrashTransactions(t *testing.T) {
-	for seed := range seedtest.RangeShort(t, 6, 2) {
+	for seed := range seedtest.RangeShort(t, 6, 1) {
 		m := newCrashModel(t, 7000+seed)
 		for range 3 {
 			m.chance = 0.01

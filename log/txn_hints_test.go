@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"gregor/internal/testkit/shorttest"
@@ -69,14 +71,14 @@ func TestTxnIndexIsNotTrusted(t *testing.T) {
 	damages := txnDamage()
 	damages["missing"] = nil
 	for _, clean := range shorttest.Pick([]bool{true, false}, []bool{true}) {
-		for name, harm := range damages {
+		for _, name := range shorttest.Sample(slices.Sorted(maps.Keys(damages))) {
 			t.Run(fmt.Sprintf("clean=%v/%s", clean, name), func(t *testing.T) {
 				o, m := txnLog(t, clean)
 				before := txnFiles(t, o)
 				if len(before) < 4 {
 					t.Fatalf("only %d transaction indexes", len(before))
 				}
-				if harm != nil {
+				if harm := damages[name]; harm != nil {
 					harmFiles(t, o, txnExt, harm)
 				} else if removeFiles(t, o, txnExt) != len(before) {
 					t.Fatal("not all were there")

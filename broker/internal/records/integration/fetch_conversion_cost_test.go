@@ -67,6 +67,9 @@ func TestConversions(t *testing.T) {
 
 // An answer of tens of MB is converted while it goes out, in a few MB, whatever it inflates to.
 func TestConversionMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("converts over 100 MB")
+	}
 	const limit = 5 << 20
 	b := brokertest.Start(t, t.TempDir(), "flush.messages", "1000000")
 	c := b.Dial()

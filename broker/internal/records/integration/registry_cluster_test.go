@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/testkit/shorttest"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -139,7 +140,7 @@ func TestABurstOfRegistrationsIsServed(t *testing.T) {
 		b := q.Brokers[0]
 		client := clientOf(b).HTTP
 		var burst sync.WaitGroup
-		for i := range 200 {
+		for i := range shorttest.Pick(200, 40) {
 			burst.Go(func() {
 				text := fmt.Sprintf(`{"type":"int","n":%d}`, i)
 				// On a slow machine a request may wait until its timeout. It must not be turned away before that.

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/internal/testkit/waittest"
 )
 
 // victim is the node whose files are damaged. It is the preferred leader of the topics.
@@ -161,7 +162,7 @@ func (s *scene) trim(topics ...string) {
 		offsets.AddOffset(topic, 0, 1, -1)
 		s.starts[topic] = 1
 	}
-	s.eventually(func() error {
+	waittest.Until(s.T, func() error {
 		deleted, err := kadm.NewClient(client).DeleteRecords(s.T.Context(), offsets)
 		if err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math"
@@ -25,9 +24,8 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/testkit/waittest"
 )
-
-var patience = flag.Duration("patience", kafkatest.Timeout, "how long a case waits for the right result")
 
 // wantHealed makes the victim the leader, because that is when a loss spreads, and then reads each replica.
 func (s *scene) wantHealed() {
@@ -36,7 +34,7 @@ func (s *scene) wantHealed() {
 	s.scrub()
 	client := s.client()
 	defer client.Close()
-	s.eventually(func() error {
+	waittest.Until(s.T, func() error {
 		_, err := kadm.NewClient(client).ElectLeaders(s.T.Context(), kadm.ElectPreferredReplica, nil)
 		for topic := range s.records {
 			if state := s.State(topic, 0); state.Leader != victim {
@@ -49,9 +47,9 @@ func (s *scene) wantHealed() {
 	s.awaitInSync()
 	for _, b := range s.Brokers {
 		c := b.Dial()
-		s.eventually(func() error { return errors.Join(s.checkRecords(c, nil), needsNobody(b)) })
+		waittest.Until(s.T, func() error { return errors.Join(s.checkRecords(c, nil), needsNobody(b)) })
 	}
-	s.eventually(func() error { return s.checkGroup(client) })
+	waittest.Until(s.T, func() error { return s.checkGroup(client) })
 }
 
 func (s *scene) wantWholeOrNamed(kind string, rule rule) {
@@ -66,7 +64,7 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 	b, client := s.Brokers[victim], s.client()
 	defer client.Close()
 	c := b.Dial()
-	s.eventually(func() error {
+	waittest.Until(s.T, func() error {
 		var named []problem.Problem
 		if rule >= namesOffsets {
 			named = slices.Concat(accepted, problems(b))
@@ -85,7 +83,7 @@ func (s *scene) wantWholeOrNamed(kind string, rule rule) {
 }
 
 func (s *scene) wantWritable() {
-	ctx, cancel := context.WithTimeout(s.T.Context(), *patience)
+	ctx, cancel := context.WithTimeout(s.T.Context(), waittest.Timeout)
 	defer cancel()
 	client := s.client()
 	defer client.Close()
@@ -202,7 +200,7 @@ func (s *scene) awaitInSync() {
 		return
 	}
 	topics := slices.AppendSeq([]string{"__consumer_offsets", "__transaction_state"}, maps.Keys(s.records))
-	s.eventually(func() error {
+	waittest.Until(s.T, func() error {
 		for _, topic := range topics {
 			if state := s.State(topic, 0); len(state.ISR) < len(s.Brokers) {
 				return fmt.Errorf("%s has the state %+v; the problems are %v", topic, state, problems(s.Brokers[victim]))
@@ -210,16 +208,4 @@ func (s *scene) awaitInSync() {
 		}
 		return nil
 	})
-}
-
-func (s *scene) eventually(check func() error) {
-	s.T.Helper()
-	deadline := time.After(*patience)
-	for err := check(); err != nil; err = check() {
-		select {
-		case <-deadline:
-			s.T.Fatal(err)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
 }
