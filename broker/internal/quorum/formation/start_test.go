@@ -2,6 +2,7 @@ package formation
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -332,10 +333,11 @@ func TestNonvoterTakesTheVoteOfANodeThatStaysAway(t *testing.T) {
 		d := c.add("d", "a,b,c,d")
 		up(d)
 		c.c.kill()
-		began := time.Now()
-		if c.expectVoters(c.a, c.b, d); time.Since(began) < 4*time.Minute {
-			t.Errorf("the vote has moved after %v", time.Since(began))
+		pass(4 * time.Minute)
+		if slices.Contains(c.a.member.Node.Servers(), rpc.Server{Member: d.self(), Address: d.Address, Voter: true}) {
+			t.Error("the vote has moved within four minutes")
 		}
+		c.expectVoters(c.a, c.b, d)
 	})
 }
 
