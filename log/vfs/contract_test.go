@@ -5,6 +5,8 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 
 	"gregor/log/vfs"
@@ -28,6 +30,8 @@ func TestContract(t *testing.T) {
 		"truncate":            truncate,
 		"rename replaces":     renameReplaces,
 		"removed stays open":  removedStaysOpen,
+		"handles follow":      handlesFollow,
+		"device names":        deviceNames,
 		"directories":         directories,
 		"missing names":       missingNames,
 		"lock":                lock,
@@ -113,6 +117,7 @@ func readWrite(t *testing.T, fsys vfs.FS, dir string) {
 	ro, err := fsys.OpenRead(name)
 	must(t, err)
 	defer ro.Close()
+	must(t, ro.Sync())
 	if _, err = ro.WriteAt(b, 0); err == nil {
 		t.Fatal("a file opened for reading took a write")
 	}
@@ -159,6 +164,54 @@ func removedStaysOpen(t *testing.T, fsys vfs.FS, dir string) {
 	must(t, f.Sync())
 	write(t, fsys, name, "other")
 	wantContent(t, fsys, name, "other")
+}
+
+// A handle stays with its file while that is moved with its directory, and after it is replaced.
+func handlesFollow(t *testing.T, fsys vfs.FS, dir string) {
+	here, there := filepath.Join(dir, "here"), filepath.Join(dir, "there")
+	must(t, fsys.MkdirAll(here))
+	old := write(t, fsys, filepath.Join(here, "a"), "old")
+	fresh := write(t, fsys, filepath.Join(here, "ab"), "new")
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for range 200 {
+			if _, err := fresh.WriteAt([]byte("N"), 0); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for range 11 {
+		must(t, fsys.Rename(here, there))
+		here, there = there, here
+	}
+	name := filepath.Join(here, "a")
+	wantIs(t, fsys.Rename(name+"missing", name), fs.ErrNotExist)
+	wantContent(t, fsys, name, "old")
+	must(t, fsys.Rename(name+"b", name))
+	writer.Wait()
+	_, err := fresh.WriteAt([]byte("er"), 3)
+	must(t, err)
+	wantContent(t, fsys, name, "Newer")
+	if got, err := io.ReadAll(io.NewSectionReader(old, 0, 9)); string(got) != "old" {
+		t.Errorf("the replaced file reads %q, %v", got, err)
+	}
+	if list, err := fsys.List(here); len(list) != 1 {
+		t.Errorf("the directory holds %v, %v", list, err)
+	}
+}
+
+// These are valid partitions, which Windows would take for devices or find too long.
+func deviceNames(t *testing.T, fsys vfs.FS, dir string) {
+	for _, partition := range []string{"aux.events-0", "nul.x-0", strings.Repeat("x", 249) + "-0"} {
+		path := filepath.Join(dir, partition)
+		_, err := fsys.Stat(path)
+		wantIs(t, err, fs.ErrNotExist)
+		must(t, fsys.MkdirAll(path))
+		must(t, write(t, fsys, filepath.Join(path, "a"), "x").Close())
+		wantContent(t, fsys, filepath.Join(path, "a"), "x")
+		must(t, fsys.RemoveAll(path))
+	}
 }
 
 func directories(t *testing.T, fsys vfs.FS, dir string) {
@@ -216,6 +269,8 @@ func lock(t *testing.T, fsys vfs.FS, dir string) {
 	must(t, err)
 	_, err = fsys.Lock(name)
 	wantIs(t, err, vfs.ErrLocked)
+	_, err = vfs.ReadFile(fsys, name, 100)
+	must(t, err)
 	must(t, l.Close())
 	l, err = fsys.Lock(name)
 	must(t, err)

@@ -3,4 +3,9 @@
 //
 // Implementations: OS (this package), crashfs (memory, can lose what was not synced) and faultfs (wraps another and
 // fails chosen calls). The interfaces say what is durable after which call.
+//
+// On Windows, OS renames and removes open files as Unix does, if the same value has opened them. Its lock order is:
+//
+//  1. windowsFS.mu
+//  2. windowsFile.mu
 package vfs

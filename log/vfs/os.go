@@ -22,7 +22,7 @@ const (
 
 // OS returns the real file system. A value keeps up to two descriptors open for each directory given to SyncAll or
 // PrepareSyncAll, until it is garbage.
-func OS() FS { return &osFS{} }
+func OS() FS { return newOS() }
 
 // SetModTime implements ModTimeSetter.
 func (*osFS) SetModTime(name string, at time.Time) error { return os.Chtimes(name, time.Time{}, at) }

@@ -4,7 +4,6 @@ package vfs
 
 import (
 	"os"
-	"runtime"
 	"syscall"
 )
 
@@ -20,11 +19,7 @@ func (*diskCache) flush(*os.File) error { return ErrUnsupported }
 
 func openPlain(name string, flag int) (*os.File, error) { return os.OpenFile(name, flag, fileMode) }
 
-// syncDir does nothing on Windows, which has no such call and journals its directories.
 func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
