@@ -13,19 +13,23 @@ type Clock struct {
 	votes     atomic.Pointer[votes] // nil outside a cluster
 	settled   atomic.Bool           // Await has nothing to wait for any more
 	zooKeeper ZooKeeper             // nil if there is none
+	rounds    chan struct{}         // see askSoon
 
 	mu       sync.Mutex
 	tally    tally
 	peers    Peers // set by Compare
 	attempts map[int32]*attempt
 	counted  chan struct{} // closed and replaced after each count
+	jumped   time.Duration // the uptime at which the own clock was last seen to have jumped
 }
 
 // New returns a clock on top of the broker's own. In a cluster, the time is not known until Compare has been called.
 func New(wall func() time.Time, inCluster bool) *Clock {
 	c := &Clock{wall: wall, started: time.Now(), attempts: make(map[int32]*attempt), counted: make(chan struct{})}
 	if inCluster {
-		c.votes.Store(new(votes))
+		_, own := c.read()
+		c.votes.Store(&votes{own: own.skew})
+		c.rounds = make(chan struct{}, 1)
 	}
 	return c
 }
@@ -55,9 +59,18 @@ func (c *Clock) Due() time.Time {
 	return earliest
 }
 
-// Stamp is Now after Await.
+// Stamp is Now after Await. If the broker's own clock has just jumped, it also waits for new readings of the others.
 func (c *Clock) Stamp() time.Time {
 	c.Await()
+	if v := c.votes.Load(); v != nil {
+		now, own := c.read()
+		if _, latest := v.bounds(own.skew); latest == own.skew {
+			return now
+		}
+		if v.outdated(own.skew) {
+			c.awaitRereading()
+		}
+	}
 	return c.Now()
 }
 

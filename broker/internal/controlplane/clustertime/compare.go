@@ -58,19 +58,14 @@ type Peers struct {
 // attempt is the state of the requests to one broker.
 type attempt struct {
 	inFlight bool
-	ended    bool // at least one has succeeded or failed
-	mute     bool // the last response had no time
+	ended    bool          // at least one has succeeded or failed
+	mute     bool          // the last response had no time
+	began    time.Duration // the uptime at the start of the last one that has ended
 }
 
 // Compare reads the clocks of the other brokers until stop is called. It must be called at most once, in a cluster.
 func (c *Clock) Compare(p Peers) (stop func()) {
-	changed := make(chan struct{}, 1)
-	p.Cluster.OnChange(func() {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-	})
+	p.Cluster.OnChange(c.askSoon)
 	c.mu.Lock()
 	c.peers = p
 	c.mu.Unlock()
@@ -89,7 +84,7 @@ func (c *Clock) Compare(p Peers) (stop func()) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-changed:
+			case <-c.rounds:
 			case <-ticker.C:
 			}
 		}
@@ -97,6 +92,14 @@ func (c *Clock) Compare(p Peers) (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+// askSoon has Compare ask the other brokers without waiting for its interval.
+func (c *Clock) askSoon() {
+	select {
+	case c.rounds <- struct{}{}:
+	default:
 	}
 }
 
@@ -121,6 +124,7 @@ func (c *Clock) beginRound() (ids []int32) {
 }
 
 func (c *Clock) ask(ctx context.Context, id int32) {
+	began := time.Since(c.started)
 	r, hasTime, err := c.request(ctx, id)
 	if err == nil && hasTime && r == nil { // the first request includes the login, and may wait for the broker's start
 		r, hasTime, err = c.request(ctx, id)
@@ -128,6 +132,7 @@ func (c *Clock) ask(ctx context.Context, id int32) {
 	c.mu.Lock()
 	a := c.attempts[id]
 	a.inFlight, a.ended = false, true
+	a.began = began
 	if err == nil {
 		a.mute = !hasTime
 	}
@@ -169,7 +174,10 @@ func (c *Clock) count() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, own := c.read()
-	c.votes.Store(new(c.tally.count(own, others)))
+	v := c.tally.count(own, others)
+	v.own = own.skew
+	v.rereading = c.rereadAfterJump(own)
+	c.votes.Store(&v)
 	if len(c.tally.peers) > 0 {
 		c.settled.Store(true)
 	}

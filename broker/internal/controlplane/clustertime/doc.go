@@ -8,7 +8,7 @@
 // [Clock.Compare] reads the clocks of the other brokers from a tagged field of their ApiVersions responses. Apache
 // Kafka and older versions of gregor do not send the field, and have no vote; ZooKeeper's clock stands in
 // for them. Readings are carried forward on the monotonic clock, so a jump of the broker's own clock is outvoted at
-// once. The rules are in type tally, without I/O.
+// once, and makes it read the others again. The rules are in type tally, without I/O.
 //
 // Clock.mu guards the tally and the attempts. It is a leaf, and Now and Earliest do not take it.
 //

@@ -74,6 +74,11 @@ func (v *votes) offsets(self int32, own skew, peers map[int32]reading) []Offset 
 
 // Differences returns the offsets that are large.
 func (c *Clock) Differences() []Offset {
+	if v := c.votes.Load(); v != nil {
+		if _, own := c.read(); v.outdated(own.skew) {
+			return nil // all clocks may have jumped
+		}
+	}
 	return slices.DeleteFunc(c.Offsets(), func(o Offset) bool { return !o.Large() })
 }
 

@@ -129,6 +129,9 @@ type votes struct {
 	known  bool   // false while the broker waits for a second clock
 	// witnessed is set if the only other clock is that of ZooKeeper.
 	witnessed bool
+	// own is the broker's clock at the count, and has no vote. rereading is set while a jump of it is being checked.
+	own       skew
+	rereading bool
 }
 
 // bounds returns the lower and the upper median of all clocks. One that is near own is replaced by own.
