@@ -197,6 +197,8 @@ func (p *player) playMore(verb string, a args, plain []string) {
 		p.state()
 	case "unload":
 		p.show(p.x.Unload(p.now))
+	case "wake": // the machine has slept for a day, which only the wall clock has counted
+		p.now.Wall += (24 * time.Hour).Milliseconds()
 	case "restart":
 		p.restart()
 	case "value": // a record that another coordinator wrote

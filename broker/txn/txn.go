@@ -177,7 +177,12 @@ func (t *Txn) Stored(at Instant, seq uint64, err *kerr.Error) Effects {
 
 // enter makes a transition take effect.
 func (t *Txn) enter(s *step, to meta) {
+	continues := t.meta.state == Ongoing && to.state == Ongoing && t.meta.timeout == to.timeout
 	t.meta = to
+	if continues && t.deadline != never {
+		t.wake(t.deadline) // it stays, even if the wall clock has jumped while the machine slept
+		return
+	}
 	t.deadline, t.expiry = never, never
 	switch {
 	case to.state == Ongoing && to.timeout != endless:

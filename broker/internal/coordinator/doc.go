@@ -38,7 +38,8 @@
 //
 //   - Slot.mu, held over appends
 //   - Log.mu
-//   - Shard.mu, TopicIndex.mu, loop.mu and timers.mu, which are leaves
+//   - timers.mu
+//   - Shard.mu, TopicIndex.mu, loop.mu and timerClock.mu, which are leaves
 //
 // Runtime.mu is independent of these. It is taken while topics change, and only the locks of the catalog and of a log
 // are taken under it. Runtime.creationMu is a leaf.

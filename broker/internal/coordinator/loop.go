@@ -12,7 +12,7 @@ import (
 
 // loop is the goroutine that reports completed writes and runs timers.
 type loop struct {
-	start    time.Time // origin of the timers' clock
+	clock    *timerClock
 	now      func() time.Time
 	builders sync.Pool // of *batch.Builder
 	timers   timers
@@ -28,7 +28,7 @@ type loop struct {
 }
 
 func newLoop(now func() time.Time) *loop {
-	l := &loop{start: time.Now(), now: now, wakeups: make(log.Signal, 1)}
+	l := &loop{clock: newTimerClock(), now: now, wakeups: make(log.Signal, 1)}
 	l.builders.New = func() any { return new(batch.Builder) }
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l

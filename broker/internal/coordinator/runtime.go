@@ -103,7 +103,7 @@ func (r *Runtime[S]) Go(task func(context.Context)) { r.loop.spawn(func() { task
 // After runs f on the runtime's goroutine once d has passed, unless stop is called first. f must not block.
 func (r *Runtime[S]) After(d time.Duration, f func()) (stop func()) {
 	t := &timer{tick: f}
-	r.loop.schedule(t, time.Since(r.loop.start)+d)
+	r.loop.schedule(t, r.loop.clock.now()+d)
 	return func() { r.loop.unschedule(t) }
 }
 

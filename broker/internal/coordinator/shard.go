@@ -49,7 +49,7 @@ func NewShard[M Machine[I, E], I ~Instant, E any](
 
 // Now returns the time for an event.
 func (s *Shard[M, I, E]) Now() I {
-	return I(Instant{Timer: time.Since(s.loop.start), Wall: s.loop.now().UnixMilli()})
+	return I(Instant{Timer: s.loop.clock.now(), Wall: s.loop.now().UnixMilli()})
 }
 
 // Event runs an event on the machine of a key, which need not exist yet.

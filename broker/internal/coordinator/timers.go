@@ -55,7 +55,7 @@ func (l *loop) unschedule(t *timer) {
 	}
 }
 
-// fire runs the timers that are due and returns the time until the next.
+// fire runs the timers that are due and returns how long the loop may sleep.
 func (l *loop) fire() time.Duration {
 	for {
 		t, wait := l.nextDue()
@@ -66,17 +66,16 @@ func (l *loop) fire() time.Duration {
 	}
 }
 
-// nextDue removes a timer that is due, or returns the time until one is.
+// nextDue removes a timer that is due, or returns how long the loop may sleep.
 func (l *loop) nextDue() (*timer, time.Duration) {
-	now := time.Since(l.start)
 	l.timers.mu.Lock()
 	defer l.timers.mu.Unlock()
 	if len(l.timers.heap) == 0 {
-		return nil, never
+		return nil, l.clock.waitFor(never)
 	}
 	t := l.timers.heap[0]
-	if due := t.due; due > now {
-		return nil, due - now
+	if wait := l.clock.waitFor(t.due); wait > 0 {
+		return nil, wait
 	}
 	heap.Pop(&l.timers.heap)
 	return t, 0
