@@ -5,6 +5,10 @@ set -eu
 umask 022
 : "${VERSION:?}" "${PLATFORMS:?}" "${DIST:?}" "${NFPM:?}" "${LINKFLAGS:?}"
 
+case $PLATFORMS in *windows/*)
+	command -v zip >/dev/null || { echo "zip is not in PATH; install it, or leave windows out of PLATFORMS" >&2; exit 1; }
+esac
+
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 packaging=cmd/gregor/packaging
@@ -17,7 +21,7 @@ cp "$packaging/server.properties" "$STAGE"
 # Earlier packages had the alert rules and the dashboard here, and Prometheus ignores a rule file that is missing.
 cp -R docs/operations/monitoring "$STAGE/docs/monitoring"
 # In a test binary, package main goes by its import path.
-go test -count=1 -ldflags "-X gregor/cmd/gregor.stampedVersion=$VERSION" \
+go test -vet=off -count=1 -ldflags "-X gregor/cmd/gregor.stampedVersion=$VERSION" \
 	./cmd/gregor -run '^TestManPages$' -man-dir "$STAGE/man"
 gzip -9n "$STAGE"/man/*.1
 for shell in bash zsh fish; do
@@ -33,6 +37,14 @@ for platform in $PLATFORMS; do
 		"$packaging/notices.sh" >"$STAGE/THIRD-PARTY-NOTICES"
 	)
 	chmod -R a+rX "$STAGE"
+	if [ "$os" = windows ]; then
+		mv "$STAGE/gregor" "$STAGE/gregor.exe"
+		# The settings name directories of Linux.
+		(cd "$work" && zip -qrX "out/gregor_${VERSION}_${os}_$arch.zip" "gregor-$VERSION" \
+			-x "gregor-$VERSION/man/*" "gregor-$VERSION/server.properties")
+		rm "$STAGE/gregor.exe"
+		continue
+	fi
 	tar -czf "$work/out/gregor_${VERSION}_${os}_$arch.tar.gz" --owner=0 --group=0 -C "$work" "gregor-$VERSION"
 	[ "$os" = linux ] || continue
 	for format in deb rpm; do

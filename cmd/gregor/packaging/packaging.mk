@@ -5,7 +5,7 @@ PREFIX ?= /usr/local
 # Not every shell expands the tilde in PREFIX=~/.local.
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX)/bin)
 DIST = dist
-PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 VERSION = $(shell cmd/gregor/packaging/version.sh)
 STAMP = -X main.stampedVersion=$(VERSION)
 # -s leaves out what only a debugger or perf needs. Stack traces keep their names and lines.
