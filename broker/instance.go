@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/storage/temporary"
 	"gregor/broker/quota"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -37,6 +38,7 @@ type instance struct {
 	conf     *config.Server // the static settings as they were at the start; settings has those in effect
 	options  Config
 	fs       *diskwatch.FS
+	tempDir  *temporary.Dir   // nil unless gregor.data.temporary is set
 	now      func() time.Time // this machine's clock, for logins, logs and durations
 	testHook testhook.Hook
 
@@ -67,9 +69,16 @@ type instance struct {
 
 func newInstance(c Config) (*instance, error) {
 	layers := append([]config.Layer{{Origin: "settings", Values: c.Settings}}, c.Layers...)
-	conf, report, err := config.NewServer(append(layers, listenerLayer(c.Listener))...)
+	layers = append(layers, listenerLayer(c.Listener))
+	conf, report, err := config.NewServer(layers...)
 	if err != nil {
 		return nil, err
+	}
+	tempDir := temporary.Choose(conf)
+	if tempDir != nil {
+		if conf, report, err = config.NewServer(append(layers, tempDir.Settings())...); err != nil {
+			return nil, err
+		}
 	}
 	if err := cmp.Or(conf.CheckHTTP(), conf.CheckCluster()); err != nil {
 		return nil, err
@@ -77,7 +86,8 @@ func newInstance(c Config) (*instance, error) {
 	b := &instance{
 		conf:     conf,
 		options:  c,
-		fs:       diskwatch.New(cmp.Or(c.FS, vfs.OS()), conf.LogDirs, conf.Disk.StallTimeout),
+		fs:       diskwatch.New(tempDir.SkipSyncs(cmp.Or(c.FS, vfs.OS())), conf.LogDirs, conf.Disk.StallTimeout),
+		tempDir:  tempDir,
 		now:      c.Now,
 		testHook: c.TestHook,
 		life:     newLifecycle(),

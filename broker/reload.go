@@ -30,7 +30,7 @@ type Override struct {
 }
 
 func (b *instance) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
-	layers = append(slices.Clip(layers), listenerLayer(b.options.Listener))
+	layers = append(slices.Clip(layers), listenerLayer(b.options.Listener), b.tempDir.Settings())
 	if b.quorum != nil {
 		layers = slices.Insert(layers, 0, b.quorum.Settings())
 	}

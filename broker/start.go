@@ -45,6 +45,7 @@ type step func(context.Context, *services) error
 func (b *instance) startSteps() []step {
 	return []step{
 		b.readDeclared,
+		b.prepareDataDir,
 
 		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
 		b.openMonitor,

@@ -174,6 +174,9 @@ func (b *instance) closeAll(ctx context.Context, closeLogs func(*logdir.Set) err
 	}
 	b.listeners.StopDialing()
 	b.jobs.Stop()
+	if err := b.tempDir.Remove(); err != nil {
+		b.logger.Warn("the temporary directory cannot be removed; delete it", "dir", b.conf.LogDir, "error", err)
+	}
 	return first
 }
 

@@ -2,8 +2,10 @@ package broker
 
 import (
 	"context"
+	"runtime"
 
 	"gregor/broker/internal/controlplane/zookeeper"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/internal/problem"
@@ -26,6 +28,18 @@ func (b *instance) newStore() *bootstrap.Store {
 		DirLogger:  b.loggers.Logger(logOfStore),
 		TreeLogger: b.loggers.Logger(logOfController),
 	})
+}
+
+// prepareDataDir creates the temporary directory if there is one, and warns if the data is less safe than it may seem.
+func (b *instance) prepareDataDir(context.Context, *services) error {
+	switch {
+	case b.tempDir != nil && !setting.DevMode.Of(b.conf):
+		b.logger.Warn("all data is deleted when the broker stops; to keep it, remove "+setting.TemporaryData.Name,
+			"dir", b.conf.LogDir)
+	case b.tempDir == nil && runtime.GOOS == "windows":
+		b.logger.Warn("on Windows, gregor is for development only; keep data that matters on Linux", "dir", b.conf.LogDir)
+	}
+	return b.tempDir.Create()
 }
 
 // openStore opens the metadata and recovers the logs. A node of the built-in quorum joins it first.

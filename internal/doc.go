@@ -33,7 +33,7 @@
 //	schema/schemaclient  decodes and encodes records with the schemas of a registry
 //	schema/recordjson    reads records from JSON
 //
-// Look in files and limits before you write a helper:
+// Look at these before you write a helper:
 //
 //	files/atomicfile  replaces a file, or renames a directory
 //	files/osfile      the kinds of file errors, the limit of open files, and whether an open file is still at its path
@@ -43,6 +43,7 @@
 //	limits/pacing     limits bytes per second
 //	limits/lru        a cache that is limited by size
 //	limits/units      numbers with a unit, such as 7d
+//	sockerr           the errors of sockets and pipes, which differ on Windows
 //
 // Only tests use testkit:
 //

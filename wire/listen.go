@@ -7,8 +7,9 @@ import (
 	"net"
 	"os"
 	"slices"
-	"syscall"
 	"time"
+
+	"gregor/internal/sockerr"
 )
 
 // ListenError says why a listener could not be bound and what helps.
@@ -111,11 +112,11 @@ func listenFix(err error) string {
 	var addrErr *net.AddrError
 	var dnsErr *net.DNSError
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errors.Is(err, sockerr.AddrInUse):
 		return "another process listens there: stop it or choose another port (port 0 picks a free one)"
 	case errors.Is(err, os.ErrPermission):
 		return "ports below 1024 need CAP_NET_BIND_SERVICE: choose a higher port or grant the capability"
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
+	case errors.Is(err, sockerr.AddrNotAvailable):
 		return "this machine has no such address: use one of its own, or 0.0.0.0 or [::] for all"
 	case errors.As(err, &dnsErr):
 		return "the host name does not resolve: use an address of this machine, or 0.0.0.0 or [::] for all"

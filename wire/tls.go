@@ -9,6 +9,8 @@ import (
 	"runtime/debug"
 	"syscall"
 	"time"
+
+	"gregor/internal/sockerr"
 )
 
 const (
@@ -82,7 +84,7 @@ func (c *conn) handshakeEnding(err error) *ending {
 		return nil
 	case c.base.Err() != nil:
 		return end(reasonShutdown, "during the TLS handshake")
-	case errors.Is(err, net.ErrClosed), c.first && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+	case errors.Is(err, net.ErrClosed), c.first && (errors.Is(err, io.EOF) || errors.Is(err, sockerr.Reset)):
 		return end(reasonPeerClosed, "before the TLS handshake") // as health checks of the port do
 	case errors.As(err, &notTLS) && notTLS.Conn != nil:
 		// No alert is sent: a Java client would read it as the length of a frame of 350 MB (KAFKA-4090).

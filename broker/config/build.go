@@ -132,6 +132,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.http()
 	b.consoleBasePath()
 	b.devMode()
+	b.temporaryData()
 	b.listenerSecurity()
 	b.unusedTLS()
 	b.replication()

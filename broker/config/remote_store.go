@@ -13,6 +13,14 @@ import (
 	"gregor/broker/internal/core/setting"
 )
 
+// folderOf returns the path in a file URL. On Windows, a slash precedes the drive: file:///C:/tier.
+func folderOf(u *url.URL) string {
+	if rest := strings.TrimPrefix(u.Path, "/"); filepath.VolumeName(rest) != "" {
+		return filepath.Clean(rest)
+	}
+	return filepath.Clean(u.Path)
+}
+
 func parseRemoteURL(text string) (r setting.Store, err error) {
 	u, err := url.Parse(text)
 	switch {
@@ -21,10 +29,10 @@ func parseRemoteURL(text string) (r setting.Store, err error) {
 			"or add credentials.file=PATH")
 	case err != nil, strings.Contains(text, "#"), u.Scheme != "file" && (u.Scheme != "s3" || u.Host == ""):
 		return r, errors.New("must be file:///FOLDER or s3://BUCKET/PREFIX?region=REGION, without quotes or a comment")
-	case u.Scheme == "file" && (u.Host != "" || !filepath.IsAbs(u.Path) || u.RawQuery != ""):
+	case u.Scheme == "file" && (u.Host != "" || !filepath.IsAbs(folderOf(u)) || u.RawQuery != ""):
 		return r, errors.New("needs three slashes, an absolute path and no options, as in file:///mnt/tier")
 	case u.Scheme == "file":
-		return setting.Store{Dir: filepath.Clean(u.Path)}, nil
+		return setting.Store{Dir: folderOf(u)}, nil
 	}
 	r.Bucket = u.Host
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {

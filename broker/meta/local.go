@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"gregor/broker/internal/core/boltfile"
 	"gregor/internal/files/osfile"
 )
 
@@ -20,6 +21,7 @@ import (
 type Local struct {
 	path string
 	db   *bbolt.DB
+	syncSwitch
 
 	now func() time.Time
 
@@ -36,6 +38,9 @@ type Local struct {
 }
 
 var _ Tree = (*Local)(nil)
+
+// syncSwitch keeps the embedded field out of the public API.
+type syncSwitch = boltfile.SyncSwitch
 
 // node is what is kept of one node.
 type node struct {

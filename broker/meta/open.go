@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"gregor/broker/internal/core/boltfile"
 )
 
 // FileName is the name of Local's file in a data directory.
@@ -41,6 +42,7 @@ func OpenLocal(path string) (*Local, error) {
 	if err := l.resume(checked); err != nil {
 		return nil, openError(path, errors.Join(err, l.db.Close()))
 	}
+	l.syncSwitch = boltfile.NewSyncSwitch(l.db)
 	_ = reserve(path) // see there: the tree works without
 	return l, nil
 }
@@ -57,28 +59,10 @@ func createIfMissing(path string) error {
 		return fmt.Errorf("metadata file %s is a symbolic link to %s: %w; mount that disk, or correct the link",
 			path, target, os.ErrNotExist)
 	}
-	if err := create(path); err != nil {
+	if err := boltfile.Create(path); err != nil {
 		return fmt.Errorf("create metadata file %s: %w", path, err)
 	}
 	return nil
-}
-
-func create(path string) error {
-	tmp := path + ".tmp"
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	db, err := bbolt.Open(tmp, 0o600, &bbolt.Options{Timeout: time.Nanosecond}) // writes and syncs the first pages
-	if err != nil {
-		return err
-	}
-	if err := db.Close(); err != nil {
-		return err
-	}
-	if err := os.Rename(tmp, path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
 }
 
 // resume continues from what checkFile has read, unless another process has had the file in between.
@@ -118,12 +102,4 @@ func openError(path string, err error) error {
 	}
 	return fmt.Errorf("metadata file %s: %w; put a good copy in its place. To go on without the settings of topics, users "+
 		"and quotas, run gregor repair with the broker's --data-dir or --config", path, err)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -9,14 +9,16 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
 
+	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/internal/sockerr"
 )
 
 const (
-	consoleKey  = "gregor.http.listener"
-	registryKey = "gregor.registry.listener"
+	consoleKey   = "gregor.http.listener"
+	registryKey  = "gregor.registry.listener"
+	temporaryKey = "gregor.data.temporary"
 
 	// devVariable stands for --dev where only variables can be set. GREGOR_DEV_MODE is the key gregor.dev.mode, which
 	// neither moves the data nor opens a port.
@@ -25,9 +27,8 @@ const (
 
 // devMode is what --dev adds to the user's settings. Without the flag it is the zero value.
 type devMode struct {
-	defaults  config.Layer      // the weakest layer
-	busy      map[string]string // the usual addresses that were in use, by key
-	temporary string            // the directory that was made for this run, if the user has named none
+	defaults config.Layer      // the weakest layer
+	busy     map[string]string // the usual addresses that were in use, by key
 }
 
 // devInEnvironment reads devVariable.
@@ -44,7 +45,7 @@ func devInEnvironment(environ []string) (bool, error) {
 	return false, nil
 }
 
-// newDevMode chooses the defaults that suit the given settings. The caller must call removeData.
+// newDevMode chooses the defaults that suit the given settings.
 func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devMode, error) {
 	d := devMode{defaults: config.Layer{Origin: "--dev", Values: devSettings()}, busy: map[string]string{}}
 	conf, _, err := config.NewServer(append(given, d.defaults)...)
@@ -58,13 +59,9 @@ func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devM
 	}
 	settings := config.Merge(given...)
 	d.avoidBusyPorts(settings)
-	if cmp.Or(settings["log.dirs"], settings["log.dir"], settings["metadata.log.dir"]) != "" { // metadata needs its logs
-		return d, nil
+	if cmp.Or(settings["log.dirs"], settings["log.dir"], settings["metadata.log.dir"]) == "" { // metadata needs its logs
+		d.defaults.Values[temporaryKey] = "true"
 	}
-	if d.temporary, err = os.MkdirTemp("", "gregor-dev-"); err != nil {
-		return devMode{}, fmt.Errorf("--dev cannot make a temporary directory: %w; set TMPDIR, or use --data-dir", err)
-	}
-	d.defaults.Values["log.dirs"] = d.temporary
 	return d, nil
 }
 
@@ -121,7 +118,7 @@ func inUse(address string) bool {
 	if err == nil {
 		_ = l.Close() // nothing has been accepted
 	}
-	return errors.Is(err, syscall.EADDRINUSE)
+	return errors.Is(err, sockerr.AddrInUse)
 }
 
 // warnOfBusyPorts says where the console and the registry are instead.
@@ -136,11 +133,9 @@ func (d devMode) warnOfBusyPorts(console, registry string, logger *slog.Logger) 
 	}
 }
 
-func (d devMode) removeData(logger *slog.Logger) {
-	if d.temporary == "" {
-		return
-	}
-	if err := os.RemoveAll(d.temporary); err != nil {
-		logger.Warn("the temporary directory cannot be removed; delete it", "dir", d.temporary, "error", err)
+// removeTemporaryData is for a stop that a second signal has cut short. Otherwise the broker has removed its directory.
+func removeTemporaryData(b *broker.Broker, layers []config.Layer) {
+	if config.Merge(layers...)[temporaryKey] == "true" { // the broker has refused any directory of the user
+		_ = os.RemoveAll(b.LogDirs()[0]) // the process is about to end
 	}
 }

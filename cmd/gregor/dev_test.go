@@ -139,7 +139,6 @@ func TestDevAddresses(t *testing.T) {
 		noError(t, err)
 		dev, err := newDevMode(layers, o.kafkaEnv, logger)
 		noError(t, err)
-		dev.removeData(logger)
 		maps.Copy(dev.defaults.Values, dev.busy) // other programs may have the usual ports
 		settings := config.Merge(append(layers, dev.defaults)...)
 		if got := settings[consoleKey] + " " + settings[registryKey]; got != want {

@@ -32,7 +32,7 @@ func withParentExit(ctx context.Context, parent int, signals <-chan os.Signal) <
 				return
 			case sig = <-signals:
 			case <-checks:
-				if os.Getppid() == parent {
+				if !parentEnded(parent) {
 					continue
 				}
 				sig = parentExit{}

@@ -57,3 +57,5 @@ func adoptedBy(parent int) bool {
 	parents, err := unix.Getsid(parent)
 	return err == nil && parents != own
 }
+
+func parentEnded(parent int) bool { return os.Getppid() != parent }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"runtime"
 	"strings"
 	"time"
 
@@ -48,6 +49,9 @@ Flags, environment variables and dynamic settings still override the file.`,
 }
 
 func (o *reloadOptions) reload(s streams) error {
+	if runtime.GOOS == "windows" {
+		return errors.New("a broker on Windows cannot read its file again; restart it, or use gregor config set")
+	}
 	if o.timeout <= 0 {
 		return fmt.Errorf("--timeout %v: must be positive, such as 30s", o.timeout)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +39,9 @@ func (r *reloader) listen() (stop func()) {
 		}
 	})
 	if err != nil {
-		r.logger.Warn("gregor config reload will not be able to report results; SIGHUP still works", "error", err)
+		if runtime.GOOS != "windows" { // it has neither, and the command says so
+			r.logger.Warn("gregor config reload will not be able to report results; SIGHUP still works", "error", err)
+		}
 		return func() {}
 	}
 	return server.Close

@@ -115,7 +115,6 @@ func runServe(o *options, s streams) error {
 		if dev, err = newDevMode(layers, o.kafkaEnv, logger); err != nil {
 			return err
 		}
-		defer dev.removeData(logger)
 		layers = append(layers, dev.defaults)
 	}
 	raiseFileLimit(logger)
@@ -124,6 +123,7 @@ func runServe(o *options, s streams) error {
 	if err != nil {
 		return err
 	}
+	defer removeTemporaryData(b, layers)
 	limitMemory(layers, s.environ, logger)
 	reloads := &reloader{
 		broker:  b,

@@ -19,6 +19,7 @@
 //
 //	metadatadir  finds the embedded metadata, and rejects it if it is outdated or was moved
 //	handover     tells whether gregor or Apache Kafka last ran on them
+//	temporary    makes one that is never synced, and is deleted when the broker stops
 //
 // Package integration tests all of these in running brokers.
 package storage

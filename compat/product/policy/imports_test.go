@@ -10,7 +10,7 @@ import (
 // longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"wire": {"wire", "internal/limits", "internal/logapi"},
+		"wire": {"wire", "internal/limits", "internal/logapi", "internal/sockerr"},
 		"log":  {"log", "internal/files", "internal/limits", "internal/logapi"},
 
 		"internal":          {},
@@ -34,7 +34,7 @@ func mayImport() map[string][]string {
 		"broker/kraft": {"broker/", "internal/files", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
-		"cmd":        {"broker", "internal/problem/advice", "internal/limits/units", commandAreas},
+		"cmd":        {"broker", "internal/problem/advice", "internal/limits/units", "internal/sockerr", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.

@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/internal/files/osfile"
 	"gregor/log/vfs"
 )
 
@@ -105,9 +105,9 @@ func writableAncestor(dir string) (string, error) {
 	switch {
 	case err != nil:
 	case !info.IsDir():
-		err = unix.ENOTDIR
+		err = syscall.ENOTDIR
 	default:
-		err = unix.Access(existing, unix.W_OK|unix.X_OK)
+		err = osfile.CheckWritable(existing)
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot write to %s: %w; run the restore as the broker's user, or choose another directory",

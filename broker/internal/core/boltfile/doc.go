@@ -1,4 +1,4 @@
-// Package boltfile checks the structure of a bbolt file before bbolt relies on it.
+// Package boltfile creates bbolt files, and checks their structure before bbolt relies on it.
 //
 // bbolt trusts its pages. A wrong count hides keys, a wrong free list lets the next write overwrite data, a wrong page
 // number can recurse without end, and a broken meta page silently undoes the last transaction. Its own Tx.Check follows

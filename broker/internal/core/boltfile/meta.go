@@ -60,10 +60,14 @@ func readMeta(f io.ReaderAt, id uint64, position int64) (m metaPage, err error) 
 	if _, err := binary.Decode(b, binary.NativeEndian, &m); err != nil {
 		return m, err
 	}
-	hash := fnv.New64a()
-	hash.Write(b[headerSize : metaSize-checksumSize])
-	if m.Checksum != hash.Sum64() || m.Header != (pageHeader{ID: id, Kind: metaKind}) {
+	if m.Checksum != metaChecksum(b) || m.Header != (pageHeader{ID: id, Kind: metaKind}) {
 		return m, fmt.Errorf("meta page %d is not valid, so the last change may be lost", id)
 	}
 	return m, nil
+}
+
+func metaChecksum(page []byte) uint64 {
+	hash := fnv.New64a()
+	hash.Write(page[headerSize : metaSize-checksumSize])
+	return hash.Sum64()
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"syscall"
 
 	"gregor/broker/internal/core/loglimit"
+	"gregor/internal/sockerr"
 )
 
 // Membership is the cluster to whose nodes a broker connects.
@@ -57,4 +57,4 @@ func (p *Peer) Refuse(address, evidence string) error {
 type otherNodeError string
 
 func (e otherNodeError) Error() string        { return string(e) }
-func (e otherNodeError) Is(target error) bool { return target == syscall.ECONNREFUSED }
+func (e otherNodeError) Is(target error) bool { return target == sockerr.Refused }

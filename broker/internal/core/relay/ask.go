@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/peers"
 	"gregor/internal/protocol"
+	"gregor/internal/sockerr"
 )
 
 // GatherTimeout is how long AskEach waits for another broker. A page is late by this much when a broker hangs.
@@ -37,9 +37,9 @@ func unreachable(broker int32, err error) error {
 		return unsupportedError{Unreachable{Broker: broker, Reason: "it runs Apache Kafka or an older gregor", Unsupported: true}}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Unreachable{Broker: broker, Reason: "the request timed out"}
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, sockerr.Refused):
 		return Unreachable{Broker: broker, Reason: "it refuses connections"}
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, sockerr.Reset), errors.Is(err, sockerr.Aborted):
 		return Unreachable{Broker: broker, Reason: "it has closed the connection"}
 	}
 	return Unreachable{Broker: broker, Reason: err.Error()}

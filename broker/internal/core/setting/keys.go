@@ -2,7 +2,7 @@ package setting
 
 // BrokerKeys lists every Broker.
 var BrokerKeys = [...]Declaration{
-	&Profiling, &ConsoleBasePath, &DevMode,
+	&Profiling, &ConsoleBasePath, &DevMode, &TemporaryData,
 	&ApplyFile, &ApplyTopics,
 	&MirrorAWSCredentials,
 	&StreamsMaxSize,

@@ -1,6 +1,9 @@
 package setting
 
-import "strings"
+import (
+	"path/filepath"
+	"strings"
+)
 
 // Store says where tiered storage keeps its objects: in Dir, or else in Bucket.
 type Store struct {
@@ -30,7 +33,7 @@ type Store struct {
 // String names the store without its options and secrets.
 func (r Store) String() string {
 	if r.Dir != "" {
-		return "file://" + r.Dir
+		return "file:///" + strings.TrimPrefix(filepath.ToSlash(r.Dir), "/")
 	}
 	return strings.TrimSuffix("s3://"+r.Bucket+"/"+r.Prefix, "/")
 }

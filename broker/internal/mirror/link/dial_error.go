@@ -6,12 +6,12 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/login/lockout"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/sockerr"
 )
 
 // dialError is an error of package peers, whose advice is for the brokers of one cluster, with advice for a link.
@@ -31,7 +31,7 @@ func (s *Source) explain(endpoint meta.Endpoint, err error) error {
 		if refusal.Fix != "" {
 			text += "; check the login, the certificates and security.protocol in the source's client.properties"
 		}
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, peers.ErrProtocol):
+	case errors.Is(err, io.EOF), errors.Is(err, sockerr.Reset), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()
 	}
 	if errors.Is(err, lockout.ErrPaused) {

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metanode"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
@@ -18,6 +19,7 @@ import (
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/storage/temporary"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
@@ -27,7 +29,7 @@ import (
 func (s *Store) openEmbedded(
 	ctx context.Context, d *logdir.Set, location metadatadir.Location, found *adopt.Plan,
 ) ([]controller.Topic, error) {
-	tree, err := location.Open(s.config.FS)
+	tree, err := s.openMetadataFile(location)
 	if err != nil {
 		return nil, err
 	}
@@ -60,6 +62,13 @@ func (s *Store) openEmbedded(
 	// Metadata that was imported from a cluster may name other leaders.
 	_, err = s.Controller.ElectLeaders(ctx, topics, []int32{s.NodeID}, nil)
 	return topics, err
+}
+
+func (s *Store) openMetadataFile(location metadatadir.Location) (*meta.Local, error) {
+	if setting.TemporaryData.Of(s.config.Initial) && !location.Exists {
+		return temporary.CreateMetadata(location.File())
+	}
+	return location.Open(s.config.FS)
 }
 
 // readShared reads the metadata of a cluster. The topics that it returns do not name this broker as a leader.

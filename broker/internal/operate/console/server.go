@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"gregor/broker/config"
@@ -24,6 +23,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/internal/limits/budget"
+	"gregor/internal/sockerr"
 )
 
 const (
@@ -167,7 +167,7 @@ func (s site) bind(n network.Network, conf *config.Server) (net.Listener, error)
 	setting := conf.Lookup("", "", s.key)
 	l, err := n.Listen(context.Background(), "tcp", s.in(conf).Address)
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errors.Is(err, sockerr.AddrInUse):
 		return nil, setting.Errorf("the port is in use; stop the process that has it, or choose another port")
 	case err != nil:
 		return nil, setting.Errorf("%v; choose an address of this machine and a port above 1023", err)

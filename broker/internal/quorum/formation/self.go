@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"gregor/broker/internal/core/network"
+	"gregor/internal/sockerr"
 )
 
 const lookupTimeout = 5 * time.Second
@@ -116,7 +116,7 @@ func canBind(ips []netip.Addr) (ok bool, failure error) {
 		if err == nil {
 			return true, socket.Close()
 		}
-		if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+		if !errors.Is(err, sockerr.AddrNotAvailable) {
 			failure = err
 		}
 	}

@@ -7,12 +7,12 @@ import (
 	"io"
 	"net"
 	"strconv"
-	"syscall"
 	"time"
 
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/sockerr"
 )
 
 // probeTimeout bounds the question for a server's versions, which a node that is starting does not answer.
@@ -32,12 +32,12 @@ func connect(ctx context.Context, dialer peers.Dialer, address string) (*peers.C
 		return conn, nil
 	case errors.Is(err, peers.ErrAuthentication):
 		return nil, fmt.Errorf("%w: %w", rpc.ErrDenied, err)
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, sockerr.Refused):
 		return nil, fmt.Errorf("%w by %s", rpc.ErrRefused, address)
 	case errors.Is(err, peers.ErrProtocol):
 		return nil, fmt.Errorf("%w: %w; check that the port is that of an inter-broker listener with the protocol %s",
 			rpc.ErrUnsupported, err, at[0].Protocol)
-	case !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET):
+	case !errors.Is(err, io.EOF) && !errors.Is(err, sockerr.Reset):
 		return nil, err
 	case lacksQuorum(ctx, dialer, at):
 		return nil, fmt.Errorf("%w: %s is a broker without the built-in quorum; start it with the same --cluster, "+

@@ -7,13 +7,13 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
+	"gregor/internal/sockerr"
 )
 
 const (
@@ -88,12 +88,12 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 			m.heardFrom(w, loginBackoff)
 		case responded:
 			retry.Reset()
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case errors.Is(err, sockerr.Refused):
 			if w.responded.Load() || w.state() == Silent {
 				w.allow(m.conf.Timeout) // once the refusals stop, it may be running behind a cut
 				m.setState(w, Down)
 			}
-		case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		case errors.Is(err, io.EOF), errors.Is(err, sockerr.Reset), errors.Is(err, sockerr.Aborted):
 			w.allow(m.conf.Timeout) // a broker that accepts and closes is running, and at a connection limit
 		}
 		select {

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +27,7 @@ import (
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/sockerr"
 	"gregor/log/vfs"
 	"gregor/wire"
 )
@@ -225,7 +225,7 @@ func (s *Set) bindIPv6Loopback(l listener) net.Addr {
 	}
 	ipv6 := net.JoinHostPort("::1", port)
 	addr, err := s.server.ListenProtected(l.Name, ipv6, l.protection)
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errors.Is(err, sockerr.AddrInUse) {
 		s.logger.Warn("the IPv6 loopback address is in use, so clients of localhost may miss this listener; "+
 			"give them 127.0.0.1", "listener", l.Name, "address", ipv6)
 	}

@@ -48,7 +48,7 @@ func OpenFolder(fsys vfs.FS, dir string) *Bucket {
 	b := &Bucket{Store: &folder{fs: fsys, root: dir}, above: map[string]objectstore.Store{}, close: func() {}}
 	for dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
-		b.above["file://"+dir] = &folder{fs: fsys, root: dir}
+		b.above[setting.Store{Dir: dir}.String()] = &folder{fs: fsys, root: dir}
 	}
 	return b
 }

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/sockerr"
 )
 
 // writeGrace is how long a write may go on after an interrupt. A pager may never take the rest.
@@ -215,7 +215,7 @@ func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool,
 	}
 	err = reader.Run(ctx, func(records []*kgo.Record) error {
 		err := write(ctx, writer, records)
-		if errors.Is(err, syscall.EPIPE) {
+		if errors.Is(err, sockerr.ClosedPipe) {
 			return errStop
 		}
 		return err

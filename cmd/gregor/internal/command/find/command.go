@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/protocol"
+	"gregor/internal/sockerr"
 )
 
 // ErrNone means that everything was searched, and no record matches.
@@ -199,7 +199,7 @@ func (o *options) run(s *admin.Session, q protocol.SearchQuery) error {
 	defer disconnect()
 	err = (&search{session: s, ask: ask, out: out, count: o.count}).run(ctx, q)
 	switch {
-	case errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, sockerr.ClosedPipe):
 		return nil
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted; the search is incomplete")

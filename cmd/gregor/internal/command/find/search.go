@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
+	"gregor/internal/sockerr"
 )
 
 const (
@@ -67,7 +67,7 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 		return err
 	})
 	// To a script that has asked for a count, reaching it is no news.
-	stopped := err != nil && !errors.Is(err, syscall.EPIPE) && (!errors.Is(err, errEnough) || s.session.ErrIsTerminal)
+	stopped := err != nil && !errors.Is(err, sockerr.ClosedPipe) && (!errors.Is(err, errEnough) || s.session.ErrIsTerminal)
 	if stopped && !q.Latest && step.After != q.After && step.After != "" {
 		fmt.Fprintf(s.session.Err, "gregor: the search has stopped before its end; to continue it, add --after %s\n",
 			terminal.Escape(step.After))

@@ -1,0 +1,47 @@
+package boltfile
+
+import (
+	"encoding/binary"
+	"os"
+
+	"go.etcd.io/bbolt"
+)
+
+// CreateUnsynced is Create for temporary data. It writes the first pages itself, because bbolt always syncs them.
+func CreateUnsynced(path string) error {
+	const magic, version = 0xED0CDAED, 2
+	size := os.Getpagesize()
+	meta := func(id uint64) metaPage {
+		return metaPage{
+			Header: pageHeader{ID: id, Kind: metaKind}, Magic: magic, Version: version, PageSize: uint32(size),
+			FreeList: 2, Root: 3, Pages: 4, Transaction: id,
+		}
+	}
+	pages := []any{meta(0), meta(1), pageHeader{ID: 2, Kind: freeListKind}, pageHeader{ID: 3, Kind: leafKind}}
+	content := make([]byte, len(pages)*size)
+	for id, fields := range pages {
+		page := content[id*size:]
+		if _, err := binary.Encode(page, binary.NativeEndian, fields); err != nil {
+			return err
+		}
+		if _, isMeta := fields.(metaPage); isMeta {
+			binary.NativeEndian.PutUint64(page[metaSize-checksumSize:], metaChecksum(page))
+		}
+	}
+	return os.WriteFile(path, content, 0o600)
+}
+
+// SyncSwitch lets StopSyncing reach the database of a public type that embeds it, and adds nothing to that type's API.
+type SyncSwitch struct{ db *bbolt.DB }
+
+// NewSyncSwitch returns the switch of db.
+func NewSyncSwitch(db *bbolt.DB) SyncSwitch { return SyncSwitch{db} }
+
+func (s SyncSwitch) database() *bbolt.DB { return s.db }
+
+// StopSyncing turns off all syncs of a database. No transaction may be running.
+func StopSyncing(owner interface{ database() *bbolt.DB }) {
+	db := owner.database()
+	db.NoSync = true
+	db.NoGrowSync = true
+}

@@ -1,0 +1,73 @@
+package temporary
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/boltfile"
+	"gregor/broker/internal/core/setting"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// Dir is the temporary directory of a broker. The methods of a nil Dir change nothing.
+type Dir struct {
+	path    string
+	created bool
+}
+
+// Choose picks a name for the directory. It returns nil if the broker's data is not temporary.
+func Choose(conf *config.Server) *Dir {
+	if !setting.TemporaryData.Of(conf) {
+		return nil
+	}
+	return &Dir{path: filepath.Join(os.TempDir(), "gregor-dev-"+rand.Text()[:12])}
+}
+
+// Settings returns the weakest layer of the broker's settings. Package config recognizes it by its origin.
+func (d *Dir) Settings() config.Layer {
+	if d == nil {
+		return config.Layer{}
+	}
+	return config.Layer{Origin: setting.TemporaryData.Name, Values: map[string]string{
+		"log.dirs":                d.path,
+		"gregor.commit.log.bytes": "0", // it only saves syncs
+	}}
+}
+
+// Create makes the directory. It fails if one exists, so Remove deletes only what this run has written.
+func (d *Dir) Create() error {
+	if d == nil {
+		return nil
+	}
+	if err := os.Mkdir(d.path, 0o700); err != nil {
+		return fmt.Errorf("cannot make a temporary directory: %w; set TMPDIR (TMP on Windows), or name a data directory",
+			err)
+	}
+	d.created = true
+	return nil
+}
+
+// Remove deletes the directory, whose files must be closed.
+func (d *Dir) Remove() error {
+	if d == nil || !d.created {
+		return nil
+	}
+	return vfs.OS().RemoveAll(d.path)
+}
+
+// CreateMetadata creates and opens a metadata file that is never synced.
+func CreateMetadata(path string) (*meta.Local, error) {
+	if err := boltfile.CreateUnsynced(path); err != nil {
+		return nil, fmt.Errorf("creating the metadata file: %w", err)
+	}
+	tree, err := meta.OpenLocal(path)
+	if err != nil {
+		return nil, err
+	}
+	boltfile.StopSyncing(tree)
+	return tree, nil
+}
