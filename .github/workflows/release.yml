@@ -29,6 +29,21 @@ jobs:
       - run: sudo ifconfig lo0 alias 127.0.0.2
       - run: make unit-short
 
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      # These are the tests that run under Wine on Linux.
+      - run: go -C compat test -timeout 45m ./product/platforms
+        env:
+          GREGOR_COMPAT_LONG: "1"
+
   vulnerabilities:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -48,7 +63,7 @@ jobs:
 
   publish:
     if: github.event_name == 'push'
-    needs: [linux, macos, vulnerabilities]
+    needs: [linux, macos, windows, vulnerabilities]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
