@@ -21,6 +21,7 @@ type Clock struct {
 	attempts map[int32]*attempt
 	counted  chan struct{} // closed and replaced after each count
 	jumped   time.Duration // the uptime at which the own clock was last seen to have jumped
+	jumps    int
 }
 
 // New returns a clock on top of the broker's own. In a cluster, the time is not known until Compare has been called.

@@ -58,9 +58,9 @@ type Peers struct {
 // attempt is the state of the requests to one broker.
 type attempt struct {
 	inFlight bool
-	ended    bool          // at least one has succeeded or failed
-	mute     bool          // the last response had no time
-	began    time.Duration // the uptime at the start of the last one that has ended
+	ended    bool // at least one has succeeded or failed
+	mute     bool // the last response had no time
+	jumps    int  // Clock.jumps at the start of the last one that has ended
 }
 
 // Compare reads the clocks of the other brokers until stop is called. It must be called at most once, in a cluster.
@@ -124,7 +124,9 @@ func (c *Clock) beginRound() (ids []int32) {
 }
 
 func (c *Clock) ask(ctx context.Context, id int32) {
-	began := time.Since(c.started)
+	c.mu.Lock()
+	jumps := c.jumps
+	c.mu.Unlock()
 	r, hasTime, err := c.request(ctx, id)
 	if err == nil && hasTime && r == nil { // the first request includes the login, and may wait for the broker's start
 		r, hasTime, err = c.request(ctx, id)
@@ -132,7 +134,7 @@ func (c *Clock) ask(ctx context.Context, id int32) {
 	c.mu.Lock()
 	a := c.attempts[id]
 	a.inFlight, a.ended = false, true
-	a.began = began
+	a.jumps = jumps
 	if err == nil {
 		a.mute = !hasTime
 	}

@@ -13,12 +13,13 @@ func (v *votes) outdated(own skew) bool { return v.rereading || !v.own.near(own)
 func (c *Clock) rereadAfterJump(own reading) (rereading bool) {
 	if !c.votes.Load().own.near(own.skew) {
 		c.jumped = own.at
+		c.jumps++
 	}
 	if own.at-c.jumped > maxAwait || c.peers.Cluster == nil {
 		return false
 	}
 	for _, id := range c.peers.Cluster.Snapshot().IDs() {
-		if a := c.attempts[id]; a != nil && a.began < c.jumped {
+		if a := c.attempts[id]; a != nil && a.jumps < c.jumps {
 			rereading = true
 			if !a.inFlight {
 				c.askSoon()
