@@ -166,7 +166,8 @@ func TestHalfVanish(t *testing.T) {
 		b, admin := brokertest.StartGroups(t, t.TempDir(), "group.initial.rebalance.delay.ms", "50", "group.min.session.timeout.ms", "100")
 		const session = 2 * time.Second
 		for range 5 {
-			began := time.Now()
+			// The rebalance waits for this member, which leaves when all others have joined.
+			first := kafkatest.Do[*kmsg.JoinGroupResponse](admin, 3, kafkatest.JoinRequest("g", ""))
 			var clients []*kafkatest.Client
 			var joins []*kmsg.JoinGroupRequest
 			for i := range members {
@@ -177,13 +178,12 @@ func TestHalfVanish(t *testing.T) {
 				}
 				c.Send(r)
 				clients, joins = append(clients, c), append(joins, r)
-				waittest.For(t, func() bool {
-					return len(admin.DescribeGroup("g", 0).Members) > min(i, members/2) || time.Since(began) > session
-				})
 			}
+			waittest.Until(t, func() error { return waittest.Equal(len(admin.DescribeGroup("g", 0).Members), 1+members) })
 			for _, c := range clients[:members/2] {
 				c.Conn.Close()
 			}
+			kafkatest.Do[*kmsg.LeaveGroupResponse](admin, 0, kafkatest.LeaveRequest("g", first.MemberID))
 			var generation int32
 			for i := members / 2; i < members; i++ {
 				j := clients[i].Receive(joins[i], clients[i].CorrelationID).(*kmsg.JoinGroupResponse)
