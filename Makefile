@@ -40,8 +40,7 @@ ONLY_TESTS = cmd/gregor/internal/command $(addprefix broker/internal/,.../integr
 UNOPTIMIZED = '-gcflags=./broker/internal/testkit/...=-dwarf=false -l' \
 	$(foreach pattern,$(ONLY_TESTS),'-gcflags=./$(pattern)=-dwarf=false -N -l')
 # The package virtualtime explains these flags. With VIRTUAL_TIME= the broker's tests use the real clock and sockets.
-VIRTUAL_TIME = $(if $(filter -race,$(ARGS)),,-tags virtualtime -ldflags=-checklinkname=0)
-race: VIRTUAL_TIME =
+VIRTUAL_TIME = -tags virtualtime -ldflags=-checklinkname=0
 # To cache a result, go test resolves every path that the tests have opened, which can cost as much as running them.
 # -count=1 prevents that. Many tests wait for timers, so more packages run at once than there are cores.
 TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) $(VIRTUAL_TIME) \
@@ -128,7 +127,7 @@ race-core: race ## The same as race
 
 # Compiles what race links.
 race-build:
-	@go list -race -test -export -deps $(UNOPTIMIZED) $(RACE) >/dev/null
+	@go list -race -test -export -deps $(UNOPTIMIZED) $(VIRTUAL_TIME) $(RACE) >/dev/null
 
 # Nobody runs this binary, so the compiler need not optimize it.
 cross: ## Check that gregor builds for macOS

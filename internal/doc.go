@@ -47,8 +47,10 @@
 //
 // Only tests use testkit:
 //
-//	apptest   one application that uses every feature, with its invariants
-//	certtest  makes certificates
-//	pagetest  checks and writes the generated pages of the manual
-//	seedtest  gives out random seeds
+//	apptest    one application that uses every feature, with its invariants
+//	certtest   makes certificates
+//	pagetest   checks and writes the generated pages of the manual
+//	seedtest   gives out random seeds
+//	shorttest  makes exhaustive tests smaller under -short
+//	waittest   waits for a condition
 package internal

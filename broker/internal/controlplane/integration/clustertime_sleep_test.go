@@ -13,10 +13,11 @@ import (
 func TestClusterFollowsAJumpOfAllClocks(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		wall := shifted(0)
-		c := brokertest.NewCluster(t, 3).OnZooKeeper()
-		for id := range int32(3) {
-			c.StartWith(id, wall.config())
+		c := brokertest.NewCluster(t, 3)
+		for id := range c.Configs {
+			c.Configs[id] = wall.config()
 		}
+		c.StartAll()
 		b := c.Brokers[0]
 		waittest.For(t, func() bool { return len(clockOf(b).Offsets()) == 3 })
 		c.CreateTopic("t", []int32{0})

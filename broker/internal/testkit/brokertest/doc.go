@@ -10,5 +10,5 @@
 //		c.WaitForISR("a", 0, 2)
 //	})
 //
-// The same test runs on the real clock under the race detector, so it must wait for conditions with package waittest.
+// A plain go test runs the same test on the real clock, so it must wait for conditions with package waittest.
 package brokertest
