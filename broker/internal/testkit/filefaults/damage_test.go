@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/virtualtime"
 	"gregor/internal/testkit/seedtest"
 )
 
@@ -32,8 +33,11 @@ func TestEveryKindOfFile(t *testing.T) {
 func damageEveryKind(t *testing.T, v variant) {
 	sample := prepare(t, v)
 	sample.StopAll()
-	// The cases mostly wait for timers, so more run at once than t.Parallel would allow.
+	// On the real clock the cases mostly wait for timers, so more run at once than t.Parallel would allow.
 	slots := make(chan struct{}, 8)
+	if virtualtime.Available {
+		slots = make(chan struct{}, 1)
+	}
 	var cases sync.WaitGroup
 	defer cases.Wait()
 	kinds := slices.AppendSeq(slices.Collect(maps.Keys(rareKinds(v))), maps.Keys(filesByKind(t, sample.Dirs[victim])))
@@ -63,14 +67,14 @@ func damageEveryKind(t *testing.T, v variant) {
 			slots <- struct{}{}
 			cases.Go(func() {
 				defer func() { <-slots }()
-				t.Run(kind+"/"+damage, func(t *testing.T) { runCase(t, v, kind, damage, rule) })
+				brokertest.Subtest(t, kind+"/"+damage, func(t testing.TB) { runCase(t, v, kind, damage, rule) })
 			})
 		}
 	}
 }
 
 // runCase damages all files of a kind at once, and so each type of topic.
-func runCase(t *testing.T, v variant, kind, damage string, rule rule) {
+func runCase(t testing.TB, v variant, kind, damage string, rule rule) {
 	s := prepare(t, v)
 	if add := rareKinds(v)[kind]; add != nil {
 		add(s)

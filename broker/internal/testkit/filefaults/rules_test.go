@@ -36,7 +36,7 @@ func rules() map[string]rule {
 }
 
 // filesByKind returns the relative paths of the files and the partitions in a data directory.
-func filesByKind(t *testing.T, dir string) map[string][]string {
+func filesByKind(t testing.TB, dir string) map[string][]string {
 	kinds := map[string][]string{}
 	brokertest.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		kind := kindOf(path)

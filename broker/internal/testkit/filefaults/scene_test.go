@@ -44,7 +44,7 @@ type scene struct {
 }
 
 // prepare returns a scene whose victim has ended its second run.
-func prepare(t *testing.T, v variant) *scene {
+func prepare(t testing.TB, v variant) *scene {
 	s := &scene{records: map[string]map[int64]string{}, starts: map[string]int64{}, copies: map[string][][]byte{}}
 	s.killed = v.killed
 	s.settings = tieredtest.Settings(t.TempDir(), "node.id", "0",
@@ -108,7 +108,7 @@ func (s *scene) create(topic string, config ...string) {
 func (s *scene) client(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(s.Brokers[victim].Addr()), kgo.DisableClientMetrics(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1),
-		kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(5000),
+		kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(5000), kgo.Dialer(kafkatest.Network(s.T).DialContext),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))...)
 	brokertest.Must(s.T, err)
 	return client
