@@ -259,7 +259,9 @@ func TestFoundBeforeTheMove(t *testing.T) {
 		groups, txns := b.Groups().At("g"), b.Transactions().At("t")
 		sender, out := txn.Producer{ID: p.Producer.ID, Epoch: p.Producer.Epoch}, []txn.Partition{{Topic: "out"}}
 		guard, err := b.Transactions().Guard(txncoord.Write{TransactionalID: "t", Producer: sender, Partitions: out})
-		brokertest.Must(t, err)
+		if err != nil {
+			t.Fatal(err)
+		}
 		b.SetLeader(replica.OffsetsTopic, 0, brokertest.Neighbour, 1)
 		b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
 		b.AwaitCoordinators()

@@ -54,7 +54,9 @@ func TestTopicReplacedWhileItsOffsetsAreNotLoaded(t *testing.T) {
 		brokertest.Must(t, b.Groups().Shards()[0].Compact(t.Context()))
 		c.CommitOffset("plain", "t", 100)
 		copied := []group.PartitionOffset{{Partition: group.Partition{Topic: "t"}, Offset: group.Offset{Offset: 100}}}
-		brokertest.Must(t, <-b.Groups().CommitCopied("copied", copied, nil))
+		if err := <-b.Groups().CommitCopied("copied", copied, nil); err != nil {
+			t.Fatal(err)
+		}
 		p := c.InitTxn("t", false)
 		kafkatest.WantCode(t, "adding offsets", p.AddOffsets("pending"), nil)
 		kafkatest.WantCode(t, "commit", p.CommitTxnOffset(3, "pending", "t", 100), nil)

@@ -184,7 +184,9 @@ func TestShareInitializationIsRetried(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startShares(t)
 		leftover := []sharecoord.Initialization{{Key: c.key(), StateEpoch: 1000, StartOffset: 7}}
-		brokertest.Must(t, c.state.Initialize(t.Context(), leftover)[0])
+		if err := c.state.Initialize(t.Context(), leftover)[0]; err != nil {
+			t.Fatal(err)
+		}
 		c.state.failing.Store(true)
 		c.heartbeat("m", 0, "t")
 		waittest.For(t, func() bool { return c.state.failed.Load() > 0 })
