@@ -17,7 +17,7 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 /** Reading with assign(), as the consumers from 0.9 on do it. */
 final class Assigned {
   private static final int DEFAULT_BYTES = 1 << 20;
-  private static final long QUIET_MS = 10_000; // without a record
+  private static final long QUIET_MS = Long.getLong("quiet.ms", 10_000); // without a record
 
   private Assigned() {}
 

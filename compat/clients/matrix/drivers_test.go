@@ -31,12 +31,12 @@ type ability struct {
 	strictLz4 bool // it cannot read lz4 in message format 0, where Kafka's clients make a header checksum of their own
 }
 
-// reads tells whether a consumer knows the topic's codec in the format that it gets.
-func (a ability) reads(tp *topic) bool {
-	if tp.codec == "lz4" && a.strictLz4 && min(a.magic, tp.magic()) == 0 {
-		return false
-	}
-	return slices.Contains(codecs[:a.codecs], tp.codec)
+// readable returns the topics whose codec a consumer knows in the format that it gets.
+func (a ability) readable(topics []*topic) []*topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(tp *topic) bool {
+		oldLz4 := tp.codec == "lz4" && min(a.magic, tp.magic()) == 0
+		return oldLz4 && a.strictLz4 || !slices.Contains(codecs[:a.codecs], tp.codec)
+	})
 }
 
 // topic is one topic of the matrix: what was written into it, by whom, with which codec.

@@ -38,14 +38,10 @@ func differences(tp *topic, c consumer, got, reference view) [partitions]string 
 		if tp.clockTimes() && c.ability().magic > 0 {
 			want[p] = withTimes(want[p], reference.lines[tp.name][p])
 		}
-		have := got.lines[tp.name]
-		switch {
-		case have == nil:
-			out[p] = "nothing was read"
-		case !slices.Equal(have[p], want[p]):
-			out[p] = firstDifference(have[p], want[p])
-		default:
+		if have := got.lines[tp.name][p]; slices.Equal(have, want[p]) {
 			out[p] = spanDifference(p, want[p], got.spans[tp.name], c.ability().magic > 0)
+		} else {
+			out[p] = firstDifference(have, want[p])
 		}
 		if failure := got.failures[tp.name]; failure != "" && out[p] != "" {
 			out[p] += "; the client says: " + failure

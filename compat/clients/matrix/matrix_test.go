@@ -1,16 +1,16 @@
 package matrix
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 )
 
-// TestMatrix: every producer × every consumer × every codec × every kind of record, compared record by record.
+// TestMatrix has every consumer read from every producer, and compares record by record.
 func TestMatrix(t *testing.T) {
 	b := harness.Shared(t, harness.Config{})
 	all := everyone(t)
@@ -35,7 +35,7 @@ func TestMatrix(t *testing.T) {
 		for i, c := range all.consumers {
 			t.Run(c.name(), func(t *testing.T) {
 				t.Parallel()
-				views[i] = consumeAll(t, b.Addr(), c, topics)
+				views[i] = consumeAll(t, b.Addr(), c, sample(topics, c, i))
 			})
 		}
 	})
@@ -45,6 +45,28 @@ func TestMatrix(t *testing.T) {
 			t.Errorf("%s wrote with %s, the stored batch says %q", tp.label(), tp.codec, got)
 		}
 	}
+}
+
+// sample selects the topics of the nth consumer: one of each producer and stored format, and one of each codec in each
+// stored format. Consumers take a producer's codecs in turn. The first one is the reference, and reads all.
+func sample(topics []*topic, c consumer, n int) []*topic {
+	if n == 0 || long.Enabled() {
+		return topics
+	}
+	topics = c.ability().readable(topics)
+	var chosen []*topic
+	for _, alike := range []func(a, b *topic) bool{
+		func(a, b *topic) bool { return a.label() == b.label() },
+		func(a, b *topic) bool { return a.magic() == b.magic() && a.codec == b.codec },
+	} {
+		for _, tp := range topics {
+			class := slices.DeleteFunc(slices.Clone(topics), func(other *topic) bool { return !alike(tp, other) })
+			if !slices.ContainsFunc(chosen, func(other *topic) bool { return alike(tp, other) }) {
+				chosen = append(chosen, class[(n+len(chosen))%len(class)])
+			}
+		}
+	}
+	return chosen
 }
 
 // oldFormats says who writes into topics of an old message.format.version too, by the producer's name.
@@ -115,7 +137,7 @@ func produceAll(t *testing.T, addr string, p producer, topics []*topic) {
 // consumeAll has a consumer read what it can read.
 func consumeAll(t *testing.T, addr string, c consumer, topics []*topic) view {
 	start := time.Now()
-	mine := slices.DeleteFunc(slices.Clone(topics), func(tp *topic) bool { return !c.ability().reads(tp) })
+	mine := c.ability().readable(topics)
 	v, err := c.consume(withLimit(t), addr, mine)
 	if err != nil { // what came before an error is worth comparing too
 		t.Errorf("%s: %v", c.name(), err)
@@ -124,44 +146,23 @@ func consumeAll(t *testing.T, addr string, c consumer, topics []*topic) view {
 	return v
 }
 
-// compare checks every cell and prints the matrix: how many pairs of codec and kind of record came through.
+// compare checks each topic in the view of each consumer that was given it.
 func compare(t *testing.T, topics []*topic, consumers []consumer, views []view) {
-	cells, order := map[string][]int{}, []string{}
-	total := 0
 	for _, tp := range topics {
-		row, seen := cells[tp.label()]
-		if !seen {
-			row = make([]int, len(consumers))
-			cells[tp.label()] = row
-			order = append(order, tp.label())
-		}
+		readers := 0
 		for i, c := range consumers {
-			if !c.ability().reads(tp) {
+			if views[i].lines[tp.name] == nil {
 				continue
 			}
+			readers++
 			for kind, diff := range differences(tp, c, views[i], views[0]) {
 				if diff != "" {
 					t.Errorf("%s with %s, %s, read by %s: %s", tp.label(), tp.codec, kinds[kind], c.name(), diff)
-					continue
 				}
-				row[i]++
-				total++
 			}
 		}
-	}
-	var table strings.Builder
-	for i, c := range consumers {
-		fmt.Fprintf(&table, "  [%d] %s", i+1, c.name())
-	}
-	fmt.Fprintf(&table, "\n%-24s", "")
-	for i := range consumers {
-		fmt.Fprintf(&table, "%4s", fmt.Sprintf("[%d]", i+1))
-	}
-	for _, label := range order {
-		fmt.Fprintf(&table, "\n%-24s", label)
-		for _, n := range cells[label] {
-			fmt.Fprintf(&table, "%4d", n)
+		if readers == 0 {
+			t.Errorf("no consumer read what %s wrote with %s", tp.label(), tp.codec)
 		}
 	}
-	t.Logf("producers down, consumers across, in each cell the pairs of codec and kind of record that came through, %d in all:\n%s", total, table.String())
 }

@@ -92,7 +92,7 @@ func notForPython(r record) bool {
 }
 
 // java is Apache Kafka's own client of one version.
-func java(t *testing.T, version, label, class string) program {
+func java(t *testing.T, version, label, class string, jvmOptions ...string) program {
 	t.Helper()
 	classPath, err := jars.Matrix(t.Context(), harness.CompatDir(t), version)
 	if err != nil {
@@ -109,7 +109,9 @@ func java(t *testing.T, version, label, class string) program {
 		can = ability{magic: 2, codecs: toZstd}
 	}
 	return program{label, can, t.TempDir(), nil, func(ctx context.Context, args ...string) error {
-		return run(jars.Java(ctx, classPath, class, args...))
+		cmd := jars.Java(ctx, classPath, class, args...)
+		cmd.Args = slices.Insert(cmd.Args, 1, jvmOptions...)
+		return run(cmd)
 	}}
 }
 

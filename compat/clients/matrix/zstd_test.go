@@ -23,6 +23,9 @@ func TestZstdForOldConsumers(t *testing.T) {
 		if want == "" {
 			continue // it reads zstd
 		}
+		if want == "no record for" { // it fetches without a pause until it gives up
+			c = java(t, strings.TrimPrefix(c.name(), "java "), c.name(), "Matrix", "-Dquiet.ms=2000")
+		}
 		t.Run(c.name(), func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
