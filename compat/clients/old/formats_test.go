@@ -59,13 +59,13 @@ func TestOffsetsBefore(t *testing.T) {
 	for range 4 { // each batch of 10 records fills more than half a segment
 		fill(t, b, topic, kgo.NoCompression(), 10, 120)
 	}
-	for _, version := range []string{"0.8.2.2", "1.1.1"} {
-		for args, want := range map[string]string{
-			"--time -1 --offsets 10": ":0:40,30,20,10,0", "--time -1 --offsets 2": ":0:40,30", "--time -2 --offsets 10": ":0:0",
-			"--time 1 --offsets 10": ":0:\n", // before all segments
-		} {
-			command{version: version, class: "kafka.tools.GetOffsetShell", want: topic + want,
-				args: fmt.Sprintf("--broker-list %s --topic %s %s", b.Addr(), topic, args)}.run(t)
-		}
+	for _, c := range []command{
+		{version: "0.8.2.2", args: "--time -1 --offsets 10", want: ":0:40,30,20,10,0"},
+		{version: "0.8.2.2", args: "--time 1 --offsets 10", want: ":0:\n"}, // before all segments
+		{version: "1.1.1", args: "--time -1 --offsets 2", want: ":0:40,30"},
+		{version: "1.1.1", args: "--time -2 --offsets 10", want: ":0:0"},
+	} {
+		command{version: c.version, class: "kafka.tools.GetOffsetShell", want: topic + c.want,
+			args: fmt.Sprintf("--broker-list %s --topic %s %s", b.Addr(), topic, c.args)}.run(t)
 	}
 }

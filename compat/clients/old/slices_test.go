@@ -33,6 +33,7 @@ func TestOffsetInsideSet(t *testing.T) {
 	}
 	for _, version := range readers {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
 			got := matrix(t, version, "slices", b.Addr(), list)
 			for _, topic := range topics {
 				if want := upTo(57, 100); !slices.Equal(got.offsets[topic], want) {
@@ -56,8 +57,10 @@ func TestFetchSmallerThanMessage(t *testing.T) {
 	}
 	for _, version := range readers {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			const slice = "\t0\t0\t2\t1000"
+			got := matrix(t, version, "slices", b.Addr(), []string{topic + slice, stored0 + slice})
 			for _, name := range []string{topic, stored0} {
-				got := matrix(t, version, "slices", b.Addr(), []string{name + "\t0\t0\t2\t1000"})
 				want := upTo(0, 2)
 				if said[version] != "" {
 					want = nil
@@ -86,6 +89,7 @@ func TestLogBeginsLate(t *testing.T) {
 	}
 	for _, version := range readers {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
 			got := matrix(t, version, "consume", b.Addr(), []string{topic}, "0")
 			if want := upTo(40, 100); !slices.Equal(got.offsets[topic], want) || got.spans[topic] != "40 100" {
 				t.Errorf("offsets %v of %q, want %v of 40 100; the client says %q", got.offsets[topic], got.spans[topic], want, got.failures[topic])
@@ -106,7 +110,7 @@ func TestEmptyAndUnknown(t *testing.T) {
 	unknown := harness.Topic("unknown")
 	for _, version := range readers {
 		t.Run(version, func(t *testing.T) {
-			start := time.Now()
+			t.Parallel()
 			got := matrix(t, version, "consume", b.Addr(), []string{empty, unknown, empty}, "0")
 			if got.spans[empty] != "0 0" || got.failures[empty] != "" || len(got.offsets[empty]) > 0 {
 				t.Errorf("%s: %q, offsets %v, the client says %q", empty, got.spans[empty], got.offsets[empty], got.failures[empty])
@@ -118,7 +122,6 @@ func TestEmptyAndUnknown(t *testing.T) {
 			if said := got.failures[unknown]; !strings.Contains(said, want) || got.spans[unknown] != "" {
 				t.Errorf("%s: %q, the client says %q, want %q", unknown, got.spans[unknown], said, want)
 			}
-			t.Logf("both after %v", time.Since(start).Round(time.Millisecond))
 		})
 	}
 }

@@ -19,6 +19,7 @@ import (
 func TestKillUnderOldProducers(t *testing.T) {
 	for _, kind := range []string{"scala", "new"} {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
 			b := harness.Start(t, harness.Config{Alone: true})
 			topic := harness.Topic("steady")
 			b.Create(t, 1, nil, topic)

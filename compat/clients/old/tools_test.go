@@ -204,23 +204,26 @@ func TestAdminTools(t *testing.T) {
 		versions = append(versions, command{version: version, class: "kafka.admin.BrokerApiVersionsCommand", args: "--bootstrap-server " + b.Addr(), want: "Produce(0): 0 to"})
 	}
 	all(t, "versions", versions)
-	for version, class := range map[string]string{"2.4.1": "kafka.admin.TopicCommand", "4.4.0": "org.apache.kafka.tools.TopicCommand"} {
-		t.Run("topics/"+version, func(t *testing.T) {
-			t.Parallel()
-			topic := harness.Topic("topics")
-			server := "--bootstrap-server " + b.Addr()
-			for _, c := range []command{
-				{args: "--create --partitions 3 --replication-factor 1 --config retention.ms=12345678 --topic " + topic},
-				{args: "--list", want: topic},
-				{args: "--describe --topic " + topic, want: "retention.ms=12345678"},
-				{args: "--alter --partitions 5 --topic " + topic},
-				{args: "--describe --topic " + topic, want: "Partition: 4"},
-				{args: "--delete --topic " + topic},
-			} {
-				command{version: version, class: class, args: server + " " + c.args, want: c.want}.run(t)
+	t.Run("topics/2.4.1", func(t *testing.T) { // package tools runs the later versions
+		t.Parallel()
+		shell, topic := jars.NewShell(t, "2.4.1"), harness.Topic("topics")
+		run := func(args string) string {
+			args = "--bootstrap-server " + b.Addr() + " " + args
+			return strings.Join(shell.Run("kafka.admin.TopicCommand", strings.Fields(args)...), "\n")
+		}
+		for _, c := range []command{
+			{args: "--create --partitions 3 --replication-factor 1 --config retention.ms=12345678 --topic " + topic},
+			{args: "--list", want: topic},
+			{args: "--describe --topic " + topic, want: "retention.ms=12345678"},
+			{args: "--alter --partitions 5 --topic " + topic},
+			{args: "--describe --topic " + topic, want: "Partition: 4"},
+			{args: "--delete --topic " + topic},
+		} {
+			if out := run(c.args); !strings.Contains(out, c.want) || strings.Contains(out, "Error while executing") {
+				t.Errorf("%s: want %q in\n%s", c.args, c.want, out)
 			}
-		})
-	}
+		}
+	})
 	for _, version := range []string{"0.11.0.3", "1.1.1", "2.0.1", "2.4.1", "2.8.2"} {
 		t.Run("AdminClient/"+version, func(t *testing.T) {
 			t.Parallel()
