@@ -9,10 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,6 +20,7 @@ import (
 
 // TestBurrow: Burrow reads groups, offsets and lag from __consumer_offsets. (Deleted groups stay there: it drops tombstones.)
 func TestBurrow(t *testing.T) {
+	t.Parallel()
 	b := oneOffsetsPartition(t)
 	path, err := deps.Burrow(t.Context())
 	if err != nil {
@@ -31,11 +32,11 @@ func TestBurrow(t *testing.T) {
 	api := startBurrow(t, path, b.Addr(), peer.ZooKeeper(t))
 	adm := kadm.NewClient(b.Client(t))
 	// It wants several commits of a group and knows a topic's end only after a while: commit until it says what it should.
-	await(t, func() string {
+	poll.Until(t, poll.Limit, func() error {
 		var all kadm.Offsets
 		all.Add(kadm.Offset{Topic: topic, Partition: 0, At: 4, LeaderEpoch: -1})
 		if err := adm.CommitAllOffsets(t.Context(), group, all); err != nil {
-			return err.Error()
+			return err
 		}
 		var got struct {
 			Status struct {
@@ -48,28 +49,14 @@ func TestBurrow(t *testing.T) {
 			}
 		}
 		if err := fetchJSON(api+"/consumer/"+group+"/lag", &got); err != nil {
-			return err.Error()
+			return err
 		}
 		s := got.Status
 		if s.TotalLag != 6 || len(s.Partitions) != 1 || s.Partitions[0].Topic != topic || s.Partitions[0].End.Offset != 4 || s.Partitions[0].End.Lag != 6 {
-			return fmt.Sprintf("Burrow says %+v", got)
+			return fmt.Errorf("the status is %+v", got)
 		}
-		return ""
+		return nil
 	})
-}
-
-// await waits until cond says "".
-func await(t *testing.T, cond func() string) {
-	t.Helper()
-	for deadline := time.Now().Add(60 * time.Second); ; time.Sleep(200 * time.Millisecond) {
-		said := cond()
-		if said == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(said)
-		}
-	}
 }
 
 // startBurrow runs Burrow and returns the address of its cluster's API.

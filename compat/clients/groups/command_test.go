@@ -74,7 +74,7 @@ func groupCommand(version string) string {
 	return "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
 }
 
-// fillTopic writes records to each partition of a topic: one a minute, the last now.
+// fillTopic writes records to each partition of a topic: one an hour, the last now.
 func fillTopic(t *testing.T, b *harness.Broker, topic string, n int) {
 	t.Helper()
 	cl, now := b.Client(t), time.Now()
@@ -84,7 +84,7 @@ func fillTopic(t *testing.T, b *harness.Broker, topic string, n int) {
 	}
 	for i := range n {
 		for p := range meta[topic].Partitions {
-			rec := &kgo.Record{Topic: topic, Partition: p, Timestamp: now.Add(-time.Duration(n-1-i) * time.Minute), Value: []byte("x")}
+			rec := &kgo.Record{Topic: topic, Partition: p, Timestamp: now.Add(-time.Duration(n-1-i) * time.Hour), Value: []byte("x")}
 			if err := cl.ProduceSync(t.Context(), rec).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
@@ -256,13 +256,13 @@ func (c *commandTest) resets() {
 	if err := os.WriteFile(file, fmt.Appendf(nil, "%s,0,3\n%s,1,8\n", c.topic, c.topic), 0o644); err != nil {
 		c.Fatal(err)
 	}
-	when := c.started.Add(-150 * time.Second).UTC().Format("2006-01-02T15:04:05.000")
+	when := c.started.Add(-150 * time.Minute).UTC().Format("2006-01-02T15:04:05.000")
 	for _, how := range []struct {
 		option        string
 		first, second int64
 	}{
 		{"--to-earliest", 0, 0}, {"--to-latest", 10, 10}, {"--to-current", 4, 10}, {"--to-offset 5", 5, 5}, {"--to-offset 100", 10, 10},
-		{"--shift-by 2", 6, 10}, {"--shift-by -4", 0, 6}, {"--to-datetime " + when, 7, 7}, {"--by-duration PT2M30S", 7, 7}, {"--from-file " + file, 3, 8},
+		{"--shift-by 2", 6, 10}, {"--shift-by -4", 0, 6}, {"--to-datetime " + when, 7, 7}, {"--by-duration PT2H30M", 7, 7}, {"--from-file " + file, 3, 8},
 	} {
 		c.commit(c.group, c.topic, 4, 10)
 		want := []string{resetTable, fmt.Sprintf("{group} {topic} 0 %d", how.first), fmt.Sprintf("{group} {topic} 1 %d", how.second)}

@@ -184,7 +184,7 @@ func (r *run) report(t *testing.T) {
 		written += len(r.written[p])
 		processed += len(r.processed[p])
 	}
-	if written < 30 {
+	if written < backlog {
 		t.Errorf("only %d records were written", written)
 	}
 	t.Logf("%d records written, %d processed, %d more than once", written, processed, r.times-processed)

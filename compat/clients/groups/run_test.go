@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,8 +19,9 @@ import (
 
 const (
 	partitions = 6
-	// pace is the time between two records of a feeder.
-	pace = 20 * time.Millisecond
+	// pace is the time between two records of a feeder, after a backlog. Each costs a fetch and a commit.
+	pace    = 80 * time.Millisecond
+	backlog = 30
 	// phaseLimit is how long one step of a run may take.
 	phaseLimit = 90 * time.Second
 )
@@ -66,9 +69,12 @@ func quickRetry() kgo.Opt {
 // feed writes records, to each partition in turn, until feeding is closed.
 func (r *run) feed(cl *kgo.Client) {
 	defer close(r.fed)
-	ticker := time.NewTicker(pace)
+	ticker := time.NewTicker(time.Millisecond)
 	defer ticker.Stop()
 	for i := 0; ; i++ {
+		if i == backlog {
+			ticker.Reset(pace)
+		}
 		select {
 		case <-r.feeding:
 			ctx, cancel := context.WithTimeout(context.Background(), phaseLimit)
@@ -137,21 +143,16 @@ func (r *run) note(m *member, word string, p int32, offset int64, value string) 
 
 // await waits until cond says "", and reports what it said last when it does not.
 func (r *run) await(what string, cond func() string) error {
-	limit := time.Now().Add(phaseLimit)
-	for {
-		said := cond()
-		if said == "" {
-			return nil
+	err := poll.Wait(phaseLimit, func() error {
+		if said := cond(); said != "" {
+			return errors.New(said)
 		}
-		if time.Now().After(limit) {
-			var b strings.Builder
-			for _, m := range r.members {
-				fmt.Fprintf(&b, "\n  %v", m)
-			}
-			return fmt.Errorf("%s: after %v %s%s", what, phaseLimit, said, b.String())
-		}
-		time.Sleep(20 * time.Millisecond)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w; the members are %v", what, err, r.members)
 	}
+	return nil
 }
 
 // everywhere waits until, from now on, each partition had a record processed that is new, and each of these members processed one.
