@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -12,24 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
 // TestKafkaTransactions: the tool of Kafka 4.4.0 lists and describes transactions, finds one that no coordinator knows of any more, and aborts it.
 func TestKafkaTransactions(t *testing.T) {
-	lib, err := jars.Tools("4.4.0").Ensure(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	shell := jars.NewShell(t, "4.4.0")
 	b := harness.Start(t, harness.Config{Alone: true, Set: []string{"transaction.state.log.num.partitions=1"}})
 	tool := func(args ...string) string {
 		t.Helper()
-		cmd := jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.TransactionsCommand", append([]string{"--bootstrap-server", b.Addr()}, args...)...)
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("kafka-transactions %v: %v\n%s", args, err, out)
-		}
-		return string(out)
+		args = append([]string{"--bootstrap-server", b.Addr()}, args...)
+		return strings.Join(shell.Run("org.apache.kafka.tools.TransactionsCommand", args...), "\n") + "\n"
 	}
 	topic, id := harness.Topic("hanging"), harness.Topic("id")
 	b.Create(t, 1, nil, topic)
@@ -57,13 +52,15 @@ func TestKafkaTransactions(t *testing.T) {
 	}
 	b.Stop(t)
 	b.Up(t)
-	await(t, func() string { // it must be older than no time at all, in milliseconds
+	poll.Until(t, poll.Limit, func() error { // it must be older than no time at all, in milliseconds
 		if out := tool("find-hanging", "--broker-id", "0", "--max-transaction-timeout", "0"); !regexp.MustCompile(regexp.QuoteMeta(topic) + `\s+0\s+\d+\s+0`).MatchString(out) {
-			return "find-hanging:\n" + out
+			return errors.New("find-hanging:\n" + out)
 		}
-		return ""
+		return nil
 	})
-	tool("abort", "--topic", topic, "--partition", "0", "--start-offset", "0")
+	if out := tool("abort", "--topic", topic, "--partition", "0", "--start-offset", "0"); out != "\n" {
+		t.Errorf("abort:\n%s", out)
+	}
 	after := b.Client(t, kgo.TransactionalID(id+"-2"), kgo.DefaultProduceTopic(topic))
 	if err := after.BeginTransaction(); err != nil {
 		t.Fatal(err)
@@ -81,19 +78,5 @@ func TestKafkaTransactions(t *testing.T) {
 	reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { seen = append(seen, string(r.Value)) })
 	if fmt.Sprint(seen) != "[after]" {
 		t.Errorf("a read_committed reader got %v", seen)
-	}
-}
-
-// await waits until cond says "".
-func await(t *testing.T, cond func() string) {
-	t.Helper()
-	for deadline := time.Now().Add(60 * time.Second); ; time.Sleep(200 * time.Millisecond) {
-		said := cond()
-		if said == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(said)
-		}
 	}
 }

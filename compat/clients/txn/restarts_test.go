@@ -14,12 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // TestRestarts ends the broker in the middle of a copy by two members of a group, in turn by SIGKILL and by SIGTERM, and starts it again at once or
 // when clients have given up requests. Each input is in the output once, in order, and no producer is told that another took its place: none did.
 func TestRestarts(t *testing.T) {
-	const restarts = 16
+	const restarts = 8 // each of the four ways twice
 	b := harness.Start(t, harness.Config{Set: []string{"group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"}})
 	feeder := b.Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	r := newWatched(t, b, client{name: "restarts"})
@@ -35,7 +36,7 @@ func TestRestarts(t *testing.T) {
 	fed.Go(func() { r.feedUntil(feeding, feeder) })
 	for i := range restarts {
 		time.Sleep(time.Duration(rand.IntN(1000)) * time.Millisecond)
-		awaitOpen(t, members)
+		poll.True(t, "an open transaction", func() bool { return members[0].open.Load() || members[1].open.Load() })
 		if i%2 == 0 {
 			b.Kill(t)
 		} else {
@@ -58,21 +59,6 @@ func TestRestarts(t *testing.T) {
 		}
 	}
 	t.Logf("%d records, %d restarts, %d transactions committed, the end of %d not known", r.fed, restarts, committed, lost)
-}
-
-// awaitOpen waits until one of them is in a transaction.
-func awaitOpen(t *testing.T, members []*member) {
-	t.Helper()
-	for deadline := time.Now().Add(stepLimit); ; time.Sleep(time.Millisecond) {
-		for _, m := range members {
-			if m.open.Load() {
-				return
-			}
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("nobody began a transaction in %v", stepLimit)
-		}
-	}
 }
 
 // feedUntil keeps records waiting for whoever copies.

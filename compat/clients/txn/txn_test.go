@@ -8,6 +8,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -70,20 +71,17 @@ func (r *run) watch(cl *kgo.Client) {
 // awaitSeen waits until n records are in the output, each once.
 func (r *run) awaitSeen(t *testing.T, n int) {
 	t.Helper()
-	for deadline := time.Now().Add(stepLimit); ; time.Sleep(5 * time.Millisecond) {
+	poll.Until(t, poll.Limit, func() error {
 		r.mu.Lock()
-		have, err := len(r.seen), r.err
-		r.mu.Unlock()
-		if err != nil {
-			t.Fatal(err)
+		defer r.mu.Unlock()
+		if r.err != nil {
+			t.Fatal(r.err)
 		}
-		if have >= n {
-			return
+		if len(r.seen) < n {
+			return fmt.Errorf("%d of %d records came", len(r.seen), n)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d of %d records came in %v", have, n, stepLimit)
-		}
-	}
+		return nil
+	})
 }
 
 // see notes one record of the output. r.mu is held.
