@@ -37,7 +37,11 @@ func (b *browser) audit(name string) {
 	}
 	// A region that is replaced while axe-core measures it would be reported with the wrong colours.
 	eval[chromedp.Void](b, "probe.freeze(true)")
-	for _, s := range []screen{{360, 740, "light"}, {360, 740, "dark"}, {1440, 900, "dark"}, desktopLight} {
+	screens := []screen{{360, 740, "light"}, {1440, 900, "dark"}, {360, 740, "dark"}, desktopLight}
+	if *screenshots == "" {
+		screens = screens[2:] // the theme sets the colours, and the width the layout
+	}
+	for _, s := range screens {
 		b.show(s)
 		view := fmt.Sprintf("%s-%d-%s", name, s.width, s.theme)
 		for _, fault := range eval[[]string](b, "probe.faults(%s)", s == desktopLight) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
@@ -20,6 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/poll"
 )
 
 // patience catches a hang. It measures nothing.
@@ -64,6 +66,11 @@ func startBrowser(t *testing.T, origin string, flags ...chromedp.ExecAllocatorOp
 	call(b, page.AddScriptToEvaluateOnNewDocument,
 		page.AddScriptToEvaluateOnNewDocumentParams{Source: readFile(t, "testdata/probe.js")})
 	call(b, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
+	// The headless shell denies what a desktop browser allows after a click.
+	_, err = chromedp.CallBrowser(tab, cdpbrowser.SetPermission, cdpbrowser.SetPermissionParams{
+		Permission: &cdpbrowser.PermissionDescriptor{Name: "clipboard-write"}, Setting: "granted",
+	})
+	check(t, err)
 	b.show(desktopLight)
 	return b
 }
@@ -193,12 +200,13 @@ func (b *browser) waitFor(format string, args ...any) {
 
 func (b *browser) waitUpTo(limit time.Duration, format string, args ...any) {
 	b.t.Helper()
-	for deadline := time.Now().Add(limit); !eval[bool](b, "(async () => Boolean("+format+"))()", args...); {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("%s with %q does not hold on this page:\n%s", format, args, b.text())
+	poll.Until(b.t, limit, func() error {
+		if !eval[bool](b, "(async () => Boolean("+format+"))()", args...) {
+			return fmt.Errorf("%s with %q does not hold on this page:\n%s", format, args,
+				eval[string](b, `document.body?.innerText ?? ""`))
 		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 // see waits until the page shows each of texts.

@@ -58,8 +58,11 @@ func firstSteps(b *browser, kafkaAddress string) {
 	b.open("/")
 	b.see("First steps", kafkaAddress)
 	b.audit("first-steps")
+	// The button shows its answer only for a moment.
+	eval[chromedp.Void](b, `new MutationObserver(() => (probe.copied ||= document.body.innerText.includes("Copied")))
+		.observe(document.body, { childList: true, subtree: true })`)
 	b.click("Copy")
-	b.see("Copied")
+	b.waitFor("probe.copied")
 	for _, section := range []string{"Topics", "Schemas", "Groups", "Queues", "Transactions", "Clients"} {
 		b.follow(section)
 		b.waitFor(`document.querySelector(".empty")`)
