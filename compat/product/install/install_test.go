@@ -63,7 +63,10 @@ func (s shell) run(t *testing.T, script string) {
 
 // The repository is made from the working tree, so that uncommitted changes are tested too.
 func TestFromGitURL(t *testing.T) {
-	newShell(t, "GIT_CONFIG_GLOBAL="+os.DevNull).run(t, `
+	newShell(t).run(t, `
+		export GIT_CONFIG_GLOBAL="$PWD/gitconfig"
+		git config --global core.compression 0
+		git config --global pack.window 0
 		commit() { git -c user.name=test -c user.email=test@example.com "$@" commit -q --allow-empty -m test; }
 		git init -q origin
 		git --git-dir origin/.git --work-tree "$CHECKOUT" add --all
