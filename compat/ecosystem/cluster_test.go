@@ -10,11 +10,11 @@ import (
 	"gregor/compat/internal/cluster"
 )
 
-// startCluster changes only settings that save time or tolerate a slow machine. No program needs them.
+// startCluster changes only settings that save time. No program needs them.
 func startCluster(t *testing.T) cluster.Cluster {
 	t.Helper()
 	settings := append(quickStreamsGroups(), "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
-		"group.initial.rebalance.delay.ms=0", "gregor.cluster.session.timeout.ms=10000")
+		"group.initial.rebalance.delay.ms=0")
 	return cluster.Start(t, cluster.Configs(t, 3, settings...))
 }
 

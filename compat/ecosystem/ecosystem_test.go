@@ -3,8 +3,6 @@ package ecosystem
 import (
 	"testing"
 	"time"
-
-	"gregor/compat/internal/poll"
 )
 
 // patience is generous: it catches a hang, and measures nothing.
@@ -28,12 +26,6 @@ func TestStreamsGroups(t *testing.T) {
 	t.Run("Switch", func(t *testing.T) { testStreamsGroupSwitch(t, c) })
 	t.Run("Warmup", func(t *testing.T) { testStreamsGroupWarmup(t, c) })
 	t.Run("Kills", func(t *testing.T) { testStreamsGroupKills(t, c) })
-}
-
-// eventually repeats check until it succeeds.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	poll.Until(t, patience, check)
 }
 
 // expectEqual reports the first difference between two lists.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -123,7 +124,7 @@ func values(records []*kgo.Record) []kgo.Record {
 func expectSettings(t *testing.T, target cluster.Cluster, want map[string]string) {
 	t.Helper()
 	admin := target.Admin(t)
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		described, err := admin.DescribeTopicConfigs(t.Context(), mirrorTopic)
 		if err != nil {
 			return err
@@ -145,7 +146,7 @@ func expectSettings(t *testing.T, target cluster.Cluster, want map[string]string
 func expectCommitted(t *testing.T, target cluster.Cluster, want kadm.Offsets) {
 	t.Helper()
 	admin := target.Admin(t)
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		committed, err := admin.FetchOffsets(t.Context(), billingGroup)
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
+	"gregor/compat/internal/poll"
 )
 
 // The word count has two subtopologies of two tasks each. The second has the store.
@@ -69,7 +70,7 @@ func testStreamsGroupSwitch(t *testing.T, c cluster.Cluster) {
 		instance := app.start(t, protocol)
 		app.expectProgress(t)
 		instance.stop(syscall.SIGTERM)
-		eventually(t, func() error {
+		poll.Until(t, patience, func() error {
 			empty, err := admin.ListGroupsByType(t.Context(), []string{protocol}, "Empty")
 			if _, ok := empty[app.id]; !ok {
 				return errors.Join(err, fmt.Errorf("%s is not an empty %s group", app.id, protocol))
@@ -155,7 +156,7 @@ func (a *streamsApp) expectProgress(t *testing.T) {
 func (a *streamsApp) writeUntilInTransaction(t *testing.T) {
 	t.Helper()
 	admin := a.cluster.Admin(t)
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		a.write(t, kgo.TryCommit)
 		open, err := admin.DescribeProducers(t.Context(), kadm.TopicsSet{a.output: {0: {}, 1: {}}})
 		writers := map[int64]bool{}
@@ -187,7 +188,7 @@ func countTasks(tasks []kmsg.TaskIDs) (n int) {
 
 func (a *streamsApp) awaitGroup(t *testing.T, what string, done func(streamsGroup) bool) (g streamsGroup) {
 	t.Helper()
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		request := kmsg.StreamsGroupDescribeRequest{Groups: []string{a.id}}
 		coordinator := kadm.NewClient(a.client).FindGroupCoordinators(t.Context(), a.id)[a.id]
 		response, err := request.RequestWith(t.Context(), a.client.Broker(int(coordinator.NodeID)))

@@ -14,6 +14,7 @@ import (
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/maven"
+	"gregor/compat/internal/poll"
 )
 
 // worker is Kafka Connect in distributed mode, which keeps its configuration, offsets and status in the cluster.
@@ -65,9 +66,9 @@ func (w *worker) run(t *testing.T, name string, config map[string]string) {
 	t.Helper()
 	path := "/connectors/" + name
 	// The worker refuses requests while it starts and during a rebalance.
-	eventually(t, func() error { return w.request(http.MethodPut, path+"/config", config, nil) })
+	poll.Until(t, patience, func() error { return w.request(http.MethodPut, path+"/config", config, nil) })
 	t.Cleanup(func() { _ = w.request(http.MethodDelete, path, nil, nil) }) // one that is left only fills the log
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		var status struct {
 			Tasks []struct{ State, Trace string }
 		}

@@ -11,13 +11,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // scraper is one of the exporters.
@@ -114,27 +114,16 @@ func (s *scraper) start(t *testing.T, path, broker string) string {
 // shows waits until the lag of each partition is as it should be.
 func (s *scraper) shows(t *testing.T, page, group, topic string, lags ...int) {
 	t.Helper()
-	var text string
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) {
-		text = scrape(page)
-		right := 0
+	poll.Until(t, poll.Limit, func() error {
+		text := scrape(page)
 		for partition, lag := range lags {
 			m := regexp.MustCompile(fmt.Sprintf(s.lag, group, topic, partition)).FindStringSubmatch(text)
-			if m != nil && m[1] == fmt.Sprint(lag) {
-				right++
+			if m == nil || m[1] != fmt.Sprint(lag) {
+				return fmt.Errorf("the lag of partition %d should be %d; %s has %q", partition, lag, page, m)
 			}
 		}
-		if right == len(lags) {
-			return
-		}
-	}
-	var about []string
-	for line := range strings.Lines(text) {
-		if strings.Contains(line, group) {
-			about = append(about, line)
-		}
-	}
-	t.Fatalf("lags should be %v; %s says of the group:\n%s", lags, page, strings.Join(about, ""))
+		return nil
+	})
 }
 
 // scrape is the page, empty when there is none yet.

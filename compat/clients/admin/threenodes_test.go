@@ -20,8 +20,7 @@ import (
 // nothing is tried twice.
 func TestOneNameOnThreeNodes(t *testing.T) {
 	// A node that a busy machine has paused must not count as failed.
-	c := cluster.Start(t, cluster.Configs(t, 3, "gregor.broker.heartbeat.timeout.ms=20000", "gregor.disk.stall.timeout.ms=60000",
-		"gregor.cluster.session.timeout.ms=20000", "gregor.cluster.election.timeout.ms=5000",
+	c := cluster.Start(t, cluster.Configs(t, 3, "gregor.cluster.election.timeout.ms=5000",
 		"replica.fetch.wait.max.ms=20")) // followers learn the high watermark with their next response
 	c.CreateTopic(t, "first", 1, nil)
 	client := c.Client(t, kgo.MaxVersions(kversion.V3_0_0())) // these versions name their topics

@@ -1,14 +1,16 @@
 package matrix
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 // TestTiered has the consumers read and search records of every format that have left the broker's disk.
@@ -47,13 +49,14 @@ func moveToBucket(t *testing.T, admin *kadm.Client, topics []*topic) {
 		}
 	}
 	for _, tp := range topics {
-		for remote := 0; remote < len(tp.set); time.Sleep(20 * time.Millisecond) {
+		poll.For(t, tp.name+" to leave the disk", func(ctx context.Context) error {
 			starts, err := admin.ListLocalLogStartOffsets(ctx, tp.name)
-			if err != nil {
-				t.Fatalf("only %d of %d records of %s have left the disk: %v", remote, len(tp.set), tp.name, err)
+			local := len(tp.set)
+			starts.Each(func(o kadm.ListedOffset) { local -= int(o.Offset) })
+			if err == nil && local > 0 {
+				return fmt.Errorf("%d records are left", local)
 			}
-			remote = 0
-			starts.Each(func(o kadm.ListedOffset) { remote += int(o.Offset) })
-		}
+			return err
+		})
 	}
 }

@@ -1,10 +1,10 @@
 package tools
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/poll"
 )
 
 // memberSettings let the members of a script stay without heartbeats, and make the share state topic fit one broker.
@@ -22,13 +22,11 @@ func memberSettings() []string {
 // join makes a member of a consumer, share or streams group, and waits until it has partitions.
 func (s *stage) join(kind, group, member, topic string) {
 	s.Helper()
-	for epoch, assigned, deadline := int32(0), false, time.Now().Add(time.Minute); !assigned; {
-		if time.Now().After(deadline) {
-			s.Fatalf("%s gets no partitions in %s", member, group)
-		}
-		time.Sleep(20 * time.Millisecond)
+	var epoch int32
+	poll.True(s, "partitions for "+member+" in "+group, func() (assigned bool) {
 		epoch, assigned = s.heartbeat(kind, group, member, epoch, []string{topic})
-	}
+		return assigned
+	})
 }
 
 // heartbeat returns the member's next epoch, and whether it was assigned partitions.

@@ -45,7 +45,7 @@ func TestQuorumTools(t *testing.T) {
 	prints(`LeaderId: [123]\nLeaderEpoch: \d+\nHighWatermark: \d+\nMaxFollowerLag: 0\nMaxFollowerLagTimeMs: \d+\n`+
 		`CurrentVoters: \[(`+member+`(, )?){3}\]\nCurrentObservers: \[\]`, status)
 
-	fourth := harness.Start(t, config(4))
+	fourth := cluster.Start(t, []harness.Config{config(4)})[0]
 	const row = `\n\d [\w-]{22} \d+ 0 \d+ ms ago \d+ ms ago `
 	prints(row+"Leader"+row+"Follower"+row+"Follower"+row+"Observer", replication+" --human-readable")
 

@@ -15,6 +15,7 @@ import (
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -64,13 +65,14 @@ func shell(t *testing.T, script string, args ...string) {
 // await repeats check until it succeeds. It gives up early if the test has failed elsewhere.
 func await(t *testing.T, what string, check func() error) {
 	t.Helper()
-	began, ticks := time.Now(), time.Tick(tick)
-	for err := check(); err != nil; err = check() {
-		if t.Failed() || time.Since(began) > patience {
+	began := time.Now()
+	poll.Until(t, patience, func() error {
+		err := check()
+		if err != nil && t.Failed() {
 			t.Fatalf("waiting for %s: %v", what, err)
 		}
-		<-ticks
-	}
+		return err
+	})
 	t.Logf("%s: %v", what, time.Since(began).Round(100*time.Millisecond))
 }
 

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,6 +18,7 @@ import (
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const docs = "../../../docs/operations/monitoring/"
@@ -44,19 +44,16 @@ func promtool(t *testing.T, stdin string, args ...string) {
 // scrapeWith scrapes until the response contains want.
 func scrapeWith(t *testing.T, addr, want string) string {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	var body []byte
+	poll.True(t, "the metric "+want, func() bool {
 		resp, err := http.Get("http://" + addr + "/metrics")
 		check(t, err)
-		body, err := io.ReadAll(resp.Body)
+		defer resp.Body.Close()
+		body, err = io.ReadAll(resp.Body)
 		check(t, err)
-		check(t, resp.Body.Close())
-		if strings.Contains(string(body), want) {
-			return string(body)
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no %q in\n%s", want, body)
-		}
-	}
+		return strings.Contains(string(body), want)
+	})
+	return string(body)
 }
 
 func TestMetricsPassLint(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // session is a broker from "gregor security init", with the checked HTTP client of its administrator, and a Kafka
@@ -95,12 +95,7 @@ func (s session) get(path string, status int) response {
 // await gets a path until the response contains a text.
 func (s session) await(path, text string) {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if strings.Contains(s.get(path, 200).body, text) {
-			return
-		}
-	}
-	s.get(path, 200).want(200, text)
+	poll.True(s.t, text+" in "+path, func() bool { return strings.Contains(s.get(path, 200).body, text) })
 }
 
 func (s session) createTopic(name string, config map[string]*string) {

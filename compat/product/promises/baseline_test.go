@@ -71,15 +71,6 @@ func writeLines(t *testing.T, path string, lines []string) {
 	check(t, os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(waitLimit); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", waitLimit, what)
-		}
-	}
-}
-
 // gregor runs a command that must succeed and returns the lines that it printed.
 func gregor(t *testing.T, args ...string) []string {
 	t.Helper()

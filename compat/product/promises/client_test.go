@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -36,7 +37,7 @@ func connect(t *testing.T, b *harness.Broker) *client {
 	t.Helper()
 	kafka := b.Client(t, kgo.MaxVersions(kversion.V4_0_0()), kgo.DisableClientMetrics())
 	c := &client{t, b, kafka, kadm.NewClient(kafka)}
-	await(t, "a leader for every partition, and for groups and transactions to load", func() bool {
+	poll.True(t, "a leader for every partition, and for groups and transactions to load", func() bool {
 		for _, topic := range c.metadata().Topics {
 			for _, p := range topic.Partitions {
 				if p.Leader < 0 {
@@ -141,7 +142,7 @@ func (c *client) endTransaction(p producer, commit bool) {
 
 func (c *client) awaitCompletion(id string) {
 	c.t.Helper()
-	await(c.t, "transaction "+id+" to complete", func() bool {
+	poll.True(c.t, "transaction "+id+" to complete", func() bool {
 		return strings.HasPrefix(c.transaction(id).State, "Complete")
 	})
 }

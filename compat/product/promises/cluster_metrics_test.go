@@ -13,6 +13,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 // TestClusterMetrics covers the metrics of replication, the quorum and consumer lag with their labels. Those that need
@@ -31,7 +32,7 @@ func TestClusterMetrics(t *testing.T) {
 
 	metrics := metricsInSource(t)
 	wanted := regexp.MustCompile(`^gregor_(replica|quorum|group|cluster)_`)
-	await(t, "the lag of a group, a replica and a member of the quorum", func() bool {
+	poll.True(t, "the lag of a group, a replica and a member of the quorum", func() bool {
 		var offsets kadm.Offsets
 		offsets.Add(kadm.Offset{Topic: "orders"})
 		if c.admin.CommitAllOffsets(t.Context(), "billing", offsets) != nil {

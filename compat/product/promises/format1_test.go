@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/meta"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -167,7 +168,7 @@ func (c *client) resumeTransaction() {
 	p := producer{&open.TxnID, open.ProducerID, open.ProducerEpoch}
 	c.produce(p, "ledger", 1, "new")
 	c.endTransaction(p, true)
-	await(c.t, "the resumed transaction's group offset", func() bool {
+	poll.True(c.t, "the resumed transaction's group offset", func() bool {
 		return c.committed("copier")["orders"][0].At == pendingOffset
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // format6Source is the address that the fixture's link has stored.
@@ -28,7 +29,7 @@ func TestFormat6(t *testing.T) {
 
 	source.produce(producer{}, "paused", 1, "later")
 	source.produce(producer{}, "mirroring", 1, "later")
-	await(t, "the next record", func() bool { return len(c.values("mirroring")) == 2 })
+	poll.True(t, "the next record", func() bool { return len(c.values("mirroring")) == 2 })
 	requireEqual(t, "the records of paused", c.values("paused"), []string{"copied"})
 
 	status := strings.Join(gregor(t, "mirror", "status", "promoted", "--partitions", "--format", "json", "-b", b.Addr()), "")

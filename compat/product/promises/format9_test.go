@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -41,7 +42,7 @@ func TestFormat9(t *testing.T) {
 	requireFormat9(t, b)
 
 	var settings string
-	await(t, "the new setting", func() bool {
+	poll.True(t, "the new setting", func() bool {
 		settings = strings.Join(gregor(t, "topic", "describe", "mirroring", "-b", b.Addr()), "\n")
 		return strings.Contains(settings, "54321")
 	})

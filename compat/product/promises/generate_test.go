@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -55,7 +57,7 @@ func generate(t *testing.T, f fixture) {
 	c.writeGroups()
 	c.writeTransactions()
 	c.deleteSome()
-	await(t, "compaction", func() bool { return len(c.read(c.firstPartition("compacted"), readUncommitted)) == 5 })
+	poll.True(t, "compaction", func() bool { return len(c.read(c.firstPartition("compacted"), readUncommitted)) == 5 })
 
 	writeLines(t, f.path("served.txt"), c.served())
 	if f.killed {

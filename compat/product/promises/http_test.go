@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 func get(t *testing.T, url string) (*http.Response, string) {
@@ -30,7 +31,7 @@ func TestHTTP(t *testing.T) {
 		"gregor.metrics.listener=" + monitoring, "offsets.topic.num.partitions=1"}})
 	b.Create(t, 1, nil, "orders")
 	connect(t, b).commit("billing", 0, 0)
-	await(t, "the broker to be ready", func() bool {
+	poll.True(t, "the broker to be ready", func() bool {
 		resp, _ := get(t, "http://"+monitoring+"/health/ready")
 		return resp.StatusCode == http.StatusOK
 	})

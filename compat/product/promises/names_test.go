@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // intendedChanges lists the baseline's properties that no longer hold, as "name: property", each with its reason.
@@ -196,7 +197,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	old.Close()
 	var metrics names
-	await(t, "the metrics gregor_client_* and gregor_connections_closed_total", func() bool {
+	poll.True(t, "the metrics gregor_client_* and gregor_connections_closed_total", func() bool {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
