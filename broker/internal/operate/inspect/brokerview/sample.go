@@ -22,10 +22,26 @@ func (a *Reporter) Start(supervisor *jobs.Supervisor) (stop func()) {
 	job := supervisor.Job(jobs.Spec{Symptom: "disks, groups and transactions cannot be checked", Fix: jobs.FixDisk})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval}, a.Sample) })
+	sample := skipAfterPause(a.Sample)
+	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval}, sample) })
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+// skipAfterPause leaves out one sample that is late because the machine has slept. Until the clients have woken too,
+// every open transaction looks old, and the warning would stay for a whole interval.
+func skipAfterPause(sample func(context.Context) error) func(context.Context) error {
+	const tolerance = 2 * time.Second
+	wallClock := func() time.Time { return time.Now().Round(0) }
+	due, skipped := wallClock().Add(firstSample), false
+	return func(ctx context.Context) error {
+		defer func() { due = wallClock().Add(sampleInterval) }()
+		if skipped = !skipped && wallClock().Sub(due) > tolerance; skipped {
+			return nil
+		}
+		return sample(ctx)
 	}
 }
 
@@ -37,6 +53,9 @@ func (a *Reporter) Sample(ctx context.Context) error {
 	self := a.registry.Unrestricted()
 	troubled, groupErr := groupexplain.TroubledHere(ctx, self)
 	held, txnErr := txnview.HoldingHere(ctx, self)
+	for i := range held {
+		held[i].Command = "" // so that the advice does not lead up to a command that is left out below
+	}
 	found := append(transactionProblems(held), groupProblems(troubled)...)
 	for i := range found {
 		found[i].Detail, found[i].Command = "", "" // they name topics and clients, whatever the reader's rights
