@@ -74,7 +74,10 @@ func newInstance(c Config) (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	tempDir := temporary.Choose(conf)
+	tempDir, err := temporary.Choose(conf)
+	if err != nil {
+		return nil, err
+	}
 	if tempDir != nil {
 		if conf, report, err = config.NewServer(append(layers, tempDir.Settings())...); err != nil {
 			return nil, err

@@ -57,3 +57,11 @@ func TestTemporaryDataIsRefusedWhereDataMustLast(t *testing.T) {
 		}
 	}
 }
+
+func TestTemporaryDataIsRefusedBelowAPathWithAComma(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir()+"/a,b")
+	_, err := broker.New(broker.Config{Settings: map[string]string{"gregor.data.temporary": "true"}})
+	if err == nil || !strings.Contains(err.Error(), "TMPDIR") {
+		t.Errorf("got %v, want advice on TMPDIR", err)
+	}
+}

@@ -133,6 +133,15 @@ func (d devMode) warnOfBusyPorts(console, registry string, logger *slog.Logger) 
 	}
 }
 
+// refuseTemporaryData is for a start without --dev. There, one stray line would make a broker that has its data in the
+// default directory start empty, and lose all new records.
+func refuseTemporaryData(layers []config.Layer) error {
+	if value := strings.TrimSpace(config.Merge(layers...)[temporaryKey]); strings.EqualFold(value, "true") {
+		return fmt.Errorf("%s=%s deletes all records at the stop; remove it, or add --dev for a test", temporaryKey, value)
+	}
+	return nil
+}
+
 // removeTemporaryData is for a stop that a second signal has cut short. Otherwise the broker has removed its directory.
 func removeTemporaryData(b *broker.Broker, layers []config.Layer) {
 	if config.Merge(layers...)[temporaryKey] == "true" { // the broker has refused any directory of the user

@@ -244,3 +244,12 @@ func BenchmarkDevFirstRecord(b *testing.B) {
 	}
 	b.ReportMetric(untilReady.Seconds()*1000/float64(b.N), "ms-until-ready")
 }
+
+func TestTemporaryDataNeedsDev(t *testing.T) {
+	code, _, errs := call(nil, "serve", "--listen", "0", "--set", temporaryKey+"=TRUE")
+	if code == 0 || !strings.Contains(errs, "add --dev") {
+		t.Errorf("serve has ended with %d: %s", code, errs)
+	}
+	s, _ := startDev(t, nil, "--set", temporaryKey+"=TRUE")
+	s.end(t, 0)
+}

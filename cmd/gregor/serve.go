@@ -116,6 +116,8 @@ func runServe(o *options, s streams) error {
 			return err
 		}
 		layers = append(layers, dev.defaults)
+	} else if err := refuseTemporaryData(layers); err != nil {
+		return err
 	}
 	raiseFileLimit(logger)
 	status := &systemdStatus{logger: logger}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/boltfile"
@@ -20,11 +21,16 @@ type Dir struct {
 }
 
 // Choose picks a name for the directory. It returns nil if the broker's data is not temporary.
-func Choose(conf *config.Server) *Dir {
+func Choose(conf *config.Server) (*Dir, error) {
 	if !setting.TemporaryData.Of(conf) {
-		return nil
+		return nil, nil
 	}
-	return &Dir{path: filepath.Join(os.TempDir(), "gregor-dev-"+rand.Text()[:12])}
+	parent := os.TempDir()
+	if strings.Contains(parent, ",") { // log.dirs would split it into directories that are not ours
+		return nil, fmt.Errorf("the path for temporary files, %q, has a comma; set TMPDIR (TMP on Windows) to another one",
+			parent)
+	}
+	return &Dir{path: filepath.Join(parent, "gregor-dev-"+rand.Text()[:12])}, nil
 }
 
 // Settings returns the weakest layer of the broker's settings. Package config recognizes it by its origin.
