@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -9,10 +10,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gregor/compat/internal/poll"
 )
 
 const (
-	startLimit = 90 * time.Second
+	startLimit = poll.Limit
 	stopLimit  = 60 * time.Second
 )
 
@@ -42,21 +45,20 @@ func startDaemon(tb testing.TB, name, addr string, cmd *exec.Cmd) *daemon {
 		close(d.done)
 	}()
 	tb.Cleanup(func() { d.stop(tb) })
-	for deadline := time.Now().Add(startLimit); ; time.Sleep(50 * time.Millisecond) {
+	poll.Until(tb, startLimit, func() error {
 		c, err := net.DialTimeout("tcp", addr, time.Second)
 		if err == nil {
-			c.Close()
-			return d
+			return c.Close()
 		}
+		err = fmt.Errorf("%s does not listen on %s: %w\n%s", name, addr, err, d.output())
 		select {
 		case <-d.done:
-			deadline = time.Time{}
+			tb.Fatal(err)
 		default:
 		}
-		if time.Now().After(deadline) {
-			tb.Fatalf("%s does not listen on %s: %v\n%s", name, addr, err, d.output())
-		}
-	}
+		return err
+	})
+	return d
 }
 
 // stop ends it by SIGTERM and waits. It does nothing the second time.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
@@ -41,6 +42,7 @@ func StartZooKeeper(tb testing.TB, settings ...string) *Keeper {
 	z := &Keeper{Addr: harness.FreeAddr(tb), lib: lib, props: filepath.Join(dir, "zookeeper.properties")}
 	host, port, _ := strings.Cut(z.Addr, ":")
 	text := fmt.Sprintf("tickTime=2000\ndataDir=%s\nclientPort=%s\nclientPortAddress=%s\nadmin.enableServer=false\n", filepath.Join(dir, "data"), port, host)
+	text += "forceSync=no\n" // its process may be killed, but its disk keeps its power
 	text += strings.Join(settings, "\n")
 	if err := os.WriteFile(z.props, []byte(text), 0o644); err != nil {
 		tb.Fatal(err)
@@ -53,11 +55,7 @@ func StartZooKeeper(tb testing.TB, settings ...string) *Keeper {
 func (z *Keeper) Up(tb testing.TB) {
 	tb.Helper()
 	z.daemon = startDaemon(tb, "ZooKeeper", z.Addr, jars.Java(tb.Context(), z.lib+"/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain", z.props))
-	for deadline := time.Now().Add(startLimit); !serves(z.Addr); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			tb.Fatalf("ZooKeeper does not serve on %s", z.Addr)
-		}
-	}
+	poll.True(tb, "ZooKeeper to serve on "+z.Addr, func() bool { return serves(z.Addr) })
 }
 
 // Kill ends it by SIGKILL.

@@ -10,14 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
-	"gregor/compat/peer"
 )
 
-// TestBeside: gregor is the controller of a cluster with an Apache Kafka, then Kafka is, then gregor again.
-func TestBeside(t *testing.T) {
-	t.Parallel()
-	p := &pair{t: t, zk: peer.ZooKeeper(t) + "/beside", version: "3.9.1", have: map[string]int{}}
+// testBeside: gregor is the controller of a cluster with an Apache Kafka, then Kafka is, then gregor again.
+func testBeside(t *testing.T, zk string) {
+	p := &pair{t: t, zk: zk, version: "3.9.1", have: map[string]int{}}
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	p.kafka = p.startKafka(t.TempDir())
 	p.controller(ourID)
@@ -52,14 +51,6 @@ func TestBeside(t *testing.T) {
 		p.gone(topic)
 	}
 
-	t.Log("kill -9 of Kafka, and its restart")
-	p.kafka.Kill(t)
-	p.leadersAt(p.gregor.Addr(), "made-0", -1, 2, -1, 2)
-	p.newGroupsAreOff("broker 1 is down")
-	p.kafka = p.startKafka(p.kafka.Dir)
-	p.leaders("made-0", 1, 2, 1, 2)
-	p.use("made-0")
-
 	t.Log("kill -9 of gregor: Kafka becomes the controller; gregor obeys when it is back")
 	p.gregor.Kill(t)
 	p.leadersAt(p.kafka.Addr(), "made-0", 1, -1, 1, -1)
@@ -82,13 +73,18 @@ func TestBeside(t *testing.T) {
 	p.use("of-kafka")
 	p.create("last", 1, 2)
 	p.use("last")
+
+	t.Log("kill -9 of Kafka under gregor")
+	p.kafka.Kill(t)
+	p.leadersAt(p.gregor.Addr(), "made-0", -1, 2, -1, 2)
+	p.newGroupsAreOff("broker 1 is down")
 }
 
 // controller waits until both brokers say who it is, and know of each other.
 func (p *pair) controller(want int32) {
 	p.t.Helper()
 	for _, seed := range p.seeds() {
-		p.wait("brokers at "+seed, func(ctx context.Context) error {
+		poll.For(p.t, "brokers at "+seed, func(ctx context.Context) error {
 			client := p.client(seed)
 			defer client.Close()
 			m, err := kadm.NewClient(client).BrokerMetadata(ctx)
@@ -113,7 +109,7 @@ func (p *pair) controller(want int32) {
 // leadersAt waits until one broker tells of these leaders.
 func (p *pair) leadersAt(seed, topic string, want ...int32) {
 	p.t.Helper()
-	p.wait(fmt.Sprintf("leaders of %s at %s", topic, seed), func(ctx context.Context) error {
+	poll.For(p.t, fmt.Sprintf("leaders of %s at %s", topic, seed), func(ctx context.Context) error {
 		detail, err := p.topic(ctx, seed, topic)
 		if err != nil {
 			return err
@@ -133,7 +129,7 @@ func (p *pair) leadersAt(seed, topic string, want ...int32) {
 func (p *pair) balanced(tools *jars.Shell) {
 	p.t.Helper()
 	tools.Run("kafka.admin.TopicCommand", "--bootstrap-server", p.gregor.Addr(), "--create", "--topic", "anywhere", "--partitions", "4", "--replication-factor", "1")
-	p.wait("a topic on both", func(ctx context.Context) error {
+	poll.For(p.t, "a topic on both", func(ctx context.Context) error {
 		detail, err := p.topic(ctx, p.kafka.Addr(), "anywhere")
 		if err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/internal/poll"
 )
 
 // worker is a client that goes on until it is told to end, and counts.
@@ -143,7 +145,7 @@ func checkDeals(t *testing.T, seed string, all ...*deals) {
 	}
 	ends := stable(t, seed, wanted)
 	seen, read := map[string][2]int{}, map[int32]int64{}
-	until(t, "all committed records", 0, func(ctx context.Context) error {
+	poll.For(t, "all committed records", func(ctx context.Context) error {
 		for read[0] < ends[0] || read[1] < ends[1] {
 			fetches := client.PollFetches(ctx)
 			if err := fetches.Err(); err != nil {
@@ -188,7 +190,7 @@ func stable(t *testing.T, seed string, wanted map[string]outcome) map[int32]int6
 		}
 		ends[n] = r.Offset + 1
 	}
-	until(t, "no open transaction", 100*time.Millisecond, func(ctx context.Context) error {
+	poll.For(t, "no open transaction", func(ctx context.Context) error {
 		stable, err := admin.ListCommittedOffsets(ctx, "both")
 		if err != nil || stable.Error() != nil {
 			return errors.Join(err, stable.Error())

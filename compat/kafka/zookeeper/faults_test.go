@@ -15,6 +15,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
 )
@@ -51,7 +52,7 @@ func TestFaults(t *testing.T) {
 	f.gregor.Create(t, 3, nil, "load")
 	f.admin = kadm.NewClient(f.gregor.Client(t))
 	f.load = startLoad(t, f.gregor.Addr(), "load", 3)
-	f.await("load", f.load.flows)
+	poll.For(f.t, "load", f.load.flows)
 	cut, mend := func() { f.proxy.SetCut(true) }, func() { f.proxy.SetCut(false) }
 	stop, resume := func() { keeper.Pause(t) }, func() { keeper.Resume(t) }
 	slow, fast := func() { f.proxy.SetDelay(300 * time.Millisecond) }, func() { f.proxy.SetDelay(0) }
@@ -94,7 +95,7 @@ func (f *faulty) flap() {
 	<-stopped
 	f.proxy.SetCut(false)
 	began := time.Now()
-	f.await("topics made while the connection ended again and again", func(ctx context.Context) error { return f.serves(ctx, topics) })
+	poll.For(f.t, "topics made while the connection ended again and again", func(ctx context.Context) error { return f.serves(ctx, topics) })
 	silence, pause := f.load.gap()
 	f.t.Logf("connection that ends again and again: %d topics of tools are served %v after its end; the producer waited at most %v, the consumer %v", len(topics),
 		time.Since(began).Round(time.Millisecond), silence, pause)
@@ -123,9 +124,9 @@ func (f *faulty) run(x fault) {
 	x.end()
 	began := time.Now()
 	topics = append(topics, f.tool())
-	f.await(x.name, func(ctx context.Context) error { return f.serves(ctx, topics) })
+	poll.For(f.t, x.name, func(ctx context.Context) error { return f.serves(ctx, topics) })
 	found := time.Since(began)
-	f.await(x.name, func(ctx context.Context) error {
+	poll.For(f.t, x.name, func(ctx context.Context) error {
 		_, err := f.admin.CreateTopic(ctx, 1, 1, nil, fmt.Sprintf("made-after-%d", f.tools))
 		return err
 	})
@@ -150,7 +151,7 @@ func (f *faulty) tool() string {
 	defer conn.Close()
 	f.tools++
 	name := fmt.Sprintf("of-a-tool-%d", f.tools)
-	f.await("making a topic in ZooKeeper", func(context.Context) error {
+	poll.For(f.t, "making a topic in ZooKeeper", func(context.Context) error {
 		_, err := conn.Create(f.root+"/brokers/topics/"+name, []byte(`{"version":2,"partitions":{"0":[1]},"adding_replicas":{},"removing_replicas":{}}`), 0, zk.WorldACL(zk.PermAll))
 		if errors.Is(err, zk.ErrNodeExists) {
 			return nil
@@ -177,28 +178,4 @@ func (f *faulty) serves(ctx context.Context, topics []string) error {
 		}
 	}
 	return nil
-}
-
-// await tries until it works.
-func (f *faulty) await(what string, try func(context.Context) error) {
-	f.t.Helper()
-	until(f.t, what, 20*time.Millisecond, try)
-}
-
-// until tries again and again until it works.
-func until(t *testing.T, what string, pause time.Duration, try func(context.Context) error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for {
-		err := try(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
-		case <-time.After(pause):
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -39,7 +40,7 @@ func inSyncOfKafka(t *testing.T, version string) {
 		return p.startKafka(dir, fmt.Sprint("broker.id=", id), "replica.lag.time.max.ms=20000", "replica.fetch.wait.max.ms=200")
 	}
 	one, three := start(first, 1), start(second, 3)
-	p.wait("all brokers", func(ctx context.Context) error {
+	poll.For(p.t, "all brokers", func(ctx context.Context) error {
 		client := p.client(p.gregor.Addr())
 		defer client.Close()
 		m, err := kadm.NewClient(client).BrokerMetadata(ctx)
@@ -52,7 +53,7 @@ func inSyncOfKafka(t *testing.T, version string) {
 	inSync := func(want string) {
 		t.Helper()
 		began := time.Now()
-		p.wait("leaders and in-sync replicas "+want, func(ctx context.Context) error {
+		poll.For(p.t, "leaders and in-sync replicas "+want, func(ctx context.Context) error {
 			detail, err := p.topic(ctx, p.gregor.Addr(), topic)
 			if err != nil {
 				return err
@@ -74,7 +75,7 @@ func inSyncOfKafka(t *testing.T, version string) {
 	goesOn := func() {
 		t.Helper()
 		want := l.acknowledged() + 100
-		until(t, "records are acknowledged", 20*time.Millisecond, func(context.Context) error {
+		poll.For(t, "records are acknowledged", func(context.Context) error {
 			if n := l.acknowledged(); n < want {
 				return fmt.Errorf("%d of %d", n, want)
 			}

@@ -21,9 +21,8 @@ func twoListeners(t *testing.T, addr string) (listeners string, settings []strin
 	}
 }
 
-func TestInterBrokerListener(t *testing.T) {
-	t.Parallel()
-	p := &pair{t: t, zk: peer.ZooKeeper(t), version: "3.9.1", have: map[string]int{}}
+func testInterBrokerListener(t *testing.T, zk string) {
+	p := &pair{t: t, zk: zk, version: "3.9.1", have: map[string]int{}}
 	listeners, settings := twoListeners(t, harness.FreeAddr(t))
 	gregor := harness.Config{Dir: t.TempDir(), Listen: listeners, Set: onZooKeeper(p.zk, ourID, settings...)}
 	p.gregor = harness.Start(t, gregor)

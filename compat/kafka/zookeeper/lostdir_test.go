@@ -12,6 +12,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -47,7 +48,7 @@ func TestLostDirectory(t *testing.T) {
 	}
 	p.leaders("spread", want...)
 	for _, seed := range p.seeds() {
-		p.wait("offline replicas at "+seed, func(ctx context.Context) error {
+		poll.For(p.t, "offline replicas at "+seed, func(ctx context.Context) error {
 			detail, err := p.topic(ctx, seed, "spread")
 			for n, part := range detail.Partitions {
 				if offline := slices.Equal(part.OfflineReplicas, []int32{1}); offline != (want[n] == -1) {

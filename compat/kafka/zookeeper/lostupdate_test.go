@@ -10,14 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
-	"gregor/compat/peer"
+	"gregor/compat/internal/poll"
 )
 
-// TestConcurrentConfigUpdates has two brokers append to one list at the same time.
-func TestConcurrentConfigUpdates(t *testing.T) {
-	t.Parallel()
+// testConcurrentConfigUpdates has two brokers append to one list at the same time.
+func testConcurrentConfigUpdates(t *testing.T, zk string) {
 	const topic, key, each = "shared", "leader.replication.throttled.replicas", 50
-	p := &pair{t: t, zk: peer.ZooKeeper(t)}
+	p := &pair{t: t, zk: zk}
 	p.other = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, 1)})
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	p.create(topic, 1)
@@ -48,7 +47,7 @@ func TestConcurrentConfigUpdates(t *testing.T) {
 		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key}},
 	}
 	for _, id := range []int{1, ourID} {
-		p.wait(fmt.Sprint("the whole list at broker ", id), func(ctx context.Context) error {
+		poll.For(p.t, fmt.Sprint("the whole list at broker ", id), func(ctx context.Context) error {
 			resp, err := describe.RequestWith(ctx, client.Broker(id))
 			if err != nil {
 				return err

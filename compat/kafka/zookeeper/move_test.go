@@ -56,12 +56,12 @@ func (o *owned) producerID(addr, id, topic string) int64 {
 	return producer
 }
 
-// TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor data meta, and back: the
+// testMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor data meta, and back: the
 // broker serves the same on either, and does not start on what was moved away.
-func TestMoveMetadata(t *testing.T) {
-	t.Parallel()
-	server, dir := peer.ZooKeeper(t), t.TempDir()
-	zk := server + "/moved/here"
+func testMoveMetadata(t *testing.T, zk string) {
+	server, _, _ := strings.Cut(zk, "/")
+	zk += "/here"
+	dir := t.TempDir()
 	embedded := []string{"broker.id=1", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"}
 	meta := func(want int, texts []string, args ...string) string {
 		t.Helper()
@@ -99,9 +99,7 @@ func TestMoveMetadata(t *testing.T) {
 	do(0, "nothing was changed", "export", "--dry-run")
 	meta(0, []string{"nothing was changed"}, "export", "--data-dir", dir, "--zookeeper", server+"/elsewhere", "--dry-run")
 	meta(1, []string{"does not exist"}, "ls", "/", "--zookeeper", server+"/elsewhere")
-	if got := peer.ZooKeeperShell(t, server, "ls /\n"); strings.Contains(got, "elsewhere") {
-		t.Errorf("only looking made the path: %s", got)
-	}
+	awaitNode(t, server, "/elsewhere", false) // only looking must not create the path
 	do(0, "15 topics", "export")
 	do(0, "was moved before", "export")
 	local := meta(0, nil, "get", "/brokers/topics/topic-2", "--data-dir", dir)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/poll"
 )
 
 // newGroupsAreOff waits until gregor refuses the consumer protocol and share groups for the given reason.
@@ -23,7 +25,7 @@ func (p *pair) newGroupsAreOff(reason string) {
 		}
 		return nil
 	}
-	p.wait("the refusal of the consumer protocol: "+reason, func(ctx context.Context) error {
+	poll.For(p.t, "the refusal of the consumer protocol: "+reason, func(ctx context.Context) error {
 		req := &kmsg.ConsumerGroupHeartbeatRequest{Group: "new", MemberID: "m", MemberEpoch: 1}
 		resp, err := req.RequestWith(ctx, client.Broker(ourID))
 		if err != nil {
@@ -31,7 +33,7 @@ func (p *pair) newGroupsAreOff(reason string) {
 		}
 		return refused(resp.ErrorCode, resp.ErrorMessage)
 	})
-	p.wait("the refusal of share groups: "+reason, func(ctx context.Context) error {
+	poll.For(p.t, "the refusal of share groups: "+reason, func(ctx context.Context) error {
 		req := &kmsg.ShareGroupHeartbeatRequest{GroupID: "new", MemberID: "m", MemberEpoch: 1}
 		resp, err := req.RequestWith(ctx, client.Broker(ourID))
 		if err != nil {

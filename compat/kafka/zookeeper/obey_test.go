@@ -16,6 +16,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -111,7 +112,7 @@ func (p *pair) startKafka(dir string, settings ...string) *peer.Kafka {
 			p.t.Logf("end of what Kafka printed:\n%s", k.Output())
 		}
 	})
-	p.awaitNode("/controller", true) // Kafka 2.8 listens before the election, which the next broker could then win
+	awaitNode(p.t, p.zk, "/controller", true) // Kafka 2.8 listens before the election, which the next broker could then win
 	return k
 }
 
@@ -131,7 +132,8 @@ func (p *pair) seeds() []string {
 
 func (p *pair) client(seed string, opts ...kgo.Opt) *kgo.Client {
 	p.t.Helper()
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(seed), kgo.MetadataMinAge(50*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(seed), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.FetchMaxWait(500*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -162,19 +164,13 @@ func (p *pair) createAs(topic string, replicas ...[]int32) {
 	r.Topics = append(r.Topics, rt)
 	client := p.client(p.seeds()[0])
 	defer client.Close()
-	p.wait("creating "+topic, func(ctx context.Context) error {
+	poll.For(p.t, "creating "+topic, func(ctx context.Context) error {
 		resp, err := r.RequestWith(ctx, client)
 		if err != nil {
 			return err
 		}
 		return kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	})
-}
-
-// wait tries until it works.
-func (p *pair) wait(what string, try func(context.Context) error) {
-	p.t.Helper()
-	until(p.t, what, 100*time.Millisecond, try)
 }
 
 // topic is what a broker tells of one.
@@ -200,7 +196,7 @@ func (p *pair) leaders(topic string, want ...int32) {
 func (p *pair) inSync(topic string) {
 	p.t.Helper()
 	for _, seed := range p.seeds() {
-		p.wait(fmt.Sprintf("in-sync replicas of %s at %s", topic, seed), func(ctx context.Context) error {
+		poll.For(p.t, fmt.Sprintf("in-sync replicas of %s at %s", topic, seed), func(ctx context.Context) error {
 			detail, err := p.topic(ctx, seed, topic)
 			for n, part := range detail.Partitions {
 				if part.Leader < 0 || len(part.ISR) != 2 || len(part.OfflineReplicas) > 0 {
@@ -296,7 +292,7 @@ func (p *pair) groupHere() string {
 	for _, seed := range p.seeds() {
 		client := p.client(seed)
 		defer client.Close()
-		p.wait("coordinators at "+seed, func(ctx context.Context) error {
+		poll.For(p.t, "coordinators at "+seed, func(ctx context.Context) error {
 			for n := range 20 {
 				if group != "" {
 					n = 0
@@ -334,7 +330,7 @@ func (p *pair) commit(group, topic string, at int64) {
 	p.t.Helper()
 	client := p.client(p.seeds()[0])
 	defer client.Close()
-	p.wait("commit", func(ctx context.Context) error {
+	poll.For(p.t, "commit", func(ctx context.Context) error {
 		var offsets kadm.Offsets
 		offsets.AddOffset(topic, 0, at, -1)
 		resp, err := kadm.NewClient(client).CommitOffsets(ctx, group, offsets)
@@ -351,7 +347,7 @@ func (p *pair) committed(group, topic string) (at int64) {
 	// OffsetFetch 10 of gregor answers with ids, which kadm may ask a Kafka 2.8.2 about, and that cannot say.
 	client := p.client(p.seeds()[0], kgo.MaxVersions(kversion.V3_9_0()))
 	defer client.Close()
-	p.wait("committed offsets", func(ctx context.Context) error {
+	poll.For(p.t, "committed offsets", func(ctx context.Context) error {
 		resp, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 		if err != nil {
 			return err
@@ -368,14 +364,14 @@ func (p *pair) grow(topic string, count int) {
 	p.t.Helper()
 	client := p.client(p.seeds()[0])
 	defer client.Close()
-	p.wait("adding partitions", func(ctx context.Context) error {
+	poll.For(p.t, "adding partitions", func(ctx context.Context) error {
 		resp, err := kadm.NewClient(client).UpdatePartitions(ctx, count, topic)
 		if err != nil {
 			return err
 		}
 		return resp.Error()
 	})
-	p.wait("new partitions at gregor", func(ctx context.Context) error {
+	poll.For(p.t, "new partitions at gregor", func(ctx context.Context) error {
 		detail, err := p.topic(ctx, p.gregor.Addr(), topic)
 		if err == nil && len(detail.Partitions) != count {
 			err = fmt.Errorf("%d partitions", len(detail.Partitions))
@@ -402,14 +398,14 @@ func (p *pair) remove(topic string) {
 func (p *pair) gone(topic string) {
 	p.t.Helper()
 	for _, seed := range p.seeds() {
-		p.wait("end of the topic at "+seed, func(ctx context.Context) error {
+		poll.For(p.t, "end of the topic at "+seed, func(ctx context.Context) error {
 			if _, err := p.topic(ctx, seed, topic); err != kerr.UnknownTopicOrPartition {
 				return fmt.Errorf("topic is there: %w", err)
 			}
 			return nil
 		})
 	}
-	p.wait("end of the directories", func(context.Context) error {
+	poll.For(p.t, "end of the directories", func(context.Context) error {
 		left, err := filepath.Glob(filepath.Join(p.gregor.Dir(), topic+"-[0-9]"))
 		_, dir := p.first()
 		of, _ := filepath.Glob(filepath.Join(dir, topic+"-[0-9]"))
@@ -419,10 +415,5 @@ func (p *pair) gone(topic string) {
 		}
 		return err
 	})
-	p.wait("end of the topic in ZooKeeper", func(context.Context) error {
-		if out := peer.ZooKeeperShell(p.t, p.zk, "ls /admin/delete_topics\n"); !strings.Contains(out, "[]") {
-			return fmt.Errorf("still marked: %s", out)
-		}
-		return nil
-	})
+	awaitNode(p.t, p.zk, "/admin/delete_topics/"+topic, false)
 }

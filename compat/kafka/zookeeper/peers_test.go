@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -67,11 +67,7 @@ type seat struct {
 // takeSeat makes the tree of a new cluster with a controller in it, before there is any Kafka.
 func takeSeat(t *testing.T, address string) *seat {
 	t.Helper()
-	conn, _, err := zk.Connect([]string{address}, 10*time.Second, zk.WithLogger(quiet{}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(conn.Close)
+	conn, _ := connect(t, address)
 	s := &seat{t: t, zk: conn, answers: make(chan peers.Answer, 1000)}
 	for _, path := range []string{"/brokers", meta.BrokersPath, meta.TopicsPath, "/config", meta.TopicConfigsPath} {
 		s.create(path, nil, 0)
@@ -94,11 +90,10 @@ func (s *seat) create(path string, data []byte, flags int32) {
 func (s *seat) registered() []peers.Broker {
 	s.t.Helper()
 	var live []peers.Broker
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		if there, _, err := s.zk.Exists(meta.BrokerPath(1)); there || err != nil || time.Now().After(deadline) {
-			break
-		}
-	}
+	poll.Until(s.t, patience, func() error {
+		_, _, err := s.zk.Get(meta.BrokerPath(1))
+		return err
+	})
 	for _, id := range []int32{1, seatID} {
 		data, stat, err := s.zk.Get(meta.BrokerPath(id))
 		if err != nil {
@@ -364,17 +359,12 @@ func deletion(s *seat, dir string) {
 	if m := s.metadata("first"); m.ErrorCode != 3 {
 		s.t.Errorf("the deleted topic is %+v", m)
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	poll.Until(s.t, patience, func() error {
 		left, err := filepath.Glob(filepath.Join(dir, "first-*"))
-		if err != nil {
-			s.t.Fatal(err)
+		if len(left) > 0 {
+			return fmt.Errorf("still there: %q", left)
 		}
-		if len(left) == 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("still there: %s", strings.Join(left, " "))
-		}
-	}
+		return err
+	})
 	s.use("second", 20)
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -31,8 +32,8 @@ type travellers struct {
 	producer    int64 // the last producer id that was given out
 }
 
-func newTravellers(t *testing.T) *travellers {
-	c := &travellers{owned: &owned{t: t, records: map[string]int{}}, zk: peer.ZooKeeper(t) + "/kafka"}
+func newTravellers(t *testing.T, zk string) *travellers {
+	c := &travellers{owned: &owned{t: t, records: map[string]int{}}, zk: zk}
 	for range 3 {
 		c.dirs, c.addrs = append(c.dirs, t.TempDir()), append(c.addrs, harness.FreeAddr(t))
 		c.internal = append(c.internal, harness.FreeAddr(t))
@@ -141,7 +142,7 @@ func (c *travellers) openInKafka(id int) {
 	kafka := peer.StartAt(c.t, c.addrs[id-1], "3.9.1", c.zk, c.dirs[id-1], fmt.Sprint("broker.id=", id))
 	defer kafka.Stop(c.t)
 	admin := kadm.NewClient(c.client(c.addrs[id-1]))
-	until(c.t, "Kafka loads second-0", 100*time.Millisecond, func(ctx context.Context) error {
+	poll.For(c.t, "Kafka loads second-0", func(ctx context.Context) error {
 		dirs, err := admin.DescribeBrokerLogDirs(ctx, int32(id), nil)
 		if _, ok := dirs.LookupPartition("second", 0); !ok {
 			return fmt.Errorf("got %v, %v", dirs, err)
@@ -150,11 +151,10 @@ func (c *travellers) openInKafka(id int) {
 	})
 }
 
-// TestMoveToQuorumAndBack takes three brokers from ZooKeeper to the built-in quorum, back, and there again.
-func TestMoveToQuorumAndBack(t *testing.T) {
-	t.Parallel()
+// testMoveToQuorumAndBack takes three brokers from ZooKeeper to the built-in quorum, back, and there again.
+func testMoveToQuorumAndBack(t *testing.T, zk string) {
 	const limit = time.Minute
-	c := newTravellers(t)
+	c := newTravellers(t, zk)
 	c.start(c.onZooKeeper)
 	c.credentials(c.addrs[0])
 	c.limits(c.addrs[0])

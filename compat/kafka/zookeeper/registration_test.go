@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"gregor/compat/internal/poll"
 )
 
 // awaitUnregistered waits until the broker id in the settings of a Kafka is free. Kafka exits if it finds the
@@ -19,23 +22,31 @@ func (p *pair) awaitUnregistered(settings []string) {
 			id = given
 		}
 	}
-	p.awaitNode("/brokers/ids/"+id, false)
+	awaitNode(p.t, p.zk, "/brokers/ids/"+id, false)
 }
 
 // awaitNode waits until a node exists in ZooKeeper, or until it does not.
-func (p *pair) awaitNode(path string, want bool) {
-	p.t.Helper()
-	servers, _, _ := strings.Cut(p.zk, "/")
-	conn, _, err := zk.Connect([]string{servers}, 10*time.Second, zk.WithLogger(quiet{}))
-	if err != nil {
-		p.t.Fatal(err)
-	}
+func awaitNode(t *testing.T, address, path string, want bool) {
+	t.Helper()
+	conn, root := connect(t, address)
 	defer conn.Close()
-	p.wait("a change of "+path, func(context.Context) error {
-		exists, _, err := conn.Exists(strings.TrimPrefix(p.zk, servers) + path)
+	poll.For(t, "a change of "+path, func(context.Context) error {
+		exists, _, err := conn.Exists(root + path)
 		if err == nil && exists != want {
 			err = fmt.Errorf("it exists: %v", exists)
 		}
 		return err
 	})
+}
+
+// connect opens a session until the test ends. It also returns the path at the end of the address.
+func connect(t *testing.T, address string) (conn *zk.Conn, root string) {
+	t.Helper()
+	server, _, _ := strings.Cut(address, "/")
+	conn, _, err := zk.Connect([]string{server}, 10*time.Second, zk.WithLogger(quiet{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	return conn, strings.TrimPrefix(address, server)
 }

@@ -13,14 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
-// TestReplaced: a broker stands still beyond its session, and another process is started in its place. When the first goes on it acknowledges nothing, until the
+// testReplaced: a broker stands still beyond its session, and another process is started in its place. When the first goes on it acknowledges nothing, until the
 // other has ended.
-func TestReplaced(t *testing.T) {
-	t.Parallel()
-	zk := peer.ZooKeeper(t) + "/replaced"
+func testReplaced(t *testing.T, zk string) {
 	first := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 7)})
 	first.Create(t, 1, nil, "orders")
 	signal := func(s syscall.Signal) {
@@ -32,12 +31,12 @@ func TestReplaced(t *testing.T) {
 	leads := func(b *harness.Broker) func(context.Context) error {
 		return func(ctx context.Context) error { return endAt(ctx, b) }
 	}
-	until(t, "the first leads", 50*time.Millisecond, leads(first))
+	poll.For(t, "the first leads", leads(first))
 	signal(syscall.SIGSTOP)
 	second := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 7)})
-	until(t, "the second leads", 50*time.Millisecond, leads(second))
+	poll.For(t, "the second leads", leads(second))
 	signal(syscall.SIGCONT)
-	until(t, "the first knows", 50*time.Millisecond, func(ctx context.Context) error {
+	poll.For(t, "the first knows", func(ctx context.Context) error {
 		if err := endAt(ctx, first); !errors.Is(err, kerr.NotLeaderForPartition) {
 			return errors.Join(errors.New("it is not refused"), err)
 		}
@@ -51,7 +50,7 @@ func TestReplaced(t *testing.T) {
 		t.Errorf("the controller is %d, %v", m.Controller, err)
 	}
 	second.Stop(t)
-	until(t, "the first leads again", 50*time.Millisecond, leads(first))
+	poll.For(t, "the first leads again", leads(first))
 }
 
 // endAt asks a broker, and no other, for the end of a partition that it must lead for that.

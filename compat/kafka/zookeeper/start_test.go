@@ -14,22 +14,6 @@ import (
 	"gregor/compat/peer"
 )
 
-// TestStart: which starts are refused, and what the others wait for.
-func TestStart(t *testing.T) {
-	keeper := peer.StartZooKeeper(t)
-	t.Run("with it", func(t *testing.T) { // most of these wait
-		for name, test := range map[string]func(*testing.T, string){
-			"id taken": idTaken, "own session": ownSession, "generated id": generatedID, "another cluster": anotherCluster, "forgetful": forgetful, "ready line": readyLine,
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				test(t, keeper.Addr+"/"+strings.Fields(name)[0])
-			})
-		}
-	})
-	t.Run("no ZooKeeper", func(t *testing.T) { noZooKeeper(t, keeper) })
-}
-
 // refused starts a broker that must end by itself with an error that has all these texts.
 func refused(t *testing.T, limit time.Duration, cfg harness.Config, texts ...string) {
 	t.Helper()
@@ -47,8 +31,6 @@ func refused(t *testing.T, limit time.Duration, cfg harness.Config, texts ...str
 func idTaken(t *testing.T, zk string) {
 	b := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 7)})
 	refused(t, 40*time.Second, harness.Config{Dir: t.TempDir(), Set: onZooKeeper(zk, 7)}, "broker 7", b.Addr(), "another session holds /brokers/ids/7")
-	kafka := peer.StartOn(t, "3.9.1", zk, t.TempDir(), "broker.id=3")
-	refused(t, 40*time.Second, harness.Config{Dir: t.TempDir(), Set: onZooKeeper(zk, 3)}, "broker 3", kafka.Addr())
 	if !b.Alive() {
 		t.Error("the broker that has the id has ended")
 	}
@@ -101,6 +83,8 @@ func generatedID(t *testing.T, zk string) {
 	if got := id(harness.Start(t, fresh("reserved.broker.max.id=2000"))); got != "2003" {
 		t.Errorf("the third broker, with 2000 reserved, has %s, want 2003", got)
 	}
+	awaitNode(t, zk, "/brokers/ids/1002", true)
+	refused(t, 40*time.Second, fresh("broker.id=1002", "reserved.broker.max.id=2000"), "broker 1002", kafka.Addr())
 	first.Stop(t)
 	first.Up(t)
 	if got := id(first); got != "1001" {
@@ -132,7 +116,9 @@ func forgetful(t *testing.T, zk string) {
 	b.Up(t)
 }
 
-func noZooKeeper(t *testing.T, keeper *peer.Keeper) {
+func TestStartWithoutZooKeeper(t *testing.T) {
+	t.Parallel()
+	keeper := peer.StartZooKeeper(t)
 	refused(t, 20*time.Second, harness.Config{Dir: t.TempDir(), Set: onZooKeeper(harness.FreeAddr(t), 1, "zookeeper.connection.timeout.ms=3000")},
 		"ZooKeeper does not answer at", "within 3s", "zookeeper.connection.timeout.ms")
 	keeper.Pause(t)

@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -24,10 +26,10 @@ func onZooKeeper(connect string, id int, more ...string) []string {
 		"group.initial.rebalance.delay.ms=0"}, more...)
 }
 
-// TestTakeover: gregor serves the topics of an Apache Kafka with its broker id, its ZooKeeper and its log directory, and Kafka those of gregor.
-func TestTakeover(t *testing.T) {
-	t.Parallel()
-	zk, dir := peer.ZooKeeper(t)+"/over/there", t.TempDir()
+// testTakeover: gregor serves the topics of an Apache Kafka with its broker id, its ZooKeeper and its log directory, and Kafka those of gregor.
+func testTakeover(t *testing.T, zk string) {
+	zk += "/over/there"
+	dir := t.TempDir()
 	kafka := peer.StartOn(t, "3.9.1", zk, dir, "zookeeper.session.timeout.ms=6000", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0")
 	o := &owned{t: t, records: map[string]int{}}
 	var topics []string
@@ -84,7 +86,9 @@ type owned struct {
 
 func (o *owned) client(addr string, opts ...kgo.Opt) *kgo.Client {
 	o.t.Helper()
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(poll.Limit))...)
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -191,32 +195,22 @@ func (o *owned) alter(addr, topic, key, value string) {
 }
 
 // ends waits until everything has a leader: Kafka listens before that.
-func (o *owned) ends(ctx context.Context, admin *kadm.Client) kadm.ListedOffsets {
+func (o *owned) ends(admin *kadm.Client) (ends kadm.ListedOffsets) {
 	o.t.Helper()
-	for {
-		ends, err := admin.ListEndOffsets(ctx, slices.Collect(maps.Keys(o.records))...)
-		if err == nil {
-			err = ends.Error()
-		}
-		if err == nil {
-			return ends
-		}
-		select {
-		case <-ctx.Done():
-			o.t.Fatal(err)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+	poll.For(o.t, "the ends of all partitions", func(ctx context.Context) (err error) {
+		ends, err = admin.ListEndOffsets(ctx, slices.Collect(maps.Keys(o.records))...)
+		return errors.Join(err, ends.Error())
+	})
+	return ends
 }
 
 // describe is all that is not records: topics with ids, configurations and ends, committed offsets, quotas, the cluster's id.
 func (o *owned) describe(addr string) []string {
 	o.t.Helper()
+	admin := kadm.NewClient(o.client(addr))
+	ends := o.ends(admin)
 	ctx, cancel := context.WithTimeout(o.t.Context(), patience)
 	defer cancel()
-	client := o.client(addr)
-	admin := kadm.NewClient(client)
-	ends := o.ends(ctx, admin)
 	metadata, err := admin.Metadata(ctx, slices.Collect(maps.Keys(o.records))...)
 	if err != nil {
 		o.t.Fatal(err)

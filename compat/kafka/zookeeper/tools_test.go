@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
-	"gregor/compat/peer"
 )
 
 // toolPatience is how soon a broker must have followed what a tool wrote to ZooKeeper; the machine may stand still meanwhile.
@@ -37,21 +37,15 @@ func (w *watched) tool(want, class string, args ...string) {
 	}
 }
 
-// follows waits until the broker has followed, and prints how long that took.
+// follows waits until the broker has followed.
 func (w *watched) follows(what string, check func(context.Context) (string, error), want string) {
 	w.t.Helper()
-	began := time.Now()
-	for {
-		got, err := check(w.t.Context())
-		if err == nil && got == want {
-			w.t.Logf("%s: followed within %v", what, time.Since(began).Round(time.Millisecond))
-			return
+	poll.Until(w.t, toolPatience, func() error {
+		if got, err := check(w.t.Context()); err != nil || got != want {
+			return fmt.Errorf("%s: is %q, %v; want %q", what, got, err, want)
 		}
-		if time.Since(began) > toolPatience {
-			w.t.Fatalf("%s: is %q, %v; want %q", what, got, err, want)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return nil
+	})
 }
 
 func (w *watched) partitions(topic string) func(context.Context) (string, error) {
@@ -90,10 +84,8 @@ func (w *watched) quotas(ctx context.Context) (string, error) {
 	return fmt.Sprint(found), err
 }
 
-// TestToolsOnZooKeeper: what Kafka 2.4's tools write to ZooKeeper is followed, and they see what gregor wrote.
-func TestToolsOnZooKeeper(t *testing.T) {
-	t.Parallel()
-	zk := peer.ZooKeeper(t) + "/tools"
+// testToolsOnZooKeeper: what Kafka 2.4's tools write to ZooKeeper is followed, and they see what gregor wrote.
+func testToolsOnZooKeeper(t *testing.T, zk string) {
 	b := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 1)})
 	w := &watched{t: t, admin: kadm.NewClient(b.Client(t)), zk: zk, tools: jars.NewShell(t, "2.4.1")}
 	const topics, configs = "kafka.admin.TopicCommand", "kafka.admin.ConfigCommand"
@@ -165,15 +157,11 @@ func (w *watched) reassign(topic string) {
 		return fmt.Sprint(strings.Contains(out, "completed successfully")), nil
 	}, "true")
 	w.tool("Created preferred replica election path", "kafka.admin.PreferredReplicaLeaderElectionCommand")
-	w.follows("an election", func(context.Context) (string, error) {
-		return fmt.Sprint(strings.Contains(peer.ZooKeeperShell(w.t, w.zk, "ls /admin\n"), "preferred_replica_election")), nil
-	}, "false")
+	awaitNode(w.t, w.zk, "/admin/preferred_replica_election", false)
 }
 
-// TestOldConsumersOnZooKeeper: clients of Kafka 0.8 that look for brokers in ZooKeeper, and keep their offsets there.
-func TestOldConsumersOnZooKeeper(t *testing.T) {
-	t.Parallel()
-	zk := peer.ZooKeeper(t) + "/old"
+// testOldConsumersOnZooKeeper: clients of Kafka 0.8 that look for brokers in ZooKeeper, and keep their offsets there.
+func testOldConsumersOnZooKeeper(t *testing.T, zk string) {
 	b := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 1)})
 	lib, err := jars.Tools("0.8.2.2").Ensure(t.Context())
 	if err != nil {
@@ -202,7 +190,8 @@ func TestOldConsumersOnZooKeeper(t *testing.T) {
 	out := run("", "kafka.tools.ConsoleConsumer", "--zookeeper "+zk+" --topic old --from-beginning --max-messages 33 --consumer.config "+group)
 	says(t, out, "Consumed 33 messages")
 	says(t, out, "three")
-	says(t, peer.ZooKeeperShell(t, zk, "ls /consumers/grandfathers/offsets/old\n"), "[0, 1]")
+	awaitNode(t, zk, "/consumers/grandfathers/offsets/old/0", true)
+	awaitNode(t, zk, "/consumers/grandfathers/offsets/old/1", true)
 	out = run("", "kafka.tools.ConsumerOffsetChecker", "--zookeeper "+zk+" --group grandfathers --topic old")
 	says(t, out, "grandfathers")
 	run("four\n", "kafka.tools.ConsoleProducer", "--broker-list "+b.Addr()+" --topic old")

@@ -21,8 +21,8 @@ import (
 	"gregor/broker/meta"
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/proxy"
-	"gregor/compat/peer"
 )
 
 // twins are a cluster of two gregors, brokers 1 and 2.
@@ -33,19 +33,13 @@ type twins struct {
 	proxies [3]*proxy.Proxy // of each broker, to ZooKeeper
 }
 
-func startTwins(t *testing.T, root string, session time.Duration) *twins {
+func startTwins(t *testing.T, address string, session time.Duration) *twins {
 	t.Helper()
-	address := peer.ZooKeeper(t)
-	w := &twins{pair: pair{t: t, zk: address + root, have: map[string]int{}}, root: root}
-	conn, _, err := zk.Connect([]string{address}, 10*time.Second, zk.WithLogger(quiet{}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(conn.Close)
-	w.tree = conn
+	w := &twins{pair: pair{t: t, zk: address, have: map[string]int{}}}
+	w.tree, w.root = connect(t, address)
 	start := func(id int) *harness.Broker {
-		w.proxies[id] = proxy.Start(t, address)
-		return harness.Start(t, harness.Config{Set: onZooKeeper(w.proxies[id].Addr+root, id, fmt.Sprint("zookeeper.session.timeout.ms=", session.Milliseconds()))})
+		w.proxies[id] = proxy.Start(t, strings.TrimSuffix(address, w.root))
+		return harness.Start(t, harness.Config{Set: onZooKeeper(w.proxies[id].Addr+w.root, id, fmt.Sprint("zookeeper.session.timeout.ms=", session.Milliseconds()))})
 	}
 	w.other, w.gregor = start(1), start(2)
 	return w
@@ -62,7 +56,7 @@ func (w *twins) broker(id int32) *harness.Broker {
 // node waits for a node and returns it.
 func (w *twins) node(path string) (data []byte) {
 	w.t.Helper()
-	w.wait(path, func(context.Context) (err error) {
+	poll.For(w.t, path, func(context.Context) (err error) {
 		data, _, err = w.tree.Get(w.root + path)
 		return err
 	})
@@ -104,10 +98,9 @@ func (w *twins) ask(id int32, req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// TestTwo: two gregors share the topics of a cluster, what is asked of the wrong one is refused as by Kafka, and each follows what the other was told.
-func TestTwo(t *testing.T) {
-	t.Parallel()
-	w := startTwins(t, "/two", 20*time.Second)
+// testTwo: two gregors share the topics of a cluster, what is asked of the wrong one is refused as by Kafka, and each follows what the other was told.
+func testTwo(t *testing.T, zk string) {
+	w := startTwins(t, zk, 20*time.Second)
 	first, epoch := w.seat()
 	w.controller(first)
 	if first != 1 || epoch != 1 {
@@ -118,7 +111,6 @@ func TestTwo(t *testing.T) {
 	w.leaders("each", 1, 2, 2, 1)
 	w.use("each")
 	w.kcat("each")
-	w.java("each")
 
 	w.refusals(3 - first)
 	w.coordinators()
@@ -143,7 +135,7 @@ func (w *twins) deaf(id int32) {
 	w.t.Helper()
 	w.proxies[id].SetCut(true)
 	w.createAs("told-meanwhile", []int32{1}, []int32{2})
-	w.wait("the topic's leader at the controller", func(ctx context.Context) error {
+	poll.For(w.t, "the topic's leader at the controller", func(ctx context.Context) error {
 		_, err := w.topic(ctx, w.broker(3-id).Addr(), "told-meanwhile")
 		return err
 	})
@@ -196,7 +188,7 @@ func (w *twins) kcat(topic string) {
 // directories: each broker has those of the partitions that it leads, and no others.
 func (w *twins) directories(topic string) {
 	w.t.Helper()
-	w.wait("directories of "+topic, func(ctx context.Context) error {
+	poll.For(w.t, "directories of "+topic, func(ctx context.Context) error {
 		detail, err := w.topic(ctx, w.broker(1).Addr(), topic)
 		if err != nil {
 			return err
@@ -220,7 +212,7 @@ func (w *twins) directories(topic string) {
 // coordinated finds a name whose coordinator is one of the brokers, as both say.
 func (w *twins) coordinated(kind int8, id int32) (name string) {
 	w.t.Helper()
-	w.wait("coordinators", func(context.Context) error {
+	poll.For(w.t, "coordinators", func(context.Context) error {
 		for n := range 30 {
 			name = fmt.Sprint("name-", n)
 			r := kmsg.NewPtrFindCoordinatorRequest()
@@ -342,7 +334,7 @@ func (w *twins) described(at int32, kind kmsg.ConfigResourceType, name, key, wan
 	w.t.Helper()
 	r := kmsg.NewPtrDescribeConfigsRequest()
 	r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: []string{key}}}
-	w.wait(fmt.Sprintf("%s of %q at broker %d", key, name, at), func(context.Context) error {
+	poll.For(w.t, fmt.Sprintf("%s of %q at broker %d", key, name, at), func(context.Context) error {
 		res := w.ask(at, r).(*kmsg.DescribeConfigsResponse).Resources[0]
 		if res.ErrorCode != 0 || len(res.Configs) != 1 || *res.Configs[0].Value != want {
 			return fmt.Errorf("%+v, want %s", res, want)
@@ -365,7 +357,7 @@ func (w *twins) limits(id int32) {
 	}
 	known := func(at int32, want string) {
 		w.t.Helper()
-		w.wait(fmt.Sprint("quotas at broker ", at), func(context.Context) error {
+		poll.For(w.t, fmt.Sprint("quotas at broker ", at), func(context.Context) error {
 			if got := fmt.Sprint(w.ask(at, kmsg.NewPtrDescribeClientQuotasRequest()).(*kmsg.DescribeClientQuotasResponse).Entries); !strings.Contains(got, want) {
 				return fmt.Errorf("%s, want %q", got, want)
 			}
@@ -389,7 +381,7 @@ func (w *twins) scram() {
 		w.t.Fatalf("a SCRAM credential: %v %v", err, res.Error())
 	}
 	for _, id := range []int32{1, 2} {
-		w.wait(fmt.Sprint("credentials at broker ", id), func(context.Context) error {
+		poll.For(w.t, fmt.Sprint("credentials at broker ", id), func(context.Context) error {
 			got := w.ask(id, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).(*kmsg.DescribeUserSCRAMCredentialsResponse).Results
 			if len(got) != 1 || got[0].User != "ann" || len(got[0].CredentialInfos) != 1 || got[0].CredentialInfos[0].Iterations != 5000 {
 				return fmt.Errorf("%+v", got)

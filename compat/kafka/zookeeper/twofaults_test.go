@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/meta"
-
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
+	"gregor/compat/peer"
 )
 
 // busy are two gregors under load.
@@ -33,7 +34,7 @@ type busy struct {
 // seat and goes on with what it has, and when both are there again, all does. No acknowledged record is lost, transactions are whole.
 func TestTwoFaults(t *testing.T) {
 	long.Only(t)
-	w := &busy{twins: startTwins(t, "/faults", 4*time.Second)}
+	w := &busy{twins: startTwins(t, peer.ZooKeeper(t)+"/faults", 4*time.Second)}
 	w.create("both", 1, 2)
 	for _, id := range []int32{1, 2} {
 		w.create(ledBy(id), id, id)
@@ -87,7 +88,7 @@ func (w *busy) flows(when string, ids ...int32) {
 	}
 	for _, m := range all {
 		from := m.count()
-		w.wait(fmt.Sprintf("%s: %s", when, m.what), func(context.Context) error {
+		poll.For(w.t, fmt.Sprintf("%s: %s", when, m.what), func(context.Context) error {
 			if now := m.count(); now < from+5 {
 				return fmt.Errorf("%d came through since %d", now-from, from)
 			}
@@ -107,7 +108,7 @@ func (w *busy) away(what string, leave, comeBack func(id int32)) {
 	w.leaders(w.name("doomed"), 1, 2, 1, 2)
 	began := time.Now()
 	leave(id)
-	w.wait(what+": the other has the seat", func(context.Context) error {
+	poll.For(w.t, what+": the other has the seat", func(context.Context) error {
 		if holder, now := w.seat(); holder != other || now != epoch+1 {
 			return fmt.Errorf("broker %d, with epoch %d after %d", holder, now, epoch)
 		}
@@ -258,7 +259,7 @@ func (w *busy) orders(id int32) (ask func()) {
 // fenced: a broker that lost its session finds that out, and has made nothing as the controller that it was.
 func (w *busy) fenced(id int32) {
 	w.t.Helper()
-	w.wait("the end of its session", func(context.Context) error {
+	poll.For(w.t, "the end of its session", func(context.Context) error {
 		if !strings.Contains(w.broker(id).Log(), "the metadata session has ended; clients are served on") {
 			return fmt.Errorf("broker %d has not heard of it", id)
 		}
@@ -357,7 +358,7 @@ func (r *reader) check(seed string) {
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	until(r.t, "the group "+r.group, 100*time.Millisecond, func(ctx context.Context) error {
+	poll.For(r.t, "the group "+r.group, func(ctx context.Context) error {
 		lags, err := admin.Lag(ctx, r.group)
 		if err != nil {
 			return err
