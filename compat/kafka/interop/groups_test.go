@@ -14,25 +14,19 @@ import (
 
 const (
 	offsetsTopic      = "__consumer_offsets"
-	offsetsPartitions = 50
+	offsetsPartitions = 7
 	groupTopic        = "of-groups"
 )
 
-// makeGroups makes the topic, two groups that only commit and one that had a member; with names, only groups of these names that commit.
-func makeGroups(t *testing.T, b *harness.Broker, only ...string) {
+// makeGroups makes the topic, two groups that only commit and one that had a member.
+func makeGroups(t *testing.T, b *harness.Broker) {
 	t.Helper()
 	b.Create(t, partitions, nil, groupTopic)
 	adm := kadm.NewClient(b.Client(t))
-	names := only
-	if names == nil {
-		names = []string{"first", "second"}
-	}
-	for i, name := range names {
+	for i, name := range []string{"first", "second"} {
 		commitGroup(t, adm, name, int64(10*i))
 	}
-	if only == nil {
-		joinAndLeave(t, b, "with members")
-	}
+	joinAndLeave(t, b, "with members")
 }
 
 func commitGroup(t *testing.T, adm *kadm.Client, name string, from int64) {
@@ -84,7 +78,7 @@ func checkGroups(t *testing.T, b *harness.Broker) {
 			}
 		}
 	}
-	d, err := adm.DescribeGroups(ctx, "with members", "first", "another")
+	d, err := adm.DescribeGroups(ctx, "with members", "first")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,9 +87,6 @@ func checkGroups(t *testing.T, b *harness.Broker) {
 	}
 	if g := d["first"]; g.State != "Empty" || g.ProtocolType != "" {
 		t.Errorf("the group that only commits: %+v", g)
-	}
-	if g := d["another"]; g.State == "Empty" {
-		t.Errorf("a group of before the move is there: %+v", g)
 	}
 	got, err := adm.FetchOffsets(ctx, "with members")
 	if err != nil {

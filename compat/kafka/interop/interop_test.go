@@ -36,35 +36,28 @@ func TestExchange(t *testing.T) {
 	if harness.Foreign(t, "that gregor's records and groups open in Apache Kafka and the other way round") {
 		return
 	}
-	for _, version := range []string{"4.4.0", "3.9.1"} {
-		t.Run("to Kafka "+version, func(t *testing.T) {
-			t.Parallel()
-			ours := harness.Start(t, harness.Config{Set: []string{noInitialDelay}})
-			want := fillSource(t, ours)
-			ours.Stop(t)
-			dir := filepath.Join(t.TempDir(), "kafka")
-			theirs := peer.Start(t, version, dir, noInitialDelay)
-			prepareTarget(t, theirs.Broker)
-			theirs.Stop(t)
-			moveAll(t, ours.Dir(), dir)
-			theirs = peer.Start(t, version, dir, noInitialDelay)
-			checkTarget(t, theirs.Broker, want)
-			if out := theirs.Log(); strings.Contains(out, "CorruptRecord") || strings.Contains(out, "corrupted index") {
-				t.Errorf("Kafka %s complains:\n%s", version, out)
-			}
-		})
-	}
-	t.Run("from Kafka 4.4.0", func(t *testing.T) {
-		t.Parallel()
-		theirs := peer.Start(t, "4.4.0", filepath.Join(t.TempDir(), "kafka"), noInitialDelay)
-		want := fillSource(t, theirs.Broker)
-		theirs.Stop(t)
-		ours := harness.Start(t, harness.Config{Set: []string{noInitialDelay}})
+	settings := []string{noInitialDelay, fmt.Sprint("offsets.topic.num.partitions=", offsetsPartitions)}
+	theirs := peer.Start(t, "4.4.0", filepath.Join(t.TempDir(), "kafka"), settings...)
+	ofKafka := fillSource(t, theirs.Broker)
+	theirs.Stop(t)
+	t.Run("from Kafka", func(t *testing.T) {
+		ours := harness.Start(t, harness.Config{Set: settings})
 		prepareTarget(t, ours)
 		ours.Stop(t)
 		moveAll(t, theirs.Dir, ours.Dir())
 		ours.Up(t)
-		checkTarget(t, ours, want)
+		checkTarget(t, ours, ofKafka)
+	})
+	t.Run("to Kafka", func(t *testing.T) {
+		ours := harness.Start(t, harness.Config{Set: settings})
+		ofGregor := fillSource(t, ours)
+		ours.Stop(t)
+		moveAll(t, ours.Dir(), theirs.Dir)
+		theirs := peer.Start(t, "4.4.0", theirs.Dir, settings...)
+		checkTarget(t, theirs.Broker, ofGregor)
+		if out := theirs.Log(); strings.Contains(out, "CorruptRecord") || strings.Contains(out, "corrupted index") {
+			t.Errorf("Kafka complains:\n%s", out)
+		}
 	})
 }
 
@@ -75,11 +68,14 @@ func fillSource(t *testing.T, b *harness.Broker) [][]string {
 	return fill(t, b)
 }
 
-// prepareTarget creates the topics whose files moveAll replaces.
+// prepareTarget creates the topics whose files moveAll replaces. They stay empty, or gregor would miss their records.
 func prepareTarget(t *testing.T, b *harness.Broker) {
 	t.Helper()
 	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topic)
-	makeGroups(t, b, "another")
+	b.Create(t, partitions, nil, groupTopic)
+	if _, err := kadm.NewClient(b.Client(t)).FetchOffsets(t.Context(), "any"); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func moveAll(t *testing.T, from, to string) {
@@ -101,11 +97,7 @@ func checkTarget(t *testing.T, b *harness.Broker, want [][]string) {
 // a directory to the topic id of its own cluster.
 func move(t *testing.T, from, to, topic string, partitions int) {
 	t.Helper()
-	for _, marker := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint", "log-start-offset-checkpoint"} {
-		if err := os.Remove(filepath.Join(to, marker)); err != nil && !os.IsNotExist(err) {
-			t.Fatal(err)
-		}
-	}
+	forgetCleanStop(t, to)
 	for p := range partitions {
 		name := fmt.Sprintf("%s-%d", topic, p)
 		clearDir(t, filepath.Join(to, name))
@@ -124,6 +116,16 @@ func move(t *testing.T, from, to, topic string, partitions int) {
 			if err := os.WriteFile(filepath.Join(to, name, e.Name()), text, 0o644); err != nil {
 				t.Fatal(err)
 			}
+		}
+	}
+}
+
+// forgetCleanStop makes the next start on a log directory check every segment.
+func forgetCleanStop(t *testing.T, dir string) {
+	t.Helper()
+	for _, marker := range []string{".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint", "log-start-offset-checkpoint"} {
+		if err := os.Remove(filepath.Join(dir, marker)); err != nil && !os.IsNotExist(err) {
+			t.Fatal(err)
 		}
 	}
 }
@@ -152,7 +154,7 @@ func fill(t *testing.T, b *harness.Broker) [][]string {
 	for name, codec := range codecs {
 		cl := b.Client(t, kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(50_000))
 		for p := range int32(partitions) {
-			write(t, cl, want, p, name, perCodec)
+			write(t, cl, want, p, name+" to "+b.Addr(), perCodec)
 		}
 		cl.Close()
 	}

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // liveGroups are a classic, a consumer and a share group with one member each, and a streams group. The members send
@@ -52,17 +53,17 @@ func newSession(t *testing.T, b *harness.Broker) session {
 // until repeats a step that reports an error or that it is not done yet.
 func (s session) until(what string, step func() (done bool, code int16)) {
 	s.t.Helper()
-	for {
+	poll.Until(s.t, time.Minute, func() error {
 		done, code := step()
 		err := kerr.ErrorForCode(code)
-		if err == nil && done {
-			return
-		}
-		if err != nil && !kerr.IsRetriable(err) || s.ctx.Err() != nil {
+		if err != nil && !kerr.IsRetriable(err) {
 			s.t.Fatalf("%s: %v", what, err)
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		if err != nil || !done {
+			return fmt.Errorf("%s is not done: %v", what, err)
+		}
+		return nil
+	})
 }
 
 func send[R kmsg.Response](s session, r kmsg.Request) R {

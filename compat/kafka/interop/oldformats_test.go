@@ -25,14 +25,19 @@ import (
 //	go test ./kafka/interop -run TestOldFormats -keep ../../../broker/testdata/kafka-2.8.2
 var keep = flag.String("keep", "", "folder for the data directories that Kafka made, as zip files")
 
-// TestOldFormats opens directories that Kafka 2.8.2 wrote in each message format.
+// TestOldFormats opens directories that Kafka 2.8.2 wrote in the oldest and the newest message format. The test in
+// broker opens all three.
 func TestOldFormats(t *testing.T) {
 	t.Parallel()
 	if harness.Foreign(t, "that directories with old message formats open in gregor") {
 		return
 	}
 	zk := peer.ZooKeeper(t)
-	for _, format := range []string{"0.8.2", "0.10.0", "2.8"} {
+	formats := []string{"0.8.2", "2.8"}
+	if *keep != "" {
+		formats = append(formats, "0.10.0")
+	}
+	for _, format := range formats {
 		t.Run(format, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "kafka")
 			theirs := peer.StartOn(t, "2.8.2", zk+"/format-"+format, dir, "log.message.format.version="+format, "offsets.topic.num.partitions=3",

@@ -2,6 +2,7 @@ package interop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,13 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-	"gregor/compat/internal/long"
-	"gregor/compat/jars"
-	"gregor/compat/peer"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
+	"gregor/compat/jars"
+	"gregor/compat/peer"
 )
 
 // quick are settings that make Kafka compact soon and keep its internal topics small.
@@ -95,6 +97,7 @@ func TestToZooKeeper(t *testing.T) {
 	want := capture(t, ours)
 	ours.Stop(t)
 	zk := peer.ZooKeeper(t)
+	peer.ZooKeeperShell(t, zk, "create /of-3.9.1 ''\ncreate /of-2.8.2 ''\n")
 	for _, version := range []string{"3.9.1", "2.8.2"} {
 		t.Run(version, func(t *testing.T) {
 			copied := filepath.Join(t.TempDir(), "copy")
@@ -102,8 +105,11 @@ func TestToZooKeeper(t *testing.T) {
 				t.Fatal(err)
 			}
 			root := zk + "/of-" + version
-			peer.ZooKeeperShell(t, zk, "create /of-"+version+" ''\n")
-			backInKafka(t, peer.StartOn(t, version, withNodes(t, root, copied), copied, quick...), want)
+			withNodes(t, root, copied)
+			if version == "3.9.1" { // package zookeeper has it open a directory after a clean stop
+				forgetCleanStop(t, copied)
+			}
+			backInKafka(t, peer.StartOn(t, version, root, copied, quick...), want)
 		})
 	}
 }
@@ -189,19 +195,14 @@ func backInKafka(t *testing.T, theirs *peer.Kafka, want *state) {
 // settleGroups waits until Kafka has loaded its groups.
 func settleGroups(t *testing.T, b *harness.Broker, n int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	adm := kadm.NewClient(b.Client(t))
-	for {
+	poll.For(t, "the groups", func(ctx context.Context) error {
 		groups, err := adm.ListGroups(ctx)
-		if err == nil && len(groups) >= n {
-			return
+		if err == nil && len(groups) < n {
+			return fmt.Errorf("there are %d, want %d", len(groups), n)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("%d groups, want %d: %v", len(groups), n, err)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		return err
+	})
 }
 
 // topics are ten: t0 to t6 plain with every codec, one compacted, one transactional, one empty.
@@ -295,20 +296,14 @@ func endOpen(t *testing.T, b *harness.Broker, where string) {
 		transaction(ctx, t, b.Client(t, kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute)), id+" in "+where, true)
 	}
 	adm := kadm.NewClient(b.Client(t))
-	for {
-		stable, err := adm.ListCommittedOffsets(ctx, "txn")
-		if err != nil {
-			t.Fatal(err)
+	poll.For(t, "the end of all transactions", func(ctx context.Context) error {
+		stable, stableErr := adm.ListCommittedOffsets(ctx, "txn")
+		end, endErr := adm.ListEndOffsets(ctx, "txn")
+		if stable["txn"][0].Offset != end["txn"][0].Offset {
+			return fmt.Errorf("the last stable offset is %v, the end %v", stable, end)
 		}
-		end, err := adm.ListEndOffsets(ctx, "txn")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if stable["txn"][0].Offset == end["txn"][0].Offset {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return errors.Join(stableErr, endErr)
+	})
 }
 
 // limit sets quotas that nobody meets.
@@ -339,12 +334,7 @@ func compacted(t *testing.T, b *harness.Broker) {
 			t.Fatal(err)
 		}
 	}
-	for records := written; records > written*2/3; time.Sleep(200 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("Kafka does not compact: %d records of %d", records, written)
-		}
-		records = countFrom(ctx, t, b, "compacted", written)
-	}
+	poll.True(t, "Kafka to compact", func() bool { return countFrom(ctx, t, b, "compacted", written) <= written*2/3 })
 	hold := kadm.AlterConfig{Name: "min.compaction.lag.ms", Value: kadm.StringPtr("600000000")}
 	if res, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, []kadm.AlterConfig{hold}, "compacted"); err != nil || res[0].Err != nil {
 		t.Fatal(err, res)
