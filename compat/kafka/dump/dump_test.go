@@ -28,42 +28,35 @@ func TestDumpLogSegments(t *testing.T) {
 	t.Parallel()
 	b := harness.Start(t, harness.Config{})
 	topics := []string{harness.Topic("dump-a"), harness.Topic("dump-b")}
-	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topics...)
+	b.Create(t, partitions, []string{"segment.bytes=131072"}, topics...)
 	fill(t, b, topics)
 	client := javaView(t, b, topics)
 	metadataFiles(t, b, topics)
 	b.Stop(t)
-	t.Run("after a clean stop", func(t *testing.T) { check(t, b, topics, client, true) })
+	t.Log("after a clean stop")
+	tools := startTools(t)
+	check(t, tools, b, topics, client, true)
 
+	t.Log("after SIGKILL, without the indexes, which the next start rebuilds")
 	b.Up(t)
 	fill(t, b, topics)
-	b.Kill(t)
-	b.Up(t) // recovers
 	client = javaView(t, b, topics)
-	b.Stop(t)
-	t.Run("after SIGKILL, recovery and a stop", func(t *testing.T) { check(t, b, topics, client, true) })
-}
-
-// TestDumpAfterKill looks at the logs as SIGKILL left them: every batch that was acked is whole. Indexes are left out:
-// they are hints, rebuilt at the next start.
-func TestDumpAfterKill(t *testing.T) {
-	t.Parallel()
-	b := harness.Start(t, harness.Config{})
-	topics := []string{harness.Topic("dump-k")}
-	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topics...)
-	fill(t, b, topics)
-	client := javaView(t, b, topics)
 	b.Kill(t)
-	check(t, b, topics, client, false)
+	check(t, tools, b, topics, client, false)
+
+	t.Log("after recovery and a stop")
+	b.Up(t)
+	b.Stop(t)
+	check(t, tools, b, topics, client, true)
 }
 
-// fill writes about 3 MB into every partition, a batch at a time, by four clients and five codecs.
+// fill writes about 400 kB into every partition, a batch at a time, by four clients and five codecs.
 func fill(t *testing.T, b *harness.Broker, topics []string) {
 	t.Helper()
 	for _, topic := range topics {
 		for p := range int32(partitions) {
 			for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
-				byFranz(t, b, topic, p, codec, 900+i*100)
+				byFranz(t, b, topic, p, codec, 110+i*10)
 			}
 			bySarama(t, b, topic, p)
 			byKcat(t, b, topic, p)
@@ -86,7 +79,7 @@ func text(n, salt int) []byte {
 
 func byFranz(t *testing.T, b *harness.Broker, topic string, p int32, codec kgo.CompressionCodec, n int) {
 	t.Helper()
-	cl := b.Client(t, kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(100_000))
+	cl := b.Client(t, kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(20_000))
 	defer cl.Close()
 	var recs []*kgo.Record
 	for i := range n {
@@ -114,7 +107,7 @@ func bySarama(t *testing.T, b *harness.Broker, topic string, p int32) {
 	}
 	defer prod.Close()
 	var msgs []*sarama.ProducerMessage
-	for i := range 200 {
+	for i := range 25 {
 		msgs = append(msgs, &sarama.ProducerMessage{Topic: topic, Partition: p, Value: sarama.ByteEncoder(text(900, i))})
 	}
 	if err := prod.SendMessages(msgs); err != nil {
@@ -129,10 +122,10 @@ func byKcat(t *testing.T, b *harness.Broker, topic string, p int32) {
 		t.Fatal(err)
 	}
 	var in strings.Builder
-	for i := range 1000 {
+	for i := range 125 {
 		fmt.Fprintf(&in, "k%d|%s\n", i, strings.ReplaceAll(string(text(300, i)), "|", "-"))
 	}
-	cmd := exec.CommandContext(t.Context(), kcat, "-P", "-b", b.Addr(), "-t", topic, "-p", fmt.Sprint(p), "-z", "gzip", "-K", "|", "-X", "batch.num.messages=100")
+	cmd := exec.CommandContext(t.Context(), kcat, "-P", "-b", b.Addr(), "-t", topic, "-p", fmt.Sprint(p), "-z", "gzip", "-K", "|", "-X", "batch.num.messages=25")
 	cmd.Stdin = strings.NewReader(in.String())
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("kcat into %s-%d: %v: %s", topic, p, err, out)
@@ -207,7 +200,7 @@ func metadataFiles(t *testing.T, b *harness.Broker, topics []string) {
 }
 
 // check runs both tools over all files and compares what they print with the client's view.
-func check(t *testing.T, b *harness.Broker, topics []string, client map[string][]seenRecord, indexes bool) {
+func check(t *testing.T, tools []tool, b *harness.Broker, topics []string, client map[string][]seenRecord, indexes bool) {
 	t.Helper()
 	var files, indexFiles []string
 	for _, topic := range topics {

@@ -11,14 +11,20 @@ import (
 	"gregor/compat/jars"
 )
 
-// tools are the versions of the tool and the class that holds it in each.
-var tools = [...]struct{ version, class string }{
-	{"3.9.1", "kafka.tools.DumpLogSegments"},
-	{"4.4.0", "org.apache.kafka.tools.DumpLogSegments"},
+// tool is one version of DumpLogSegments, in a JVM that serves all runs of a test.
+type tool struct {
+	version, class string
+	shell          *jars.Shell
 }
 
-// complaints are what the tool prints when something is wrong; it ends with exit code 0 nevertheless. They are not a
-// regular expression, which would take most of the tests' time on these 100 MB of output.
+func startTools(t *testing.T) []tool {
+	return []tool{
+		{"3.9.1", "kafka.tools.DumpLogSegments", jars.NewShell(t, "3.9.1")},
+		{"4.4.0", "org.apache.kafka.tools.DumpLogSegments", jars.NewShell(t, "4.4.0")},
+	}
+}
+
+// complaints are what the tool prints when something is wrong; it ends with exit code 0 nevertheless.
 var complaints = [...]string{
 	"Mismatches in", "is followed by", "mismatch in", "out of order timestamp", "not found in", "Non-consecutive",
 	"invalid bytes", "isvalid: false", "Error at", "Exception", "found log offset", "Index timestamp",
@@ -26,7 +32,7 @@ var complaints = [...]string{
 
 // offsetsFromMinusOne is what 4.4.0 prints about every sound segment that does not begin at offset 0, of Apache Kafka's own
 // logs too: it counts from -1 to the segment's base offset. It is passed over when the offset is just that.
-var offsetsFromMinusOne = regexp.MustCompile(`(?m)\nNon-consecutive offsets in \S*/0*(\d+)\.log\n\s+-1 is followed by (\d+)$`)
+var offsetsFromMinusOne = regexp.MustCompile(`(?m)\nNon-consecutive offsets in \S*/0*(\d+)\.log\n-1 is followed by (\d+)$`)
 
 // stored is one record as the tool prints it.
 type stored struct {
@@ -60,18 +66,10 @@ func filesOf(t *testing.T, dir string) []string {
 }
 
 // runTool gives files of all dirs to one run of a tool and returns its output, having looked for complaints.
-func runTool(t *testing.T, tool struct{ version, class string }, files []string, options ...string) string {
+func runTool(t *testing.T, tool tool, files []string, options ...string) string {
 	t.Helper()
-	lib, err := jars.Tools(tool.version).Ensure(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
 	args := append(options, "--files", strings.Join(files, ","))
-	out, err := jars.Java(t.Context(), lib+"/*", tool.class, args...).CombinedOutput()
-	text := string(out)
-	if err != nil {
-		t.Fatalf("DumpLogSegments %s %v: %v\n%.3000s", tool.version, options, err, text)
-	}
+	text := strings.Join(tool.shell.Run(tool.class, args...), "\n")
 	text = offsetsFromMinusOne.ReplaceAllStringFunc(text, func(section string) string {
 		if m := offsetsFromMinusOne.FindStringSubmatch(section); m[1] == m[2] {
 			return ""

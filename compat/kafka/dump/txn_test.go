@@ -36,16 +36,17 @@ func TestDumpTransactions(t *testing.T) {
 	dir := filepath.Join(b.Dir(), topic+"-0")
 	// The kill leaves what was written: nothing of a transaction index waits for a clean stop.
 	b.Kill(t)
-	t.Run("after SIGKILL", func(t *testing.T) { checkTransactions(t, dir, aborted) })
+	t.Log("after SIGKILL")
+	tools := startTools(t)
+	checkTransactions(t, tools, dir, aborted)
 	b.Up(t)
 	if first, ok := transact(t, b, topic, 40); !ok {
 		aborted = append(aborted, first)
 	}
 	b.Stop(t)
-	t.Run("after recovery and a stop", func(t *testing.T) {
-		checkTransactions(t, dir, aborted)
-		checkCoordinator(t, filepath.Join(b.Dir(), "__transaction_state-0"))
-	})
+	t.Log("after recovery and a stop")
+	checkTransactions(t, tools, dir, aborted)
+	checkCoordinator(t, tools, filepath.Join(b.Dir(), "__transaction_state-0"))
 }
 
 // transact writes one transaction of a producer of its own into partition 0, aborted two times of three, and returns its first offset.
@@ -80,7 +81,7 @@ var (
 )
 
 // checkTransactions compares what the tools print of a partition with the transactions that were aborted.
-func checkTransactions(t *testing.T, dir string, aborted []int64) {
+func checkTransactions(t *testing.T, tools []tool, dir string, aborted []int64) {
 	t.Helper()
 	var want []string
 	for _, first := range aborted {
@@ -119,7 +120,7 @@ func globbed(t *testing.T, dir, pattern string) []string {
 }
 
 // checkCoordinator lets the tools decode the coordinator's log.
-func checkCoordinator(t *testing.T, dir string) {
+func checkCoordinator(t *testing.T, tools []tool, dir string) {
 	t.Helper()
 	logs := globbed(t, dir, "*.log")
 	for _, tool := range tools {
