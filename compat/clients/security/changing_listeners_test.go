@@ -18,7 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -50,9 +52,9 @@ func newConversion(t *testing.T, zooKeeper string) *conversion {
 	for _, block := range regexp.MustCompile("(?s)```properties\n(.*?)\n```").FindAllStringSubmatch(section, -1) {
 		c.rounds = append(c.rounds, strings.ReplaceAll(block[1], "\\\n", ""))
 	}
+	c.options = []cluster.Option{cluster.RealTimeouts} // heartbeats must follow the listeners and certificates
 	c.configure(0, 0, 1, 2)
 	c.start(0, 1, 2)
-	t.Cleanup(func() { c.kill(0, 1, 2) })
 	c.useListener("PLAINTEXT", c.open)
 	c.eventually("topic create load --if-not-exists " + c.admin)
 	for _, user := range []string{"broker", "admin"} {
@@ -131,7 +133,7 @@ func (c *conversion) startLoad() {
 	running, stop := context.WithCancel(c.t.Context())
 	var load sync.WaitGroup
 	load.Go(func() {
-		for ; running.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		for ; running.Err() == nil; time.Sleep(50 * time.Millisecond) {
 			record := &kgo.Record{Topic: "load", Value: strconv.AppendInt(nil, c.written.Load(), 10)}
 			if err := producer.ProduceSync(c.t.Context(), record).FirstErr(); err != nil {
 				c.t.Errorf("writing record %s: %v", record.Value, err)
@@ -234,10 +236,10 @@ func TestSecuringWithLostNodes(t *testing.T) {
 	}
 
 	// The listener without authentication is still there, but no longer leads to the quorum.
-	stranger := harness.Launch(t, harness.Config{
+	stranger := cluster.Launch(t, harness.Config{
 		Listen: c.open[2], Set: []string{"node.id=2", "gregor.cluster=" + strings.Join(c.open, ",")},
 	})
-	await(t, "the refusal", func(context.Context) error {
+	poll.For(t, "the refusal", func(context.Context) error {
 		return contains(stranger.Log(), "not that node's inter-broker listener")
 	})
 	stranger.Kill(t)

@@ -15,6 +15,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -64,8 +65,8 @@ func startZooKeeperWithSASL(t *testing.T) string {
 		"sessionRequireClientSASLAuth=true").Addr
 }
 
-// cluster is a gregor and a Kafka with SCRAM over TLS between them, and with ACLs.
-type cluster struct {
+// mixedCluster is a gregor and a Kafka with SCRAM over TLS between them, and with ACLs.
+type mixedCluster struct {
 	t             *testing.T
 	gregor, kafka member
 	written       int // records in each partition of the topic "replicated"
@@ -81,7 +82,7 @@ func TestMixedCluster(t *testing.T) {
 		"--entity-name", "admin", "--add-config", "SCRAM-SHA-512=[password="+adminPassword+"]")
 	must(t, contains(strings.Join(printed, "\n"), "Completed updating config"))
 
-	c := &cluster{t: t, gregor: newMember(t, ca, zooKeeper, 1), kafka: newMember(t, ca, zooKeeper, 2)}
+	c := &mixedCluster{t: t, gregor: newMember(t, ca, zooKeeper, 1), kafka: newMember(t, ca, zooKeeper, 2)}
 	gregor := harness.Start(t, c.gregor.config())
 	kafka := c.kafka.startKafka(t)
 	c.awaitHealthy(c.gregor)
@@ -89,7 +90,7 @@ func TestMixedCluster(t *testing.T) {
 	c.check(c.gregor)
 
 	gregor.Stop(t)
-	await(t, "Kafka to become the controller", func(ctx context.Context) error { return c.kafka.sees(ctx, c.kafka, 1) })
+	poll.For(t, "Kafka to become the controller", func(ctx context.Context) error { return c.kafka.sees(ctx, c.kafka, 1) })
 	gregor.Up(t)
 	c.check(c.kafka)
 
@@ -130,21 +131,21 @@ func (m member) sees(ctx context.Context, controller member, brokers int) error 
 	return nil
 }
 
-func (c *cluster) awaitHealthy(controller member) {
+func (c *mixedCluster) awaitHealthy(controller member) {
 	c.t.Helper()
-	await(c.t, "both brokers to be in sync", func(ctx context.Context) error {
+	poll.For(c.t, "both brokers to be in sync", func(ctx context.Context) error {
 		return errors.Join(c.gregor.sees(ctx, controller, 2), c.kafka.sees(ctx, controller, 2))
 	})
 }
 
 // createReplicatedTopic gives each broker a partition to lead. A write needs both replicas.
-func (c *cluster) createReplicatedTopic() {
+func (c *mixedCluster) createReplicatedTopic() {
 	both := "2"
 	_, err := c.gregor.admin.admin(c.t).CreateTopic(bounded(c.t), 2, 2, map[string]*string{"min.insync.replicas": &both}, "replicated")
 	must(c.t, err)
 }
 
-func (c *cluster) check(controller member) {
+func (c *mixedCluster) check(controller member) {
 	c.awaitHealthy(controller)
 	c.replicate()
 	c.share(c.gregor, c.kafka, fmt.Sprint("from-gregor-under-", controller.id))
@@ -152,12 +153,12 @@ func (c *cluster) check(controller member) {
 }
 
 // replicate writes to a partition that gregor leads and to one that Kafka leads, and reads all that was ever written.
-func (c *cluster) replicate() {
+func (c *mixedCluster) replicate() {
 	t := c.t
 	client := c.gregor.admin.client(t, kgo.ConsumeTopics("replicated"), kgo.UnknownTopicRetries(-1))
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	await(t, "each broker to lead a partition", func(ctx context.Context) error {
+	poll.For(t, "each broker to lead a partition", func(ctx context.Context) error {
 		_, electErr := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
 		topics, err := admin.ListTopics(ctx, "replicated")
 		partitions := topics["replicated"].Partitions
@@ -185,7 +186,7 @@ func (c *cluster) replicate() {
 
 // share makes a user, ACLs and a token, uses them on the broker to, and takes them away again. The ACLs and the token
 // are written by the broker from. Only the controller accepts SCRAM credentials, and each broker has its turn as that.
-func (c *cluster) share(from, to member, name string) {
+func (c *mixedCluster) share(from, to member, name string) {
 	t := c.t
 	admin := from.admin.admin(t)
 	setCredential(t, admin, kadm.UpsertSCRAM{User: name, Mechanism: kadm.ScramSha512, Password: scramPassword})

@@ -17,6 +17,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -105,7 +106,7 @@ func expireOneNode(c *conversion, clientAuth string, otherIsDown bool) {
 func (c *conversion) awaitInSync(node, sidelined int) {
 	c.t.Helper()
 	admin := kadm.NewClient(c.connect())
-	await(c.t, fmt.Sprint("node ", node, " to be in sync"), func(ctx context.Context) error {
+	poll.For(c.t, fmt.Sprint("node ", node, " to be in sync"), func(ctx context.Context) error {
 		metadata, err := admin.Metadata(ctx, "load")
 		if err != nil {
 			return err

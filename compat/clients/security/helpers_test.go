@@ -28,22 +28,6 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// await tries until it succeeds.
-func await(t *testing.T, what string, try func(context.Context) error) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience/4)
-		err := try(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience {
-			t.Fatalf("waited %v for %s: %v", patience, what, err)
-		}
-	}
-}
-
 // contains returns an error unless text has all the parts.
 func contains(text string, parts ...string) error {
 	for _, part := range parts {

@@ -10,6 +10,7 @@ import (
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -42,7 +43,7 @@ func TestInitCluster(t *testing.T) {
 		files.gregor("security check " + name)
 		harness.Start(t, harness.Config{File: files.path(name)})
 	}
-	await(t, "a topic on both brokers", func(ctx context.Context) error {
+	poll.For(t, "a topic on both brokers", func(ctx context.Context) error {
 		const create = "topic create orders -r 2 -c min.insync.replicas=2 --if-not-exists -F secure/admin.properties"
 		if out, err := files.command(ctx, create).CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, out)

@@ -10,6 +10,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -96,7 +97,7 @@ func (r realm) tryCommands(t *testing.T, alice login) {
 	silent, err := net.Listen("tcp", r.Addr)
 	must(t, err)
 	defer silent.Close()
-	await(t, "a timeout that names the KDC", func(ctx context.Context) error {
+	poll.For(t, "a timeout that names the KDC", func(ctx context.Context) error {
 		out, _ := f.command(ctx, "topic list --timeout 1s -F client.properties").CombinedOutput()
 		return contains(string(out), "no KDC has answered")
 	})
@@ -131,7 +132,7 @@ func TestKerberosQuorum(t *testing.T) {
 	r.Stop()
 	q.nodes[1].Kill(t)
 	q.launch(1)
-	await(t, "the missing KDC in the log", func(context.Context) error { return contains(q.nodes[1].Log(), "no KDC has answered") })
+	poll.For(t, "the missing KDC in the log", func(context.Context) error { return contains(q.nodes[1].Log(), "no KDC has answered") })
 	r.Up(t)
 	q.start(1)
 	q.works("restarted")

@@ -17,6 +17,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 func kerberosClients() []client {
@@ -86,7 +87,7 @@ func TestKerberosRefusesReplayedAndExpiredTickets(t *testing.T) {
 		must(t, err)
 		return data
 	}
-	await(t, "the refusal of a replay", func(ctx context.Context) error {
+	poll.For(t, "the refusal of a replay", func(ctx context.Context) error {
 		if ticket, key, err = client.GetServiceTicket(brokerPrincipal); err != nil {
 			return err
 		}
@@ -99,7 +100,7 @@ func TestKerberosRefusesReplayedAndExpiredTickets(t *testing.T) {
 		}
 		return nil
 	})
-	await(t, "the refusal of the old ticket", func(ctx context.Context) error {
+	poll.For(t, "the refusal of the old ticket", func(ctx context.Context) error {
 		if err := newToken().send(ctx, alice.Addr); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 			return fmt.Errorf("got %v", err)
 		}

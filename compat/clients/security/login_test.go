@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -142,7 +144,7 @@ func (l login) describe(ctx context.Context, topic string) error {
 // expect waits until describe has that result, since Kafka and other brokers learn of a change a little later.
 func (l login) expect(t *testing.T, topic string, want error) {
 	t.Helper()
-	await(t, fmt.Sprintf("%s at %s to get %v for %s", l.User, l.Addr, want, topic), func(ctx context.Context) error {
+	poll.For(t, fmt.Sprintf("%s at %s to get %v for %s", l.User, l.Addr, want, topic), func(ctx context.Context) error {
 		if err := l.describe(ctx, topic); !errors.Is(err, want) {
 			return fmt.Errorf("got %v", err)
 		}

@@ -9,14 +9,17 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 // quorum is a cluster of three nodes with the built-in quorum. It is operated with gregor's own commands.
 type quorum struct {
 	folder
-	admin string // the flags that make a command a super user's
-	files [3]string
-	nodes [3]*harness.Broker
+	admin   string // the flags that make a command a super user's
+	files   [3]string
+	nodes   [3]*harness.Broker
+	options []cluster.Option
 }
 
 // start starts nodes together, because none of them may be ready without the others.
@@ -31,7 +34,7 @@ func (q *quorum) start(nodes ...int) {
 func (q *quorum) launch(nodes ...int) {
 	for _, i := range nodes {
 		if q.nodes[i] == nil {
-			q.nodes[i] = harness.Launch(q.t, harness.Config{File: q.files[i]})
+			q.nodes[i] = cluster.Launch(q.t, harness.Config{File: q.files[i]}, q.options...)
 		} else if !q.nodes[i].Alive() {
 			q.nodes[i].Relaunch(q.t)
 		}
@@ -50,7 +53,7 @@ func (q *quorum) edit(node int, old, text string) {
 // eventually runs a command until it succeeds and prints all the parts.
 func (q *quorum) eventually(line string, parts ...string) {
 	q.t.Helper()
-	await(q.t, line, func(ctx context.Context) error {
+	poll.For(q.t, line, func(ctx context.Context) error {
 		out, err := q.command(ctx, line).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -72,7 +75,7 @@ func (q *quorum) refuses(node int, right, wrong string, logs map[int]string) {
 	q.edit(node, right, wrong)
 	q.launch(node)
 	for i, fix := range logs {
-		await(q.t, "the fix in the log", func(context.Context) error { return contains(q.nodes[i].Log(), fix) })
+		poll.For(q.t, "the fix in the log", func(context.Context) error { return contains(q.nodes[i].Log(), fix) })
 	}
 	q.nodes[node].Kill(q.t)
 	q.edit(node, wrong, right)

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/seaweed"
 )
 
@@ -37,7 +38,7 @@ func readRoots(path string) (*tls.Config, error) {
 // expect waits until a request on a new connection has this result.
 func (c *rotating) expect(l login, want string, more ...kgo.Opt) {
 	c.t.Helper()
-	await(c.t, "the result of a login at "+l.Addr, func(ctx context.Context) error {
+	poll.For(c.t, "the result of a login at "+l.Addr, func(ctx context.Context) error {
 		client, err := l.newClient(more...)
 		must(c.t, err)
 		defer client.Close()
@@ -49,7 +50,7 @@ func (c *rotating) expect(l login, want string, more ...kgo.Opt) {
 // served returns the certificate of a listener.
 func (c *rotating) served(trusted, addr string) (leaf *x509.Certificate) {
 	c.t.Helper()
-	await(c.t, "a certificate from "+trusted, func(ctx context.Context) error {
+	poll.For(c.t, "a certificate from "+trusted, func(ctx context.Context) error {
 		conn, err := c.dial(ctx, trusted, addr)
 		if err != nil {
 			return err
@@ -138,7 +139,7 @@ func rotateCertificates(c *rotating) rotation {
 }
 
 func (c *rotating) awaitCertificate(trusted, addr string, want *x509.Certificate) {
-	await(c.t, "the new certificate", func(context.Context) error {
+	poll.For(c.t, "the new certificate", func(context.Context) error {
 		if !c.served(trusted, addr).Equal(want) {
 			return errors.New(addr + " has another")
 		}

@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 // The phases of a rotation. A node is killed after the first, and another is restarted after the second.
@@ -98,6 +100,7 @@ type rotating struct {
 
 func newRotating(t *testing.T) *rotating {
 	c := &rotating{quorum: quorum{folder: newFolder(t), admin: "-F secure/admin.properties"}, ca: newAuthority(t)}
+	c.options = []cluster.Option{cluster.RealTimeouts} // heartbeats must follow the secrets
 	line := "security init secure"
 	for i := range c.files {
 		c.addrs = append(c.addrs, harness.FreeAddr(t))
@@ -194,19 +197,14 @@ func (l *load) write(partition int, stopped *atomic.Bool) {
 		}
 		l.pauses[partition] = max(l.pauses[partition], time.Since(began))
 		l.written[partition].Add(1)
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond)
 	}
 }
 
 func (l *load) awaitProgress() {
 	for partition := range l.written {
 		want := l.written[partition].Load() + 2
-		await(l.t, "more writes", func(context.Context) error {
-			if l.written[partition].Load() < want {
-				return fmt.Errorf("partition %d takes none", partition)
-			}
-			return nil
-		})
+		poll.True(l.t, fmt.Sprint("writes to partition ", partition), func() bool { return l.written[partition].Load() >= want })
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
@@ -241,13 +242,13 @@ func TestRenewal(t *testing.T) {
 	must(t, askForVersions(open))
 
 	ca.pem("store.pem", "renewed.key", "broker.crt")
-	await(t, "a complaint about the half-written pair", func(ctx context.Context) error {
+	poll.For(t, "a complaint about the half-written pair", func(ctx context.Context) error {
 		must(t, errors.Join(served(ctx, "broker"), askForVersions(open)))
 		return contains(broker.Log(), "keeping the previous certificates")
 	})
 	must(t, served(bounded(t), "broker"))
 
 	must(t, os.Rename(ca.pem("next.pem", "renewed.key", "renewed.crt"), ca.path("store.pem")))
-	await(t, "the renewed certificate", func(ctx context.Context) error { return served(ctx, "renewed") })
+	poll.For(t, "the renewed certificate", func(ctx context.Context) error { return served(ctx, "renewed") })
 	must(t, askForVersions(open))
 }

@@ -19,6 +19,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -94,7 +95,7 @@ func (u *tutorial) run(as login, tool, args string, want ...string) string {
 // awaitOutput is run for a tool that only reads, and that Kafka may answer from metadata that is not current yet.
 func (u *tutorial) awaitOutput(as login, tool, args string, want ...string) {
 	u.t.Helper()
-	await(u.t, args, func(context.Context) error { return contains(u.output(as, tool, args), want...) })
+	poll.For(u.t, args, func(context.Context) error { return contains(u.output(as, tool, args), want...) })
 }
 
 func (u *tutorial) output(as login, tool, args string) string {
@@ -173,7 +174,7 @@ func (u *tutorial) checkAccess(worker login) {
 	// Without an owner the tool sends an empty list, which asks for nothing.
 	u.run(u.bob, tokensTool, "--describe", "Total number of tokens : 0")
 
-	await(t, "alice's quota to apply", func(ctx context.Context) error {
+	poll.For(t, "alice's quota to apply", func(ctx context.Context) error {
 		if ms, err := throttle(ctx, u.alice); err != nil || ms == 0 {
 			return fmt.Errorf("throttled for %d ms: %v", ms, err)
 		}
