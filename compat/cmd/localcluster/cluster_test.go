@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 func check(t *testing.T, err error) {
@@ -35,19 +36,19 @@ func freePorts(t *testing.T, n int) []string {
 	return ports
 }
 
-// eventually waits until the text that get returns matches the pattern, and returns the submatches.
-func eventually(t *testing.T, pattern string, get func() string) []string {
+// awaitMatch waits until the text that get returns matches the pattern, and returns the submatches.
+func awaitMatch(t *testing.T, pattern string, get func() string) []string {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	for limit := time.Now().Add(5 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+	var match []string
+	poll.Until(t, 5*time.Minute, func() error {
 		text := get()
-		if match := re.FindStringSubmatch(text); match != nil {
-			return match
+		if match = re.FindStringSubmatch(text); match == nil {
+			return fmt.Errorf("nothing matches %q in:\n%s", pattern, text)
 		}
-		if time.Now().After(limit) {
-			t.Fatalf("nothing matches %q in:\n%s", pattern, text)
-		}
-	}
+		return nil
+	})
+	return match
 }
 
 // makeCluster runs the target in a process group of its own, as a shell would. ctrlC returns when it has ended.
@@ -71,7 +72,7 @@ func makeCluster(t *testing.T, c cluster) (output func() string, ctrlC func()) {
 		text, _ := os.ReadFile(out.Name())
 		return string(text)
 	}
-	if eventually(t, `Ctrl-C stops everything|\*\*\*`, output)[0] == "***" {
+	if awaitMatch(t, `Ctrl-C stops everything|\*\*\*`, output)[0] == "***" {
 		t.Fatal(output())
 	}
 	return output, ctrlC
@@ -97,32 +98,32 @@ func TestMakeCluster(t *testing.T) {
 	status := func() string { return gregor("", "cluster status") }
 
 	prints("orders 6 3", "topic create orders -p 6")
-	console := eventually(t, `Open (http://\S+) for the console`, output)[1]
-	eventually(t, `"orders"`, func() string {
+	console := awaitMatch(t, `Open (http://\S+) for the console`, output)[1]
+	awaitMatch(t, `"orders"`, func() string {
 		resp, err := http.Get(console + "/api/v1/topics")
 		check(t, err)
 		defer resp.Body.Close()
 		body, _ := io.ReadAll(resp.Body)
 		return string(body)
 	})
-	prints("SUBJECT", "schema list --registry "+eventually(t, `schema registry is (\S+)\.`, output)[1])
+	prints("SUBJECT", "schema list --registry "+awaitMatch(t, `schema registry is (\S+)\.`, output)[1])
 	gregor(strings.Repeat("record\n", 100), "produce orders")
-	eventually(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
+	awaitMatch(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
 	prints("gregor topic replicas 2 -b '"+c.bootstrap()+"' orders", "cluster drain 3")
 	prints("has 2 replicas", "replicas 2")
 	prints("No replicas are left on broker 3", "cluster drain 3 --throttle 10MB")
 	prints("The cluster is balanced", "cluster balance")
-	eventually(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 .*The cluster is up, but the loss of one node would stop`, status)
-	eventually(t, `^\[stop writes to 6\]$`, func() string { // all brokers agree, also those that gave up replicas
+	awaitMatch(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 .*The cluster is up, but the loss of one node would stop`, status)
+	awaitMatch(t, `^\[stop writes to 6\]$`, func() string { // all brokers agree, also those that gave up replicas
 		return fmt.Sprint(regexp.MustCompile(`stop writes to \d+`).FindAllString(status(), -1))
 	})
 	prints("has 3 replicas", "replicas 3 orders")
 
-	pid, err := strconv.Atoi(eventually(t, `kill -9 (\d+)`, output)[1])
+	pid, err := strconv.Atoi(awaitMatch(t, `kill -9 (\d+)`, output)[1])
 	check(t, err)
 	check(t, syscall.Kill(pid, syscall.SIGKILL))
-	eventually(t, `(?s)has ended.*serve --config .*broker-[23]`, output)
-	eventually(t, `6 6 0 0 .*the cluster is degraded`, status)
+	awaitMatch(t, `(?s)has ended.*serve --config .*broker-[23]`, output)
+	awaitMatch(t, `6 6 0 0 .*the cluster is degraded`, status)
 	gregor(strings.Repeat("record\n", 100), "produce orders")
 	if n := strings.Count(gregor("", "consume orders --to end"), "record"); n < 200 {
 		t.Errorf("read %d of 200 records", n)
@@ -133,7 +134,7 @@ func TestMakeCluster(t *testing.T) {
 		t.Fatalf("after Ctrl-C: %v\n%s", err, output())
 	}
 	makeCluster(t, c)
-	eventually(t, `(up \d 6 .*){3}The cluster is healthy`, status)
+	awaitMatch(t, `(up \d 6 .*){3}The cluster is healthy`, status)
 }
 
 func TestMakeClusterOnZooKeeper(t *testing.T) {

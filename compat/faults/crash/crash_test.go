@@ -2,15 +2,14 @@ package crash
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
 )
 
 const (
@@ -24,7 +23,7 @@ func TestKill(t *testing.T) {
 	l := startLoad(t, b)
 	for range kills {
 		l.progress(t, 500)
-		time.Sleep(time.Duration(rand.IntN(1500)) * time.Millisecond)
+		time.Sleep(time.Duration(rand.IntN(500)) * time.Millisecond)
 		b.Kill(t)
 		start := time.Now()
 		b.Up(t)
@@ -113,37 +112,18 @@ func verify(t *testing.T, l *load) map[place][]id {
 }
 
 // endsAtOnce demands that the first answers after a start give the ends that clients saw before: a consumer that is sent
-// back to an older end takes records for lost. It waits for the right ends, so that what comes later tells losses apart.
+// back to an older end takes records for lost.
 func endsAtOnce(t *testing.T, l *load, stored map[place][]id) {
 	t.Helper()
-	start := time.Now()
-	adm := kadm.NewClient(l.broker.Client(t))
-	for first := true; ; first = false {
-		ends, err := adm.ListEndOffsets(t.Context(), l.topics...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		behind, example := 0, ""
-		ends.Each(func(o kadm.ListedOffset) {
-			if want := int64(len(stored[place{o.Topic, o.Partition}])); o.Offset != want {
-				behind++
-				example = fmt.Sprintf("%s-%d ends at %d, before the kill at %d (%v)", o.Topic, o.Partition, o.Offset, want, o.Err)
-			}
-		})
-		switch {
-		case behind == 0:
-			if !first {
-				t.Logf("all ends were right %v later", time.Since(start).Round(time.Millisecond))
-			}
-			return
-		case first:
-			t.Errorf("right after the start ListOffsets gives other ends for %d partitions: %s", behind, example)
-		case time.Since(start) > time.Minute:
-			t.Errorf("a minute after the start %d partitions still end elsewhere: %s", behind, example)
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
+	ends, err := kadm.NewClient(l.broker.Client(t)).ListEndOffsets(t.Context(), l.topics...)
+	if err != nil {
+		t.Fatal(err)
 	}
+	ends.Each(func(o kadm.ListedOffset) {
+		if want := int64(len(stored[place{o.Topic, o.Partition}])); o.Offset != want {
+			t.Errorf("%s-%d ends at %d, before the kill at %d (%v)", o.Topic, o.Partition, o.Offset, want, o.Err)
+		}
+	})
 }
 
 // missing reports what of told is not stored at its offset, and returns how many were told.

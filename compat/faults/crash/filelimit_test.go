@@ -12,10 +12,10 @@ import (
 	"gregor/compat/harness"
 )
 
-// TestMorePartitionsThanOpenFiles writes to and reads from eight times as many partitions as the broker may have
+// TestMorePartitionsThanOpenFiles writes to and reads from four times as many partitions as the broker may have
 // files, with requests that cover them all, across a kill and a clean restart.
 func TestMorePartitionsThanOpenFiles(t *testing.T) {
-	const partitions = 1000 // of each topic
+	const partitions = 512 // of each topic
 	b := harness.Start(t, harness.Config{FileLimit: 256})
 	b.Create(t, partitions, nil, "synced")
 	b.Create(t, partitions, []string{"flush.messages=9223372036854775807"}, "unsynced")

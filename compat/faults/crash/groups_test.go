@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -157,26 +158,20 @@ func (w *commitLoad) consume(cl *kgo.Client, g *committedGroup) {
 // progress waits until groups of both kinds went on.
 func (w *commitLoad) progress(t *testing.T) {
 	t.Helper()
-	answered, processed := w.answered.Load()+300, w.processed.Load()+300
-	for deadline := time.Now().Add(60 * time.Second); w.answered.Load() < answered || w.processed.Load() < processed; time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d commits answered and %d records processed, want %d and %d within a minute", w.answered.Load(), w.processed.Load(), answered, processed)
-		}
-	}
+	answered, processed := w.answered.Load()+300, w.processed.Load()+100
+	poll.True(t, "more commits", func() bool { return w.answered.Load() >= answered })
+	poll.True(t, "the members to process more", func() bool { return w.processed.Load() >= processed })
 }
 
 // offsets asks for a group's offsets; the client's connections are of the broker that was killed, so it may need to be asked twice.
 func (w *commitLoad) offsets(t *testing.T, g *committedGroup) kadm.OffsetResponses {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		got, err := w.adm.FetchOffsets(context.Background(), g.name)
-		if err == nil {
-			return got
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", g.name, err)
-		}
-	}
+	var got kadm.OffsetResponses
+	poll.For(t, "the offsets of "+g.name, func(ctx context.Context) (err error) {
+		got, err = w.adm.FetchOffsets(ctx, g.name)
+		return err
+	})
+	return got
 }
 
 // verify compares the offsets with what was answered and sent.

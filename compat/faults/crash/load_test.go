@@ -10,9 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -175,11 +176,14 @@ func (l *load) fault(format string, args ...any) {
 func (l *load) progress(t *testing.T, n int64) {
 	t.Helper()
 	want := l.acks.Load() + n
-	for deadline := time.Now().Add(40 * time.Second); l.acks.Load() < want; time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d records acked, no more within 40 s; faults so far: %q", l.acks.Load(), l.faults)
+	poll.Until(t, poll.Limit, func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if acks := l.acks.Load(); acks < want {
+			return fmt.Errorf("%d records acked, want %d; faults so far: %q", acks, want, l.faults)
 		}
-	}
+		return nil
+	})
 }
 
 // finish stops the producers, waits until all they sent is acked, and stops the consumer once it saw the end.
@@ -193,23 +197,19 @@ func (l *load) finish(t *testing.T) {
 			t.Errorf("producer %d: %d records neither acked nor failed: %v", i, cl.BufferedProduceRecords(), err)
 		}
 	}
-	for l.behind() && ctx.Err() == nil {
-		time.Sleep(5 * time.Millisecond)
-	}
-	if l.behind() {
-		t.Error("the consumer that ran all along did not see every acked record")
-	}
+	poll.Until(t, time.Minute, l.caughtUp)
 	l.consumer.Close()
 	l.workers.Wait()
 }
 
-func (l *load) behind() bool {
+func (l *load) caughtUp() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for at, acked := range l.acked {
 		if len(l.seen[at]) < len(acked) {
-			return true
+			return fmt.Errorf("the consumer has seen %d of the %d acked records of %v; faults: %q",
+				len(l.seen[at]), len(acked), at, l.faults)
 		}
 	}
-	return false
+	return nil
 }

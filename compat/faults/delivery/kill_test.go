@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 var kills = flag.Int("kills", 6, "how often TestKill kills the broker")
@@ -187,15 +188,6 @@ func reader(tb testing.TB, b *harness.Broker, topic string) *kgo.Client {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
 }
 
-func waitFor(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
-}
-
 // TestKill kills the broker at random while records are produced, wait and are delivered. Retention deletes all that
 // it may from the waiting topics, one of which has as many partitions as the target.
 func TestKill(t *testing.T) {
@@ -228,19 +220,19 @@ func TestKill(t *testing.T) {
 	})
 	for range *kills {
 		before := l.arrived.Load()
-		waitFor(t, "deliveries", func() bool { return l.arrived.Load() > before+200 })
+		poll.True(t, "deliveries", func() bool { return l.arrived.Load() > before+200 })
 		time.Sleep(rand.N(400 * time.Millisecond))
 		b.Kill(t)
 		b.Up(t)
 	}
 	close(stop)
 	producers.Wait()
-	waitFor(t, "the last records", func() bool { return l.missing() == 0 })
+	poll.True(t, "the last records", func() bool { return l.missing() == 0 })
 	admin := kadm.NewClient(b.Client(t))
 	// Once retention has emptied the waiting topics, nothing can follow.
-	waitFor(t, "retention", func() bool { return stored(t, admin, "aligned", "spread") == 0 })
+	poll.True(t, "retention", func() bool { return stored(t, admin, "aligned", "spread") == 0 })
 	total := stored(t, admin, "target")
-	waitFor(t, "the consumer", func() bool { return l.arrived.Load() >= total })
+	poll.True(t, "the consumer", func() bool { return l.arrived.Load() >= total })
 	stopReading()
 	consumer.Wait()
 	l.verify("read meanwhile")

@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-	"gregor/compat/internal/volume"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
+	"gregor/compat/internal/volume"
 )
 
 // TestDiskFull on two kinds of file system, without the watermark that would keep them from filling up.
@@ -162,16 +163,5 @@ func resume(t *testing.T, w *writer, ballast string) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	start := time.Now()
-	for {
-		err := w.write(t)
-		if err == nil {
-			t.Logf("writing works %v after there was room again", time.Since(start).Round(time.Millisecond))
-			return
-		}
-		if time.Since(start) > time.Minute {
-			t.Fatalf("no writing a minute after there was room again: %v", err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	poll.Until(t, time.Minute, func() error { return w.write(t) })
 }

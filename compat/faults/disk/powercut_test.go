@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
 	"gregor/log/vfs"
 )
@@ -79,11 +79,9 @@ func awaitClosed(t *testing.T, dir string) {
 		target, _ := os.Readlink(fd) // it may have been closed
 		return strings.HasPrefix(target, dir)
 	}
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+	poll.True(t, "the files below "+dir+" to be closed", func() bool {
 		runtime.GC()
-		if fds, _ := filepath.Glob("/proc/self/fd/*"); !slices.ContainsFunc(fds, isBelow) {
-			return
-		}
-	}
-	t.Fatalf("files below %s are still open", dir)
+		fds, _ := filepath.Glob("/proc/self/fd/*")
+		return !slices.ContainsFunc(fds, isBelow)
+	})
 }

@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -149,12 +148,11 @@ func TestFewOpenFiles(t *testing.T) {
 	if foreign(t) {
 		return
 	}
-	script := filepath.Join(t.TempDir(), "few")
-	text := fmt.Sprintf("#!/bin/sh\nulimit -n 16\nexec '%s' \"$@\"\n", harness.Binary(t))
-	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
-		t.Fatal(err)
+	b := harness.Start(t, harness.Config{FileLimit: 16})
+	b.Kill(t)
+	for _, want := range []string{"ulimit", "LimitNOFILE", "limit=16"} {
+		if !strings.Contains(b.Log(), want) {
+			t.Errorf("the log lacks %q", want)
+		}
 	}
-	args := []string{"30", script, "serve", "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", harness.FreeAddr(t)}
-	code, out := harness.RunArgs(t, "timeout", args, refuseLimit) // it may refuse or warn and go on; timeout ends it then
-	checkRefusal(t, "16 open files", code, out, "ulimit|LimitNOFILE", "limit=16|limit of 16|16 open files")
 }

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
 )
 
@@ -94,15 +96,12 @@ func TestDeleteWatermark(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	poll.Until(t, time.Minute, func() error {
 		starts, err := kadm.NewClient(client).ListStartOffsets(t.Context(), topic)
 		kept := 100 * (records - starts[topic][0].Offset) * int64(len(value)) / diskBytes
-		if err != nil || kept < 45 || time.Now().After(deadline) {
-			t.Fatalf("the records that are left fill %d%% of the disk (%v)", kept, err)
+		if err != nil || kept < 45 || kept > 70 {
+			return fmt.Errorf("the records that are left fill %d%% of the disk (%v)", kept, err)
 		}
-		if kept <= 70 {
-			t.Logf("the records that are left fill %d%% of the disk", kept)
-			return
-		}
-	}
+		return nil
+	})
 }

@@ -5,11 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -154,11 +155,7 @@ func TestIdle(t *testing.T) {
 	if grown/idleConnections > idlePerConn && !harness.Race() {
 		t.Errorf("an idle connection costs %d bytes, allowed %d", grown/idleConnections, idlePerConn)
 	}
-	for deadline := time.Now().Add(time.Minute); b.OpenFiles(t) > files+20; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d files were open before, %d are after all connections were closed", files, b.OpenFiles(t))
-		}
-	}
+	poll.True(t, "the broker to close the connections", func() bool { return b.OpenFiles(t) <= files+20 })
 }
 
 func raiseFileLimit(t *testing.T) {

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -115,9 +116,7 @@ func TestTLS(t *testing.T) {
 		return
 	}
 	peer := c.LocalAddr().String()
-	for deadline := time.Now().Add(endLimit); !strings.Contains(b.Log(), peer) && time.Now().Before(deadline); {
-		time.Sleep(10 * time.Millisecond)
-	}
+	poll.True(t, "a log line about "+peer, func() bool { return strings.Contains(b.Log(), peer) })
 	line := ""
 	for l := range strings.Lines(b.Log()) {
 		if strings.Contains(l, peer) {

@@ -21,6 +21,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 var (
@@ -129,14 +130,15 @@ func startLimitedNode(t *testing.T) limitedNode {
 	}
 	n.Broker = cluster.Start(t, configs, cluster.CleanStop)[0]
 	admin := kadm.NewClient(n.Client(t))
-	for deadline := time.Now().Add(time.Minute); len(n.partition) < 2; pause(t.Context(), 50*time.Millisecond) {
+	poll.Until(t, poll.Limit, func() error {
 		created, err := admin.CreateTopics(t.Context(), 3, 3, nil, "plain", "packed") // fails until all nodes are known
-		if time.Now().After(deadline) {
-			t.Fatalf("the node leads no partition of the topics: %v, %v", created, err)
-		}
 		metadata, _ := admin.Metadata(t.Context(), "plain", "packed")
 		n.notePartitions(metadata)
-	}
+		if len(n.partition) < 2 {
+			return fmt.Errorf("the node leads no partition of the topics: %v, %v", created, err)
+		}
+		return nil
+	})
 	for range 20 { // something to read
 		dial(t, n.plain).ask(t, 1, n.produce("plain", packedBatch(t, kgo.NoCompression(), 900<<10)))
 	}

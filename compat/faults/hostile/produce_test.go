@@ -3,16 +3,18 @@ package hostile
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"net"
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 func (c raw) closeWrite() error { return c.Conn.(*net.TCPConn).CloseWrite() }
@@ -174,13 +176,12 @@ func end(t *testing.T, b *harness.Broker, topic string) int64 {
 
 func waitEnd(t *testing.T, b *harness.Broker, topic string, want int64) {
 	t.Helper()
-	var got int64
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if got = end(t, b, topic); got == want {
-			return
+	poll.Until(t, time.Minute, func() error {
+		if got := end(t, b, topic); got != want {
+			return fmt.Errorf("%s ends at %d, want %d", topic, got, want)
 		}
-	}
-	t.Fatalf("%s ends at %d, want %d", topic, got, want)
+		return nil
+	})
 }
 
 // TestUnknownApiVersions: a version of ApiVersions that is not known is answered as version 0, and the connection goes on.

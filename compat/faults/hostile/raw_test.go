@@ -13,10 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/harness"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // raw is a connection that sends whatever it is told to.
@@ -166,11 +167,14 @@ func round(ctx context.Context, cl *kgo.Client, topic, value string) error {
 func (w *witness) check(t *testing.T, limit time.Duration) {
 	t.Helper()
 	before := w.rounds.Load()
-	for deadline := time.Now().Add(limit); w.rounds.Load() < before+3 && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
-	if w.rounds.Load() < before+3 {
-		t.Errorf("an honest client is not served any more: %d rounds in %v", w.rounds.Load()-before, limit)
+	err := poll.Wait(limit, func() error {
+		if rounds := w.rounds.Load() - before; rounds < 3 {
+			return fmt.Errorf("an honest client is not served any more: %d rounds", rounds)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
 	}
 	close(w.stop)
 	w.done.Wait()

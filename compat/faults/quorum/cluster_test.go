@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,12 +32,11 @@ type node struct {
 // newNodes returns nodes that list each other, in the order of their addresses. They have not been started.
 func newNodes(t *testing.T, n int, set ...string) []*node {
 	nodes := make([]*node, n)
-	for i := range nodes {
-		nodes[i] = &node{t: t, addr: harness.FreeAddr(t), dir: filepath.Join(t.TempDir(), "data"), list: nodes}
+	for i, config := range cluster.Configs(t, n) {
+		nodes[i] = &node{t: t, addr: config.Listen, dir: filepath.Join(t.TempDir(), "data"), list: nodes}
 		nodes[i].set = append([]string{"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2",
 			"group.initial.rebalance.delay.ms=0"}, set...)
 	}
-	slices.SortFunc(nodes, func(a, b *node) int { return strings.Compare(a.addr, b.addr) })
 	return nodes
 }
 
@@ -59,7 +57,7 @@ func (n *node) config() harness.Config {
 
 func (n *node) launch() *node {
 	n.t.Helper()
-	n.Broker = harness.Launch(n.t, n.config())
+	n.Broker = cluster.Launch(n.t, n.config())
 	return n
 }
 
@@ -99,7 +97,7 @@ func (n *node) copyDir() string {
 
 func (n *node) expectLog(texts ...string) {
 	n.t.Helper()
-	eventually(n.t, func() error {
+	poll.Until(n.t, patience, func() error {
 		for _, text := range texts {
 			if !strings.Contains(n.Log(), text) {
 				return fmt.Errorf("the log of %s lacks %q", n.addr, text)
@@ -113,12 +111,7 @@ func (n *node) expectLog(texts ...string) {
 func (n *node) expectRefusal(texts ...string) {
 	n.t.Helper()
 	n.expectLog(texts...)
-	eventually(n.t, func() error {
-		if n.Alive() {
-			return fmt.Errorf("%s keeps running", n.addr)
-		}
-		return nil
-	})
+	poll.True(n.t, n.addr+" to exit", func() bool { return !n.Alive() })
 	n.Kill(n.t)
 }
 
@@ -158,7 +151,7 @@ func (n *node) gregor(args ...string) string {
 // voters and a nonvoter.
 func (n *node) expectHealthy(members string) {
 	n.t.Helper()
-	eventually(n.t, func() error {
+	poll.Until(n.t, patience, func() error {
 		out, err := n.try("cluster", "status", "--format", "json")
 		if err != nil {
 			return err
@@ -184,11 +177,6 @@ func (n *node) expectHealthy(members string) {
 		}
 		return nil
 	})
-}
-
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	poll.Until(t, patience, check)
 }
 
 func must(t *testing.T, err error) {

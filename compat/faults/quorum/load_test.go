@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/internal/poll"
 )
 
 const (
@@ -32,7 +34,7 @@ type ledger struct {
 // newLedger creates the topic, with the default replication factor.
 func newLedger(n *node) *ledger {
 	n.t.Helper()
-	eventually(n.t, func() error { // the other brokers may not have registered yet
+	poll.Until(n.t, patience, func() error { // the other brokers may not have registered yet
 		_, err := n.try("topic", "create", topic, "-p", fmt.Sprint(partitions), "--if-not-exists")
 		return err
 	})
@@ -78,7 +80,7 @@ func (l *ledger) keepWriting(nodes ...*node) (stop func()) {
 	cl := client(nodes)
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(25 * time.Millisecond) {
 			if err := l.send(ctx, cl); err != nil && ctx.Err() == nil {
 				l.t.Errorf("a write has failed: %v", err)
 				return

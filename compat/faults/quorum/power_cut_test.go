@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
 )
 
@@ -33,7 +34,7 @@ func TestTwoNodesServeAfterThePowerFailedInTurn(t *testing.T) {
 	cutPower[2]()
 	cl := client(nodes[:2])
 	defer cl.Close()
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		topics, err := kadm.NewClient(cl).ListTopics(t.Context(), "file")
 		if isr := topics["file"].Partitions[0].ISR; err == nil && len(isr) != 2 {
 			return fmt.Errorf("the ISR is %v", isr)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // offline runs a command that needs no broker, and checks its exit code and output.
@@ -82,7 +83,7 @@ func TestRecoverFromANodeThatIsBehind(t *testing.T) {
 
 	survivor.Kill(t)
 	admin := kadm.NewClient(client(nodes[1:]))
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		if brokers, err := admin.ListBrokers(t.Context()); err != nil || len(brokers) != 2 {
 			return fmt.Errorf("the brokers are %v: %v", brokers, err)
 		}
@@ -153,7 +154,7 @@ func TestRecoverFromANodeThatIsNotInSync(t *testing.T) {
 
 	offline(t, 0, "elect --unclean TOPIC", "cluster", "recover", "-d", a.dir, "--yes")
 	start(a)
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		_, err := a.try("cluster", "elect", "--unclean", topic)
 		return err
 	})

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/internal/poll"
 )
 
 // A snapshot of a block device is not seen to be a copy, so the restored node votes for a leader that lacks a topic.
@@ -29,7 +31,7 @@ func TestRecoverAfterARestoredNodeHasVoted(t *testing.T) {
 	// The witness must have a replica, because the restore destroys the other one. A node that was just killed is still
 	// registered, and could get the replica instead.
 	admin := kadm.NewClient(client(nodes[:2]))
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		if brokers, err := admin.ListBrokers(t.Context()); err != nil || !slices.Equal(brokers.NodeIDs(), []int32{1, 2}) {
 			return fmt.Errorf("the brokers are %v: %v", brokers, err)
 		}
@@ -42,7 +44,7 @@ func TestRecoverAfterARestoredNodeHasVoted(t *testing.T) {
 	start(restored, away)
 
 	witness.launch().expectLog("that the quorum's leader lacks", "gregor cluster recover")
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		if _, err := away.try("health"); err == nil || !strings.Contains(err.Error(), "gregor cluster recover on the one") {
 			return fmt.Errorf("the health check names no way out: %v", err)
 		}

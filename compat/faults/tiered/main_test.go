@@ -17,6 +17,7 @@ import (
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/seaweed"
 )
 
@@ -99,20 +100,11 @@ func (s *site) gregor(args ...string) string {
 	return string(out)
 }
 
-func (s *site) await(what string, ok func() bool) {
-	s.Helper()
-	for deadline := time.Now().Add(hangLimit); !ok(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatal("gave up waiting for " + what)
-		}
-	}
-}
-
 // awaitRemote waits until the offsets below end are only in the bucket.
 func (s *site) awaitRemote(b *harness.Broker, end int) {
 	s.Helper()
 	admin := kadm.NewClient(b.Client(s))
-	s.await("segments to leave the disk", func() bool {
+	poll.True(s, "segments to leave the disk", func() bool {
 		starts, _ := admin.ListLocalLogStartOffsets(s.Context(), topic) // an error leaves the offset at 0
 		return starts[topic][0].Offset >= int64(end)
 	})

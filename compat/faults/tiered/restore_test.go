@@ -15,6 +15,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
+	"gregor/compat/internal/poll"
 )
 
 // configs returns the settings of a single broker, or of the nodes of a cluster.
@@ -30,12 +31,12 @@ func TestRestore(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			s := newSite(t)
-			old := cluster.Start(t, s.configs(size), cluster.CleanStop)
+			old := cluster.Start(t, s.configs(size))
 			s.create(old[0], 1<<20)
 			s.must(s.produce(s.producer(old[0]), 0, 600))
 			s.awaitRemote(old[0], 300)
 			s.gregor("group", "reset", "g", "--topic", topic, "--to", "600", "-b", old[0].Addr())
-			s.await("a backup", func() bool {
+			poll.True(s, "a backup", func() bool {
 				out, _ := s.command("restore", s.url, "--dry-run").Output() // it fails while there is none
 				return strings.Contains(string(out), "1 group")
 			})
@@ -45,7 +46,7 @@ func TestRestore(t *testing.T) {
 			end := s.restoreWithKill(configs[0])
 			nodes := cluster.Start(t, configs, cluster.CleanStop)
 			if size > 1 { // the others must have all that the restored node had
-				s.await("full ISRs", func() bool { return s.command("health", "-b", nodes[0].Addr()).Run() == nil })
+				poll.True(s, "full ISRs", func() bool { return s.command("health", "-b", nodes[0].Addr()).Run() == nil })
 				nodes[0].Kill(t)
 			}
 			b := nodes[size-1]
@@ -63,7 +64,7 @@ func (s *site) restoreWithKill(c harness.Config) int {
 	killed := s.command(args...)
 	s.proxy.SetDelay(50 * time.Millisecond)
 	s.must(killed.Start())
-	s.await("the first log", func() bool { _, err := os.Stat(filepath.Join(c.Dir, topic+"-0")); return err == nil })
+	poll.True(s, "the first log", func() bool { _, err := os.Stat(filepath.Join(c.Dir, topic+"-0")); return err == nil })
 	_ = killed.Process.Kill() // Wait tells whether it came in time
 	s.proxy.SetDelay(0)
 	if killed.Wait() == nil {
@@ -87,7 +88,7 @@ func TestDrillThroughAnOutage(t *testing.T) {
 	s.create(live, 1<<20)
 	s.must(s.produce(s.producer(live), 0, 600))
 	s.awaitRemote(live, 300)
-	s.await("a backup", func() bool {
+	poll.True(s, "a backup", func() bool {
 		out, _ := s.command("restore", s.url, "--dry-run").Output() // it fails while there is none
 		return strings.Contains(string(out), "\n"+topic)
 	})

@@ -11,6 +11,7 @@ import (
 	"gregor/compat/deps"
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
 	"gregor/compat/jars"
 )
@@ -106,7 +107,7 @@ func TestLargeTopicOnSmallDisk(t *testing.T) {
 	s.proxy.SetDown(true)
 	before, written := len(b.Log()), make(chan error, 1)
 	go func() { written <- s.produce(p, records/2, records) }()
-	s.await("a full disk", func() bool { return strings.Contains(b.Log()[before:], "produce requests are rejected") })
+	poll.True(s, "a full disk", func() bool { return strings.Contains(b.Log()[before:], "produce requests are rejected") })
 	b.Kill(t)
 	b.Up(t)
 	s.proxy.SetDown(false)

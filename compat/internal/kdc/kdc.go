@@ -9,9 +9,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 )
 
 // Realm is the realm of all principals.
@@ -90,17 +90,14 @@ func (s *Server) Up(tb testing.TB) {
 		tb.Fatal(err)
 	}
 	s.process = cmd
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+	poll.Until(tb, poll.Limit, func() error {
 		conn, err := net.Dial("tcp", s.Addr)
-		if err == nil {
-			conn.Close()
-			return
-		}
-		if time.Since(began) > time.Minute {
+		if err != nil {
 			log, _ := os.ReadFile(s.dir + "/kdc.log")
-			tb.Fatalf("the KDC does not listen: %v\n%s", err, log)
+			return fmt.Errorf("the KDC does not listen: %w\n%s", err, log)
 		}
-	}
+		return conn.Close()
+	})
 }
 
 // Stop kills the KDC, if it runs.

@@ -13,6 +13,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
@@ -43,13 +44,7 @@ func TestLogCompactionTester(t *testing.T) {
 			t.Log(lastLines(text, 6))
 		})
 	}
-	var removed int64
-	for deadline := time.Now().Add(2 * time.Minute); removed < 60_000 && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		removed = removedRecords(b.Log())
-	}
-	if removed < 60_000 {
-		t.Errorf("only %d records were compacted away: the tool has proved little", removed)
-	}
+	poll.True(t, "60,000 records to be compacted away", func() bool { return removedRecords(b.Log()) >= 60_000 })
 	b.Stop(t)
 	dump(t, b.Dir())
 }

@@ -18,6 +18,7 @@ import (
 
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 )
 
@@ -62,7 +63,7 @@ func (m *member) add(r record) {
 // await waits for as many records as want has, stops the member and compares them.
 func (m *member) await(t *testing.T, want []record) {
 	t.Helper()
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return expectf(len(m.records) >= len(want), "%s has read %d of %d records", m.name, len(m.records), len(want))

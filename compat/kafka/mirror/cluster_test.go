@@ -34,11 +34,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	poll.Until(t, patience, check)
-}
-
 func expectf(ok bool, format string, args ...any) error {
 	if ok {
 		return nil
@@ -108,7 +103,7 @@ func (c *side) create(topic string, partitions int32, settings ...string) {
 		key, value, _ := strings.Cut(setting, "=")
 		configs[key] = &value
 	}
-	eventually(c.t, func() error { // Kafka listens before all its brokers have registered
+	poll.Until(c.t, patience, func() error { // Kafka listens before all its brokers have registered
 		_, err := c.admin.CreateTopic(c.t.Context(), partitions, int16(len(c.addrs)), configs, topic)
 		return err
 	})
@@ -135,7 +130,7 @@ type topicStatus struct {
 
 func (c *side) awaitState(topic, state string) (found topicStatus) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		var report struct {
 			Links []struct{ Topics []topicStatus }
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 const ordersTopic, stateTopic, partitions = "orders", "state", 3
@@ -67,7 +68,7 @@ func (l *load) round(ctx context.Context, transactional *kgo.Client, plain saram
 func (l *load) advance(t *testing.T) {
 	t.Helper()
 	goal := l.rounds.Load() + 8
-	eventually(t, func() error { return expectf(l.rounds.Load() >= goal || t.Failed(), "the load stands still") })
+	poll.Until(t, patience, func() error { return expectf(l.rounds.Load() >= goal || t.Failed(), "the load stands still") })
 }
 
 func (l *load) expectState(t *testing.T, c *side) {
@@ -97,7 +98,7 @@ func TestCutOver(t *testing.T) {
 	killAndRestart(t, gregors[0])
 	before.advance(t)
 	for _, m := range members {
-		eventually(t, func() error {
+		poll.Until(t, patience, func() error {
 			return expectf(len(source.committed(m.name, ordersTopic)) == partitions, "%s has not committed", m.name)
 		})
 		m.stop()
@@ -132,7 +133,7 @@ func TestCutOver(t *testing.T) {
 
 // raiseEpochs moves the leader of partition 0 until its epoch is higher than the copy's will be.
 func raiseEpochs(c *side, topic string, epoch int32) {
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		topics, err := c.admin.ListTopics(c.t.Context(), topic)
 		p := topics[topic].Partitions[0]
 		if err != nil || p.LeaderEpoch >= epoch {

@@ -11,12 +11,13 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 )
 
 func reassign(c *side, topic string, replicas ...int32) {
 	altered, err := c.admin.AlterPartitionAssignments(c.t.Context(), kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
 	must(c.t, cmp.Or(err, altered.Error()))
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		topics, err := c.admin.ListTopics(c.t.Context(), topic)
 		got := topics[topic].Partitions[0].Replicas
 		return cmp.Or(err, expectf(slices.Equal(got, replicas), "%s has the replicas %v", topic, got))

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/poll"
 )
 
 // numbered returns records that compress well, for the partitions in turn.
@@ -43,7 +45,7 @@ func (c *side) begin(id string, records []*kgo.Record) (end func(kgo.Transaction
 
 func (c *side) bounds(topic string, partition int32) (start, end int64) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		starts, startErr := c.admin.ListStartOffsets(c.t.Context(), topic)
 		ends, endErr := c.admin.ListEndOffsets(c.t.Context(), topic)
 		last, ok := ends.Lookup(topic, partition)
@@ -55,7 +57,7 @@ func (c *side) bounds(topic string, partition int32) (start, end int64) {
 
 func (c *side) fetch(topic string, partition int32, offset int64, isolation int8) (got *kmsg.FetchResponseTopicPartition) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		metadata, err := c.admin.Metadata(c.t.Context(), topic)
 		if err != nil {
 			return err
@@ -154,7 +156,7 @@ func expectSame[T comparable](t *testing.T, what string, got, want []T) {
 func (c *side) committed(group, topic string) map[int32]int64 {
 	c.t.Helper()
 	offsets := map[int32]int64{}
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		fetched, err := c.admin.FetchOffsets(c.t.Context(), group)
 		for p, o := range fetched[topic] {
 			offsets[p] = o.At

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
 )
 
@@ -71,7 +72,7 @@ func startSource(t *testing.T, version string) *side {
 
 func expectCopy(t *testing.T, local, source *side, topic string) {
 	t.Helper()
-	eventually(t, func() error {
+	poll.Until(t, patience, func() error {
 		got, want := fmt.Sprint(local.bounds(topic, 0)), fmt.Sprint(source.bounds(topic, 0))
 		return expectf(got == want, "%s has the start and end %s, want %s", topic, got, want)
 	})
@@ -83,7 +84,7 @@ func expectCopy(t *testing.T, local, source *side, topic string) {
 
 func commit(c *side, group, topic string, at int64) {
 	offsets := kadm.OffsetsList{{Topic: topic, At: at, LeaderEpoch: -1}}.Offsets()
-	eventually(c.t, func() error { return c.admin.CommitAllOffsets(c.t.Context(), group, offsets) })
+	poll.Until(c.t, patience, func() error { return c.admin.CommitAllOffsets(c.t.Context(), group, offsets) })
 }
 
 // goBack writes to the promoted topic, and returns its records and a group in two steps.
@@ -177,7 +178,7 @@ func fillCompacted(c *side) []string {
 	}
 	time.Sleep(300 * time.Millisecond) // longer than segment.ms, for a broker that goes by its clock
 	c.write([]*kgo.Record{{Topic: topic, Key: []byte("tombstone")}})
-	eventually(c.t, func() error { return expectf(len(c.read(topic, 1, false)) == 6, "the source does not compact") })
+	poll.Until(c.t, patience, func() error { return expectf(len(c.read(topic, 1, false)) == 6, "the source does not compact") })
 	return []string{topic}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -80,7 +81,7 @@ func TestResetMarker(t *testing.T) {
 }
 
 func awaitOffset(c *side, group string, want int64) {
-	eventually(c.t, func() error {
+	poll.Until(c.t, patience, func() error {
 		got := c.committed(group, ordersTopic)
 		return expectf(got[0] == want, "group %s is at %v, want %d", group, got, want)
 	})
@@ -177,14 +178,14 @@ func TestKillDuringCopyBack(t *testing.T) {
 		first, second := local.command(args...), local.command(args...)
 		must(t, first.Start())
 		must(t, second.Start())
-		eventually(t, func() error {
+		poll.Until(t, patience, func() error {
 			_, end := source.bounds(ordersTopic, 0)
 			return expectf(end > before, "nothing is copied")
 		})
 		_, _ = first.Process.Kill(), second.Process.Kill()
 		t.Log(first.Wait(), second.Wait())
 	}
-	eventually(t, func() error { // a batch of a killed command may still arrive
+	poll.Until(t, patience, func() error { // a batch of a killed command may still arrive
 		out, err := local.command("mirror", "copy-back", "--source", source.file()).CombinedOutput()
 		t.Logf("\n%s", out)
 		return err
