@@ -2,4 +2,7 @@
 // Kafka Connect with Debezium and PostgreSQL, MirrorMaker 2, Kafka Streams and, as a long test, Apache Flink.
 //
 // docs/reference/ecosystem.md tells users what these tests show. Change the two together.
+//
+// A streams group loses its coordinator's node. In the long tests it also loses an instance, warms up a task and
+// changes its protocol.
 package ecosystem

@@ -5,7 +5,9 @@
 //
 //   - GREGOR_COMPAT_BOOTSTRAP=host:port aims every test that needs only a socket at a broker that runs already.
 //     Tests that need the process or the files print that as their reason and do not run.
-//   - GREGOR_COMPAT_BINARY=path runs that program in place of a fresh build. It must take gregor's command line.
+//   - GREGOR_COMPAT_BINARY=path runs that program in place of a fresh build. It must take
+//     "serve --data-dir DIR --listen HOST:PORT [--set key=value ...]", print a line with "listening on HOST:PORT",
+//     and exit with 0 on SIGTERM.
 //   - GREGOR_COMPAT_FOREIGN=1 says that the broker so given is not gregor but, say, Apache Kafka, on which the tests
 //     are checked: what only gregor promises (memory, messages) is left out, and the test prints that.
 //   - GREGOR_COMPAT_THREE_NODES=1 makes Start give a node of three that is not the controller, unless the test names

@@ -7,4 +7,7 @@
 // The tests cover right and wrong logins, expiring sessions, certificate names as Java prints them, starts that must be
 // refused, renewal through a half-written pair, a tutorial's server.properties and JAAS file, two brokers from "gregor
 // security init", and memory under 1,000 connections that never log in.
+//
+// Tokens and quotas are tested too. No secret appears in logs, configurations or metrics. The long tests add the same
+// tutorial on Kafka 4.4.0, and a mixed cluster with Kafka 3.9.1 over SASL_SSL.
 package security

@@ -7,4 +7,6 @@
 // Each client is a process with the arguments BROKER TOPIC:OFFSET..., and has one consumer for each topic. It prints
 // "record TOPIC OFFSET" for each record and, if it can tell, "end TOPIC" when it has reached the end offset. Any other
 // line is an error.
+//
+// A file and a queue must also survive a lost disk, with kcat and the manual's Python worker.
 package shapes

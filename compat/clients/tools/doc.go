@@ -18,4 +18,6 @@
 //
 // With -against 4.4.0 (or 3.9.1, 2.8.2) the scripts run on that Apache Kafka, whose differences are what fails; with -write too what it prints replaces what
 // the scripts have for all brokers; -write alone marks what this broker prints otherwise. A difference that stays needs a comment that says why.
+//
+// The tools also run against a built-in quorum, and one test checks that client metrics (KIP-714) arrive.
 package tools

@@ -6,4 +6,7 @@
 //	go test ./product/console -screenshots DIR
 //
 // checks both themes at both widths, and saves each view in DIR.
+//
+// The tests also run with a login and in read-only mode. The long tests add three nodes with one down, and a slow and a
+// stuck consumer.
 package console
