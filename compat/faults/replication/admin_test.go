@@ -73,7 +73,7 @@ func (l *load) elect(ctx context.Context, _ *rand.Rand) error {
 
 // trim deletes records of movingTopic that the reader has passed.
 func (l *load) trim(ctx context.Context, random *rand.Rand) error {
-	const keep = 1000
+	keep := 1000 * int64(fastPace) / int64(pace())
 	p := partition{movingTopic, random.Int32N(partitionsPerTopic)}
 	var b bounds
 	l.update(func() {

@@ -87,6 +87,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 		"producer.id.expiration.check.interval.ms=1000", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
 		"transaction.remove.expired.transaction.cleanup.interval.ms=1000",
 	}}
+	config.options = asInProduction()
 	if long.Enabled() {
 		config.settings = append(config.settings, "gregor.auto.replace.after.ms=15000",
 			"gregor.scrub.interval.ms=15000", "gregor.scrub.bytes.per.second=16777216")
@@ -105,7 +106,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 	defer cluster.close()
 	cluster.note("-seed %d -duration %v -nodes %d", seed, flags.duration, flags.nodes)
 	cluster.upgradeTransactions()
-	c := &campaign{cluster: cluster, load: startLoad(cluster), random: rand.New(rand.NewPCG(seed, 0)),
+	c := &campaign{cluster: cluster, load: startLoad(cluster, pace()), random: rand.New(rand.NewPCG(seed, 0)),
 		used: map[string]int{}, outages: map[string][]outage{}}
 	defer c.report()
 	c.selectFaults()

@@ -28,7 +28,7 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 			if !c.hasDisks() {
 				t.Skip("a power cut needs disks of the test's own")
 			}
-			l := startLoad(c)
+			l := startLoad(c, pace())
 			time.Sleep(time.Second) // for a checkpoint of the high watermarks, which the logs will then fall short of
 			l.awaitProgress("")
 			l.powerCut(nil)

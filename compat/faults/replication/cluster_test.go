@@ -23,12 +23,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
+	testcluster "gregor/compat/internal/cluster"
 	"gregor/compat/internal/nameserver"
+	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
 )
 
 const (
-	// patience bounds every wait. It catches a hang and measures nothing.
+	// patience bounds requests. It catches a hang and measures nothing.
 	patience = 90 * time.Second
 	// requestTimeout is when clients give up on a broker that does not respond.
 	requestTimeout = 3 * time.Second
@@ -75,6 +77,12 @@ type clusterConfig struct {
 	names    *nameserver.Server // if not nil, the brokers reach each other by names that it resolves
 	bucket   string             // the folder of the remote store, if there is one
 	settings []string
+	options  []testcluster.Option
+}
+
+// asInProduction is for the tests in which brokers must detect failures, and must stop cleanly afterwards.
+func asInProduction() []testcluster.Option {
+	return []testcluster.Option{testcluster.RealTimeouts, testcluster.CleanStop}
 }
 
 // startCluster starts the brokers. The caller defers close, which must run before the test's cleanups stop them.
@@ -124,6 +132,7 @@ func (c *cluster) add(id int32) *node {
 		}
 	}
 	n := newNode(c.t, id, disk, c.config.names)
+	n.options = c.config.options
 	c.setNodes(append(slices.Clone(c.nodes), n))
 	client := c.newClient(kgo.SeedBrokers(n.addr), kgo.MetadataMaxAge(time.Hour))
 	c.t.Cleanup(client.Close)
@@ -291,23 +300,18 @@ func (c *cluster) newClient(opts ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// await tries until it succeeds, and returns how long that took.
+// await is poll.For that also fails if a broker has crashed. It returns how long it has waited.
 func (c *cluster) await(what string, try func(context.Context) error) time.Duration {
 	c.t.Helper()
 	began := time.Now()
-	for {
-		ctx, cancel := context.WithTimeout(c.t.Context(), patience/2)
+	poll.For(c.t, what, func(ctx context.Context) error {
 		err := try(ctx)
-		cancel()
-		if err == nil {
-			return time.Since(began).Round(10 * time.Millisecond)
+		if err != nil {
+			must(c.t, c.crashed())
 		}
-		must(c.t, c.crashed())
-		if time.Since(began) > patience {
-			c.t.Fatalf("waited %v for %s: %v", patience, what, err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return err
+	})
+	return time.Since(began).Round(10 * time.Millisecond)
 }
 
 func (c *cluster) crashed() error {

@@ -46,7 +46,7 @@ func (l *load) startTransactions() {
 				opts = append(opts, oldProtocol())
 			}
 			client := l.cluster.newClient(opts...)
-			for i := 0; i < 7 && sleep(ctx, 100*time.Millisecond) && l.transact(client, offsets); i++ {
+			for i := 0; i < 7 && sleep(ctx, 50*time.Millisecond+2*pace()) && l.transact(client, offsets); i++ {
 			}
 			client.Close()
 		}

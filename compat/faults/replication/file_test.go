@@ -46,11 +46,11 @@ func TestFileComesBackWhole(t *testing.T) {
 	c := startCluster(t, clusterConfig{software: gregor, store: quorum{}, xfs: true,
 		settings: []string{"controlled.shutdown.retry.backoff.ms=500"}})
 	defer c.close()
-	defer c.killAll(nil)
 	c.create(topic{name: fileTopic, replicas: 3})
-	u := newUpload(c, 9)
+	u := newUpload(c, 6)
 
-	for _, order := range [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
+	// Each broker is the last once. The partitions have rotated replica lists, so together they see all six orders.
+	for _, order := range [][]int32{{1, 2, 3}, {1, 3, 2}, {3, 2, 1}} {
 		u.sendPart()
 		for _, id := range order {
 			c.node(id).stop()

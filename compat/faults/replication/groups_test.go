@@ -26,7 +26,7 @@ const (
 // delivered again.
 func TestGroupsSurviveTheirCoordinators(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterConfig{software: gregor, store: quorum{session: 6 * time.Second}, settings: []string{
+	c := startCluster(t, clusterConfig{software: gregor, store: quorum{}, settings: []string{
 		"broker.rack=", // a new coordinator may not know the rack of a dead broker, and then raises the epoch
 		"auto.leader.rebalance.enable=false", "share.coordinator.state.topic.num.partitions=3",
 		"group.consumer.min.heartbeat.interval.ms=200", "group.consumer.heartbeat.interval.ms=200",

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/internal/long"
 )
 
 // The topics of the load.
@@ -25,7 +27,17 @@ const (
 const (
 	partitionsPerTopic = 3
 	acksOneWriter      = "acks-1"
+	fastPace           = 25 * time.Millisecond
 )
+
+// pace is the time between a writer's records to one partition. Each costs a sync and a fetch on every replica, which is
+// most of the CPU of these tests.
+func pace() time.Duration {
+	if long.Enabled() {
+		return fastPace
+	}
+	return 4 * fastPace
+}
 
 type topic struct {
 	name     string
@@ -101,7 +113,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // startLoad starts the clients on the topics of loadTopics and waits until all of them work.
-func startLoad(c *cluster) *load {
+func startLoad(c *cluster, acksOnePace time.Duration) *load {
 	c.t.Helper()
 	for _, topic := range loadTopics() {
 		if c.tiered(topic.name) {
@@ -126,10 +138,10 @@ func startLoad(c *cluster) *load {
 	})
 	l := &load{history: newHistory(), cluster: c}
 	l.aborting, l.abort = context.WithCancel(context.Background())
-	l.startWriter("all-1", partitionsOf(plainTopic, movingTopic, compactedTopic), kgo.StopProducerOnDataLossDetected())
-	l.startWriter("all-2", partitionsOf(plainTopic), kgo.StopProducerOnDataLossDetected(),
+	l.startWriter("all-1", pace(), partitionsOf(plainTopic, movingTopic, compactedTopic), kgo.StopProducerOnDataLossDetected())
+	l.startWriter("all-2", pace(), partitionsOf(plainTopic), kgo.StopProducerOnDataLossDetected(),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression()))
-	l.startWriter(acksOneWriter, partitionsOf(plainTopic, movingTopic),
+	l.startWriter(acksOneWriter, acksOnePace, partitionsOf(plainTopic, movingTopic),
 		kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	l.startTransactions()
 	l.startGroup("group-1")
@@ -179,8 +191,13 @@ func value(writer string, number int) []byte {
 }
 
 // startWriter writes numbered records to each partition. One that is unavailable does not hold up the others.
-func (l *load) startWriter(name string, partitions []partition, opts ...kgo.Opt) {
-	const interval, maxInFlight, keys = 25 * time.Millisecond, 100, 50
+func (l *load) startWriter(name string, interval time.Duration, partitions []partition, opts ...kgo.Opt) {
+	const maxInFlight, keys = 100, 50
+	// A slower writer has longer records, so that segments roll as often. Random letters do not compress.
+	padding := make([]byte, 100*(interval/fastPace-1))
+	for i := range padding {
+		padding[i] = 'a' + rand.N[byte](26)
+	}
 	acknowledged := l.acknowledged
 	if name == acksOneWriter {
 		acknowledged = l.acksOne
@@ -199,7 +216,7 @@ func (l *load) startWriter(name string, partitions []partition, opts ...kgo.Opt)
 				}
 				inFlight[i].Add(1)
 				began := time.Now()
-				r := &kgo.Record{Topic: p.topic, Partition: p.number, Value: value(name, number)}
+				r := &kgo.Record{Topic: p.topic, Partition: p.number, Value: append(value(name, number), padding...)}
 				r.Key = fmt.Append(nil, rand.IntN(keys))
 				client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 					inFlight[i].Add(-1)

@@ -24,9 +24,9 @@ func TestRollingMigration(t *testing.T) {
 }
 
 func migrate(t *testing.T, version string) {
-	c := startCluster(t, clusterConfig{software: version, store: startZooKeeper(t, 18*time.Second)})
+	c := startCluster(t, clusterConfig{software: version, store: startZooKeeper(t, 18*time.Second), options: asInProduction()})
 	defer c.close()
-	l := startLoad(c)
+	l := startLoad(c, pace())
 	for _, software := range []string{gregor, version} {
 		controller := c.node(c.awaitHealthy().controller)
 		for _, n := range append(c.others(controller), controller) {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	testcluster "gregor/compat/internal/cluster"
 	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/internal/volume"
@@ -48,6 +49,7 @@ type node struct {
 	direct   *kgo.Broker  // sends requests to this broker and no other
 	own      []string     // the settings that say who and where it is
 	settings []string
+	options  []testcluster.Option
 	config   string // gregor's server.properties
 	command  string // runs binary
 	binary   string // a symbolic link to the gregor that it runs
@@ -136,10 +138,10 @@ func (n *node) launch(software string) {
 		n.gregor.Relaunch(n.t)
 		n.running = n.gregor
 	default:
-		n.gregor = harness.Launch(n.t, harness.Config{
+		n.gregor = testcluster.Launch(n.t, harness.Config{
 			File: cmp.Or(n.file, n.config), Binary: n.command,
 			ExcusedStop: "the backup may lack the newest changes", // a fault may have taken the majority or the bucket
-		})
+		}, n.options...)
 		n.running = n.gregor
 	}
 	if !slices.Contains(n.all, n.running) {

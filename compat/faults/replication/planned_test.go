@@ -19,9 +19,8 @@ import (
 // startCalmCluster starts gregors that move no leader by themselves, however slow the machine is.
 func startCalmCluster(t *testing.T) *cluster {
 	t.Helper()
-	return startCluster(t, clusterConfig{software: gregor, store: quorum{session: 30 * time.Second},
-		settings: []string{"auto.leader.rebalance.enable=false", "gregor.broker.heartbeat.timeout.ms=30000",
-			"gregor.disk.stall.timeout.ms=30000"}})
+	return startCluster(t, clusterConfig{software: gregor, store: quorum{},
+		settings: []string{"auto.leader.rebalance.enable=false"}})
 }
 
 // TestPlannedMoves moves leaders by SIGTERM, preferred election and reassignment, and demands every acks=1 record.
@@ -30,7 +29,7 @@ func TestPlannedMoves(t *testing.T) {
 	t.Parallel()
 	c := startCalmCluster(t)
 	defer c.close()
-	l := startLoad(c)
+	l := startLoad(c, fastPace)
 	for _, n := range c.nodes {
 		n.proxy.SetDelay(15 * time.Millisecond)
 	}

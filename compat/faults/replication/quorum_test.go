@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,20 +16,14 @@ const quorumDirectory = "gregor-quorum"
 
 // quorum is the built-in quorum. It lives in the brokers, on their disks and behind their proxies, so every fault of a
 // broker is one of the quorum too.
-type quorum struct {
-	session time.Duration // 0 keeps the default
-}
+type quorum struct{}
 
-func (q quorum) settings(c *cluster, _ int32) []string {
+func (quorum) settings(c *cluster, _ int32) []string {
 	var addrs []string
 	for _, n := range c.nodes {
 		addrs = append(addrs, n.peerAddr)
 	}
-	settings := []string{"gregor.cluster=" + strings.Join(addrs, ",")}
-	if q.session > 0 {
-		settings = append(settings, fmt.Sprint("gregor.cluster.session.timeout.ms=", q.session.Milliseconds()))
-	}
-	return settings
+	return []string{"gregor.cluster=" + strings.Join(addrs, ",")}
 }
 
 // voters returns how many nodes of a cluster vote.

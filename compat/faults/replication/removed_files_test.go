@@ -12,7 +12,6 @@ func TestFileComesBackWholeAfterFilesWereRemoved(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterConfig{software: gregor, store: quorum{}})
 	defer c.close()
-	defer c.killAll(nil)
 	c.create(topic{name: fileTopic, replicas: 3, settings: []string{"segment.bytes=4096"}})
 	u := newUpload(c, 10)
 	for len(u.parts) > len(c.nodes) {
