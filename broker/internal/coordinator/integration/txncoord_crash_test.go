@@ -25,25 +25,30 @@ import (
 // partitions and with its offset, or nothing; what was acknowledged as committed is there, what was acknowledged as
 // aborted is not; in order; and nothing hangs.
 func TestTransactionsSurviveCrashes(t *testing.T) {
-	var commits, unknown int
 	for seed := range seedtest.Range(t, 6) {
 		brokertest.Subtest(t, fmt.Sprint(seed), func(t testing.TB) {
 			w := &crashWorld{t: t, r: rand.New(rand.NewPCG(seed, 3)), dir: t.TempDir(), fs: crashfs.New()}
-			for range 4 {
-				w.round()
-			}
-			for _, l := range w.ledger {
-				if l.acked.Load() && l.commit {
-					commits++
-				} else if !l.acked.Load() {
-					unknown++
+			for round := 0; round < 4 || !w.hasBothOutcomes(); round++ {
+				if round == 100 {
+					t.Fatal("the crashes come always before or always after the commits: this tests nothing")
 				}
+				w.round()
 			}
 		})
 	}
-	if !t.Failed() && (commits < 20 || unknown < 5) {
-		t.Errorf("%d commits were acknowledged before a crash, %d ends were not: this tests nothing", commits, unknown)
+}
+
+// hasBothOutcomes reports whether several commits were acknowledged before a crash, and some end was not.
+func (w *crashWorld) hasBothOutcomes() bool {
+	var commits, unknown int
+	for _, l := range w.ledger {
+		if !l.acked.Load() {
+			unknown++
+		} else if l.commit {
+			commits++
+		}
 	}
+	return commits >= 4 && unknown > 0
 }
 
 const crashPartitions = 3
