@@ -203,7 +203,7 @@ func (b *builder) readStatic() {
 			b.fail(name, k.refused)
 		case problem != "":
 			b.fail(name, k.explain(problem))
-		case k.idle != "" && format(v) != "" && format(v) != k.def:
+		case k.idle != "" && format(v) != "" && format(v) != k.def && !b.formsCluster(name):
 			b.note(name, "has no effect: "+k.idle, false)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/voters"
 )
 
 // clusterAdvice says which gregor.cluster takes the place of a KRaft quorum. The settings of one node do not show the
@@ -57,4 +59,13 @@ func (s *Server) kraftBrokerHosts() (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+// formsCluster reports whether a KRaft key is one of those by which combined nodes find each other.
+func (b *builder) formsCluster(name string) bool {
+	if !slices.Contains([]string{"process.roles", "controller.listener.names", "controller.quorum.voters"}, name) {
+		return false
+	}
+	_, ok := voters.Listed(b.static.Values)
+	return ok
 }

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/internal/admin/voters"
+	"gregor/internal/protocol/voters"
 )
 
 const (
@@ -24,9 +24,7 @@ const (
 
 // listedVoters reports false unless gregor.cluster is the list of KRaft's voters.
 func listedVoters(conf *config.Server) (voters.Set, bool) {
-	values := conf.Static().Values
-	set, ok := voters.Parse(values)
-	return set, ok && values["gregor.cluster"] == set.List()
+	return voters.Listed(conf.Static().Values)
 }
 
 // DependsOn reports whether the node finds its cluster through a list of keys that otherwise have no effect.

@@ -31,7 +31,7 @@ func mayImport() map[string][]string {
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/": {"broker/", "internal/files/osfile", "internal/files/textfile", "internal/limits",
-			"internal/login/lockout"},
+			"internal/login/lockout", "internal/protocol/voters"},
 		"broker/kraft": {"broker/", "internal/files", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 

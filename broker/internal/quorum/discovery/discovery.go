@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/network"
-	"gregor/internal/admin/voters"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/protocol/voters"
 )
 
 const (

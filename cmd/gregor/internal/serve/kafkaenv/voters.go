@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"gregor/internal/admin/voters"
+	"gregor/internal/protocol/voters"
 )
 
 // addVoters makes a cluster of combined KRaft nodes, unless the settings have chosen another cluster or a single broker.

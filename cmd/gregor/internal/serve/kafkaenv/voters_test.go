@@ -1,8 +1,11 @@
 package kafkaenv
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"gregor/broker/config"
 )
 
 func TestOnlyCombinedVotersBecomeACluster(t *testing.T) {
@@ -28,5 +31,20 @@ func TestOnlyCombinedVotersBecomeACluster(t *testing.T) {
 		if defaults, err := Defaults(nil, settings); err != nil || defaults.Values["gregor.cluster"] != want {
 			t.Errorf("%s: got %v, %v", change, defaults.Values, err)
 		}
+	}
+}
+
+func TestVotersAreNotCalledIneffective(t *testing.T) {
+	settings := map[string]string{
+		"node.id": "1", "process.roles": "broker,controller", "listeners": "PLAINTEXT://:1,CONTROLLER://:2",
+		"controller.quorum.voters": "1@a:2,2@b:2,3@c:2",
+	}
+	defaults, err := Defaults(nil, settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, notes, err := config.NewServer(config.Layer{Values: settings}, defaults)
+	if err != nil || strings.Contains(fmt.Sprint(notes), "no effect") {
+		t.Errorf("got %v, %v", notes, err)
 	}
 }

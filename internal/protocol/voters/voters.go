@@ -58,6 +58,12 @@ func Parse(settings map[string]string) (Set, bool) {
 	return s, true
 }
 
+// Listed is like Parse, but also reports false unless gregor.cluster is the list of the voters.
+func Listed(settings map[string]string) (Set, bool) {
+	s, ok := Parse(settings)
+	return s, ok && settings["gregor.cluster"] == s.List()
+}
+
 // IDs returns the node ids in order.
 func (s Set) IDs() []int32 { return slices.Sorted(maps.Keys(s.Controllers)) }
 
