@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"sync"
 
+	"gregor/internal/limits/budget"
 	"gregor/internal/limits/spill"
 )
 
@@ -25,6 +26,8 @@ const (
 	bufferClasses = 15*4 + 1
 	// spilledClass marks a buffer of package spill.
 	spilledClass = -2
+	// uploadClass marks one that is charged to buffers.uploads, and not to a memory budget.
+	uploadClass = -3
 )
 
 // buffer is a byte slice with an owner: whoever got it from buffers.get gives it back by put, once.
@@ -38,6 +41,8 @@ type buffers struct {
 	pools [bufferClasses]sync.Pool
 	// keep, unless it is 0, is the size of the largest buffer that is kept. What lies in a pool counts for no budget.
 	keep int64
+	// uploads counts the buffers of uploadClass. Nothing waits for it.
+	uploads budget.Budget
 }
 
 // classOf returns the class for n bytes, -1 if they are too many, and the size of its buffers.
@@ -66,6 +71,9 @@ func (p *buffers) get(n int) *buffer {
 func (p *buffers) put(b *buffer) {
 	if b.spilled() {
 		spill.Free(b.b)
+	}
+	if b.isUpload() {
+		p.uploads.Release(int64(len(b.b)))
 	}
 	if b != nil && b.class >= 0 && (p.keep == 0 || int64(len(b.b)) <= p.keep) {
 		p.pools[b.class].Put(b)

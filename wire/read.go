@@ -28,7 +28,7 @@ func (c *conn) room() []byte {
 	need += 4 + minFrame
 	if size := c.wanted(need); size == c.bufferSize() {
 		c.compact()
-	} else if !c.resize(size) {
+	} else if !c.startUpload(need) && !c.resize(size) {
 		return nil
 	}
 	return in.buf.b[in.w:min(len(in.buf.b), need)]

@@ -48,7 +48,11 @@ func (c *conn) resize(size int) bool {
 
 // lower gives back to the budget what the buffer at hand does not need.
 func (c *conn) lower() {
-	if extra := c.held - charge(c.bufferSize()); extra > 0 {
+	extra := c.held
+	if !c.in.buf.isUpload() {
+		extra -= charge(c.bufferSize())
+	}
+	if extra > 0 {
 		c.held -= extra
 		c.budget.Release(extra)
 	}

@@ -110,6 +110,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	if h, ok := cfg.Handler.(spiller); ok {
 		s.spill = h.SpillArea()
+		s.buffers.uploads.Limit = uploadBytes
 	}
 	s.trialTimeout = trialTimeout
 	s.quiet.log = cfg.Logger

@@ -2,6 +2,9 @@ package wire
 
 import "gregor/internal/limits/spill"
 
+// uploadBytes bounds the disk space of the frames that arrive side by side. Further ones take turns in the memory budget.
+const uploadBytes = 1 << 30
+
 // spiller is a Handler that runs under a memory limit. Clients fill a Produce request up to Kafka's 100 MiB and cannot
 // be told of a lower limit, so a frame that is too large for the heap is received into a spilled buffer.
 type spiller interface {
@@ -9,7 +12,29 @@ type spiller interface {
 	SpillArea() *spill.Area
 }
 
-// spillFrame is rebuffer for such a frame. If there is no disk space, it ends the connection and reports false.
+// startUpload gives a frame that is too large for the heap a spilled buffer for all its need bytes. The frame then takes
+// nothing from the memory budget until it is whole. Otherwise such frames would arrive one at a time, and with enough
+// senders each would reach its write timeout before the end of its turn.
+func (c *conn) startUpload(need int) bool {
+	size, uploads := c.bufferSize(), &c.srv.buffers.uploads
+	if !c.srv.spill.Takes(need) || c.frame.key != keyProduce || c.budget != &c.srv.budget {
+		return false
+	}
+	if max(size, c.earned) < provenBytes || !uploads.Take(int64(need)) {
+		return false
+	}
+	b, err := c.srv.spill.Allocate(need)
+	if err != nil { // there may be disk space by the time of its turn
+		uploads.Release(int64(need))
+		return false
+	}
+	c.moveTo(&buffer{b: b, class: uploadClass})
+	c.leaveBudget()
+	return true
+}
+
+// spillFrame is rebuffer for a size that is too large for the heap. If there is no disk space, it ends the connection
+// and reports false.
 func (c *conn) spillFrame(size int) bool {
 	b, err := c.srv.spill.Allocate(size)
 	if err != nil {
@@ -20,4 +45,6 @@ func (c *conn) spillFrame(size int) bool {
 	return true
 }
 
-func (b *buffer) spilled() bool { return b != nil && b.class == spilledClass }
+func (b *buffer) spilled() bool { return b != nil && b.class == spilledClass || b.isUpload() }
+
+func (b *buffer) isUpload() bool { return b != nil && b.class == uploadClass }

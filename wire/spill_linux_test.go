@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/limits/spill"
+	"gregor/internal/testkit/waittest"
 )
 
 type spillingHandler struct {
@@ -36,12 +38,17 @@ func mappingsIn(t *testing.T, dir string) int {
 	return bytes.Count(maps, []byte(dir))
 }
 
-func TestLargeFramesAreSpilledOneAtATime(t *testing.T) {
+func TestSpilledFramesAreHandledOneAtATime(t *testing.T) {
 	dir, records := t.TempDir(), make([]byte, 1<<20)
 	rand.Read(records)
+	var handled atomic.Int32
 	_, addr := runningWithLittleMemory(t, func(ctx context.Context, req *Request) Reply {
+		if handled.Add(1) > 1 {
+			t.Error("two frames are handled at once")
+		}
+		defer handled.Add(-1)
 		for _, p := range req.Body.(*kmsg.ProduceRequest).Topics[0].Partitions {
-			if n := mappingsIn(t, dir); n != 1 || !bytes.Equal(p.Records, records) {
+			if n := mappingsIn(t, dir); n == 0 || !bytes.Equal(p.Records, records) {
 				t.Errorf("there are %d mappings, or the records have changed", n)
 			}
 		}
@@ -82,4 +89,34 @@ func TestFrameThatFitsNowhereEndsOnlyItsConnection(t *testing.T) {
 		c.send(frame(produceRequest(test.version, -1, 3<<19), 1))
 		c.recvIDs(1)
 	}
+}
+
+// Clients give up on a write after some seconds. If their uploads took turns, every turn could come too late.
+func TestSlowUploadHoldsUpNoOther(t *testing.T) {
+	dir := t.TempDir()
+	s, addr := runningWithLittleMemory(t, echo, dir)
+	request := frame(produceRequest(9, -1, 6<<20), 1)
+	slow, fast := dial(t, addr), dial(t, addr)
+	slow.send(request[:3<<20])
+	waittest.For(t, func() bool { return mappingsIn(t, dir) == 1 })
+
+	fast.send(request)
+	fast.recvIDs(1)
+	slow.send(request[3<<20:])
+	slow.recvIDs(1)
+
+	slow.send(request[:3<<20])
+	slow.Close()
+	fast.Close()
+	waittest.For(t, func() bool {
+		return s.Stats().Connections == 0 && s.buffers.uploads.Used() == 0 && s.budget.Used() == 0 && mappingsIn(t, dir) == 0
+	})
+}
+
+func TestFramesTakeTurnsBeyondTheUploadLimit(t *testing.T) {
+	s, addr := runningWithLittleMemory(t, echo, t.TempDir())
+	s.buffers.uploads.Take(uploadBytes)
+	c := dial(t, addr)
+	c.send(frame(produceRequest(9, -1, 6<<20), 1))
+	c.recvIDs(1)
 }
