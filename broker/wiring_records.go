@@ -45,6 +45,7 @@ func (b *instance) startRecords(ctx context.Context, s *services) error {
 }
 
 func (b *instance) serveProduce(s *services) *produce.Handler {
+	s.server.limits.Spill.Follow(b.store.Dirs.Usable)
 	handler := produce.New(produce.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),
@@ -55,7 +56,7 @@ func (b *instance) serveProduce(s *services) *produce.Handler {
 		Disks:        s.storage.disks,
 		Now:          b.clock.Stamp,
 		Workspace:    workspace.For(b.conf),
-		Spill:        workspace.SpillArea(b.conf),
+		Spill:        s.server.limits.Spill,
 		Schemas:      s.registry.Validator(),
 	})
 	b.router.Add(handler.Routes()...)

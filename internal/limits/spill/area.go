@@ -3,6 +3,7 @@ package spill
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 )
 
 // Area says which buffers are spilled, and where. A nil Area spills none.
@@ -11,6 +12,15 @@ type Area struct {
 	HeapBytes int
 	// Dirs are the directories to try. They should be on disks.
 	Dirs []string
+
+	online atomic.Pointer[func() []string]
+}
+
+// Follow replaces Dirs with the directories that online returns at each allocation. The Area may already be in use.
+func (a *Area) Follow(online func() []string) {
+	if a != nil {
+		a.online.Store(&online)
+	}
 }
 
 // Takes reports whether a buffer of size bytes is too large for the heap.
@@ -18,8 +28,12 @@ func (a *Area) Takes(size int) bool { return a != nil && size > a.HeapBytes }
 
 // Allocate returns a buffer of size bytes. The caller must pass it to Free, and must not touch it after that.
 func (a *Area) Allocate(size int) (buffer []byte, err error) {
-	err = errors.New("there is no log directory")
-	for _, dir := range a.Dirs {
+	dirs := a.Dirs
+	if online := a.online.Load(); online != nil {
+		dirs = (*online)()
+	}
+	err = errors.New("no log directory is online")
+	for _, dir := range dirs {
 		if buffer, err = mapFile(dir, size); err == nil {
 			return buffer, nil
 		}
