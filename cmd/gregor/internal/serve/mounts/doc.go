@@ -2,5 +2,6 @@
 // hide those records.
 //
 // An empty mount point looks like a new disk, so the evidence is what the machine is set up to mount: /etc/fstab and
-// the mount units that are enabled in /etc/systemd/system. Only Linux is checked.
+// the mount units that are enabled in /etc/systemd/system. The service also records the mounts that have held its
+// data. Only Linux is checked.
 package mounts

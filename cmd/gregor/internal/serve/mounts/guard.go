@@ -63,19 +63,36 @@ func absolute(root fs.FS, dir string) string {
 	return resolve(root, dir)
 }
 
+// used reports whether dir has a broker's data. What lies below the mount point of a disk that the service has run on
+// does not count: it is a copy from before that disk.
 func used(root fs.FS, dir string) bool {
-	_, err := fs.Stat(root, path.Join(absolute(root, dir), "meta.properties")[1:])
-	return !errors.Is(err, fs.ErrNotExist)
+	if _, err := fs.Stat(root, path.Join(absolute(root, dir), "meta.properties")[1:]); errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	return !slices.ContainsFunc(absentAbove(root, dir), func(m Mount) bool { return m.File == rememberedFile })
+}
+
+func isBelow(dir, point string) bool { return strings.HasPrefix(dir+"/", point+"/") }
+
+func absentAbove(root fs.FS, dir string) []Mount {
+	return slices.DeleteFunc(absent(root), func(m Mount) bool {
+		return !isBelow(absolute(root, dir), resolve(root, m.Point))
+	})
 }
 
 func checkMounted(root fs.FS, dir string) error {
-	for _, m := range absent(root) {
-		if strings.HasPrefix(absolute(root, dir)+"/", resolve(root, m.Point)+"/") {
-			return fmt.Errorf("the disk of %s is not mounted; mount %s, or take it out of %s if it is gone for good",
-				dir, m.Point, m.File)
+	missing := absentAbove(root, dir)
+	if len(missing) == 0 {
+		return nil
+	}
+	var files []string
+	for _, m := range missing {
+		if m.Point == missing[0].Point {
+			files = append(files, m.File)
 		}
 	}
-	return nil
+	return fmt.Errorf("the disk of %s is not mounted; mount %s, or take it out of %s if it is gone for good",
+		dir, missing[0].Point, strings.Join(files, " and "))
 }
 
 // osFS has the optional methods of vfs.OS that a broker uses.

@@ -26,12 +26,15 @@ func TestGuardRefusesANewClusterBelowAnAbsentDisk(t *testing.T) {
 		{"link in fstab", "/mnt/real/data", "", true},
 		{"space", "/mnt/my disk", "", true},
 		{"mount unit", "/srv/data", "", true},
+		{"remembered", "/tank/gregor", "", true},
+		{"old copy below a remembered disk", "/tank/used", "", true},
 		{"ReadWritePaths", "/mnt/a", "21 20 8:1 /mnt/a /mnt/a rw", true},
 		{"beside a new directory", "/new,/mnt/a", "", true},
 
 		{"mounted", "/var/lib/gregor", "21 20 8:2 / /mnt/a rw", false},
 		{"mounted, with ReadWritePaths", "/mnt/a", "21 20 8:2 / /mnt/a ro\n22 21 8:2 / /mnt/a rw", false},
 		{"mounted through a link", "/mnt/real/data", "21 20 8:2 / /mnt/real rw", false},
+		{"remembered and mounted", "/tank/used", "21 20 0:40 / /tank rw", false},
 		{"bind mount", "/mnt/a", "21 20 8:1 /other /mnt/a rw", false},
 		{"bound to itself", "/self", "21 20 8:1 /self /self rw", false},
 		{"similar name", "/mnt/ab", "", false},
@@ -46,6 +49,8 @@ func TestGuardRefusesANewClusterBelowAnAbsentDisk(t *testing.T) {
 
 			"proc/self/mountinfo":        file(rootDisk + c.mounts),
 			"var/lib/gregor":             link("../../mnt/a/gregor"),
+			rememberedFile[1:]:           file("# /used\n\n/tank\r\n"),
+			"tank/used/meta.properties":  file(""),
 			"alias":                      link("/mnt/real"),
 			"used/meta.properties":       file(""),
 			"mnt/a/used/meta.properties": file(""),
@@ -88,5 +93,16 @@ func TestOnlyAnEmptyBrokerWaitsForTheDiskOfItsBackup(t *testing.T) {
 		if err := checkBackup(root, []string{dir}, "/backup/gregor"); (err != nil) != refused {
 			t.Errorf("%s: got %v, want refused=%v", dir, err, refused)
 		}
+	}
+}
+
+func TestOnlyTheDisksOfTheDataAreRemembered(t *testing.T) {
+	root := fstest.MapFS{
+		mountTable: file(rootDisk + "21 20 8:2 / /var rw\n22 21 8:2 /lib/gregor /var/lib/gregor rw\n" +
+			"23 20 0:40 / /tank rw\n24 20 8:3 / /other rw\n"),
+		"linked": link("/tank/gregor"),
+	}
+	if got := holding(root, []string{"/var/lib/gregor", "/linked", "/data"}); len(got) != 1 || got[0] != "/tank" {
+		t.Errorf("got %q, want /tank", got)
 	}
 }

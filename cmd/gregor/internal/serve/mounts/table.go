@@ -8,7 +8,9 @@ import (
 	"strings"
 )
 
-// Mount is a file system that the machine is set up to mount.
+const mountTable = "proc/self/mountinfo"
+
+// Mount is a file system that the machine is set up to mount, or that has held the service's data.
 type Mount struct {
 	Point string
 	File  string // that asks for it
@@ -22,7 +24,7 @@ func absent(root fs.FS) []Mount {
 	if len(wanted) == 0 {
 		return nil
 	}
-	table := readTable(root, "proc/self/mountinfo")
+	table := readTable(root, mountTable)
 	if len(table) == 0 {
 		return nil
 	}
@@ -53,6 +55,9 @@ func configured(root fs.FS) (all []Mount) {
 			settings[strings.TrimSpace(key)] = strings.TrimSpace(value)
 		}
 		add(settings["What"], settings["Where"], unit)
+	}
+	for _, point := range remembered(root) {
+		add("", point, rememberedFile[1:])
 	}
 	return all
 }
