@@ -3,6 +3,7 @@ package main
 import (
 	"log/slog"
 	"net/url"
+	"slices"
 	"strings"
 
 	"gregor/broker"
@@ -23,9 +24,12 @@ func dataDirs(layers []config.Layer) []string {
 	return conf.LogDirs
 }
 
-// newBroker returns a broker that writes neither below the mount point of an absent disk, nor as the wrong user.
-func newBroker(c broker.Config) (b *broker.Broker, err error) {
-	dirs := dataDirs(c.Layers)
+// newBroker returns a broker for the data in dirs. It lacks no mounted settings, and writes neither below the mount point
+// of an absent disk, nor as the wrong user.
+func (o *options) newBroker(c broker.Config, dirs, environ []string) (b *broker.Broker, err error) {
+	if err := o.checkMountedFile(c.Layers, dirs, environ); err != nil {
+		return nil, wrongSetting{err}
+	}
 	if c.FS, err = mounts.Guard(dirs, c.Logger); err != nil {
 		return nil, err
 	}
@@ -34,6 +38,9 @@ func newBroker(c broker.Config) (b *broker.Broker, err error) {
 			return nil, err
 		}
 	}
+	if err := mounts.Remember(dirs, environ); err != nil {
+		c.Logger.Warn("cannot record which disks hold the data; list them in /etc/fstab", "error", err)
+	}
 	adoptOwner(dirs, c.Logger)
 	if b, err = broker.New(c); err != nil {
 		return nil, wrongSetting{err}
@@ -41,18 +48,12 @@ func newBroker(c broker.Config) (b *broker.Broker, err error) {
 	return b, nil
 }
 
-// prepareRestore does the same for a restore. A new disk still belongs to root, so the backup's folder may be all that
-// shows the broker's user.
-func prepareRestore(tools *broker.MetadataTools) error {
-	dirs := dataDirs(tools.Layers)
-	if _, err := mounts.Guard(dirs, tools.Logger); err != nil {
-		return err
-	}
+// adoptOwnerOfBackup is for a restore. A new disk still belongs to root, so the backup's folder may be all that shows
+// the broker's user.
+func adoptOwnerOfBackup(tools *broker.MetadataTools, dirs []string) {
 	if folder := backupFolder(tools.Layers); folder != "" {
-		dirs = append(dirs, folder)
+		adoptOwner(append(slices.Clip(dirs), folder), tools.Logger)
 	}
-	adoptOwner(dirs, tools.Logger)
-	return nil
 }
 
 // backupFolder returns "" unless the remote store is a folder.
@@ -73,4 +74,10 @@ func adoptOwner(dirs []string, logger *slog.Logger) {
 	if err := ownership.Adopt(dirs...); err != nil {
 		logger.Warn("new files will belong to root", "reason", err)
 	}
+}
+
+// CheckMounted implements security.Settings.
+func (*brokerSettings) CheckMounted(dirs []string) error {
+	_, err := mounts.Guard(dirs, slog.New(slog.DiscardHandler))
+	return err
 }

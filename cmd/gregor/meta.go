@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/meta"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/cmd/gregor/internal/serve/mounts"
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
@@ -137,7 +138,11 @@ func (o *metaOptions) tools(s streams) (*broker.MetadataTools, error) {
 	if o.nodes != "" {
 		layers = append([]config.Layer{{Origin: "--cluster", Values: map[string]string{"gregor.cluster": o.nodes}}}, layers...)
 	}
-	adoptOwner(dataDirs(layers), logger)
+	dirs := dataDirs(layers)
+	if _, err := mounts.Guard(dirs, logger); err != nil {
+		return nil, err
+	}
+	adoptOwner(dirs, logger)
 	return &broker.MetadataTools{Layers: layers, Logger: logger}, nil
 }
 

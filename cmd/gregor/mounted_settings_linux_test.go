@@ -24,13 +24,34 @@ func TestForgottenSettingsMountOpensNothing(t *testing.T) {
 	sh.write(file, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"+
 		"super.users=User:ANONYMOUS\n")
 	runs(mounted)
-	code, _, errs := call(unmounted, "serve", "--kafka-env", "--listen", "127.0.0.1:0")
-	if code != 1 || !strings.Contains(errs, file) || !strings.Contains(errs, "delete "+note) {
-		t.Fatalf("got status %d: %s", code, errs)
-	}
+	wantRefusal(t, unmounted, file, note)
 	runs(mounted)
+	sh.write(file, "")
+	wantRefusal(t, mounted, file, note)
+	other := filepath.Join(settings, "other.properties")
+	sh.write(other, "num.partitions=2\n")
+	wantRefusal(t, append([]string{"KAFKA_CONF_FILE=" + other}, unmounted...), file, note)
 	if err := os.Remove(note); err != nil {
 		t.Fatal(err)
 	}
 	runs(unmounted)
+}
+
+func TestFirstStartAfterSecurityInitNeedsItsFile(t *testing.T) {
+	volume, settings := t.TempDir(), t.TempDir()
+	unmounted := []string{"IN_GREGOR_IMAGE=true", "KAFKA_DATA_DIR=" + volume}
+	mounted := append([]string{"KAFKA_MOUNTED_CONF_DIR=" + settings}, unmounted...)
+	if code, _, errs := call(mounted, "security", "init", settings); code != 0 {
+		t.Fatal(errs)
+	}
+	wantRefusal(t, unmounted, filepath.Join(settings, "server.properties"), filepath.Join(volume, "gregor-secured-by"))
+}
+
+func wantRefusal(t *testing.T, environ []string, file, note string) {
+	t.Helper()
+	// The missing file of --apply ends a broker that the check has let through.
+	code, _, errs := call(environ, "serve", "--kafka-env", "--listen", "127.0.0.1:0", "--apply", note+".absent")
+	if code != 1 || !strings.Contains(errs, file) || !strings.Contains(errs, "delete "+note) {
+		t.Fatalf("got status %d: %s", code, errs)
+	}
 }

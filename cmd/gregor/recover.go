@@ -65,15 +65,18 @@ func restoreCommand(s streams) *cobra.Command {
 		}
 		tools.Layers = append([]config.Layer{given}, tools.Layers...)
 		warnOfAnonymousVolume(s, tools.Layers)
-		if err := prepareRestore(tools); err != nil {
-			return err
-		}
+		dirs := dataDirs(tools.Layers)
+		adoptOwnerOfBackup(tools, dirs)
 		question := "Take over the bucket and restore this?"
 		if o.ReadOnly {
 			question = "Restore this for a drill?"
 		}
 		return consent.run(s, question, func(confirm func() error) error {
-			return tools.Restore(ctx, o, s.out, confirm)
+			if err := tools.Restore(ctx, o, s.out, confirm); err != nil {
+				return err
+			}
+			settings.noteMountedFile(tools.Layers, dirs, s.environ, tools.Logger)
+			return nil
 		})
 	})
 	settings.AddFlags(c)

@@ -98,9 +98,6 @@ func runServe(o *options, s streams) error {
 		return append(layers, detected, dev.defaults), err
 	}
 	layers, err := read()
-	if err == nil {
-		err = o.checkMountedFile(layers, s.environ)
-	}
 	if err != nil {
 		return wrongSetting{err}
 	}
@@ -119,9 +116,11 @@ func runServe(o *options, s streams) error {
 	} else if err := refuseTemporaryData(layers); err != nil {
 		return wrongSetting{err}
 	}
+	dirs := dataDirs(layers)
 	raiseFileLimit(logger)
 	status := &systemdStatus{notify: func(state string) { notifySystemd(state, logger) }}
-	b, err := newBroker(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show})
+	b, err := o.newBroker(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show},
+		dirs, s.environ)
 	if err != nil {
 		return err
 	}
@@ -141,7 +140,7 @@ func runServe(o *options, s streams) error {
 		stopReloads()
 		return classifyStart(err, layers)
 	}
-	o.noteMountedFile(layers, s.environ, logger)
+	o.noteMountedFile(layers, dirs, s.environ, logger)
 	stopSysmon := serve.CalmSysmon()
 	defer stopSysmon()
 	o.advice.aim(b.Addrs()[0], layers)

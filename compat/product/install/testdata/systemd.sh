@@ -7,7 +7,7 @@ overrides=/run/systemd/system/gregor.service.d
 begin() {
 	systemctl stop gregor
 	systemctl reset-failed
-	rm -rf /var/lib/gregor $overrides
+	rm -rf /var/lib/gregor /var/lib/gregor-service $overrides
 	cp /root/server.properties $config
 	since=$(date +@%s.%6N)
 	trap 'test $? = 0 || journal -n 25' EXIT
@@ -90,10 +90,33 @@ case_late_disk() {
 	umount /mnt/late
 	fails systemctl start gregor
 	eventually has StatusText 'mount /mnt/late'
+	fails gregor security init /root/late --data-dir /mnt/late
+	fails gregor security user create late --generate --config $config
 	test -z "$(ls -A /mnt/late)"
 	mount /mnt/late
 	eventually has SubState running
 	consume
+}
+
+# The data moves to a disk that /etc/fstab does not list, and the old copy stays below the mount point.
+case_unlisted_disk() {
+	systemctl start gregor
+	systemctl stop gregor
+	cp -a /var/lib/gregor /srv/moved
+	mount --bind /srv/moved /var/lib/gregor
+	systemctl start gregor
+	produce
+	systemctl stop gregor
+	umount /var/lib/gregor
+	fails systemctl start gregor
+	eventually has StatusText 'mount /var/lib/gregor, or take it out of /var/lib/gregor-service/mounts'
+	mount --bind /srv/moved /var/lib/gregor
+	eventually has SubState running
+	consume
+	systemctl stop gregor
+	umount /var/lib/gregor
+	sed -i '\|^/var/lib/gregor$|d' /var/lib/gregor-service/mounts
+	systemctl start gregor
 }
 
 case_linked_directory() {

@@ -28,6 +28,7 @@ import (
 type setup struct {
 	initFlags
 	streams    terminal.Streams
+	settings   Settings
 	dir        string
 	workingDir string
 	files      []file
@@ -53,7 +54,7 @@ after an interruption, or to add a broker to a cluster.`,
   gregor security init secure --zookeeper zk1:2181/kafka --broker 1=kafka1 --broker 2=kafka2`,
 		Args: usage.Args,
 	}
-	s := &setup{streams: streams}
+	s := &setup{streams: streams, settings: settings}
 	f := c.Flags()
 	f.StringArrayVar(&s.hosts, "host", nil, "the broker's `NAMES` and IP addresses, with commas; clients are told the first (default localhost)")
 	f.Uint16Var(&s.port, "port", 9093, "the port to listen on")
@@ -130,6 +131,9 @@ func (s *setup) run(ctx context.Context, nodes []node) (err error) {
 			return err
 		}
 	}
+	if err := s.settings.NoteSecured(s.dataDirs(nodes[0]), s.absolute(s.path(serverFile))); err != nil {
+		return err
+	}
 	if err := s.write(s.javaFile(), clientProperties(bootstrap, trusted, admin), secretMode, "for gregor's commands and Java"); err != nil {
 		return err
 	}
@@ -155,6 +159,9 @@ func (s *setup) prepare(nodes []node) (chosen string, err error) {
 		if strings.TrimSpace(chosen) != chosen {
 			return "", errors.New("the password starts or ends with a space, which kcat would drop; remove it")
 		}
+	}
+	if err := s.settings.CheckMounted(s.dataDirs(nodes[0])); err != nil {
+		return "", err
 	}
 	// Whoever happens to own the working directory must not get the keys.
 	var dataDirs []string

@@ -8,3 +8,10 @@ sed "s|/mnt/shared/config|$work/secure|" "$work/secure/admin.properties" >"$work
 write -F "$work/admin.properties"
 fails gregor topic list -b localhost:9093
 docker exec "$name" gregor topic list -F /mnt/shared/config/admin.properties | grep greetings
+remove
+
+# Without its settings the broker does not start, even if only they name the directory of its data.
+for target in /var/lib/kafka/data /data; do
+	fails timeout 60 docker run --rm --name "$name" -v "$name-data:$target" "$image" 2>"$work/refusal"
+	grep 'mount it again' "$work/refusal"
+done
