@@ -85,7 +85,8 @@ func arguments(cache, share, job string) []string {
 		"-nodefaults", "-no-reboot", "-nic", "none", "-display", "none", "-device", "virtio-rng-pci",
 		"-serial", "file:" + filepath.Join(job, "console"),
 		"-kernel", filepath.Join(cache, "kernel"), "-initrd", filepath.Join(cache, "initrd"),
-		"-append", "root=/dev/vda rw console=ttyS0 quiet panic=-1 mitigations=off systemd.wants=job.service",
+		// With random addresses, the emulator translates a program and its libraries again at each start.
+		"-append", "root=/dev/vda rw console=ttyS0 quiet panic=-1 mitigations=off norandmaps systemd.wants=job.service",
 		"-drive", "format=raw,if=virtio,snapshot=on,file=" + escape(filepath.Join(cache, "disk")),
 		"-virtfs", "local,mount_tag=share,security_model=none,path=" + escape(share),
 		"-virtfs", "local,mount_tag=job,security_model=none,path=" + escape(job),
