@@ -2,8 +2,12 @@ package wire
 
 import "gregor/internal/limits/spill"
 
-// uploadBytes bounds the disk space of the frames that arrive side by side. Further ones take turns in the memory budget.
-const uploadBytes = 1 << 30
+// These bound the disk space of the frames that arrive side by side. Further ones take turns in the memory budget.
+const (
+	uploadBytes = 1 << 30
+	// The free space must be this many times their size, so that they hardly move a disk towards its watermarks.
+	uploadFreeFactor = 10
+)
 
 // spiller is a Handler that runs under a memory limit. Clients fill a Produce request up to Kafka's 100 MiB and cannot
 // be told of a lower limit, so a frame that is too large for the heap is received into a spilled buffer.
@@ -23,8 +27,8 @@ func (c *conn) startUpload(need int) bool {
 	if max(size, c.earned) < provenBytes || !uploads.Take(int64(need)) {
 		return false
 	}
-	b, err := c.srv.spill.Allocate(need)
-	if err != nil { // there may be disk space by the time of its turn
+	b, err := c.srv.spill.AllocateIfFree(need, uploadFreeFactor*uploads.Used())
+	if err != nil {
 		uploads.Release(int64(need))
 		return false
 	}

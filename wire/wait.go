@@ -167,7 +167,7 @@ func (c *conn) arm(now time.Time, reading bool) {
 
 // takesMemory reports whether others may have to wait because of the frame that is being received.
 func (c *conn) takesMemory() bool {
-	return c.frame.size > 0 && (c.held > 0 || c.frame.waiter.Favored())
+	return c.frame.size > 0 && (c.held > 0 || c.frame.waiter.Favored() || c.in.buf.isUpload())
 }
 
 // expired looks at what a deadline can mean for the connection itself; those of pending answers are settle's.

@@ -27,14 +27,18 @@ func (a *Area) Follow(online func() []string) {
 func (a *Area) Takes(size int) bool { return a != nil && size > a.HeapBytes }
 
 // Allocate returns a buffer of size bytes. The caller must pass it to Free, and must not touch it after that.
-func (a *Area) Allocate(size int) (buffer []byte, err error) {
+// It leaves as much disk space again, for the records to be appended.
+func (a *Area) Allocate(size int) ([]byte, error) { return a.AllocateIfFree(size, 2*int64(size)) }
+
+// AllocateIfFree is Allocate on a disk that has at least free bytes left.
+func (a *Area) AllocateIfFree(size int, free int64) (buffer []byte, err error) {
 	dirs := a.Dirs
 	if online := a.online.Load(); online != nil {
 		dirs = (*online)()
 	}
 	err = errors.New("no log directory is online")
 	for _, dir := range dirs {
-		if buffer, err = mapFile(dir, size); err == nil {
+		if buffer, err = mapFile(dir, size, free); err == nil {
 			return buffer, nil
 		}
 	}

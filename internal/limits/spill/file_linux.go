@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func mapFile(dir string, size int) ([]byte, error) {
+func mapFile(dir string, size int, free int64) ([]byte, error) {
 	file, err := os.CreateTemp(dir, ".request-*.tmp")
 	if err != nil {
 		return nil, err
@@ -16,20 +16,19 @@ func mapFile(dir string, size int) ([]byte, error) {
 	if err := os.Remove(file.Name()); err != nil {
 		return nil, err
 	}
-	if err := reserve(file, int64(size)); err != nil {
+	if err := reserve(file, int64(size), free); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	return unix.Mmap(int(file.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 }
 
-// reserve allocates the file's blocks, because a write to a mapping cannot return an error. It leaves as much space
-// again, for the records to be appended.
-func reserve(file *os.File, size int64) error {
+// reserve allocates the file's blocks, because a write to a mapping cannot return an error.
+func reserve(file *os.File, size, free int64) error {
 	var disk unix.Statfs_t
 	if err := unix.Fstatfs(int(file.Fd()), &disk); err != nil {
 		return err
 	}
-	if int64(disk.Bavail)*int64(disk.Bsize) < 2*size {
+	if int64(disk.Bavail)*int64(disk.Bsize) < free {
 		return unix.ENOSPC
 	}
 	for {
