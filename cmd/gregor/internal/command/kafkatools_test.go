@@ -118,6 +118,7 @@ func TestKafkaToolsNeverIgnoreProtection(t *testing.T) {
 	open.fails("kafka-topics --bootstrap-server @ --list --command-config=", "is empty")
 	open.fails("cub kafka-ready -b @ -s SSL 1 60", "security.protocol=SSL")
 	open.fails("kafka-acls --add", "gregor security acl")
+	open.prints("kafka-storage format -tID -cFILE", "...not needed")
 	open.prints("kafka-storage format -t ID -c FILE --ignore-formatted", "...not needed")
 	for _, flag := range []string{"--add-scram ", "--add=", "-S "} {
 		open.fails("kafka-storage format -t ID -c FILE "+flag+"SCRAM-SHA-256=[name=a,password=b]", "KAFKA_CLIENT_USERS")

@@ -65,6 +65,11 @@ func (flags flagSet) find(typed string) (flag, error) {
 	return matches[0], nil
 }
 
+// takesAttachedValue reports whether a flag can be written like -tVALUE.
+func (flags flagSet) takesAttachedValue(letter string) bool {
+	return slices.ContainsFunc(flags, func(f flag) bool { return f.mark == needsValue && slices.Contains(f.names, letter) })
+}
+
 // parse follows Kafka's option parser, which takes one dash or two, and a value after a space or an equals sign.
 func (flags flagSet) parse(args []string) (arguments, error) {
 	var a arguments
@@ -79,6 +84,10 @@ func (flags flagSet) parse(args []string) (arguments, error) {
 		}
 		typed, value, hasValue := strings.Cut(strings.TrimPrefix(args[i][1:], "-"), "=")
 		f, err := flags.find(typed)
+		if letter := args[i][1:2]; err != nil && flags.takesAttachedValue(letter) {
+			f, err = flags.find(letter)
+			value, hasValue = args[i][2:], true
+		}
 		switch {
 		case err != nil:
 			return a, err
