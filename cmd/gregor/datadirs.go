@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/mounts"
+	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 )
 
@@ -33,12 +33,14 @@ func (o *options) newBroker(c broker.Config, dirs, environ []string) (b *broker.
 	if c.FS, err = mounts.Guard(dirs, c.Logger); err != nil {
 		return nil, err
 	}
+	needed := slices.Clone(dirs)
 	if folder := backupFolder(c.Layers); folder != "" && restoresIfEmpty(c.Layers) {
+		needed = append(needed, folder)
 		if err := mounts.CheckBackup(dirs, folder); err != nil {
 			return nil, err
 		}
 	}
-	if err := mounts.Remember(dirs, environ); err != nil {
+	if err := mounts.Remember(needed, environ); err != nil {
 		c.Logger.Warn("cannot record which disks hold the data; list them in /etc/fstab", "error", err)
 	}
 	adoptOwner(dirs, c.Logger)
@@ -74,10 +76,4 @@ func adoptOwner(dirs []string, logger *slog.Logger) {
 	if err := ownership.Adopt(dirs...); err != nil {
 		logger.Warn("new files will belong to root", "reason", err)
 	}
-}
-
-// CheckMounted implements security.Settings.
-func (*brokerSettings) CheckMounted(dirs []string) error {
-	_, err := mounts.Guard(dirs, slog.New(slog.DiscardHandler))
-	return err
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/adopt"
 	"gregor/cmd/gregor/internal/command/restore"
+	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 )
 
@@ -28,6 +29,9 @@ func (o *exportOptions) run(out io.Writer, export func(broker.Export) (adopt.Lef
 	o.dirs = trimList(o.dirs)
 	if len(o.dirs) == 0 {
 		return left, errors.New("name the data directory of the stopped broker: --data-dir DIR")
+	}
+	if err := mounts.Check(o.dirs...); err != nil {
+		return left, err
 	}
 	ownership.AdoptOrWarn(out, o.dirs...)
 	printed := map[string]bool{}

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/kraft"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
 )
@@ -154,6 +155,9 @@ func runImport(ctx context.Context, o *importOptions, s streams) error {
 		}
 		defer f.Close()
 		o.what.Configs = f
+	}
+	if err := mounts.Check(o.what.Dirs...); err != nil {
+		return err
 	}
 	ownership.AdoptOrWarn(s.err, o.what.Dirs...)
 	bar := terminal.NewProgressBar(s.terminal(), "Checking", terminal.Bytes)

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/meta"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
-	"gregor/cmd/gregor/internal/serve/mounts"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/files/mounts"
 )
 
 // metaOptions are the flags of the meta commands.
@@ -139,7 +139,7 @@ func (o *metaOptions) tools(s streams) (*broker.MetadataTools, error) {
 		layers = append([]config.Layer{{Origin: "--cluster", Values: map[string]string{"gregor.cluster": o.nodes}}}, layers...)
 	}
 	dirs := dataDirs(layers)
-	if _, err := mounts.Guard(dirs, logger); err != nil {
+	if err := mounts.Check(dirs...); err != nil {
 		return nil, err
 	}
 	adoptOwner(dirs, logger)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 
@@ -8,13 +9,13 @@ import (
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 )
 
-// mountedFile returns the settings file that the image finds by itself, or the zero value. It reports false if --config
-// names another.
-func (o *options) mountedFile(layers []config.Layer, container *kafkaenv.Container) (config.Layer, bool) {
-	if o.file == "" || !o.fileIsMounted && o.file != container.SettingsFile() {
-		return config.Layer{}, o.file == ""
+// containerFile returns the settings file that layers has read.
+func (o *options) containerFile(layers []config.Layer, container *kafkaenv.Container) kafkaenv.File {
+	if o.file == "" {
+		return kafkaenv.File{}
 	}
-	return layers[slices.IndexFunc(layers, func(l config.Layer) bool { return l.Origin == o.file })], true
+	i := slices.IndexFunc(layers, func(l config.Layer) bool { return l.Origin == o.file })
+	return kafkaenv.File{Layer: layers[i], Named: o.file != container.SettingsFile()}
 }
 
 // checkMountedFile refuses a container that has lost the file which secured the data in dirs.
@@ -23,14 +24,17 @@ func (o *options) checkMountedFile(layers []config.Layer, dirs, environ []string
 	if container == nil || len(dirs) == 0 {
 		return nil
 	}
-	file, ok := o.mountedFile(layers, container)
-	if !ok {
-		return nil
+	file := o.containerFile(layers, container)
+	if err := kafkaenv.CheckProtection(dirs, file); err != nil || !o.defaultVolume {
+		return err
 	}
-	if o.defaultVolume {
-		dirs = append(container.SecuredElsewhere(dirs[0]), dirs...)
+	for _, dir := range container.SecuredElsewhere(dirs[0]) {
+		if kafkaenv.CheckProtection([]string{dir}, file) != nil {
+			return fmt.Errorf("%s has a broker's data, but the settings file that secured it is missing; mount it again, "+
+				"or set GREGOR_LOG_DIRS=%s for a new, empty broker", dir, dirs[0])
+		}
 	}
-	return kafkaenv.CheckProtection(dirs, file)
+	return nil
 }
 
 // noteMountedFile prepares that check for the next start.
@@ -39,8 +43,7 @@ func (o *options) noteMountedFile(layers []config.Layer, dirs, environ []string,
 	if container == nil {
 		return
 	}
-	file, _ := o.mountedFile(layers, container)
-	if err := kafkaenv.NoteProtection(dirs, file); err != nil {
+	if err := kafkaenv.NoteProtection(dirs, o.containerFile(layers, container)); err != nil {
 		logger.Warn("cannot note which file secures the broker; name it with --config", "error", err)
 	}
 }
@@ -48,12 +51,12 @@ func (o *options) noteMountedFile(layers []config.Layer, dirs, environ []string,
 // NoteSecured implements security.Settings.
 func (b *brokerSettings) NoteSecured(dirs []string, path string) error {
 	container := kafkaenv.InImage(b.streams.environ)
-	if container == nil || path != container.SettingsFile() {
+	if container == nil {
 		return nil
 	}
 	file, err := config.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	return kafkaenv.NoteProtection(dirs, file)
+	return kafkaenv.NoteProtection(dirs, kafkaenv.File{Layer: file, Named: path != container.SettingsFile()})
 }

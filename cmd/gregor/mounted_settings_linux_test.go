@@ -28,9 +28,8 @@ func TestForgottenSettingsMountOpensNothing(t *testing.T) {
 	runs(mounted)
 	sh.write(file, "")
 	wantRefusal(t, mounted, file, note)
-	other := filepath.Join(settings, "other.properties")
-	sh.write(other, "num.partitions=2\n")
-	wantRefusal(t, append([]string{"KAFKA_CONF_FILE=" + other}, unmounted...), file, note)
+	sh.write(file, "num.partitions=2\n") // by an init script that appends to the missing file
+	wantRefusal(t, mounted, file, note)
 	if err := os.Remove(note); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func mayImport() map[string][]string {
 
 		"internal":          {},
 		"internal/limits":   {},
-		"internal/files":    {"log/vfs"},
+		"internal/files":    {"internal/files/atomicfile", "log/vfs"},
 		"internal/logapi":   {"log/batch", "log/vfs"},
 		"internal/problem":  {"internal/problem"},
 		"internal/protocol": {"internal/admin/placement", "internal/problem"},
@@ -36,7 +36,7 @@ func mayImport() map[string][]string {
 		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
 		"cmd": {"broker", "internal/problem/advice", "internal/problem/readiness", "internal/limits/units",
-			"internal/files/ownership", "internal/sockerr", commandAreas},
+			"internal/files/mounts", "internal/files/ownership", "internal/sockerr", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.

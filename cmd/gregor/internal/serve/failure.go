@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/mounts"
+	"gregor/internal/files/mounts"
 	"gregor/log/logdir"
 )
 

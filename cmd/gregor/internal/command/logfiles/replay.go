@@ -10,6 +10,7 @@ import (
 
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
 	"gregor/log/logdir"
@@ -47,6 +48,9 @@ all of log.dirs, before you give them to Apache Kafka or take a partition out of
 
 // lockDataDir takes the lock of a stopped broker. fix is the advice if dir is not a data directory.
 func lockDataDir(dir, fix string) (io.Closer, error) {
+	if err := mounts.Check(dir); err != nil {
+		return nil, err
+	}
 	switch id, err := logdir.IdentityOf(vfs.OS(), dir); {
 	case err != nil:
 		return nil, err

@@ -15,9 +15,7 @@ type Settings interface {
 	// ContainerDataDirs returns the broker's log.dirs in gregor's image, and "" elsewhere. It warns if the folder for
 	// the command's output would be deleted with the container.
 	ContainerDataDirs(output string) (string, error)
-	// CheckMounted fails if new data directories are on a disk that is not mounted.
-	CheckMounted(dirs []string) error
-	// NoteSecured keeps gregor's image from starting on dirs without the settings file, if the image finds it by itself.
+	// NoteSecured records, in gregor's image, that the settings file secures the data in dirs.
 	NoteSecured(dirs []string, file string) error
 }
 

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
 )
@@ -131,8 +132,10 @@ func (s *setup) run(ctx context.Context, nodes []node) (err error) {
 			return err
 		}
 	}
-	if err := s.settings.NoteSecured(s.dataDirs(nodes[0]), s.absolute(s.path(serverFile))); err != nil {
-		return err
+	if len(s.brokers) == 0 { // the nodes of a cluster have other volumes
+		if err := s.settings.NoteSecured(s.dataDirs(nodes[0]), s.absolute(s.path(serverFile))); err != nil {
+			return err
+		}
 	}
 	if err := s.write(s.javaFile(), clientProperties(bootstrap, trusted, admin), secretMode, "for gregor's commands and Java"); err != nil {
 		return err
@@ -160,7 +163,7 @@ func (s *setup) prepare(nodes []node) (chosen string, err error) {
 			return "", errors.New("the password starts or ends with a space, which kcat would drop; remove it")
 		}
 	}
-	if err := s.settings.CheckMounted(s.dataDirs(nodes[0])); err != nil {
+	if err := mounts.Check(s.dataDirs(nodes[0])...); err != nil {
 		return "", err
 	}
 	// Whoever happens to own the working directory must not get the keys.

@@ -15,19 +15,34 @@ import (
 	"gregor/log/vfs"
 )
 
-// protectionNote is a file in the data directories. It names the mounted settings file that keeps clients out, because
-// no flag names that file, and a forgotten mount would otherwise open the data to everyone.
-const protectionNote = "gregor-secured-by"
+const (
+	// protectionNote is a file in the data directories. It names the settings file that keeps clients out, because a
+	// forgotten mount would otherwise open the data to everyone.
+	protectionNote = "gregor-secured-by"
+	// namedPrefix begins the note of a file that only a flag leads to.
+	namedPrefix = "--config "
+)
 
-// NoteProtection records in dirs whether a mounted file secures the broker. Without one, file is the zero value.
-func NoteProtection(dirs []string, file config.Layer) (err error) {
+// File is the settings file that a container has read. Without one, it is the zero value.
+type File struct {
+	config.Layer
+	// Named is true if the image would not find the file without --config.
+	Named bool
+}
+
+// NoteProtection records in dirs whether the file secures the broker.
+func NoteProtection(dirs []string, file File) (err error) {
+	text := file.Origin + "\n"
+	if file.Named {
+		text = namedPrefix + text
+	}
 	for _, dir := range dirs {
-		note := filepath.Join(dir, protectionNote)
 		if !exists(dir) { // it has no data to keep clients from
 			continue
 		}
+		note := filepath.Join(dir, protectionNote)
 		if protects(file.Values) {
-			err = errors.Join(err, atomicfile.Replace(vfs.OS(), note, []byte(file.Origin+"\n")))
+			err = errors.Join(err, atomicfile.Replace(vfs.OS(), note, []byte(text)))
 		} else if removeErr := os.Remove(note); !errors.Is(removeErr, fs.ErrNotExist) {
 			err = errors.Join(err, removeErr)
 		}
@@ -35,19 +50,20 @@ func NoteProtection(dirs []string, file config.Layer) (err error) {
 	return err
 }
 
-// CheckProtection refuses a start on data that a mounted file has secured, if that file is missing or empty and no other
-// secures the broker. file is what was found instead, or the zero value.
-func CheckProtection(dirs []string, file config.Layer) error {
+// CheckProtection refuses to open data that a file has secured. Choosing other settings with --config, or by dropping
+// that flag, is deliberate and passes; an empty file never does.
+func CheckProtection(dirs []string, file File) error {
 	if protects(file.Values) {
 		return nil
 	}
+	empty := file.Origin != "" && len(file.Values) == 0
 	for _, dir := range dirs {
 		note := filepath.Join(dir, protectionNote)
 		text, err := os.ReadFile(note)
-		noted := strings.TrimSpace(string(text))
-		if err == nil && (noted != file.Origin || len(file.Values) == 0) {
-			return fmt.Errorf("%s has secured this broker, and is missing or empty; mount it again, "+
-				"or delete %s to run without it", noted, note)
+		noted, wasNamed := strings.CutPrefix(strings.TrimSpace(string(text)), namedPrefix)
+		if err == nil && (empty || !file.Named && !wasNamed) {
+			return fmt.Errorf("%s has secured the data in %s, but no settings file does now; mount it again and name it "+
+				"with --config, or delete %s to run without it", noted, dir, note)
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"testing/fstest"
+
+	"gregor/broker/config"
 )
 
 func TestSecuredDataIsFoundOnOtherVolumes(t *testing.T) {
@@ -23,6 +25,31 @@ func TestSecuredDataIsFoundOnOtherVolumes(t *testing.T) {
 		}
 		if got := c.SecuredElsewhere("/used"); got != nil {
 			t.Errorf("got %q beside a broker's own data", got)
+		}
+	}
+}
+
+func TestOnlyAFlagOpensSecuredData(t *testing.T) {
+	secure := config.Layer{Origin: "/a", Values: map[string]string{"listeners": "SASL_SSL://:9093"}}
+	open := config.Layer{Origin: "/a", Values: map[string]string{"num.partitions": "2"}}
+	for name, c := range map[string]struct {
+		wasNamed bool
+		next     File
+		refused  bool
+	}{
+		"mount forgotten":     {false, File{}, true},
+		"file recreated":      {false, File{Layer: open}, true},
+		"named file is empty": {true, File{Layer: config.Layer{Origin: "/a"}, Named: true}, true},
+		"flag added":          {false, File{Layer: open, Named: true}, false},
+		"flag dropped":        {true, File{}, false},
+		"unchanged":           {false, File{Layer: secure}, false},
+	} {
+		dirs := []string{t.TempDir()}
+		if err := NoteProtection(dirs, File{Layer: secure, Named: c.wasNamed}); err != nil {
+			t.Fatal(err)
+		}
+		if err := CheckProtection(dirs, c.next); (err != nil) != c.refused {
+			t.Errorf("%s: got %v, want refused=%v", name, err, c.refused)
 		}
 	}
 }

@@ -15,3 +15,4 @@ for target in /var/lib/kafka/data /data; do
 	fails timeout 60 docker run --rm --name "$name" -v "$name-data:$target" "$image" 2>"$work/refusal"
 	grep 'mount it again' "$work/refusal"
 done
+start -v "$name-data:/data" -e GREGOR_LOG_DIRS=/var/lib/kafka/data "$image"

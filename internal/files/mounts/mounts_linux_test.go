@@ -106,3 +106,19 @@ func TestOnlyTheDisksOfTheDataAreRemembered(t *testing.T) {
 		t.Errorf("got %q, want /tank", got)
 	}
 }
+
+func TestCommandsRefuseAnOldCopyBesideASoundDisk(t *testing.T) {
+	root := fstest.MapFS{
+		mountTable:             file(rootDisk),
+		rememberedFile[1:]:     file("/tank\n"),
+		"tank/meta.properties": file(""),
+		"used/meta.properties": file(""),
+	}
+	if err := check(root, "/used", "/tank"); err == nil || !strings.Contains(err.Error(), "outdated") {
+		t.Errorf("got %v", err)
+	}
+	delete(root, rememberedFile[1:])
+	if err := check(root, "/used", "/tank"); err != nil {
+		t.Errorf("after the disk was given up: %v", err)
+	}
+}

@@ -47,6 +47,18 @@ func guard(root fs.FS, dirs []string, logger *slog.Logger) (vfs.FS, error) {
 	return guardedFS{inner, root}, nil
 }
 
+// Check is Guard for commands on a stopped broker. They cannot keep a directory offline, so any absent disk is an error.
+func Check(dirs ...string) error { return check(os.DirFS("/"), dirs...) }
+
+func check(root fs.FS, dirs ...string) error {
+	for _, dir := range dirs {
+		if err := checkMounted(root, dir); err != nil && !used(root, dir) {
+			return err
+		}
+	}
+	return nil
+}
+
 // CheckBackup fails if unused data directories are to be restored from a folder whose disk is absent. The broker would
 // find no backup there, and start a new cluster.
 func CheckBackup(dirs []string, folder string) error { return checkBackup(os.DirFS("/"), dirs, folder) }
@@ -66,10 +78,13 @@ func absolute(root fs.FS, dir string) string {
 // used reports whether dir has a broker's data. What lies below the mount point of a disk that the service has run on
 // does not count: it is a copy from before that disk.
 func used(root fs.FS, dir string) bool {
-	if _, err := fs.Stat(root, path.Join(absolute(root, dir), "meta.properties")[1:]); errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	return !slices.ContainsFunc(absentAbove(root, dir), func(m Mount) bool { return m.File == rememberedFile })
+	isRemembered := func(m Mount) bool { return m.File == rememberedFile }
+	return hasData(root, dir) && !slices.ContainsFunc(absentAbove(root, dir), isRemembered)
+}
+
+func hasData(root fs.FS, dir string) bool {
+	_, err := fs.Stat(root, path.Join(absolute(root, dir), "meta.properties")[1:])
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func isBelow(dir, point string) bool { return strings.HasPrefix(dir+"/", point+"/") }
@@ -91,8 +106,13 @@ func checkMounted(root fs.FS, dir string) error {
 			files = append(files, m.File)
 		}
 	}
-	return fmt.Errorf("the disk of %s is not mounted; mount %s, or take it out of %s if it is gone for good",
+	err := fmt.Errorf("the disk of %s is not mounted; mount %s, or take it out of %s if it is gone for good",
 		dir, missing[0].Point, strings.Join(files, " and "))
+	if hasData(root, dir) && slices.Contains(files, rememberedFile) {
+		return fmt.Errorf("%w; unless you have copied it from that disk, the data that is there now is outdated, "+
+			"so move it away first", err)
+	}
+	return err
 }
 
 // osFS has the optional methods of vfs.OS that a broker uses.
@@ -110,8 +130,7 @@ type guardedFS struct {
 }
 
 func (g guardedFS) Lock(name string) (io.Closer, error) {
-	dir := filepath.Dir(name)
-	if err := checkMounted(g.root, dir); err != nil && !used(g.root, dir) {
+	if err := check(g.root, filepath.Dir(name)); err != nil {
 		return nil, err
 	}
 	return g.osFS.Lock(name)
