@@ -25,6 +25,7 @@ func (o *options) checkMountedFile(layers []config.Layer, dirs, environ []string
 		return nil
 	}
 	file := o.containerFile(layers, container)
+	file.Named = o.file != "" && !o.fileIsMounted // the flag counts even for a file that would be found without it
 	if err := kafkaenv.CheckProtection(dirs, file); err != nil || !o.defaultVolume {
 		return err
 	}

@@ -43,7 +43,11 @@ func TestFirstStartAfterSecurityInitNeedsItsFile(t *testing.T) {
 	if code, _, errs := call(mounted, "security", "init", settings); code != 0 {
 		t.Fatal(errs)
 	}
-	wantRefusal(t, unmounted, filepath.Join(settings, "server.properties"), filepath.Join(volume, "gregor-secured-by"))
+	file := filepath.Join(settings, "server.properties")
+	wantRefusal(t, unmounted, file, filepath.Join(volume, "gregor-secured-by"))
+
+	newShell(t).write(file, "num.partitions=2\n")
+	startServe(t, mounted, "--kafka-env", "--format", "json", "--listen", "127.0.0.1:0", "--config", file).end(t, 0)
 }
 
 func wantRefusal(t *testing.T, environ []string, file, note string) {

@@ -26,7 +26,7 @@ const (
 // File is the settings file that a container has read. Without one, it is the zero value.
 type File struct {
 	config.Layer
-	// Named is true if the image would not find the file without --config.
+	// Named is true if --config chooses the file, and false if the image finds it by itself.
 	Named bool
 }
 
