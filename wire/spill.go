@@ -16,7 +16,7 @@ type spiller interface {
 	SpillArea() *spill.Area
 }
 
-// startUpload gives a frame that is too large for the heap a spilled buffer for all its need bytes. The frame then takes
+// startUpload gives a frame that is too large for the heap a spilled buffer for all its need bytes. It then takes
 // nothing from the memory budget until it is whole. Otherwise such frames would arrive one at a time, and with enough
 // senders each would reach its write timeout before the end of its turn.
 func (c *conn) startUpload(need int) bool {

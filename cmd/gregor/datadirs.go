@@ -24,8 +24,8 @@ func dataDirs(layers []config.Layer) []string {
 	return conf.LogDirs
 }
 
-// newBroker returns a broker for the data in dirs. It lacks no mounted settings, and writes neither below the mount point
-// of an absent disk, nor as the wrong user.
+// newBroker fails if the settings file or the disk of the data in dirs is not mounted. Under root, the broker creates
+// its files as the owner of that data.
 func (o *options) newBroker(c broker.Config, dirs, environ []string) (b *broker.Broker, err error) {
 	if err := o.checkMountedFile(c.Layers, dirs, environ); err != nil {
 		return nil, wrongSetting{err}

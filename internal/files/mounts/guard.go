@@ -47,7 +47,7 @@ func guard(root fs.FS, dirs []string, logger *slog.Logger) (vfs.FS, error) {
 	return guardedFS{inner, root}, nil
 }
 
-// Check is Guard for commands on a stopped broker. They cannot keep a directory offline, so any absent disk is an error.
+// Check is Guard for commands on a stopped broker. They cannot keep a directory offline, so they need every disk.
 func Check(dirs ...string) error { return check(os.DirFS("/"), dirs...) }
 
 func check(root fs.FS, dirs ...string) error {

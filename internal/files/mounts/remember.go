@@ -18,8 +18,8 @@ const (
 	rememberedFile = stateDir + "/mounts"
 )
 
-// Remember records the mounts that hold dirs, if the systemd unit has started this process. It is the only evidence of a
-// disk that ZFS, a script or the operator mounts.
+// Remember records the mounts that hold dirs, if the systemd unit has started this process. It is the only evidence
+// of a disk that ZFS, a script or the operator mounts.
 func Remember(dirs, environ []string) error {
 	inUnit := slices.ContainsFunc(environ, func(variable string) bool {
 		value, ok := strings.CutPrefix(variable, "STATE_DIRECTORY=")
