@@ -62,8 +62,8 @@ func CheckProtection(dirs []string, file File) error {
 		text, err := os.ReadFile(note)
 		noted, wasNamed := strings.CutPrefix(strings.TrimSpace(string(text)), namedPrefix)
 		if err == nil && (empty || !file.Named && !wasNamed) {
-			return fmt.Errorf("%s has secured the data in %s, but no settings file does now; mount it again and name it "+
-				"with --config, or delete %s to run without it", noted, dir, note)
+			return fmt.Errorf("%s has secured the data in %s, but no settings file does now; mount it again with its "+
+				"security settings, or delete %s to run without it", noted, dir, note)
 		}
 	}
 	return nil
