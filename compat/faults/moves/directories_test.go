@@ -71,12 +71,12 @@ func (s *site) startKafka() *peer.Kafka {
 // The application keeps running while one node after the other is replaced.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	long.Only(t)
-	upgradeFrom(t, buildRelease(t, "6ffadfe5"), func(*apptest.Options) {})
+	upgradeFrom(t, buildRelease(t, "ff6d3a52"), func(*apptest.Options) {})
 }
 
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	long.Only(t)
-	for release, commit := range map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f"} {
+	for release, commit := range map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5"} {
 		t.Run(release, func(t *testing.T) {
 			upgradeFrom(t, buildRelease(t, commit), func(o *apptest.Options) { o.OlderRelease = release == "0.3" })
 		})

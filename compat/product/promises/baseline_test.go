@@ -21,6 +21,7 @@ const (
 	thirdRelease  = "1bcb46a5"
 	fourthRelease = "2426d46f"
 	fifthRelease  = "6ffadfe5"
+	sixthRelease  = "ff6d3a52"
 )
 
 // recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.

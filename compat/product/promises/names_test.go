@@ -100,7 +100,7 @@ func TestCommandsAndFlags(t *testing.T) {
 			}
 		}
 	}
-	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 // addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the
@@ -164,7 +164,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -184,7 +184,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease); t.Failed() {
+	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease); t.Failed() {
 		return
 	}
 
@@ -201,7 +201,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go

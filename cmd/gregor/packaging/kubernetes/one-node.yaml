@@ -98,7 +98,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: gregor
-          image: "gregor:0.6.0-dev"
+          image: "gregor:0.7.0-dev"
           imagePullPolicy: IfNotPresent
           # The image's entry point would read KAFKA_ variables.
           command: [gregor]

@@ -148,7 +148,7 @@ spec:
                     app.kubernetes.io/instance: "gregor"
       containers:
         - name: gregor
-          image: "gregor:0.6.0-dev"
+          image: "gregor:0.7.0-dev"
           imagePullPolicy: IfNotPresent
           # The image's entry point would read KAFKA_ variables.
           command: [gregor]
