@@ -164,7 +164,7 @@ func (l *Log) checkOffsets(list segments, from, to int64) error {
 	if l.closed.Load() {
 		return ErrClosed
 	}
-	end := l.bound(ToLogEnd)
+	end := l.end.load()
 	for i := max(list.find(from), 0); i < len(list) && list[i].base < min(to, end.offset); i++ {
 		s, limit := list[i], end
 		if s.base != end.segment {

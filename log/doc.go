@@ -14,7 +14,8 @@
 //
 //	types     log.go, api.go (errors, results), options.go, segment.go, position.go, index.go, indexload.go
 //	write     append.go, appendset.go (magic 0 and 1), roll.go, highwatermark.go, watch.go (waiting for offsets)
-//	read      read.go, search.go, timestamp.go, scan.go, slice.go, entries.go (reading a slice into memory)
+//	read      read.go, fetch.go (records with their watermarks and aborted transactions), search.go, timestamp.go,
+//	          scan.go, slice.go, entries.go (reading a slice into memory)
 //	delete    truncate.go, retention.go, forecast.go, discard.go (log start offset), clock.go (Tick, ages)
 //	open      open.go, inventory.go (the files found), recover.go, recoverstate.go, hints.go, close.go
 //	files     dir.go, handles.go (the cache of open files), writers.go (the limit on files open for writing),

@@ -27,6 +27,12 @@ type watermarks struct {
 // and DurableEnd is then the log end offset. A follower must not report more than this to its leader.
 func (l *Log) DurableEnd() int64 { return l.durableEnd.Load() }
 
+func (l *Log) durablePosition() logPosition {
+	l.flush.Lock()
+	defer l.flush.Unlock()
+	return l.flush.durable
+}
+
 // LimitHighWatermark lets the high watermark of a leader rise to offset and no further. The limit may be lower than
 // the previous one, but the high watermark does not fall. It has no effect before Lead or after Follow.
 func (l *Log) LimitHighWatermark(offset int64) {

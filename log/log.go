@@ -147,9 +147,10 @@ func (l *Log) HighWatermark() int64 { return l.high.offset.Load() }
 // start offset keeps it at the log start.
 func (l *Log) LastStable() int64 { return min(l.HighWatermark(), l.firstUnstable()) }
 
-func (l *Log) firstUnstable() int64 {
-	return max(min(l.firstOpen.Load(), l.damage.undecided.Load()), l.StartOffset())
-}
+func (l *Log) firstUnstable() int64 { return max(l.firstUndecided(), l.StartOffset()) }
+
+// firstUndecided returns the first offset of the oldest transaction whose outcome is not known, or math.MaxInt64.
+func (l *Log) firstUndecided() int64 { return min(l.firstOpen.Load(), l.damage.undecided.Load()) }
 
 // RecoveryPoint returns the offset below which the log's own files are durable, including the indexes of sealed
 // segments. Records between it and DurableEnd are in the commit log.

@@ -1,9 +1,7 @@
 package log
 
 import (
-	"fmt"
 	"io"
-	"math"
 
 	"gregor/log/vfs"
 )
@@ -14,30 +12,11 @@ import (
 //
 // The slice ends before a batch whose offset contradicts its neighbours, and reading that batch is a *CorruptError. A
 // maxBytes of math.MaxInt checks only the first batch, and leaves the others to Slice.Headers.
+//
+// A reader that also needs the watermarks or the aborted transactions calls Fetch.
 func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
-	return l.readSlice(readTurns{}, offset, maxBytes, limit, minOne)
-}
-
-func (l *Log) readSlice(turns readTurns, offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
-	checkBytes := maxBytes
-	if maxBytes == math.MaxInt {
-		checkBytes = 0
-	}
-	for {
-		truncations := l.truncations.Load()
-		list := l.list.Load()
-		s, err := l.read(turns, *list, offset, checkBytes, limit)
-		if l.truncations.Load() != truncations {
-			s.Release() // it may combine truncated records with a limit from after the truncation
-			continue
-		}
-		if err == nil {
-			return s.fit(maxBytes, minOne), nil
-		}
-		if !l.changedSince(list) {
-			return Slice{}, err
-		}
-	}
+	out, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: limit, MinOne: minOne})
+	return out.Slice, err
 }
 
 // changedSince reports whether list has been replaced, so that a failed read may have raced with a truncation or a
@@ -48,14 +27,8 @@ func (l *Log) changedSince(list *segments) bool {
 	return l.list.Load() != list
 }
 
-func (l *Log) read(turns readTurns, list segments, offset int64, checkBytes int, limit ReadLimit) (Slice, error) {
-	if l.closed.Load() {
-		return Slice{}, ErrClosed
-	}
-	bound := l.bound(limit)
-	if start, end := l.startIn(list), l.EndOffset(); offset < start || offset > end {
-		return Slice{}, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, offset, start, end)
-	}
+// slice returns the batches of one segment, from the one that holds offset up to bound.
+func (list segments) slice(turns readTurns, offset int64, checkBytes int, bound logPosition) (Slice, error) {
 	if offset >= bound.offset {
 		return Slice{}, nil
 	}
@@ -69,23 +42,6 @@ func (l *Log) read(turns readTurns, list segments, offset int64, checkBytes int,
 		}
 	}
 	return Slice{}, nil
-}
-
-// bound returns where a read up to limit ends. For ToLastStable that is the oldest open transaction's first batch.
-func (l *Log) bound(limit ReadLimit) logPosition {
-	switch limit {
-	case ToLogEnd:
-		return l.end.load()
-	case ToDurableEnd:
-		l.flush.Lock()
-		defer l.flush.Unlock()
-		return l.flush.durable
-	}
-	high := l.high.load()
-	if open := l.firstUnstable(); limit == ToLastStable && open < high.offset {
-		return l.list.Load().unresolvedPosition(open)
-	}
-	return high
 }
 
 // endBelow returns the file position in s at which a read up to bound ends.

@@ -12,7 +12,7 @@ import (
 // SearchTimestamp returns the first record below limit, in offset order, whose timestamp is ts or later.
 func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool, error) {
 	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
-		q := timeQuery{ts: ts, start: l.StartOffset(), bound: l.bound(limit)}
+		q := timeQuery{ts: ts, start: l.StartOffset(), bound: l.view(limit).bound}
 		for _, s := range list[max(list.find(q.start), 0):] {
 			if s.base > q.bound.segment {
 				break
@@ -29,7 +29,7 @@ func (l *Log) SearchTimestamp(ts int64, limit ReadLimit) (TimestampOffset, bool,
 // record has a timestamp.
 func (l *Log) MaxTimestamp(limit ReadLimit) (TimestampOffset, bool, error) {
 	return retryQuery(l, func(list segments) (TimestampOffset, bool, error) {
-		q := timeQuery{ts: noTime, start: l.StartOffset(), bound: l.bound(limit)}
+		q := timeQuery{ts: noTime, start: l.StartOffset(), bound: l.view(limit).bound}
 		var in *segment
 		for _, s := range list[max(list.find(q.start), 0):] {
 			if s.base > q.bound.segment {

@@ -199,7 +199,11 @@ func (l *Log) lowerOffsets(at logPosition) {
 		f.limit = min(f.limit, at.offset)
 	}
 	if l.HighWatermark() > at.offset {
+		// The markers that will be truncated have ended transactions that begin below at. Nothing counts as stable
+		// until the producers are loaded again, and the reads that are under way are repeated.
+		l.firstOpen.Store(0)
 		l.high.store(at)
+		l.truncations.Add(1)
 	}
 }
 

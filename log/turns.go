@@ -21,13 +21,19 @@ func diskOf(committer any) *diskturn.Disk {
 // ReadInTurn is Read for a reader that no acknowledgement waits for. Records that are not in the page cache are read
 // when the disk has time for them, so the caller must hold no lock that appends need.
 func (l *Log) ReadInTurn(r diskturn.Reader, offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
-	turns := readTurns{Reader: r, disk: l.Disk(), minOne: minOne}
+	out, err := l.FetchInTurn(r, FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: limit, MinOne: minOne})
+	return out.Slice, err
+}
+
+// FetchInTurn is Fetch for the reader of ReadInTurn.
+func (l *Log) FetchInTurn(reader diskturn.Reader, r FetchRequest) (Fetched, error) {
+	turns := readTurns{Reader: reader, disk: l.Disk(), minOne: r.MinOne}
 	// Records that only the commit log has made durable were written moments ago.
-	recent := offset >= l.synced.Load() && l.cfg.Load().FlushMessages == 1
+	recent := r.Offset >= l.synced.Load() && l.cfg.Load().FlushMessages == 1
 	if recent || turns.loadsFirst() && !turns.disk.Contended() {
 		turns.disk = nil
 	}
-	return l.readSlice(turns, offset, maxBytes, limit, minOne)
+	return l.fetch(turns, r)
 }
 
 // readTurns is how one read shares the disk. The zero value takes no turns.

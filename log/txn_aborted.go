@@ -15,7 +15,8 @@ import (
 // nor replayed are compared with the log once, on first use.
 
 // AbortedIn returns the aborted transactions that overlap [from, to), in the order of their markers, like Kafka's
-// collectAbortedTransactions. The list is complete if to is at most the last stable offset.
+// collectAbortedTransactions. The list is complete if to is at most the last stable offset. It describes the log as it
+// is now, and so not records that were read earlier; Fetch returns both together.
 func (l *Log) AbortedIn(from, to int64) ([]AbortedTxn, error) {
 	for {
 		list := l.list.Load()
@@ -51,10 +52,13 @@ func (l *Log) abortedIn(list segments, from, to int64) (out []AbortedTxn, err er
 
 // AbortedFor returns the aborted transactions for a fetch at offset from that returns slice. As in Kafka, the end of
 // the range comes from the offset index, and may lie beyond the slice. The slice must end at or below the last stable
-// offset.
+// offset. If its segment has left the log since the read, the error is ErrSegmentChanged, which Fetch avoids.
 func (l *Log) AbortedFor(from int64, slice *Slice) ([]AbortedTxn, error) {
 	for {
 		list := l.list.Load()
+		if slice.seg != nil && !slices.Contains(*list, slice.seg) {
+			return nil, fmt.Errorf("%w: read offset %d of %s again", ErrSegmentChanged, from, l.Dir())
+		}
 		out, err := l.abortedFor(*list, from, slice)
 		if err == nil || !l.changedSince(list) {
 			return out, err

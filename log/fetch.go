@@ -1,0 +1,132 @@
+package log
+
+import (
+	"fmt"
+	"math"
+)
+
+// FetchRequest says what Fetch is to read. The first four fields are the arguments of Read.
+type FetchRequest struct {
+	Offset   int64
+	MaxBytes int
+	Limit    ReadLimit
+	MinOne   bool
+	// Aborted asks for the aborted transactions among the records.
+	Aborted bool
+	// Trim, if set, looks at the records before their transactions are looked up. It returns how many bytes of the
+	// slice to keep, and whether any of them may be transactional. It is not called for an empty slice, and is called
+	// again if the read has to be repeated. It must not release the slice.
+	Trim func(Slice) (size int, transactional bool, err error)
+
+	_ struct{} // more fields may follow
+}
+
+// Watermarks are the offsets of a log at one moment. Each is at most the next.
+type Watermarks struct {
+	LogStart      int64
+	LastStable    int64
+	HighWatermark int64
+}
+
+// Fetched is the result of Fetch. The caller must release the slice.
+type Fetched struct {
+	Slice
+	Watermarks
+	// End is the offset that the limit of the request stood for. No record of the slice lies beyond it, and the slice
+	// has no file only if the log had no batch between the requested offset and End.
+	End int64
+	// Aborted has every aborted transaction with a batch in the slice below LastStable, in the order of their markers.
+	// As in Kafka, it may also have some that begin soon after the slice. It is empty if the first batch did not fit.
+	Aborted []AbortedTxn
+}
+
+// Fetch is Read with all that a reader needs to interpret the records. The records, the watermarks and the aborted
+// transactions are those of one moment, whatever appends, retention, compaction and truncation do during the call.
+// After an error there is no slice, but the watermarks and End are set.
+func (l *Log) Fetch(r FetchRequest) (Fetched, error) { return l.fetch(readTurns{}, r) }
+
+// Watermarks returns the current watermarks, for a caller that reads no records.
+func (l *Log) Watermarks() Watermarks { return l.view(ToHighWatermark).Watermarks }
+
+func (l *Log) fetch(turns readTurns, r FetchRequest) (Fetched, error) {
+	for {
+		v := l.view(r.Limit)
+		out := Fetched{Watermarks: v.Watermarks, End: v.bound.offset}
+		err := l.readView(turns, &v, &r, &out)
+		// Only a truncation changes the files of a view. The others replace or delete them, which fails the read.
+		truncated := l.truncations.Load() != v.truncations
+		if err == nil && !truncated {
+			return out, nil
+		}
+		out.Release()
+		if !truncated && !l.changedSince(v.list) {
+			return Fetched{Watermarks: out.Watermarks, End: out.End}, err
+		}
+	}
+}
+
+// view is a log at one moment. Its list has all batches below bound, and the markers of all transactions that began
+// below LastStable.
+type view struct {
+	Watermarks
+	list        *segments
+	truncations int64
+	bound       logPosition // where a read ends
+}
+
+// view takes no lock, unless limit is ToDurableEnd.
+func (l *Log) view(limit ReadLimit) view {
+	for {
+		v := view{truncations: l.truncations.Load(), list: l.list.Load()}
+		// In this order each offset is at most the next, although they rise meanwhile. The open transactions come after
+		// the high watermark, because a transaction is open before the high watermark passes its first batch.
+		start := l.StartOffset()
+		high := l.high.load()
+		v.HighWatermark = high.offset
+		v.LogStart = min(start, high.offset) // a truncation lowers the high watermark first
+		v.LastStable = min(high.offset, max(l.firstUndecided(), start))
+		switch {
+		case limit == ToLogEnd:
+			v.bound = l.end.load()
+		case limit == ToDurableEnd:
+			v.bound = l.durablePosition()
+		case limit == ToLastStable && v.LastStable < high.offset:
+			v.bound = v.list.unresolvedPosition(v.LastStable)
+		default:
+			v.bound = high
+		}
+		if l.list.Load() == v.list { // otherwise the offsets may lie in a segment that the list lacks
+			return v
+		}
+	}
+}
+
+// readView sets the slice and the aborted transactions of out. The caller releases the slice after an error.
+func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) error {
+	if l.closed.Load() {
+		return ErrClosed
+	}
+	list := *v.list
+	if start, end := l.startIn(list), l.EndOffset(); r.Offset < start || r.Offset > end {
+		return fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, r.Offset, start, end)
+	}
+	checkBytes := r.MaxBytes
+	if r.MaxBytes == math.MaxInt {
+		checkBytes = 0
+	}
+	slice, err := list.slice(turns, r.Offset, checkBytes, v.bound)
+	out.Slice = slice.fit(r.MaxBytes, r.MinOne)
+	if err != nil || out.Size == 0 {
+		return err
+	}
+	transactional := true
+	if r.Trim != nil {
+		if out.Size, transactional, err = r.Trim(out.Slice); err != nil {
+			return err
+		}
+	}
+	if r.Aborted && transactional && out.Size >= out.FirstBatch {
+		out.Aborted, err = l.abortedFor(list, r.Offset, &out.Slice)
+	}
+	return err
+}
