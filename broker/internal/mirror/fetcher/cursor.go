@@ -66,6 +66,9 @@ func (f *fetcher) seek(c *cursor, next phase, offset int64) {
 
 // apply handles a response without an error code.
 func (f *fetcher) apply(c *cursor, r *kmsg.FetchResponseTopicPartition, now time.Time) error {
+	if r.HighWatermark == -1 && len(r.RecordBatches) == 0 { // a gregor that has just become the leader cannot tell yet
+		return nil
+	}
 	if r.HighWatermark < 0 || r.HighWatermark > maxOffset || r.LogStartOffset > r.HighWatermark {
 		return fmt.Errorf("the source reports the impossible offsets %d to %d", r.LogStartOffset, r.HighWatermark)
 	}

@@ -55,6 +55,10 @@ func (l yieldingLog) Read(offset int64, maxBytes int, limit log.ReadLimit, minOn
 	return l.ReadInTurn(diskturn.Reader{Work: diskturn.Search}, offset, maxBytes, limit, minOne)
 }
 
+func (l yieldingLog) Fetch(r log.FetchRequest) (log.Fetched, error) {
+	return l.FetchInTurn(diskturn.Reader{Work: diskturn.Search}, r)
+}
+
 // read implements timetable.Log.
 func (s *source) read(from, to int64, visit func(timetable.Record)) error {
 	s.reader.Forward(yieldingLog{s.log}, committed.Span{From: from, To: to}, committed.ReadCommitted)

@@ -25,6 +25,7 @@ func (f *fetch) authorize() {
 		if denied {
 			f.unwatchPart(i)
 			p.partition, p.limit, p.diverging, p.redirected = nil, f.limit, false, false
+			p.withheld = nil
 			p.fail(kerr.TopicAuthorizationFailed) // also for a follower, as in Kafka
 		}
 	}

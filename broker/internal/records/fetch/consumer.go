@@ -14,8 +14,8 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 	if err := f.checkReplica(p); err != nil {
 		return err
 	}
-	if err := p.partition.CheckOpen(p.partition.Topic.Config().Readable, "gregor.read.enabled"); err != nil {
-		return err
+	if closed := p.partition.CheckOpen(p.config.Readable, "gregor.read.enabled"); closed != nil {
+		return f.withholdClosed(p, closed)
 	}
 	if err := p.checkDivergence(); err != nil {
 		return err
@@ -23,16 +23,20 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 	if !p.diverging && f.rack != "" && p.leadership.IsLeader && p.leadership.Replicated() {
 		p.preferred, p.redirected = f.followerInRack(p)
 	}
-	if !p.diverging && !p.redirected {
-		if p.skipsUnfinished() {
-			return kerr.KafkaStorageError
-		}
-		if err := f.readRecords(p, int(p.MaxBytes)); err != nil {
-			return err
-		}
+	if p.diverging || p.redirected {
+		p.readWatermarks()
+		return nil
 	}
-	p.readWatermarks()
-	p.endAtFetchOffset()
+	if p.skipsUnfinished() {
+		return kerr.KafkaStorageError
+	}
+	if err := f.readRecords(p, int(p.MaxBytes)); err != nil {
+		return err
+	}
+	if p.exhausted && p.emptyBatch == nil {
+		f.endAtFetchOffset(p)
+		f.withholdFalseEnd(p)
+	}
 	return nil
 }
 

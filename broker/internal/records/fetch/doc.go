@@ -2,10 +2,12 @@
 //
 //   - A response consists of ranges of segment files, cut at the limits of the request. The first partition with data
 //     returns at least one whole batch (KIP-74). Partitions are served in request order, or in session order.
+//   - The records, watermarks and aborted transactions of a partition come from one read (log.Log.Fetch).
+//   - A partition whose records cannot be sent yet never looks like a gap or like its end (withheld.go).
 //   - When the responses in flight hold as many files open as they may, a response copies small ranges into memory
 //     and ends at the first large one.
 //   - A consumer reads up to the high watermark. From version 11 a follower serves it too, and the leader may send it
-//     to one in its rack (KIP-392).
+//     to one in its rack (KIP-392). Only a leader tells it that an offset is out of range.
 //   - A follower reads up to the log end. Its fetch offset is its claim to have all records below, which moves the high
 //     watermark. A claim counts once per request, and only if the follower's log agrees with the leader's.
 //   - A gregor follower that is still syncing names a separate offset to read from (protocol.ReadOffsetTag). Its wait

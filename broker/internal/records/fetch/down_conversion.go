@@ -48,7 +48,9 @@ func readableMagic(version int16) int8 {
 // legacySlice is slice for versions 0 to 3. Records that need conversion are put in p.converted, not returned.
 func (f *fetch) legacySlice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, error) {
 	first, hard := f.bytesRead == 0, f.client.Version < 3
-	slice, err := l.Read(max(p.FetchOffset, p.resume), left, f.limit, first || hard && left > 0)
+	slice, err := p.fetch(l, log.FetchRequest{
+		Offset: max(p.FetchOffset, p.resume), MaxBytes: left, MinOne: first || (hard && left > 0),
+	})
 	if err != nil || left == 0 && hard || slice.Size < max(slice.FirstBatch, 1) {
 		f.bytesOver += slice.Size
 		slice.Release()
@@ -103,7 +105,8 @@ func (f *fetch) convert(p *partitionFetch, l wholelog.Log, slice log.Slice, left
 		}
 		c.slice.Release()
 		p.resume = next
-		if c.slice, err = l.Read(next, left, f.limit, true); err != nil || c.slice.Size == 0 {
+		c.slice, err = p.fetch(l, log.FetchRequest{Offset: next, MaxBytes: left, MinOne: true})
+		if err != nil || c.slice.Size == 0 {
 			c.release()
 			return err
 		}

@@ -55,59 +55,73 @@ func (f *fetch) mayMeetEmpty(p *partitionFetch, s *log.Slice) bool {
 // sliceAfterEmpty is slice for a read that may begin with empty batches, which it leaves out.
 func (f *fetch) sliceAfterEmpty(p *partitionFetch, l wholelog.Log, left int) (log.Slice, error) {
 	next := p.FetchOffset
-	for h, err := range l.Headers(next, p.limit) {
-		if err != nil {
-			return log.Slice{}, err
+	for {
+		for h, err := range l.Headers(next, p.limit) {
+			if err != nil {
+				return log.Slice{}, err
+			}
+			if !wholelog.IsEmpty(h.Entry) {
+				break
+			}
+			next = h.LastOffset + 1
 		}
-		if !wholelog.IsEmpty(h.Entry) {
-			return f.sliceUntilEmpty(p, l, next, left)
+		slice, err := f.sliceUntilEmpty(p, l, next, left)
+		if slice.FirstBatch == batch.HeaderSize { // compaction has emptied that batch meanwhile
+			slice.Release()
+			continue
 		}
-		next = h.LastOffset + 1
+		if !p.exhausted || f.emptyBatches == withholdEmpty || next == p.FetchOffset {
+			return slice, err
+		}
+		last, err := l.Read(next-1, batch.HeaderSize, p.limit, false)
+		if err == nil && last.FirstBatch == batch.HeaderSize && last.Offset < next {
+			p.emptyBatch, err = last.Detach()
+		}
+		last.Release()
+		return log.Slice{}, err
 	}
-	if f.emptyBatches == withholdEmpty || next == p.FetchOffset {
-		p.resume = next
-		return log.Slice{}, nil
-	}
-	last, err := l.Read(next-1, batch.HeaderSize, p.limit, false)
-	if err == nil {
-		p.emptyBatch, err = last.Detach()
-	}
-	return log.Slice{}, err
 }
 
 // sliceUntilEmpty reads from offset. If empty batches are withheld, it stops before the next one, because kafka-go takes
 // the bytes after it for a record.
 func (f *fetch) sliceUntilEmpty(p *partitionFetch, l wholelog.Log, offset int64, left int) (log.Slice, error) {
+	first := f.bytesRead == 0
 	if f.emptyBatches != withholdEmpty {
-		return l.Read(offset, left, p.limit, f.bytesRead == 0)
+		return p.fetch(l, log.FetchRequest{Offset: offset, MaxBytes: left, MinOne: first})
 	}
-	slice, err := l.Read(offset, math.MaxInt, p.limit, true) // Headers needs whole batches
-	if f.bytesRead == 0 {
-		left = max(left, slice.FirstBatch)
-	}
-	size := 0
-	for h, err := range slice.Headers() {
-		if size >= left {
-			break
+	stopped := false
+	trim := func(slice log.Slice) (size int, transactional bool, _ error) {
+		limit := left
+		if first {
+			limit = max(left, slice.FirstBatch)
 		}
-		if err != nil || wholelog.IsEmpty(h.Entry) { // the next fetch reports the error
-			slice.Older = true // waiting would not lengthen it
-			break
+		stopped = false
+		for h, err := range slice.Headers() {
+			if size >= limit {
+				break
+			}
+			if err != nil || wholelog.IsEmpty(h.Entry) { // the next fetch reports the error
+				stopped = true
+				break
+			}
+			size += h.Size
 		}
-		size += h.Size
+		return min(max(size, slice.FirstBatch), limit), true, nil
 	}
-	slice.Size = min(max(size, slice.FirstBatch), left)
+	slice, err := p.fetch(l, log.FetchRequest{Offset: offset, MaxBytes: math.MaxInt, MinOne: true, Trim: trim})
+	slice.Older = slice.Older || (stopped && slice.Size > 0) // waiting would not lengthen it
 	return slice, err
 }
 
-// endAtFetchOffset reports the fetch offset as the end of the partition if all offsets after it are withheld. librdkafka
-// and kafka-go know that they have read everything only if the two are equal.
-func (p *partitionFetch) endAtFetchOffset() {
-	if p.resume <= p.FetchOffset || p.resume < p.lastStable || p.size() > 0 {
+// endAtFetchOffset reports the fetch offset as the end of a partition that has nothing more for the client, although
+// its offsets go on. librdkafka and kafka-go know that they have read everything only if the two are equal. Clients that
+// get every batch are told the true end, by which a mirror recognizes a gap.
+func (f *fetch) endAtFetchOffset(p *partitionFetch) {
+	if f.emptyBatches == sendEmpty || p.FetchOffset >= p.readable {
 		return
 	}
 	p.lastStable = min(p.lastStable, p.FetchOffset)
-	if p.resume >= p.highWatermark {
+	if p.readable >= p.highWatermark {
 		p.highWatermark = p.FetchOffset
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/quota"
@@ -65,8 +64,8 @@ type fetch struct {
 	// reserving is the conversion that holds the memory for all in the response, unless it has been released.
 	reserving *downConversion
 
-	// onlyLoading is set if the last read has found no records, but some that are being loaded from tiered storage.
-	onlyLoading bool
+	// patience is how long the request waits at least, because the last read has found only withheld records.
+	patience time.Duration
 
 	bytesCopied int  // into memory, to free their files
 	outOfFiles  bool // the response takes no more records while files are short
@@ -75,7 +74,7 @@ type fetch struct {
 // read reads the partitions in order, within the request's size limits. It skips those whose last read is still valid.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
-	f.bytesCopied, f.misfits, f.outOfFiles, f.onlyLoading = 0, 0, false, false
+	f.bytesCopied, f.misfits, f.outOfFiles, f.patience = 0, 0, false, 0
 	f.turns = turns{}
 	for i := range f.parts {
 		p := f.parts[i]
@@ -83,19 +82,21 @@ func (f *fetch) read() {
 			f.readPart(i)
 		}
 		f.bytesRead += p.size()
-		failed, full := p.errorCode != 0 && !p.failedInStore(), p.size() >= int(p.MaxBytes) && p.remote.loading == nil
+		failed, full := p.errorCode != 0 && !p.failedInStore(), p.size() >= int(p.MaxBytes) && p.withheld == nil
 		if failed || full || p.diverging || p.redirected || p.inOlderSegment() {
 			f.urgent = true
 		}
 	}
-	f.onlyLoading = f.onlyLoading && f.bytesRead == 0
+	if f.bytesRead > 0 {
+		f.patience = 0
+	}
 }
 
 func (f *fetch) readPart(i int) {
 	p := f.parts[i]
-	p.errorCode, p.diverging, p.redirected = 0, false, false
+	p.errorCode, p.diverging, p.redirected, p.exhausted = 0, false, false, false
 	p.remote.unwatch()
-	p.remote, p.aborted = remoteState{}, nil
+	p.remote, p.aborted, p.withheld = remoteState{}, nil, nil
 	p.leadership, p.config, p.limit = p.partition.Leadership(), p.topic.Config(), f.limit
 	var err error
 	switch {
@@ -121,11 +122,18 @@ func (f *fetch) readPart(i int) {
 	}
 }
 
-// mayBeBehind reports whether the consumer's offset may come from a leader that this broker has not heard of. Calling
-// it out of range would make the consumer reset it, and so skip or repeat records.
+// mayBeBehind reports whether the consumer's offset may be in the log of a leader other than this broker. Calling it
+// out of range would make the consumer reset it, and so skip or repeat records.
 func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
 	rejected := p.diverging || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, log.ErrOffsetOutOfRange)
-	if !rejected || p.FetchOffset < p.partition.Log.StartOffset() {
+	if !rejected {
+		return false
+	}
+	// A follower may lack records at either end, and some clients believe it without asking the leader.
+	if !p.leadership.IsLeader && f.sender.replicaID != debuggerID {
+		return true
+	}
+	if p.FetchOffset < p.partition.Log.StartOffset() {
 		return false
 	}
 	paused := f.handler.pausedSince
@@ -133,18 +141,20 @@ func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
 		p.leadership.Replicated() && paused != nil && paused(time.Now().Add(-pauseDoubt)) > 0
 }
 
-// readRecords reads at most maxBytes of a partition, up to p.limit.
+// readRecords reads at most maxBytes of a partition, up to p.limit, and its watermarks. Only a partition that follows
+// records of another is left for the next fetch.
 func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	l := f.logOf(p)
-	// This is read before the slice, so that a watch from this offset misses no record.
 	p.readable = l.Readable(p.limit)
 	from := p.readOffset()
 	optional := f.bytesRead > 0 && l.LocalStart() <= from && from < p.readable
 	short := optional && l.ShortOfFiles()
 	if short && f.outOfFiles || optional && f.misfits >= maxMisfits && f.satisfied() {
+		p.readWatermarks()
 		return nil
 	}
 	if f.bytesRead > 0 && l.Crowded(from) || optional && f.outOfTime(l) {
+		p.readWatermarks()
 		f.urgent = true
 		return nil
 	}
@@ -153,8 +163,11 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	if size := p.size(); size > 0 && f.bytesRead+size < f.minBytes && f.outOfTime(l) {
 		f.urgent = true // the slice may have been cut short, and no append would wake the fetch for the rest
 	}
+	if err == nil {
+		err = f.orderAborted(p)
+	}
 	if from < l.LocalStart() {
-		return f.settleRemote(p, l, err)
+		return f.settleRemote(p, err)
 	}
 	if short && err == nil {
 		f.giveUpFile(p)
@@ -182,7 +195,7 @@ func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, e
 		return f.legacySlice(p, l, left)
 	}
 	first := f.bytesRead == 0
-	slice, err := l.Read(p.readOffset(), left, p.limit, first)
+	slice, err := p.fetch(l, log.FetchRequest{Offset: p.readOffset(), MaxBytes: left, MinOne: first})
 	if f.mayMeetEmpty(p, &slice) {
 		slice.Release()
 		slice, err = f.sliceAfterEmpty(p, l, left)
@@ -200,7 +213,7 @@ func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, e
 
 // satisfied reports whether the response can be sent without waiting.
 func (f *fetch) satisfied() bool {
-	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes && !f.onlyLoading || f.session.Size() == 0
+	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes && f.patience == 0 || f.session.Size() == 0
 }
 
 // finish builds the response from the last read: all partitions, or in a session those that changed. The response takes
@@ -215,8 +228,8 @@ func (f *fetch) finish() *response {
 	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
 	for i := range f.parts {
 		p := f.parts[i]
-		if body.committed && !p.forFollower() && !p.remote.read {
-			f.findAborted(p)
+		if p.withheld != nil && f.isForOnePartition() {
+			p.fail(p.withheld)
 		}
 		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
 			p.leader, p.hinted = hints.For(p.partition, p.errorCode)
@@ -244,23 +257,6 @@ func (f *fetch) finish() *response {
 	return body
 }
 
-// findAborted looks up the aborted transactions among p's records. If that fails, the records are withheld, because the
-// client could not tell which of them to skip.
-func (f *fetch) findAborted(p *partitionFetch) {
-	p.aborted = nil
-	if p.slice.Size == 0 {
-		return
-	}
-	var err error
-	if p.aborted, err = wholelog.ForConsumer(p.partition).AbortedFor(p.FetchOffset, &p.slice); err == nil {
-		return
-	}
-	p.release()
-	if _, moved := errors.AsType[*replica.NotLoadedError](err); !moved {
-		p.fail(f.readError(p, err))
-	}
-}
-
 func (f *fetch) releaseAll() {
 	for _, p := range f.parts {
 		p.release()
@@ -268,16 +264,23 @@ func (f *fetch) releaseAll() {
 	f.bytesRead = 0
 }
 
-// reply responds with the last read, or without records if they would exceed the client's quota.
+// reply responds with the last read, or without partitions if its records would exceed the client's quota.
 func (f *fetch) reply() wire.Reply {
 	f.idle.stopWaiting()
-	if f.metered && f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
-		now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
-		if delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now); delay > 0 {
-			quotas.Undo(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
-			f.releaseAll()
-			return wire.Reply{Body: &response{sessionID: f.session.Throttle()}, Mute: delay}
-		}
+	if !f.metered || f.bytesRead == 0 || !f.handler.quotas.Any(quota.Consume) {
+		return wire.Reply{Body: f.finish()}
 	}
-	return wire.Reply{Body: f.finish()}
+	now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
+	exceeded := quotas.Use(quota.Consume, user, f.client.ID, 0, now) > 0
+	delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
+	// A first batch that is larger than the whole quota would never fit, so the client pays for it afterwards. So does
+	// one of version 0, which has no throttle time to explain a response without partitions.
+	neverFits := !exceeded && float64(f.bytesRead) > quotas.Window(quota.Consume, user, f.client.ID)
+	if delay == 0 || neverFits || f.client.Version == 0 {
+		return wire.Reply{Body: f.finish(), Mute: delay}
+	}
+	quotas.Undo(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
+	f.releaseAll()
+	// A throttle time that is rounded to 0 would not explain it either.
+	return wire.Reply{Body: &response{sessionID: f.session.Throttle()}, Mute: max(delay, time.Millisecond)}
 }

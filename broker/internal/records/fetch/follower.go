@@ -71,12 +71,11 @@ func (f *fetch) readForFollower(i int) error {
 	if err := p.checkDivergence(); err != nil {
 		return err
 	}
-	if !p.diverging {
-		if err := f.replicate(p, state); err != nil {
-			return err
-		}
+	if p.diverging {
+		p.readWatermarks()
+	} else if err := f.replicate(p, state); err != nil {
+		return err
 	}
-	p.readWatermarks()
 	p.logStart = min(state.seenStart, p.highWatermark) // Kafka cannot adopt a higher one either
 	if !proven {
 		p.logStart = min(p.logStart, max(p.LogStartOffset, 0))
@@ -102,9 +101,7 @@ func (f *fetch) readForComparison(p *partitionFetch) error {
 	if err := p.checkLeader(); err != nil {
 		return err
 	}
-	err := f.readRecords(p, int(p.MaxBytes))
-	p.readWatermarks()
-	return err
+	return f.readRecords(p, int(p.MaxBytes))
 }
 
 // checkFollower returns why the sender cannot follow the partition from here.
@@ -179,9 +176,8 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	}
 	if from < end && f.heldBack(p) {
 		p.readable = end
-		nothing, err := l.Read(end, 0, log.ToHighWatermark, false) // finds a closed log, which cannot be watched
-		nothing.Release()
-		return cmp.Or(err, l.Err())
+		p.readWatermarks()
+		return p.checkWatchable()
 	}
 	// Kafka rejects records that would not fit into one of its segments.
 	return f.readRecords(p, min(int(p.MaxBytes), int(p.partition.Topic.Config().SegmentBytes)))

@@ -98,7 +98,7 @@ func (s *idlePartitions) stopWaiting() {
 
 // isIdle reports whether the last read has found nothing to send, and no offset that can move without an append.
 func (p *partitionFetch) isIdle() bool {
-	return p.errorCode == 0 && !p.diverging && !p.redirected && p.size() == 0 && p.MaxBytes > 0 &&
+	return p.errorCode == 0 && p.withheld == nil && !p.diverging && !p.redirected && p.size() == 0 && p.MaxBytes > 0 &&
 		p.FetchOffset == p.highWatermark && p.FetchOffset == p.lastStable && p.FetchOffset == p.partition.Log.EndOffset()
 }
 

@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -10,6 +11,7 @@ import (
 	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -47,10 +49,14 @@ type partitionFetch struct {
 	converted *downConversion
 	// resume is the end of the offsets that were passed because they have nothing that the client can read.
 	resume int64
+	// exhausted is set if the last read has found no batch up to its limit.
+	exhausted bool
 	// emptyBatch is sent in place of records; see delayEmpty. It is not part of size, so it does not end the wait.
 	emptyBatch []byte
-	// readable is a lower bound of the end offset that the last read could see.
+	// readable is the end offset that the last read could see.
 	readable int64
+	// withheld is why a consumer gets no records, although it may not have reached the end; see withheld.go.
+	withheld error
 	watch    logWatch
 	followed followerState
 	remote   remoteState
@@ -65,11 +71,34 @@ func (p *partitionFetch) fail(err error) {
 // forFollower reports whether the last read was for another replica of the partition.
 func (p *partitionFetch) forFollower() bool { return p.limit == log.ToLogEnd }
 
-// readWatermarks is called after the records are read, so that the watermarks are never below their end.
-func (p *partitionFetch) readWatermarks() {
+// fetch reads up to p.limit. The watermarks and aborted transactions of p become those of this read, so the response
+// must not have the records of an earlier one.
+func (p *partitionFetch) fetch(l wholelog.Log, r log.FetchRequest) (log.Slice, error) {
+	r.Limit, r.Aborted = p.limit, p.limit == log.ToLastStable
+	out, err := l.Fetch(r)
+	p.setWatermarks(out.Watermarks)
+	p.readable, p.aborted = out.End, out.Aborted
+	p.exhausted = err == nil && out.File == nil
+	return out.Slice, err
+}
+
+// readWatermarks is for a partition whose records are not read.
+func (p *partitionFetch) readWatermarks() { p.setWatermarks(p.partition.Log.Watermarks()) }
+
+// checkWatchable is for a partition that waits without being read. It fails for a log that is closed or offline, whose
+// watch would fire again and again.
+func (p *partitionFetch) checkWatchable() error {
 	l := p.partition.Log
-	// In this order each is at most the next, although they rise meanwhile.
-	p.logStart, p.lastStable, p.highWatermark = l.StartOffset(), l.LastStable(), l.HighWatermark()
+	nothing, err := l.Read(l.EndOffset(), 0, log.ToHighWatermark, false)
+	nothing.Release()
+	if errors.Is(err, log.ErrClosed) {
+		return err
+	}
+	return l.Err()
+}
+
+func (p *partitionFetch) setWatermarks(w log.Watermarks) {
+	p.logStart, p.lastStable, p.highWatermark = w.LogStart, w.LastStable, w.HighWatermark
 }
 
 // checkLeader returns why this broker cannot serve the partition as its leader. As in Kafka, one of several replicas
@@ -118,7 +147,7 @@ func (p *partitionFetch) release() {
 	if p.slice.Size > 0 {
 		p.slice.Release()
 	}
-	p.slice, p.copied, p.emptyBatch = log.Slice{}, nil, nil
+	p.slice, p.copied, p.emptyBatch, p.aborted = log.Slice{}, nil, nil, nil
 	if p.converted != nil {
 		p.converted.release()
 		p.converted = nil

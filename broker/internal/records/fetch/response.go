@@ -149,8 +149,8 @@ func (e *encoder) part(f *partitionFetch) {
 	e.partTags(f)
 }
 
-// appendAborted writes the aborted transactions, or null for a read_uncommitted client. As in Kafka they are in the
-// order of their markers, which keeps each producer's transactions in order.
+// appendAborted writes the aborted transactions, or null for a read_uncommitted client. Those of each producer are in
+// order.
 func (e *encoder) appendAborted(b []byte, f *partitionFetch) []byte {
 	list, null := f.aborted, !e.committed || f.diverging
 	if f.errorCode != 0 {

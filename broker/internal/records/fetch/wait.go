@@ -18,6 +18,14 @@ func (f *fetch) Deadline() time.Time {
 	return f.waitEnd()
 }
 
+// waitEnd returns when the response is due.
+func (f *fetch) waitEnd() time.Time {
+	if end := f.arrived.Add(f.patience); end.After(f.deadline) {
+		return end
+	}
+	return f.deadline
+}
+
 // Poll implements wire.Pending. Each partition is watched from the end that its last read could see, so no record is
 // missed between a read and its watch: if the log has grown meanwhile, the partition is read again at once.
 func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {

@@ -71,7 +71,10 @@ func TestFollowerServesConsumers(t *testing.T) {
 	wantRecords(t, fetched(b.Call(11, consumerFetch(b, 0))), "a", 1)
 	wantRecords(t, fetched(b.Call(4, b.FollowerFetch(4, -2, 0))), "a", 1)
 	wantRecords(t, fetched(b.Call(11, consumerFetch(b, 2))), "", 1)
-	kafkatest.WantCode(t, "beyond the end", fetched(b.Call(11, consumerFetch(b, 3))).ErrorCode, kerr.OffsetOutOfRange)
+	beyond := fetched(b.Call(11, consumerFetch(b, 3)))
+	kafkatest.WantCode(t, "an offset that the leader may have", beyond.ErrorCode, kerr.NotLeaderForPartition)
+	beyond = fetched(b.Call(4, b.FollowerFetch(4, -2, 3)))
+	kafkatest.WantCode(t, "a tool that compares replicas", beyond.ErrorCode, kerr.OffsetOutOfRange)
 	kafkatest.WantCode(t, "version 10", fetched(b.Call(10, consumerFetch(b, 0))).ErrorCode, kerr.NotLeaderForPartition)
 
 	call := b.Call(11, waiting(consumerFetch(b, 1))).WantWaiting("at the high watermark")

@@ -95,7 +95,8 @@ func TestUnusablePartitions(t *testing.T) {
 	j.worker("b").wantFetch("UNKNOWN_TOPIC_ID", func(r *kmsg.ShareFetchRequest) { r.Topics[0].TopicID[0]++ })
 	j.worker("c").wantFetch("UNKNOWN_SERVER_ERROR", func(r *kmsg.ShareFetchRequest) { r.GroupID = new("no state") })
 	j.SetTopicConfig(jobTopic, "gregor.read.enabled", "false")
-	j.worker("d").wantFetch("NOT_LEADER_FOR_PARTITION")
+	closed := j.worker("d").call().WantWaiting("with the error, which the client would retry at once")
+	wantResponse(t, closed.Expire().Response().(*kmsg.ShareFetchResponse), "NOT_LEADER_FOR_PARTITION")
 }
 
 func TestNewSessionKeepsTheRecordsOfItsMember(t *testing.T) {

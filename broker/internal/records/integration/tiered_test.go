@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -46,14 +44,18 @@ func fetchJobs(wait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	return r
 }
 
-func TestTieredOutageLooksLikeAnIdlePartition(t *testing.T) {
+func TestTieredOutageIsNeitherAGapNorAnEnd(t *testing.T) {
 	b := startTieredJobs(t, 2)
 	for _, loading := range []bool{true, false} {
 		b.faults.away.Store(true)
 		b.faults.loading.Store(loading)
 		wantFetched(t, b.Call(12, fetchJobs(time.Hour, 0, 2)).Response(), "0: 0:c")
 		for _, version := range []int16{0, 3, 12} {
-			wantFetched(t, b.Call(version, fetchJobs(0, 0)).WantWaiting("for the store").Expire().Response(), "0:")
+			wantFetched(t, b.Call(version, fetchJobs(0, 0, 3)).WantWaiting("for the store").Expire().Response(), "0: 0:")
+			alone := fetched(b.Call(version, fetchJobs(0, 0)).WantWaiting("for the store").Expire())
+			if code := alone.ErrorCode; code != kerr.NotLeaderForPartition.Code && code != kerr.KafkaStorageError.Code {
+				t.Errorf("version %d: a fetch of one partition gets the code %d, want one that Java retries", version, code)
+			}
 		}
 		search := kafkatest.ListOffsetsRequest(jobTopic, 0, 0)
 		search.TimeoutMillis = 1
@@ -175,14 +177,19 @@ func TestTieredSegmentLeavesDuringACommittedRead(t *testing.T) {
 	kafkatest.WantCode(t, "produce", txn.Write(12, jobTopic, 0, "aborted"), nil)
 	kafkatest.WantCode(t, "abort", txn.End(false), nil)
 	waittest.For(t, func() bool { return p.Log.LastStable() == 2 })
-	l := wholelog.ForConsumer(p)
-	slice, err := l.Read(0, 1, log.ToLastStable, true)
+	leave := func(slice log.Slice) (size int, transactional bool, _ error) {
+		if p.Log.Tier().LocalStart() == 0 {
+			tieredtest.Fill(b.Broker, jobTopic, 2)
+			tieredtest.AwaitLocalStart(b.Broker, jobTopic, 2)
+		}
+		return slice.Size, true, nil
+	}
+	out, err := wholelog.Waiting(t.Context(), p).Fetch(log.FetchRequest{
+		Limit: log.ToLastStable, MinOne: true, Aborted: true, Trim: leave,
+	})
 	brokertest.Must(t, err)
-	defer slice.Release()
-
-	tieredtest.Fill(b.Broker, jobTopic, 2)
-	tieredtest.AwaitLocalStart(b.Broker, jobTopic, 2)
-	if aborted, err := l.AbortedFor(0, &slice); len(aborted) == 0 && !errors.As(err, new(*replica.NotLoadedError)) {
-		t.Errorf("the aborted record is neither named nor read again: %v", err)
+	defer out.Release()
+	if out.Size == 0 || len(out.Aborted) != 1 {
+		t.Errorf("%d bytes come with the aborted transactions %v, want the record with its one", out.Size, out.Aborted)
 	}
 }

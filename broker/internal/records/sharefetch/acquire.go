@@ -178,7 +178,7 @@ func (s *sharePartition) available(p *partitionRequest) (int, error) {
 	if p.watching = true; l.Watch(p, l.Readable(limit)+1, limit) {
 		p.Wake()
 	}
-	slice, err := sliceFrom(l, offset, limit)
+	slice, err := fetchFrom(l, log.FetchRequest{Offset: offset, Limit: limit})
 	defer slice.Release()
 	if err != nil || slice.Older || l.Err() != nil {
 		return math.MaxInt32, nil // waiting is of no use, and acquire deals with errors

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/quota"
 )
 
@@ -70,7 +71,9 @@ func (r *request) fetch(now time.Time) bool {
 		case p.added: // "latest" must be chosen now, and not when a response has room
 			p.fetchErr = r.visit(p, func(s *sharePartition) error { return s.touch(p) })
 		}
-		finished = finished || p.fetchErr != nil || len(p.acquired) > 0
+		// The error of a closed partition lasts, and clients retry it without a pause. So it does not end the wait.
+		_, closed := errors.AsType[replica.ClosedError](p.fetchErr)
+		finished = finished || (p.fetchErr != nil && !closed) || len(p.acquired) > 0
 	}
 	return finished
 }

@@ -42,50 +42,60 @@ type extent struct {
 // read lists the batches from offset on, until they have the wanted number of records or exceed maxBytes. The first is
 // listed whatever its size. The caller must release the slice, also after an error.
 func (r *reader) read(l wholelog.Log, offset int64, limit log.ReadLimit, want int64, maxBytes int) (log.Slice, error) {
-	r.batches, r.places = r.batches[:0], r.places[:0]
 	missing := l.FirstMissing(offset)
-	end := min(l.Readable(limit), missing)
-	slice, err := sliceFrom(l, offset, limit)
-	if err != nil {
-		return slice, err
+	out, err := fetchFrom(l, log.FetchRequest{
+		Offset: offset, Limit: limit, Aborted: limit == log.ToLastStable,
+		Trim: func(slice log.Slice) (int, bool, error) { return r.list(slice, offset, missing, want, maxBytes) },
+	})
+	if out.Size > 0 {
+		r.skipAborted(out.Aborted)
+		return out.Slice, nil
 	}
-	if (slice.Size == 0 || slice.Offset >= missing) && offset < end { // compaction has removed all records up to the end
+	r.batches, r.places = r.batches[:0], r.places[:0]
+	if end := min(out.End, missing); err == nil && offset < end { // compaction has removed all records up to the end
 		r.batches = append(r.batches, sharepartition.Batch{First: offset, Last: end - 1, Kind: sharepartition.Absent})
 	}
-	next, transactional := offset, false
+	return out.Slice, err
+}
+
+// list sets the batches of read from a slice, up to the first missing offset. It is a log.FetchRequest.Trim.
+func (r *reader) list(
+	slice log.Slice, offset, missing, want int64, maxBytes int,
+) (size int, transactional bool, _ error) {
+	r.batches, r.places = r.batches[:0], r.places[:0]
+	next := offset
 	for h, err := range slice.Headers() {
 		if err != nil && len(r.batches) == 0 {
-			return slice, err
+			return 0, false, err
 		}
 		// Stopping at the first batch that is left, and not before it, spares the next read its search.
-		maxBytes -= h.Size
-		full := want <= 0 || maxBytes < 0 || len(r.batches) == maxBatches
+		full := want <= 0 || size+h.Size > maxBytes || len(r.batches) == maxBatches
 		if err != nil || h.BaseOffset >= missing || full && len(r.batches) > 0 {
 			break
 		}
 		b := batchOf(h, next)
 		r.batches = append(r.batches, b)
 		r.places = append(r.places, place{extent{h.Pos, h.Size}, h.TransactionalProducer})
+		size += h.Size
 		next, transactional = b.Last+1, transactional || h.TransactionalProducer >= 0
 		if b.Kind != sharepartition.Skipped {
 			want -= max(0, next-max(b.First, offset, r.delivered))
 		}
 	}
-	if transactional && limit == log.ToLastStable {
-		err = r.skipAborted(l)
-	}
-	return slice, err
+	return size, transactional, nil
 }
 
-// sliceFrom returns the readable batches of the segment that holds offset. An empty slice without an error means that
-// waiting for more is of use.
-func sliceFrom(l wholelog.Log, offset int64, limit log.ReadLimit) (log.Slice, error) {
-	slice, err := l.Read(offset, math.MaxInt, limit, true)
+// fetchFrom reads the batches of the segment that holds the offset, whatever their size. An empty slice without an
+// error means that waiting for more is of use.
+func fetchFrom(l wholelog.Log, r log.FetchRequest) (log.Fetched, error) {
+	r.MaxBytes, r.MinOne = math.MaxInt, true
+	out, err := l.Fetch(r)
 	// An administrator can set the start offset of a group beyond the end of the log.
-	if slice.Size == 0 && (err == nil || errors.Is(err, log.ErrOffsetOutOfRange) && offset >= l.StartOffset()) {
-		return slice, l.Err()
+	beyondEnd := errors.Is(err, log.ErrOffsetOutOfRange) && r.Offset >= l.StartOffset()
+	if out.Size == 0 && (err == nil || beyondEnd) {
+		return out, l.Err()
 	}
-	return slice, err
+	return out, err
 }
 
 // batchOf returns the offsets of an entry that follows the offset before next.
@@ -104,11 +114,7 @@ func batchOf(h log.EntryHeader, next int64) sharepartition.Batch {
 }
 
 // skipAborted marks the batches of aborted transactions.
-func (r *reader) skipAborted(l wholelog.Log) error {
-	aborted, err := l.AbortedIn(r.batches[0].First, r.batches[len(r.batches)-1].Last+1)
-	if err != nil {
-		return err
-	}
+func (r *reader) skipAborted(aborted []log.AbortedTxn) {
 	compare := func(a, b log.AbortedTxn) int {
 		return cmp.Or(cmp.Compare(a.ProducerID, b.ProducerID), cmp.Compare(a.LastOffset, b.LastOffset))
 	}
@@ -122,7 +128,6 @@ func (r *reader) skipAborted(l wholelog.Log) error {
 			b.Kind = sharepartition.Skipped
 		}
 	}
-	return nil
 }
 
 // keep returns those batches of the last read that hold acquired records. The result takes over the slice.

@@ -1,11 +1,13 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"gregor/internal/logapi/diskturn"
 	"gregor/log"
@@ -24,30 +26,38 @@ type Source struct {
 	Progress func()
 }
 
-// copyTo writes the batches of r to out, and verifies their checksums. r must end between two batches.
-func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content, error) {
+// copyTo writes the batches of r to out, and verifies their checksums. r must end between two batches. The aborted
+// transactions are those with a batch in r, in the order of their markers.
+func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content, []log.AbortedTxn, error) {
 	content := noContent()
 	reader := diskturn.Reader{Work: diskturn.Archive}
 	var entries log.Entries
+	var aborted []log.AbortedTxn
 	for next := r.From; next < r.Next; {
-		slice, err := src.Log.ReadInTurn(reader, next, math.MaxInt32, log.ToLastStable, true)
+		read, err := src.Log.FetchInTurn(reader, log.FetchRequest{
+			Offset: next, MaxBytes: math.MaxInt32, Limit: log.ToLastStable, MinOne: true, Aborted: true,
+		})
 		if err != nil {
-			return content, err
+			return content, nil, err
 		}
-		if slice.Size == 0 {
-			if src.Log.LastStable() >= r.Next {
+		if read.Size == 0 {
+			if read.End >= r.Next {
 				break // compaction has left nothing here, at a time when the topic was compacted
 			}
-			return content, fmt.Errorf("offset %d is not below the last stable offset", next)
+			return content, nil, fmt.Errorf("offset %d is not below the last stable offset", next)
 		}
-		entries.Reset(&slice, 0)
+		aborted = append(aborted, read.Aborted...)
+		entries.Reset(&read.Slice, 0)
 		next, err = src.copyEntries(ctx, out, &entries, Range{next, r.Next}, &content)
-		slice.Release()
+		read.Release()
 		if err != nil {
-			return content, err
+			return content, nil, err
 		}
 	}
-	return content, nil
+	// A transaction may span several reads, and the last read may go beyond the range.
+	aborted = slices.DeleteFunc(aborted, func(t log.AbortedTxn) bool { return t.FirstOffset >= r.Next })
+	slices.SortFunc(aborted, func(a, b log.AbortedTxn) int { return cmp.Compare(a.LastOffset, b.LastOffset) })
+	return content, slices.Compact(aborted), nil
 }
 
 // copyEntries copies from one segment, and returns the offset to go on at.

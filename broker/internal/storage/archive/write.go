@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"gregor/log"
 	"gregor/log/vfs"
 )
 
@@ -112,7 +113,7 @@ func (f *Folder) owns(name string) bool {
 
 // matches reports whether s is intact, and has what the log has at its offsets.
 func (f *Folder) matches(ctx context.Context, src *Source, s *Segment) (bool, error) {
-	content, err := src.copyTo(ctx, io.Discard, s.Range)
+	content, _, err := src.copyTo(ctx, io.Discard, s.Range)
 	if errors.Is(err, errWithinBatch) {
 		return false, nil
 	}
@@ -141,10 +142,11 @@ func (f *Folder) write(ctx context.Context, src *Source, dir string, r Range) (_
 	if err := f.remove(dir, r.From); err != nil { // a crash may have left files with the other compression
 		return nil, err
 	}
-	if err := f.writeRecords(ctx, src, s); err != nil {
+	aborted, err := f.writeRecords(ctx, src, s)
+	if err != nil {
 		return nil, err
 	}
-	if err := f.writeAborted(src, s); err != nil {
+	if err := f.writeAborted(s, aborted); err != nil {
 		return nil, err
 	}
 	if err := f.syncDirs(dir, f.Root); err != nil {
@@ -167,26 +169,25 @@ func (f *Folder) write(ctx context.Context, src *Source, dir string, r Range) (_
 	return s, f.FS.SyncDir(dir)
 }
 
-func (f *Folder) writeRecords(ctx context.Context, src *Source, s *Segment) (err error) {
+func (f *Folder) writeRecords(ctx context.Context, src *Source, s *Segment) (aborted []log.AbortedTxn, err error) {
 	s.StoredBytes, err = f.put(s.Path(), func(out io.Writer) (err error) {
 		if s.Compression == None {
-			s.Content, err = src.copyTo(ctx, out, s.Range)
+			s.Content, aborted, err = src.copyTo(ctx, out, s.Range)
 			return err
 		}
 		encoder, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 		if err != nil {
 			return err
 		}
-		s.Content, err = src.copyTo(ctx, encoder, s.Range)
+		s.Content, aborted, err = src.copyTo(ctx, encoder, s.Range)
 		return cmp.Or(err, encoder.Close())
 	})
-	return err
+	return aborted, err
 }
 
-func (f *Folder) writeAborted(src *Source, s *Segment) error {
-	aborted, err := src.Log.AbortedIn(s.From, s.Next)
-	if err != nil || len(aborted) == 0 {
-		return err
+func (f *Folder) writeAborted(s *Segment, aborted []log.AbortedTxn) error {
+	if len(aborted) == 0 {
+		return nil
 	}
 	b, err := encodeAborted(aborted)
 	if err != nil {

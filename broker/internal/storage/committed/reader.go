@@ -85,9 +85,7 @@ func (r *Reader) NextBatch() bool {
 		r.fail(err)
 		return false
 	}
-	if r.outcome, r.err = r.window.outcome(r.log, r.entry); r.err != nil {
-		return false
-	}
+	r.outcome = r.window.outcome(r.entry)
 	if !r.entry.control && (r.outcome != Aborted || r.isolation == ReadUncommitted) {
 		r.wanted = r.rest
 	}

@@ -14,9 +14,9 @@ type Log interface {
 	LastStable() int64
 	Readable(log.ReadLimit) int64
 	Read(offset int64, maxBytes int, limit log.ReadLimit, minOne bool) (log.Slice, error)
+	Fetch(log.FetchRequest) (log.Fetched, error)
 	Verify(offset int64, maxBytes int) error
 	CheckOffsets(from, to int64) error
-	AbortedIn(from, to int64) ([]log.AbortedTxn, error)
 	SearchTimestamp(millis int64, limit log.ReadLimit) (log.TimestampOffset, bool, error)
 }
 

@@ -37,8 +37,7 @@ type window struct {
 	// floor is the offset from which a window that was loaded backward has all batches.
 	floor int64
 
-	// The transactions of the window, looked up when its first transactional batch is taken.
-	decided bool
+	// The state of the transactions when the window was read.
 	stable  int64
 	aborted []log.AbortedTxn // by producer id and offset
 }
@@ -64,19 +63,17 @@ func (w *window) take(last bool) (e entry) {
 // loadFirst loads the first batches of rest. If there are none, it empties rest.
 func (w *window) loadFirst(l Log, rest *Span) error {
 	w.reach = min(max(w.reach*growth, firstWindow), maxWindow)
-	slice, err := l.Read(rest.From, int(w.reach), log.ToHighWatermark, true)
-	if err != nil {
+	if err := w.read(l, rest.From, int(w.reach), func(s log.Slice) int { return s.Size }); err != nil {
 		return err
 	}
-	defer slice.Release()
-	if slice.Size == 0 {
-		if err := l.CheckOffsets(rest.From, rest.To); err != nil {
-			return err
-		}
-		rest.From = rest.To
-		return nil
+	if len(w.all) > 0 {
+		return w.confirm(l, Span{rest.From, rest.From + 1})
 	}
-	return w.load(l, &slice, Span{rest.From, rest.From + 1})
+	if err := l.CheckOffsets(rest.From, rest.To); err != nil {
+		return err
+	}
+	rest.From = rest.To
+	return nil
 }
 
 // loadLast loads the last batches of rest, which lies in one segment, or else shortens rest by offsets that have none.
@@ -87,77 +84,101 @@ func (w *window) loadLast(l Log, rest *Span) error {
 			return nil
 		}
 		offsets := min(max(w.reach, 1), rest.Len())
-		slice, floor, err := between(l, rest.To-offsets, rest.To)
+		size, floor, err := w.readBetween(l, rest.To-offsets, rest.To)
 		if errors.Is(err, log.ErrOffsetOutOfRange) && l.StartOffset() > rest.From {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		offsets = rest.To - floor
 		// Aiming below the limit leaves room for batches that differ in size.
-		scale := min(growth, 0.75*maxWindow/float64(max(slice.Size, 1)))
-		if w.reach = int64(min(scale*float64(offsets), math.MaxInt32)); slice.Size > max(maxWindow, slice.FirstBatch) {
-			slice.Release()
-			continue
-		}
+		scale := min(growth, 0.75*maxWindow/float64(max(size, 1)))
+		w.reach = int64(min(scale*float64(rest.To-floor), math.MaxInt32))
 		w.floor = floor
-		if slice.Size == 0 {
-			if err := l.CheckOffsets(floor, rest.To); err != nil {
-				return err
-			}
-			rest.To = w.floor
-			return nil
+		switch {
+		case len(w.all) > 0:
+			return w.confirm(l, Span{floor, rest.To})
+		case size > 0:
+			continue // too large for a window
 		}
-		defer slice.Release()
-		return w.load(l, &slice, Span{floor, rest.To})
+		if err := l.CheckOffsets(floor, rest.To); err != nil {
+			return err
+		}
+		rest.To = floor
+		return nil
 	}
 }
 
-// between returns the batches from the one that holds floor to the one that holds to-1. floor is from, or higher if
-// the batches would not be in one file, as those of a remote segment need not be.
-func between(l Log, from, to int64) (_ log.Slice, floor int64, _ error) {
-	last, err := l.Read(to-1, 0, log.ToHighWatermark, true)
-	if err != nil || from == to-1 {
-		return last, from, err
+// readBetween reads the batches from the one that holds floor to the one that holds to-1, and returns their size. The
+// window stays empty if they do not fit. floor is from, or higher if the batches would not be in one file, as those of
+// a remote segment need not be.
+func (w *window) readBetween(l Log, from, to int64) (size int, floor int64, err error) {
+	if from == to-1 {
+		err = w.read(l, from, 0, func(s log.Slice) int {
+			size = s.Size
+			return size
+		})
+		return size, from, err
 	}
-	if _, remote := last.File.(wholelog.Chunk); remote {
-		return withinChunk(l, last, from, to)
+	last, err := l.Read(to-1, 0, log.ToHighWatermark, true)
+	if err != nil {
+		return 0, from, err
 	}
 	defer last.Release()
-	slice, err := l.Read(from, math.MaxInt, log.ToHighWatermark, true)
-	if _, remote := slice.File.(wholelog.Chunk); remote { // the segment has just left the disk, or ends with a gap
-		slice.Release()
-		return between(l, to-1, to)
+	chunk, lastIsRemote := last.File.(wholelog.Chunk)
+	if lastIsRemote {
+		first, _ := chunk.OffsetAfter(0)
+		from = min(max(from, first), to-1)
 	}
-	// After a gap that compaction has left at the end of a segment, last is in a later file.
-	if err == nil && slice.Size > 0 && slice.File == last.File {
-		slice.Size = int(last.Pos-slice.Pos) + last.Size
+	apart := false // the batches are in more than one chunk, or their segment has just left the disk
+	err = w.read(l, from, math.MaxInt, func(s log.Slice) int {
+		_, remote := s.File.(wholelog.Chunk)
+		apart = s.File != last.File && (remote || lastIsRemote)
+		size = s.Size
+		// After a gap that compaction has left at the end of a segment, last is in a later file.
+		if s.File == last.File {
+			size = int(last.Pos-s.Pos) + last.Size
+		}
+		if apart || size > max(maxWindow, s.FirstBatch) {
+			return 0
+		}
+		return size
+	})
+	if err == nil && apart {
+		return w.readBetween(l, to-1, to)
 	}
-	return slice, from, err
+	return size, from, err
 }
 
-// withinChunk is between for a last batch that is remote. It takes over that slice.
-func withinChunk(l Log, last log.Slice, from, to int64) (_ log.Slice, floor int64, _ error) {
-	first, _ := last.File.(wholelog.Chunk).OffsetAfter(0)
-	floor = min(max(from, first), to-1)
-	slice, err := l.Read(floor, math.MaxInt, log.ToHighWatermark, true)
-	if err != nil || slice.File != last.File {
-		slice.Release()
-		return last, to - 1, nil
+// read fills the window from offset on, with as many bytes of the slice as sizeOf returns, and with the state of their
+// transactions at the same moment.
+func (w *window) read(l Log, offset int64, maxBytes int, sizeOf func(log.Slice) int) error {
+	fill := func(slice log.Slice) (size int, transactional bool, err error) {
+		slice.Size = sizeOf(slice)
+		if slice.Size == 0 {
+			return 0, false, nil
+		}
+		if err := w.fill(slice); err != nil {
+			_ = l.Verify(offset, slice.Size) // reports the damage
+			return 0, false, err
+		}
+		return slice.Size, slices.ContainsFunc(w.all, func(e entry) bool { return e.producer >= 0 }), nil
 	}
-	slice.Size = int(last.Pos-slice.Pos) + last.Size
-	last.Release()
-	return slice, floor, nil
+	out, err := l.Fetch(log.FetchRequest{
+		Offset: offset, MaxBytes: maxBytes, Limit: log.ToHighWatermark, MinOne: true, Aborted: true, Trim: fill,
+	})
+	defer out.Release()
+	if out.Size == 0 {
+		w.all = w.all[:0]
+	}
+	slices.SortFunc(out.Aborted, compareMarkers)
+	w.entries, w.stable, w.aborted = w.all, out.LastStable, out.Aborted
+	return err
 }
 
-// load fills the window from a slice that was read for the wanted offsets. Batches that cover those without a gap
-// confirm each other's offsets. Anything else may be compaction or damage, which the log tells apart.
-func (w *window) load(l Log, slice *log.Slice, wanted Span) error {
-	if err := w.fill(slice); err != nil {
-		_ = l.Verify(wanted.From, slice.Size) // reports the damage
-		return err
-	}
+// confirm checks a window that was read for the wanted offsets. Batches that cover those without a gap confirm each
+// other's offsets. Anything else may be compaction or damage, which the log tells apart.
+func (w *window) confirm(l Log, wanted Span) error {
 	next := w.all[0].BaseOffset
 	confirmed := next == wanted.From || next < wanted.From && len(w.all) > 1
 	for i := range w.all {
@@ -171,8 +192,8 @@ func (w *window) load(l Log, slice *log.Slice, wanted Span) error {
 }
 
 // fill reads the whole batches of a slice.
-func (w *window) fill(slice *log.Slice) error {
-	w.all, w.entries, w.decided = w.all[:0], nil, false
+func (w *window) fill(slice log.Slice) error {
+	w.all = w.all[:0]
 	if cap(w.buffer) < slice.Size {
 		w.buffer = make([]byte, max(slice.Size, min(2*slice.Size, maxWindow)))
 	}
@@ -197,7 +218,6 @@ func (w *window) fill(slice *log.Slice) error {
 	if len(w.all) == 0 {
 		return fmt.Errorf("the batch at offset %d cannot be read: %w", slice.Offset, batch.ErrShort)
 	}
-	w.entries = w.all
 	return nil
 }
 
@@ -215,28 +235,19 @@ func parse(stored []byte) (entry, error) {
 }
 
 // outcome returns what became of the transaction of one of the window's batches.
-func (w *window) outcome(l Log, e entry) (Outcome, error) {
+func (w *window) outcome(e entry) Outcome {
 	if e.producer < 0 {
-		return NoTransaction, nil
-	}
-	if !w.decided {
-		w.stable = l.LastStable() // first, so that the list is complete below it
-		aborted, err := l.AbortedIn(w.all[0].BaseOffset, w.all[len(w.all)-1].LastOffset+1)
-		if err != nil {
-			return "", err
-		}
-		slices.SortFunc(aborted, compareMarkers)
-		w.aborted, w.decided = aborted, true
+		return NoTransaction
 	}
 	i, _ := slices.BinarySearchFunc(w.aborted, log.AbortedTxn{ProducerID: e.producer, LastOffset: e.BaseOffset},
 		compareMarkers)
 	switch {
 	case i < len(w.aborted) && w.aborted[i].ProducerID == e.producer && w.aborted[i].FirstOffset <= e.LastOffset:
-		return Aborted, nil
+		return Aborted
 	case e.BaseOffset >= w.stable:
-		return Pending, nil
+		return Pending
 	}
-	return Committed, nil
+	return Committed
 }
 
 func compareMarkers(a, b log.AbortedTxn) int {

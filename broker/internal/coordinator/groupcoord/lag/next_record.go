@@ -2,7 +2,7 @@ package lag
 
 import (
 	"context"
-	"errors"
+	"io"
 	"slices"
 
 	"gregor/broker/internal/replication/wholelog"
@@ -39,17 +39,22 @@ func FindNextRecord(ctx context.Context, l wholelog.Log, offset int64, budget *i
 
 // readHeader returns the header of the first batch at or after an offset, and whether the batch is aborted.
 func readHeader(l wholelog.Log, offset int64) (h batch.Header, aborted bool, err error) {
-	slice, err := l.Read(offset, batch.HeaderSize, log.ToLastStable, false)
-	if err != nil {
-		return h, false, err
+	parse := func(slice log.Slice) (size int, transactional bool, err error) {
+		var raw [batch.HeaderSize]byte
+		if n, err := slice.File.ReadAt(raw[:], slice.Pos); n < len(raw) {
+			return 0, false, err
+		}
+		h, err = batch.ReadHeader(raw[:])
+		return slice.Size, h.Transactional() && !h.Control(), err
 	}
-	raw, err := slice.Detach()
-	h, invalid := batch.ReadHeader(raw)
-	if err = errors.Join(err, invalid); err != nil || !h.Transactional() || h.Control() {
-		return h, false, err
+	out, err := l.Fetch(log.FetchRequest{
+		Offset: offset, Limit: log.ToLastStable, MinOne: true, Aborted: true, Trim: parse,
+	})
+	defer out.Release()
+	if err == nil && out.Size == 0 {
+		err = io.EOF
 	}
-	overlapping, err := l.AbortedIn(offset, h.LastOffset()+1)
-	return h, slices.ContainsFunc(overlapping, func(t log.AbortedTxn) bool {
+	return h, slices.ContainsFunc(out.Aborted, func(t log.AbortedTxn) bool {
 		return t.ProducerID == h.ProducerID && t.FirstOffset <= h.BaseOffset && h.BaseOffset <= t.LastOffset
 	}), err
 }

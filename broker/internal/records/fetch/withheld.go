@@ -1,0 +1,61 @@
+package fetch
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Sometimes a partition may have records for a consumer that cannot be sent yet: it is closed, they are in tiered
+// storage, or the high watermark has yet to pass acknowledged writes. No single response suits all clients then.
+//
+//   - Clients that fetch several partitions know that one can come without its records, because size limits have that
+//     effect. But at any error KafkaJS and ruby-kafka discard the records of the others too. So they get no error.
+//   - Clients that fetch one partition take a response without records for a gap or for the end: brod skips an offset.
+//     So they get an error that clients retry. It comes at the end of the wait, since some retry without a pause.
+
+// minErrorDelay is how long a fetch of one partition waits for withheld records even if its max wait is shorter. A max
+// wait of 0 is kept, because such a client sets its own pace.
+const minErrorDelay = 500 * time.Millisecond
+
+// unknownOffset is a watermark that the broker cannot tell. Clients never take it for the end of a partition.
+const unknownOffset = -1
+
+func (f *fetch) isForOnePartition() bool { return f.session.Size() == 1 }
+
+// withhold notes that p lacks records. reason is the error for a fetch of only that partition.
+func (f *fetch) withhold(p *partitionFetch, reason error) {
+	p.withheld = reason
+	if f.isForOnePartition() && f.deadline.After(f.arrived) {
+		f.patience = minErrorDelay
+	}
+}
+
+// withholdClosed handles a partition that is closed for reading.
+func (f *fetch) withholdClosed(p *partitionFetch, closed error) error {
+	if p.topic.Hidden() { // Metadata does not name it, and its offsets mean nothing yet
+		return closed
+	}
+	p.readable = p.partition.Log.Readable(p.limit)
+	p.readWatermarks()
+	f.withhold(p, closed)
+	return p.checkWatchable()
+}
+
+// withholdFalseEnd keeps a consumer that has read all that is readable from taking that for the end of the partition,
+// if acknowledged records may lie above it.
+func (f *fetch) withholdFalseEnd(p *partitionFetch) {
+	high := max(p.highWatermark, p.readable)
+	switch {
+	case high >= p.partition.Log.EndOffset(): // the usual case needs no lock
+		return
+	case p.partition.Stalled():
+		f.withhold(p, kerr.KafkaStorageError)
+	case p.leadership.IsLeader && high < p.partition.EpochStart():
+		// The last leader may have committed all that this one had when it was elected.
+		f.withhold(p, kerr.NotLeaderForPartition)
+	default:
+		return
+	}
+	p.lastStable, p.highWatermark = unknownOffset, unknownOffset
+}
