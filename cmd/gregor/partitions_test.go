@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,10 +32,11 @@ func TestPartitionsCommand(t *testing.T) {
 		{[]string{"close", "orders", "--read"}, "none  none"},
 		{[]string{"open", "orders"}, "all  all"},
 	} {
-		if code, text := gregor(step.args...); code != 0 {
+		code, text := gregor(step.args...)
+		if warns := strings.Contains(text, "KafkaJS"); code != 0 || warns != slices.Contains(step.args, "--read") {
 			t.Fatalf("%v: code %d\n%s", step.args, code, text)
 		}
-		_, text := gregor("list", "orders")
+		_, text = gregor("list", "orders")
 		_, line, _ := strings.Cut(text, "\n")
 		if got := strings.Join(strings.Fields(line), "  "); got != "orders  8  "+step.want {
 			t.Errorf("%v: %q, want %q", step.args, got, step.want)

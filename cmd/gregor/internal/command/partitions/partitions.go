@@ -26,9 +26,10 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "partitions",
 		Short: "Close partitions for producers or consumers, and open them again",
-		Long: `A closed partition rejects its clients with a retriable error, so producers keep
-their records until it is opened. Consumers can drain a partition that is closed
-for producers. It stays closed across restarts.`,
+		Long: `A closed partition rejects producers with a retriable error, so they keep their
+records until it is opened. Consumers can drain a partition that is closed for
+producers. If it is closed for them too, they wait for it and go on with the
+others. It stays closed across restarts.`,
 	}
 	s := admin.NewSession(c, streams)
 	var reads bool
@@ -42,7 +43,13 @@ for producers. It stays closed across restarts.`,
 			if reads {
 				keys = append(keys, readKey)
 			}
-			return change(ctx, s, args, keys, config.PartitionSet.Without)
+			err := change(ctx, s, args, keys, config.PartitionSet.Without)
+			if err == nil && reads {
+				s.Warnf("a consumer that reads nothing else from the same broker gets an error after each fetch. " +
+					"KafkaJS then rebalances its group, and ruby-kafka pauses all its partitions; " +
+					"stop such consumers until you open the partitions")
+			}
+			return err
 		}),
 	}
 	closing.Flags().BoolVar(&reads, "read", false, "consumers are refused too")
