@@ -277,7 +277,7 @@ func TestVisibleIsDurable(t *testing.T) {
 	if got := resp.Topics[0].Partitions[0].ErrorCode; got != 0 {
 		t.Fatalf("acks 1: error %d", got)
 	}
-	if got := c.Fetch("slow", 0, 0, 50*time.Millisecond); got.HighWatermark != 0 || len(got.RecordBatches) != 0 {
+	if got := c.Fetch("slow", 0, 0, 50*time.Millisecond); got.HighWatermark > 0 || len(got.RecordBatches) != 0 {
 		t.Errorf("unsynced bytes are visible: %+v", got)
 	}
 	close(gate)

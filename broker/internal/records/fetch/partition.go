@@ -55,6 +55,8 @@ type partitionFetch struct {
 	emptyBatch []byte
 	// readable is the end offset that the last read could see.
 	readable int64
+	// acknowledged is the end of the acknowledged records that were not synced when the request arrived, or 0.
+	acknowledged int64
 	// withheld is why a consumer gets no records, although it may not have reached the end; see withheld.go.
 	withheld error
 	watch    logWatch

@@ -158,7 +158,11 @@ func (f *fetch) syncWaits() []syncbarrier.Wait {
 			continue
 		}
 		end, unsynced := p.AcknowledgedEnd()
-		if unsynced && !p.Stalled() && f.reachesEnd(f.parts[i]) {
+		if !unsynced {
+			continue
+		}
+		f.parts[i].acknowledged = end
+		if !p.Stalled() && f.reachesEnd(f.parts[i]) {
 			waits = append(waits, syncbarrier.Wait{Partition: p, End: end, Done: p.NoteStall})
 		}
 	}

@@ -49,7 +49,7 @@ func (f *fetch) withholdFalseEnd(p *partitionFetch) {
 	switch {
 	case high >= p.partition.Log.EndOffset(): // the usual case needs no lock
 		return
-	case p.partition.Stalled():
+	case high < p.acknowledged: // the wait for their sync has ended without it
 		f.withhold(p, kerr.KafkaStorageError)
 	case p.leadership.IsLeader && high < p.partition.EpochStart():
 		// The last leader may have committed all that this one had when it was elected.

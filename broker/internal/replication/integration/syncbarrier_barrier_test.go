@@ -204,8 +204,8 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 		fetch        string
 	}{
 		{"failed", syscall.EIO, 56, 56, "error 56 end -1"},
-		{"stuck", nil, 78, 7, "error 0 end 2"},
-		{"shutdown", nil, 6, 6, "error 0 end 2"},
+		{"stuck", nil, 78, 7, "error 56 end -1"},
+		{"shutdown", nil, 6, 6, "error 56 end -1"},
 		{"not leader", nil, 6, 6, "error 6 end -1"},
 		{"deleted", nil, 3, 3, "error 3 end -1"},
 	} {
