@@ -16,6 +16,7 @@ const (
 	tieredVersion = 8
 	// anyReplica is the replica id for which followers answer ListOffsets too.
 	anyReplica    = -2
+	consumer      = -1 // only the leader answers
 	readCommitted = 1
 )
 
@@ -32,7 +33,7 @@ func GapEnd(
 	if end <= offset {
 		return offset, nil
 	}
-	if err := checkLocal(ctx, broker, req); err != nil {
+	if err := checkLocal(ctx, broker, req, anyReplica); err != nil {
 		return offset, err
 	}
 	// The watermarks of a response can be newer than its read of the log, so they hold only for a later read.
@@ -45,10 +46,20 @@ func GapEnd(
 		readableEnd(req, again) < end {
 		return offset, nil
 	}
-	if err := checkLocal(ctx, broker, req); err != nil { // the segment may have left the disk in between
+	if err := checkLocal(ctx, broker, req, anyReplica); err != nil { // the segment may have left the disk in between
 		return offset, err
 	}
 	return end, nil
+}
+
+// Cause returns the error for the code with which a broker has answered a fetch of one partition. It is ErrRemote if the
+// code stands for records that have yet to come from the store, because a Fetch response has no message to say so.
+func Cause(ctx context.Context, broker kmsg.Requestor, req *kmsg.FetchRequest, code int16) error {
+	retriable := code == kerr.NotLeaderForPartition.Code || code == kerr.KafkaStorageError.Code
+	if retriable && errors.Is(checkLocal(ctx, broker, req, consumer), ErrRemote) {
+		return ErrRemote
+	}
+	return kerr.ErrorForCode(code)
 }
 
 func readableEnd(req *kmsg.FetchRequest, p *kmsg.FetchResponseTopicPartition) int64 {
@@ -59,12 +70,12 @@ func readableEnd(req *kmsg.FetchRequest, p *kmsg.FetchResponseTopicPartition) in
 }
 
 // checkLocal returns nil if the broker serves the offset of a fetch from its own disk.
-func checkLocal(ctx context.Context, broker kmsg.Requestor, fetch *kmsg.FetchRequest) error {
+func checkLocal(ctx context.Context, broker kmsg.Requestor, fetch *kmsg.FetchRequest, replicaID int32) error {
 	fetched := fetch.Topics[0].Partitions[0]
 	p := kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = fetched.Partition, fetched.CurrentLeaderEpoch, earliestLocal
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = anyReplica
+	req.ReplicaID = replicaID
 	req.Topics = []kmsg.ListOffsetsRequestTopic{
 		{Topic: fetch.Topics[0].Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}},
 	}

@@ -79,8 +79,11 @@ func (f *fetcher) probe(ctx context.Context, req kmsg.FetchRequest, c *cursor, n
 		return err
 	}
 	switch r := &resp.Topics[0].Partitions[0]; {
-	case r.ErrorCode != 0 || r.PreferredReadReplica >= 0 || f.session.Find(&resp.Topics[0], r.Partition) != c:
+	case r.PreferredReadReplica >= 0 || f.session.Find(&resp.Topics[0], r.Partition) != c:
 		c.probes = 0 // the session will get the same
+	case r.ErrorCode != 0: // gregor tells only a fetch of one partition why it withholds records
+		c.probes = 0
+		c.setReason(fmt.Errorf("the source sends no records: %w", emptyfetch.Cause(ctx, f.conn, &req, r.ErrorCode)))
 	case len(r.RecordBatches) == 0:
 		var end int64
 		end, err = emptyfetch.GapEnd(ctx, f.conn, &req, r)

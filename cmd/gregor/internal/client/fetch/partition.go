@@ -59,7 +59,7 @@ func (p Partition) Read(ctx context.Context, offset int64) (records []*kgo.Recor
 	raw := &resp.Topics[0].Partitions[0]
 	switch {
 	case raw.ErrorCode != 0:
-		return nil, offset, kerr.ErrorForCode(raw.ErrorCode)
+		next, err = offset, emptyfetch.Cause(ctx, p.Leader, req, raw.ErrorCode)
 	case len(raw.RecordBatches) > 0:
 		records, next, err = p.decode(raw, offset)
 	case resp.ThrottleMillis > 0:
