@@ -18,6 +18,7 @@ func (b *instance) startClusterwide(_ context.Context, s *services) error {
 		Tree:       session,
 		Controller: s.controlPlane.active,
 		Elected:    b.store.Controller.Seated,
+		Informed:   s.controlPlane.informed,
 		TurnsAway:  s.server.turnAway.DisownsController,
 		Fit:        s.replication.heartbeats.Fit,
 		Forwarding: b.newRelay(),

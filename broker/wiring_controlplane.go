@@ -34,6 +34,7 @@ type controlPlaneParts struct {
 	active *activecontroller.Controller // the same
 	moves  *automove.Mover              // the same
 
+	informed <-chan struct{}           // see controlapi.Fence.Informed
 	compared *clustersettings.Comparer // has the longest retention of the cluster
 }
 

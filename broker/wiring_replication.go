@@ -41,6 +41,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 	if !inCluster {
 		return nil // a test plays the controller and the followers
 	}
+	s.controlPlane.informed = fence.Informed()
 	b.replicas.SetCatchUp(session.Sync)
 	b.connectController(active, s)
 	repairer := b.newRepairer(session)

@@ -32,6 +32,17 @@ func (s *Server) TurnAway(match func(*Request) bool) {
 	}
 }
 
+// TurnAway is Disconnect for a client that is not at fault and should try another server.
+func (c *ConnInfo) TurnAway(cause error) {
+	if c == nil || c.conn == nil {
+		return
+	}
+	if tcp, ok := c.conn.nc.(*net.TCPConn); ok {
+		tcp.SetLinger(0) //nolint:errcheck // see setReset
+	}
+	c.Disconnect(cause)
+}
+
 // abort closes the connection from another goroutine.
 func (c *conn) abort() {
 	c.aborting.Store(true)

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,4 +41,19 @@ func TestTurnAway(t *testing.T) {
 	s.TurnAway(nil)
 	spared.send(frame(kmsg.NewPtrMetadataRequest(), 5))
 	spared.recvIDs(5)
+}
+
+func TestHandlerTurnsItsClientAway(t *testing.T) {
+	s := prepared(t, Config{Handler: handlerFunc(func(_ context.Context, req *Request) Reply {
+		req.Conn.TurnAway(errors.New("not ready"))
+		return Reply{Close: "not ready"}
+	})}, patience)
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Serve()
+	c := dial(t, addr.String())
+	c.send(frame(kmsg.NewPtrMetadataRequest(), 1))
+	c.wasReset()
 }

@@ -144,6 +144,7 @@ func (t *term) start(ctx context.Context) error {
 	if err := t.replaceCatalog(ctx, stored); err != nil {
 		return err
 	}
+	t.fence.SetInformed()
 	t.announceBrokers(live) // after the deletions have started, so that no broker is told to lead those topics again
 	t.completeReassignments(topics.Names(stored))
 	if err := t.watchTopics(topics.Names(stored)); err != nil {

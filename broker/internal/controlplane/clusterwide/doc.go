@@ -8,8 +8,11 @@
 // Neither step is needed for safety. A request that cannot be forwarded gets NOT_CONTROLLER, and a broker that is not
 // waited for applies the change later.
 //
+// A broker that has just started would contradict the others, so the Front also holds back its descriptions of the
+// cluster until it has applied what the controller has decided.
+//
 // Locks: Front.mu is a leaf.
 //
 // Goroutines: one for each forwarded request, which that request waits for, and one for each broker that is waited
-// for. The latter may outlive their request; Stop ends them.
+// for. The latter may outlive their request; Stop ends them. One more runs until the broker has caught up.
 package clusterwide

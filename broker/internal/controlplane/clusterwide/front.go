@@ -41,6 +41,8 @@ type Config struct {
 	Controller Controller
 	// Elected reports whether this broker has won the controller's election.
 	Elected func() bool
+	// Informed is closed once this broker has the brokers and topics from a controller.
+	Informed <-chan struct{}
 	// TurnsAway reports whether this broker sends clients to the others.
 	TurnsAway func() bool
 	// Fit reports whether another broker responds and its disks work.
@@ -58,18 +60,24 @@ type Front struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
+	current chan struct{} // closed when this broker has caught up after its start
+	// operatorDeadline is when commands and the console stop waiting for that. The first one that waits sets it.
+	operatorDeadline func() time.Time
+
 	mu      sync.Mutex
 	overdue map[target]int // the calls that have outlasted their wait and are still in flight
 }
 
 // New returns a front that intercepts nothing yet.
 func New(c Config) *Front {
-	f := &Front{config: c, overdue: map[target]int{}}
+	f := &Front{config: c, overdue: map[target]int{}, current: make(chan struct{})}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.operatorDeadline = sync.OnceValue(func() time.Time { return time.Now().Add(maxWait) })
 	return f
 }
 
-// Register puts f in front of the administrative requests, and answers the other brokers' questions.
+// Register puts f in front of the requests that it handles, and answers the other brokers' questions. It must be
+// called once.
 func (f *Front) Register(router *api.Router, questions *relay.Registry) {
 	router.Intercept(f.atController(f.changes(Topics)), kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.DeleteTopics,
 		kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments)
@@ -78,7 +86,11 @@ func (f *Front) Register(router *api.Router, questions *relay.Registry) {
 		kmsg.AlterUserSCRAMCredentials)
 	router.Intercept(f.changes(ACLs), kmsg.CreateACLs, kmsg.DeleteACLs)
 	router.Intercept(f.changes(Tokens), kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken)
+	router.Intercept(f.whenCurrent, kmsg.Metadata, kmsg.DescribeCluster, kmsg.DescribeTopicPartitions,
+		kmsg.DescribeConfigs, kmsg.FindCoordinator)
 	relay.AnswerBrokers(questions, catchUpQuestion, f.catchUp)
+	relay.AnswerBrokers(questions, flushQuestion, f.flush)
+	f.running.Go(f.becomeCurrent)
 }
 
 // Stop ends the calls that no request waits for any more.

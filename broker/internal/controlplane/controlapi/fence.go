@@ -23,6 +23,8 @@ type Fence struct {
 	tree        meta.Tree
 	cluster     *cluster.Cache
 	brokerEpoch atomic.Int64
+	informed    chan struct{}
+	informOnce  sync.Once
 
 	mu              sync.Mutex
 	controllerEpoch int32 // the newest seen
@@ -32,7 +34,7 @@ type Fence struct {
 
 // NewFence returns a fence that has seen no epochs yet.
 func NewFence(control *controller.Controller, tree meta.Tree, cache *cluster.Cache) *Fence {
-	return &Fence{control: control, tree: tree, cluster: cache, onFirstRequest: func() {}}
+	return &Fence{control: control, tree: tree, cluster: cache, informed: make(chan struct{}), onFirstRequest: func() {}}
 }
 
 // OnFirstRequest sets a function to call when a controller first addresses a registration of this broker. From then on
@@ -42,6 +44,13 @@ func (f *Fence) OnFirstRequest(notify func()) {
 	defer f.mu.Unlock()
 	f.onFirstRequest = notify
 }
+
+// Informed returns a channel that is closed once this process has the brokers and topics from a controller. Until then
+// it knows no other broker, and only the topics that it has read at its start.
+func (f *Fence) Informed() <-chan struct{} { return f.informed }
+
+// SetInformed records that a controller's brokers and topics have been applied.
+func (f *Fence) SetInformed() { f.informOnce.Do(func() { close(f.informed) }) }
 
 // SetBrokerEpoch records the epoch of this broker's registration.
 func (f *Fence) SetBrokerEpoch(epoch int64) { f.brokerEpoch.Store(epoch) }

@@ -57,6 +57,7 @@ func (h *handler) handleUpdateMetadata(
 	for name, partitions := range deleted {
 		h.replicas.MarkDeleting(name, partitions)
 	}
+	h.fence.SetInformed() // a controller's first request to a registration has all topics
 	return resp, nil
 }
 

@@ -96,6 +96,12 @@ func (c Caller) wireRequest(body kmsg.Request, size int, wake func()) *wire.Requ
 	}
 }
 
+// Relayed reports whether a request comes from a Caller instead of a client's connection.
+func Relayed(req api.Request) bool {
+	_, relayed := req.Conn.Session.(identity)
+	return relayed
+}
+
 // identity is the session of a user who has logged in elsewhere.
 type identity struct{ principal api.Principal }
 

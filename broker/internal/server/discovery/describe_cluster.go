@@ -35,7 +35,8 @@ func (h *Handlers) handleDescribeCluster(
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
-	for _, s := range h.Listeners.Nodes(req.Conn) {
+	live := h.Cluster.Snapshot()
+	for _, s := range h.Listeners.Nodes(req.Conn, live) {
 		broker := kmsg.NewDescribeClusterResponseBroker()
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.ID, s.Host, s.Port, s.Rack
 		resp.Brokers = append(resp.Brokers, broker)
@@ -43,7 +44,7 @@ func (h *Handlers) handleDescribeCluster(
 	if r.IncludeFencedBrokers {
 		resp.Brokers = h.appendFenced(ctx, resp.Brokers, req.Conn.Listener)
 	}
-	resp.ClusterID, resp.ControllerID = h.ClusterID, h.controller(req)
+	resp.ClusterID, resp.ControllerID = h.ClusterID, h.controller(req, live)
 	if r.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}

@@ -33,39 +33,66 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		}
 		return resp
 	}
-	for _, s := range h.Listeners.Nodes(req.Conn) {
+	away := h.Gate.Diversion(req.Request)
+	var found []foundTopic
+	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
+		found = h.visibleTopics(req)
+	} else {
+		for _, in := range distinctTopics(r) {
+			t, err := h.findTopic(ctx, req, r, in, away)
+			found = append(found, foundTopic{topic: t, requested: in, err: err})
+		}
+	}
+
+	// One snapshot serves the whole response, so that every leader is among its brokers. It is taken only now because
+	// the creation of a topic takes time.
+	live := h.Cluster.Snapshot()
+	for _, s := range h.Listeners.Nodes(req.Conn, live) {
 		broker := kmsg.NewMetadataResponseBroker()
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.ID, s.Host, s.Port, s.Rack
 		resp.Brokers = append(resp.Brokers, broker)
 	}
 	resp.ClusterID = &h.ClusterID
-	resp.ControllerID = h.controller(req)
+	resp.ControllerID = h.controller(req, live)
 	resp.AuthorizedOperations = api.OperationsNotRequested
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}
-	away := h.Gate.Diversion(req.Request)
-	if away != nil {
-		defer h.takeLeadersFromOthers(ctx, req.Conn.Listener, resp)
-	}
-	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
-		for _, t := range h.Catalog.All() {
-			if announced(t) && !hiddenFrom(req, t) && req.May(api.Describe, api.Topic(t.Name)) {
-				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t, away))
-			}
+	resp.Topics = make([]kmsg.MetadataResponseTopic, len(found))
+	for i, f := range found {
+		if f.err != nil {
+			resp.Topics[i] = failedTopic(req, r, f.requested, f.err)
+		} else {
+			resp.Topics[i] = describeTopic(req, r, f.topic, live, away)
 		}
-		return resp
 	}
-	resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(r.Topics))
-	for _, in := range distinctTopics(r) {
-		resp.Topics = append(resp.Topics, h.metadataTopic(ctx, req, r, in, away))
+	if away != nil {
+		h.takeLeadersFromOthers(ctx, live, req.Conn.Listener, resp)
 	}
 	return resp
 }
 
+// foundTopic is a topic of a Metadata response, or the error for a requested one.
+type foundTopic struct {
+	topic     *replica.Topic
+	requested *kmsg.MetadataRequestTopic // nil in a request for all topics
+	err       error
+}
+
+// visibleTopics returns the topics for a client that asks for all.
+func (h *Handlers) visibleTopics(req api.Request) []foundTopic {
+	all := h.Catalog.All()
+	found := make([]foundTopic, 0, len(all))
+	for _, t := range all {
+		if announced(t) && !hiddenFrom(req, t) && req.May(api.Describe, api.Topic(t.Name)) {
+			found = append(found, foundTopic{topic: t})
+		}
+	}
+	return found
+}
+
 // controller returns the controller that clients are told of. gregor's commands get no substitute for it.
-func (h *Handlers) controller(req api.Request) int32 {
-	live := h.Cluster.Snapshot()
+func (h *Handlers) controller(req api.Request, live *cluster.Snapshot) int32 {
 	isClient := req.Conn != nil && req.Conn.SoftwareName != peers.SoftwareName
 	if isClient && live.Controller >= 0 && !live.IsLive(live.Controller) {
 		// A broker that has just joined knows the controller's id before its address. Sarama fails at once on an id
@@ -131,42 +158,41 @@ func failedTopic(
 	return out
 }
 
-// metadataTopic describes one topic that was requested by name or id.
-func (h *Handlers) metadataTopic(
+// findTopic returns a topic that was requested by name or id, which it may create.
+func (h *Handlers) findTopic(
 	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic,
 	away *turnaway.Diversion,
-) kmsg.MetadataResponseTopic {
-	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
+) (*replica.Topic, error) {
 	if in.TopicID != [16]byte{} {
 		t := h.Catalog.ByID(in.TopicID)
 		if !announced(t) || hiddenFrom(req, t) {
-			return failure(kerr.UnknownTopicID)
+			return nil, kerr.UnknownTopicID
 		}
 		if err := req.CheckTopicID(api.Describe, t.Name, t.ID); err != nil {
-			return failure(err)
+			return nil, err
 		}
-		return h.describeTopic(req, r, t, away)
+		return t, nil
 	}
 	if err := req.Check(api.Describe, api.Topic(*in.Topic)); err != nil {
-		return failure(err)
+		return nil, err
 	}
 	t := h.Catalog.ByName(*in.Topic)
 	if away != nil && !announced(t) {
-		return failure(kerr.LeaderNotAvailable)
+		return nil, kerr.LeaderNotAvailable
 	}
 	if t == nil {
 		if err := h.AutoCreate(ctx, req, *in.Topic, r.Version < 4 || r.AllowAutoTopicCreation); err != nil {
-			return failure(err)
+			return nil, err
 		}
 		t = h.Catalog.ByName(*in.Topic) // nil if it was deleted again meanwhile
 	}
 	if !announced(t) {
-		return failure(kerr.UnknownTopicOrPartition)
+		return nil, kerr.UnknownTopicOrPartition
 	}
 	if hiddenFrom(req, t) {
-		return failure(kerr.LeaderNotAvailable)
+		return nil, kerr.LeaderNotAvailable
 	}
-	return h.describeTopic(req, r, t, away)
+	return t, nil
 }
 
 // announced reports whether clients may be told of a topic, which may be nil.
@@ -185,8 +211,8 @@ func unreachable(version int16) int16 {
 	return kerr.ListenerNotFound.Code
 }
 
-func (h *Handlers) describeTopic(
-	req api.Request, r *kmsg.MetadataRequest, t *replica.Topic, away *turnaway.Diversion,
+func describeTopic(
+	req api.Request, r *kmsg.MetadataRequest, t *replica.Topic, live *cluster.Snapshot, away *turnaway.Diversion,
 ) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
@@ -194,7 +220,7 @@ func (h *Handlers) describeTopic(
 	if r.IncludeTopicAuthorizedOperations {
 		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(t.Name))
 	}
-	parts, live := t.Announced(), h.Cluster.Snapshot()
+	parts := t.Announced()
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(parts))
 	for _, p := range parts {
 		one := kmsg.NewMetadataResponseTopicPartition()

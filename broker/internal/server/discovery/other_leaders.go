@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/cluster"
 )
 
 // otherLeadersWait bounds the request of takeLeadersFromOthers.
@@ -13,8 +15,9 @@ const otherLeadersWait = time.Second
 
 // takeLeadersFromOthers replaces the leaders in the response of a broker that turns clients away with the later ones
 // that a working broker knows. A client that is told of no leader waits before it asks again, franz-go for five seconds.
-func (h *Handlers) takeLeadersFromOthers(ctx context.Context, listener string, resp *kmsg.MetadataResponse) {
-	live := h.Cluster.Snapshot()
+func (h *Handlers) takeLeadersFromOthers(
+	ctx context.Context, live *cluster.Snapshot, listener string, resp *kmsg.MetadataResponse,
+) {
 	ids := live.IDs()
 	other := slices.IndexFunc(ids, func(id int32) bool { return id != live.Self && h.Fit(id) })
 	req := kmsg.NewPtrMetadataRequest()

@@ -20,9 +20,8 @@ type Node struct {
 	Rack *string
 }
 
-// Nodes returns the live brokers that have a listener of the name that conn came in on.
-func (s *Set) Nodes(conn *wire.ConnInfo) []Node {
-	live := s.cluster.Snapshot()
+// Nodes returns the brokers of a snapshot that have a listener of the name that conn came in on.
+func (s *Set) Nodes(conn *wire.ConnInfo, live *cluster.Snapshot) []Node {
 	nodes := make([]Node, 0, len(live.Brokers))
 	for i := range live.Brokers {
 		if n, ok := s.node(conn, live, i); ok {
