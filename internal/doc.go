@@ -6,6 +6,7 @@
 //	problem/readiness     lets gregor serve ask its own broker whether it is ready
 //	protocol              the private requests and tagged fields; mirrorapi and registryapi have further ones
 //	protocol/emptyfetch   what a Fetch response without records means
+//	protocol/scramsalt    makes the salts of SCRAM credentials
 //	admin                 plans and applies administrative changes, for the commands and the console
 //	admin/declared        brings a cluster to the state in a YAML file
 //	admin/placement       plans which brokers hold each partition

@@ -2,10 +2,6 @@ package declared
 
 import (
 	"context"
-	"crypto/pbkdf2"
-	"crypto/rand"
-	"crypto/sha256"
-	"crypto/sha512"
 	"fmt"
 	"slices"
 
@@ -13,6 +9,7 @@ import (
 
 	"gregor/internal/admin"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/scramsalt"
 )
 
 // The numbers of SCRAM's mechanisms in Kafka's requests, and Kafka's default of iterations.
@@ -96,7 +93,8 @@ func (p *Plan) hasPassword(ctx context.Context, u user) (bool, error) {
 		if c.Iterations == 0 {
 			return false, nil
 		}
-		if asked[i].SaltedPassword, err = u.salted(asked[i].Mechanism, c.Salt, int(c.Iterations)); err != nil {
+		asked[i].SaltedPassword, err = scramsalt.Apply(asked[i].Mechanism, u.password, c.Salt, int(c.Iterations))
+		if err != nil {
 			return false, err
 		}
 	}
@@ -108,8 +106,8 @@ func (p *Plan) hasPassword(ctx context.Context, u user) (bool, error) {
 // setPassword sends a request for each mechanism, because Kafka rejects one that names a user twice.
 func (p *Plan) setPassword(ctx context.Context, u user) error {
 	for _, mechanism := range mechanisms {
-		salt := []byte(rand.Text())
-		salted, err := u.salted(mechanism, salt, scramIterations)
+		salt := scramsalt.New()
+		salted, err := scramsalt.Apply(mechanism, u.password, salt, scramIterations)
 		if err != nil {
 			return err
 		}
@@ -127,11 +125,4 @@ func (p *Plan) setPassword(ctx context.Context, u user) error {
 		}
 	}
 	return nil
-}
-
-func (u user) salted(mechanism int8, salt []byte, iterations int) ([]byte, error) {
-	if mechanism == scramSHA256 {
-		return pbkdf2.Key(sha256.New, u.password, salt, iterations, sha256.Size)
-	}
-	return pbkdf2.Key(sha512.New, u.password, salt, iterations, sha512.Size)
 }

@@ -3,7 +3,6 @@ package scram
 import (
 	"crypto/hmac"
 	"crypto/pbkdf2"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/sha512"
 	"crypto/subtle"
@@ -11,9 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"math/big"
 	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/scramsalt"
 )
 
 // Mechanism is a variant of SCRAM, numbered as in Kafka's protocol.
@@ -117,21 +117,8 @@ func (m Mechanism) Verify(c Credential, messages string, proof []byte) (signatur
 	return m.sign(c.ServerKey, messages), true
 }
 
-// textSaltBytes is how many random bytes textSalt needs.
-const textSaltBytes = 17
-
 // NewSalt returns a random salt that looks like those of Kafka's tools.
-func NewSalt() []byte {
-	random := make([]byte, textSaltBytes)
-	rand.Read(random)
-	return textSalt(random)
-}
-
-// textSalt writes 130 bits in base 36, as Kafka's Java client does.
-func textSalt(random []byte) []byte {
-	n := new(big.Int).SetBytes(random)
-	return n.Rsh(n, 8*textSaltBytes-130).Append(nil, 36)
-}
+func NewSalt() []byte { return scramsalt.New() }
 
 // Encode returns the credential as Kafka stores it.
 func (c Credential) Encode() string {

@@ -73,6 +73,17 @@ func TestDecoyLooksLikeMostCredentials(t *testing.T) {
 	}
 }
 
+func TestDecoyIsTextBesideTheSaltsOfAnOlderApply(t *testing.T) {
+	var users Users
+	stored, _ := SHA256.Derive("secret", []byte("ABCDEFGHIJKLMNOPQRSTUVW234"), MinIterations)
+	if err := users.Set("applied", map[string]string{"SCRAM-SHA-256": stored.Encode()}); err != nil {
+		t.Fatal(err)
+	}
+	if salt := users.Decoy([]byte("key"), "unknown", SHA256).Salt; !regexp.MustCompile(`^[A-Z2-7]{26}$`).Match(salt) {
+		t.Errorf("got %q", salt)
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add(example)
 	f.Fuzz(func(t *testing.T, text string) {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"gregor/internal/protocol/scramsalt"
 )
 
 // Users holds the credentials of all users in memory. The zero value is empty and ready to use.
@@ -28,16 +30,21 @@ type account struct {
 type shape struct {
 	mechanism  Mechanism
 	iterations int32
-	saltBytes  int // 0 for a salt that textSalt could have made
+	saltBytes  int  // 0 for a salt that NewSalt could have made
+	base32     bool // the salt has only base32Digits
 }
 
 // maxDecoySalt bounds the salt of a decoy, whatever the stored credentials have.
 const maxDecoySalt = 1024
 
+// base32Digits are those of the salts that gregor apply has made up to release 0.6.
+const base32Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+
 func shapeOf(m Mechanism, c Credential) shape {
 	s := shape{mechanism: m, iterations: c.Iterations}
 	if strings.Trim(string(c.Salt), "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
 		s.saltBytes = min(len(c.Salt), maxDecoySalt)
+		s.base32 = strings.Trim(string(c.Salt), base32Digits) == ""
 	}
 	return s
 }
@@ -117,9 +124,16 @@ func (u *Users) Empty() bool {
 // password. No proof matches it. It looks like most stored credentials, and its salt depends only on key and user.
 func (u *Users) Decoy(key []byte, user string, m Mechanism) Credential {
 	s := u.commonShape(m)
-	salt, _ := hkdf.Key(sha256.New, key, nil, m.String()+user, cmp.Or(s.saltBytes, textSaltBytes)) // the length is valid
-	if s.saltBytes == 0 {
-		salt = textSalt(salt)
+	salt, _ := hkdf.Key(sha256.New, key, nil, m.String()+user, cmp.Or(s.saltBytes, scramsalt.SeedBytes)) // the length is valid
+	switch {
+	case s.saltBytes == 0:
+		salt = scramsalt.FromSeed(salt)
+	case s.base32:
+		for i, b := range salt {
+			salt[i] = base32Digits[int(b)%len(base32Digits)]
+		}
+	default:
+		// Most users have binary salts, so text would reveal that this one does not exist.
 	}
 	return Credential{Salt: salt, Iterations: s.iterations}
 }
@@ -132,6 +146,13 @@ func (u *Users) commonShape(m Mechanism) shape {
 		return shape{iterations: MinIterations}
 	}
 	return slices.MaxFunc(shapes, func(a, b shape) int { // every broker must break a tie in the same way
-		return cmp.Or(u.shapes[a]-u.shapes[b], int(b.iterations-a.iterations), b.saltBytes-a.saltBytes)
+		order := cmp.Or(u.shapes[a]-u.shapes[b], int(b.iterations-a.iterations), b.saltBytes-a.saltBytes)
+		if order == 0 && a.base32 != b.base32 {
+			order = -1
+			if a.base32 {
+				order = 1
+			}
+		}
+		return order
 	})
 }

@@ -70,9 +70,8 @@ func (c *call) alterCredentials(ctx context.Context, user string, set, unset []s
 			User: user, Mechanism: mechanismOf(setting), Iterations: int32(iterations), Password: match[2],
 		})
 	}
-	// Kafka rejects a request that names a user twice.
-	for one := range slices.Chunk(upserts, 1) {
-		if r, err := kadm.AnyE(c.Admin.AlterUserSCRAMs(ctx, nil, one)); err != nil || r.Err != nil {
+	for _, one := range upserts {
+		if r, err := kadm.AnyE(admin.SetPassword(ctx, c.Admin, one)); err != nil || r.Err != nil {
 			return admin.BrokerError(cmp.Or(err, r.Err), r.ErrMessage)
 		}
 	}

@@ -151,7 +151,7 @@ func storeWith(ctx context.Context, clientFile string, all []passwordChange) err
 	for _, c := range all {
 		for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
 			upsert := kadm.UpsertSCRAM{User: c.user, Mechanism: m, Password: c.next}
-			results, err := kadm.NewClient(client).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
+			results, err := admin.SetPassword(ctx, kadm.NewClient(client), upsert)
 			if err != nil {
 				return options.Explain(err)
 			}

@@ -51,7 +51,8 @@ func (c cluster) list(ctx context.Context, names ...string) (map[string][]string
 
 func (c cluster) set(ctx context.Context, name, password string, wanted, had []string) error {
 	for i, mechanism := range wanted {
-		err := c.alter(ctx, nil, []kadm.UpsertSCRAM{{User: name, Mechanism: mechanisms()[mechanism], Password: password}})
+		credential := kadm.UpsertSCRAM{User: name, Mechanism: mechanisms()[mechanism], Password: password}
+		err := alterError(admin.SetPassword(ctx, c.admin, credential))
 		if err != nil && i > 0 {
 			return fmt.Errorf("%w; only %s was set, so repeat the command with --replace", err, wanted[0])
 		}
@@ -64,15 +65,15 @@ func (c cluster) set(ctx context.Context, name, password string, wanted, had []s
 
 func (c cluster) delete(ctx context.Context, name string, had []string) error {
 	for _, mechanism := range had {
-		if err := c.alter(ctx, []kadm.DeleteSCRAM{{User: name, Mechanism: mechanisms()[mechanism]}}, nil); err != nil {
+		deletion := []kadm.DeleteSCRAM{{User: name, Mechanism: mechanisms()[mechanism]}}
+		if err := alterError(c.admin.AlterUserSCRAMs(ctx, deletion, nil)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c cluster) alter(ctx context.Context, deletions []kadm.DeleteSCRAM, upserts []kadm.UpsertSCRAM) error {
-	results, err := c.admin.AlterUserSCRAMs(ctx, deletions, upserts)
+func alterError(results kadm.AlteredUserSCRAMs, err error) error {
 	if err != nil {
 		return explainRequest(err, "alter")
 	}
