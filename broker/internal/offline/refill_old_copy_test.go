@@ -53,8 +53,9 @@ func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 			topics = append(topics, topic)
 		}
 		s.put(c.WaitForISR("unsynced", 0, 1), "unsynced", "a")
+		logged := logOf(c, 1)
 		start := func() {
-			b = c.StartWith(1, broker.Config{})
+			b = c.StartWith(1, c.Configs[1])
 			for _, topic := range topics {
 				c.WaitForISR(topic, 0, 1)
 			}
@@ -73,6 +74,7 @@ func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 		putBack()
 
 		start()
+		s.want("partitions that warn of a gap", skipWarnings(logged), "[empty-0 short-0 trimmed-0]")
 		s.put(b, "short", "d")
 		s.want("short", s.values(b, "short"), "[a b c d]")
 		s.want("unsynced", s.values(b, "unsynced"), "[a b c]")

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,6 +72,23 @@ func TestLostFilesComeFromTheBucket(t *testing.T) {
 	})
 }
 
+// logOf returns what a node logs from its next start on.
+func logOf(c *brokertest.Cluster, id int32) *kafkatest.LogBuffer {
+	logged := new(kafkatest.LogBuffer)
+	c.Configs[id].Logger = slog.New(slog.NewTextHandler(logged, nil))
+	return logged
+}
+
+// skipWarnings returns the partitions of ordinary topics for which a log has the advice about skipped offsets.
+func skipWarnings(logged *kafkatest.LogBuffer) (partitions []string) {
+	warning := regexp.MustCompile(`partition=([^_]\S*) .*without maxOffsetsPerTrigger`)
+	for _, match := range warning.FindAllStringSubmatch(logged.String(), -1) {
+		partitions = append(partitions, match[1])
+	}
+	slices.Sort(partitions)
+	return partitions
+}
+
 func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s := newContinuousSite(t)
@@ -87,8 +106,10 @@ func TestNewDiskGetsItsOnlyReplicasFromTheBucket(t *testing.T) {
 		unmounted := q.New(id)
 		brokertest.Replace(unmounted, func(objectstore.Store) objectstore.Store { return memstore.New() })
 		s.wantText(unmounted.Start(t.Context()), "check its mount") // which leaves an empty log
+		logged := logOf(q, id)
 		q.Start(id)
 		b := q.WaitForISR("t", 0, id)
+		s.want("partitions that warn of a gap", skipWarnings(logged), "[t-0]")
 		s.write(b, "de")
 		s.want("records", s.values(b, "t"), "[a b c d e]")
 		s.awaitBackup()
@@ -115,11 +136,13 @@ func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {
 			s.put(c.WaitForISR(topic, 0, 1), topic, "b")
 		}
 		c.Brokers[1].Stop()
+		logged := logOf(c, 2)
 		c.Start(2)
 		for topic, want := range topics {
 			s.put(c.WaitForISR(topic, 0, 2), topic, "c")
 			s.want(topic, s.values(c.Brokers[2], topic), want)
 		}
+		s.want("partitions that warn of a gap", skipWarnings(logged), "[empty-0 short-0]")
 		c.Start(1)
 		for topic := range topics {
 			c.WaitForISR(topic, 0, 1, 2)

@@ -112,6 +112,7 @@ func TestReportNamesOffsetsThatMayBeUsedAgain(t *testing.T) {
 		b = s.restoreWith(restore.Options{At: past})
 		s.want("the end of a topic without a backup", endOf(b, "cache"), 1<<29)
 		s.wantText(&s.report, `does not know where these topics ended: "cache".`, `newer than the moment: "late".`)
+		s.wantText(&s.report, "without maxOffsetsPerTrigger")
 		b.Stop()
 		s.restore()
 		s.wantText(&s.report, "unless it has run since without reaching the bucket")

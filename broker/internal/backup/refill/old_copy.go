@@ -95,6 +95,7 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 	if empty && !r.syncsLate(s, t.Topic) {
 		return r.fillLost(ctx, s, t)
 	}
+	defer r.warnIfSkipped(t, storedEnd)
 	t.follower = t.log.Follow(math.MaxInt32)
 	p, err := s.plan(ctx, t)
 	if err == nil && empty {

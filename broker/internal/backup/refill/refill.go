@@ -18,6 +18,8 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/logapi/tierlog"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -195,6 +197,14 @@ func skip(l *log.Log, next int64, reason string) error {
 		return err
 	}
 	return l.SkipLostEnd()
+}
+
+// warnIfSkipped tells the operator if a log has continued far beyond the end that it was known to have.
+func (r *Refiller) warnIfSkipped(t target, knownEnd int64) {
+	if next := t.log.EndOffset(); next-knownEnd >= tierlog.MinSkipped {
+		r.Logger.Warn("a log skips offsets, to pass those of lost records", "partition", t.TopicPartition.String(),
+			"next_offset", next, "advice", advice.SkippedOffsets)
+	}
 }
 
 func (r *Refiller) logFilled(s source, t target, p *seed.Plan) {

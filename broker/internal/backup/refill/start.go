@@ -141,6 +141,9 @@ func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
 		return t.log.AcceptLosses()
 	}
 	p, err := s.plan(ctx, t)
+	if p != nil {
+		defer r.warnIfSkipped(t, max(p.End, t.log.EndOffset()))
+	}
 	if err == nil && makesUpFor(p, t.log) {
 		if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata
 			p.Start = max(p.Start, min(t.log.StartOffset(), t.log.FirstMissing(0)))

@@ -37,5 +37,6 @@ func (r *Refiller) passLostEnd(ctx context.Context, s source, t target, e electe
 	if err := loss.Record(ctx, r.Tree); err != nil || e.partition.Topic.Internal {
 		return err
 	}
+	defer r.warnIfSkipped(t, end)
 	return seed.PassLostEnd(t.log, t.follower, e.epoch, seed.Beyond(end))
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 )
 
@@ -57,6 +58,7 @@ func (p *plan) describeOffsets(out io.Writer) {
 	if len(p.skipping) > 0 {
 		fmt.Fprintf(out, "These topics skip at least a million offsets, to pass those of lost records: %s.\n",
 			listed(p.skipping))
+		fmt.Fprintln(out, advice.SkippedOffsets)
 	}
 	if len(p.unknownEnds) > 0 {
 		fmt.Fprintf(out, "The backup does not know where these topics ended: %s. If a partition had more than %d "+

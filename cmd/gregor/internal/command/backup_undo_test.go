@@ -55,6 +55,9 @@ func TestDeletionSaysHowToUndoIt(t *testing.T) {
 			!strings.Contains(notes, "may not describe") || strings.Contains(out+notes, "secret") {
 			t.Fatalf("%s: %v after\n%s%s", dryRun, err, out, notes)
 		}
+		if !strings.Contains(out, "without maxOffsetsPerTrigger") {
+			t.Errorf("%s does not warn readers that count offsets:\n%s", dryRun, out)
+		}
 	}
 	for id, want := range map[string]bool{"mine": true, "foreign": false} {
 		offsets, err := b.Admin.FetchOffsets(t.Context(), id)

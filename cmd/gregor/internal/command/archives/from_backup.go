@@ -78,6 +78,7 @@ func (r *backupRestorer) printPlan(page *terminal.Page) {
 	if len(r.groups) > 0 {
 		page.Linef("These groups would continue where they were: %s", strings.Join(r.groups, ", "))
 	}
+	r.warnOfSkippedOffsets(page)
 	page.Linef("Dry run: topic %s can be restored as it was at %s.", r.options.Topic, backup.FormatMoment(r.old.Moment))
 }
 
@@ -90,12 +91,19 @@ func (r *backupRestorer) printResults(page *terminal.Page) {
 	if len(r.groups) > 0 {
 		page.Linef("These groups continue where they were then: %s", strings.Join(r.groups, ", "))
 	}
+	r.warnOfSkippedOffsets(page)
 	page.Linef("The new topic has unlimited retention and no compaction.")
 	if len(r.old.Settings) > 0 {
 		page.Linef("The old one had these settings: %s", strings.Join(r.old.Settings, " "))
 	}
 	if r.topic == r.options.Topic {
 		r.adviseSettings(page)
+	}
+}
+
+func (r *backupRestorer) warnOfSkippedOffsets(page *terminal.Page) {
+	if r.topic == r.options.Topic { // under another name, no reader has seen its offsets
+		page.Linef("New records skip at least a million offsets. %s", advice.SkippedOffsets)
 	}
 }
 
