@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -319,6 +318,3 @@ func (e *entry) latest() (Offset, bool) {
 	}
 	return e.stored, e.has
 }
-
-// wallAfter reports if a time in milliseconds since 1970 is more than d ago.
-func wallAfter(now, then int64, d time.Duration) bool { return now-then >= d.Milliseconds() }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -190,22 +191,22 @@ func (s *step) finishRemoval(r Removal, err *kerr.Error) {
 
 // Expire removes offsets that were kept long enough, and the group when nothing is left of it (KIP-211).
 func (g *Store) Expire(at Instant) Effects {
+	return g.ExpireFunc(at, func(string) bool { return true })
+}
+
+// ExpireFunc is like Expire, but removes only the offsets of topics for which mayExpire returns true.
+func (g *Store) ExpireFunc(at Instant, mayExpire func(topic string) bool) Effects {
 	s := step{Instant: at}
 	if g.deleting {
 		return s.Effects
 	}
 	var old []Partition
-	kept := len(g.txns)
-	for topic, parts := range g.offsets {
-		for n, e := range parts {
-			if e.newest == 0 && g.expired(at.Wall, topic, &e.stored) && !g.Unstable(Partition{topic, n}) {
-				old = append(old, Partition{topic, n})
-			} else {
-				kept++
-			}
+	for p, expiry := range g.AllExpiries {
+		if at.Wall >= expiry && mayExpire(p.Topic) {
+			old = append(old, p)
 		}
 	}
-	if kept == 0 && g.membership.Abandoned() && !g.Writing() {
+	if len(old) == g.stored && len(g.txns) == 0 && g.membership.Abandoned() && !g.Writing() {
 		g.dissolve(&s, Removal{Expired: true})
 		return s.Effects
 	}
@@ -214,14 +215,37 @@ func (g *Store) Expire(at Instant) Effects {
 	return s.Effects
 }
 
-// expired decides on one offset.
-func (g *Store) expired(now int64, topic string, o *Offset) bool {
-	from, ok := g.membership.RetentionStart(topic, o.Committed)
-	if !ok {
-		return false
+// AllExpiries calls yield with the time from which Expire removes each offset, in milliseconds since 1970, until that
+// returns false. It leaves out the offsets that are in use.
+func (g *Store) AllExpiries(yield func(Partition, int64) bool) {
+	for topic, parts := range g.offsets {
+		end, ok := g.retentionEnd(topic)
+		if !ok {
+			continue
+		}
+		for n, e := range parts {
+			p, expiry := Partition{topic, n}, end
+			if e.stored.Expires >= 0 {
+				expiry = e.stored.Expires
+			}
+			if e.newest == 0 && !g.Unstable(p) && !yield(p, expiry) {
+				return
+			}
+		}
 	}
-	if o.Expires >= 0 {
-		return now >= o.Expires
+}
+
+// retentionEnd returns when the offsets of a topic expire. It reports false while they must not.
+//
+// Any commit shows that the topic is in use, even if the group has no members. So the latest one counts for all
+// partitions, and a consumer that assigns them to itself keeps its place in those that are quiet.
+func (g *Store) retentionEnd(topic string) (int64, bool) {
+	var committed int64
+	for _, e := range g.offsets[topic] {
+		committed = max(committed, e.stored.Committed)
 	}
-	return wallAfter(now, from, g.conf.Retention)
+	start, ok := g.membership.RetentionStart(topic, committed)
+	retention := g.conf.Retention.Milliseconds()
+	// Old clients choose the time of a commit, so the sum could overflow.
+	return min(max(start, committed), math.MaxInt64-retention) + retention, ok
 }

@@ -75,11 +75,18 @@ func (g *Store) NewClassic(at Instant) *Group {
 	return classic
 }
 
-// Adopt gives a group from NewClassic the members of r, which must have some. The caller writes the returned record
-// together with the tombstones of the predecessor, and drops the group if that fails.
+// Adopt gives a group from NewClassic the members of r. The caller writes the returned record together with the
+// tombstones of the predecessor, and drops the group if that fails. Without members, the group becomes empty now.
 func (g *Group) Adopt(at Instant, r Roster, rebalance bool) Record {
 	s := step{Instant: at}
-	g.generation, g.protocolType, g.leader = r.Generation, consumerType, r.Members[0].ID
+	g.generation, g.protocolType = r.Generation, consumerType
+	if len(r.Members) == 0 {
+		g.enter(&s, Empty)
+		g.meta = g.value(nil)
+		g.metaKept = g.meta
+		return g.Record()
+	}
+	g.leader = r.Members[0].ID
 	for _, m := range r.Members {
 		g.restoreMember(&member{
 			id: m.ID, instance: m.InstanceID, clientID: m.ClientID, host: m.Host,

@@ -37,8 +37,8 @@ type Membership interface {
 	AdmitCommit(at Instant, c *Commit, transactional bool) *kerr.Error
 	// CommitsUndone reports that failed writes or an aborted transaction have left the Store without anything.
 	CommitsUndone()
-	// RetentionStart returns when the retention of an offset began, given the time of its commit. It reports false
-	// while the offset must not expire.
+	// RetentionStart returns when the retention of a topic's offsets began, given the time of their latest commit. It
+	// reports false while they must not expire. A start before that commit counts as the commit.
 	RetentionStart(topic string, committed int64) (start int64, ok bool)
 	// Abandoned reports whether the group expires once it has no offsets.
 	Abandoned() bool

@@ -78,7 +78,7 @@ func (p *shard) rewrite(s *slot) (size int64, err error) {
 		if err != nil || len(records) == 0 {
 			return
 		}
-		if _, err = p.appendRecords(records); err == nil {
+		if _, err = p.appendRecords(records, s.Machine().epochTime); err == nil {
 			size += int64(pending)
 		}
 		records, pending = records[:0], 0

@@ -47,10 +47,9 @@ func (g *consumerGroup) AdmitCommit(_ group.Instant, c *group.Commit, transactio
 	return g.CheckCommit(c, transactional)
 }
 
-// RetentionStart lets the offsets of topics without a subscriber expire. Unlike a classic group, a consumer group does
-// not record when it became empty.
-func (g *consumerGroup) RetentionStart(topic string, committed int64) (int64, bool) {
-	return committed, !g.Subscribed(topic)
+// usesTopic counts every topic until the members' regular expressions have been matched.
+func (g *consumerGroup) usesTopic(topic string) bool {
+	return g.Subscribed(topic) || g.HasUnresolvedRegex()
 }
 
 func (g *consumerGroup) Abandoned() bool { return g.MemberCount() == 0 }

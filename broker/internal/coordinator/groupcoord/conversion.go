@@ -63,7 +63,8 @@ func (m *machine) updateConsumer(at group.Instant, e group.Effects) group.Effect
 func (m *machine) downgrade(at group.Instant, r group.Roster, rebalance bool, e group.Effects) group.Effects {
 	records := m.records.tombstones(m.ID(), m.modern.kind())
 	m.setClassic(m.NewClassic(at))
-	if len(r.Members) > 0 {
+	// Offsets need a record of the group even without members. Otherwise their retention would start at their commit.
+	if len(r.Members) > 0 || m.classic.State() != group.Dead {
 		records = append(records, m.classic.Adopt(at, r, rebalance))
 	}
 	e.Writes = []group.Write{{Records: records}}

@@ -1,9 +1,6 @@
 package groupcoord
 
 import (
-	"context"
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
@@ -13,7 +10,6 @@ import (
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
@@ -125,28 +121,4 @@ func (c *Coordinator) Observer() replica.Observer {
 		}
 	}
 	return o
-}
-
-// runExpiry expires offsets until ctx ends.
-func (c *Coordinator) runExpiry(ctx context.Context) {
-	job := c.config.Jobs.Job(jobs.Spec{Symptom: "the offsets of groups do not expire", Fix: jobs.FixDisk})
-	job.Run(ctx, jobs.Every(c.config.Settings.OffsetsRetentionCheck), func(context.Context) error {
-		c.expire()
-		return nil
-	})
-}
-
-func (c *Coordinator) expire() {
-	c.resets.prune(time.Now())
-	for _, p := range c.Shards() {
-		if p.Err() != nil {
-			continue
-		}
-		for _, s := range p.Slots() {
-			s.Event(func(m *machine, at group.Instant) group.Effects {
-				at.Wall = c.config.Earliest().UnixMilli()
-				return m.Expire(at)
-			})
-		}
-	}
 }

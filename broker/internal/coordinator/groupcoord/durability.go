@@ -60,6 +60,9 @@ func (m *machine) write(e group.Effects, replaced *group.Group) group.Effects {
 		records = append(records, w.Records...)
 	}
 	e.Writes = nil
+	if slices.ContainsFunc(records, isEpochRecord) {
+		m.epochTime = m.shard.Now().Wall
+	}
 	c := &change{held: e, previous: m.records.apply(records), classic: replaced}
 	m.changes = append(m.changes, c)
 	w := m.Write(records, func(at group.Instant, err *kerr.Error) group.Effects { return m.settle(at, c, err) })

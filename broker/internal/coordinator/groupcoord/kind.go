@@ -53,10 +53,11 @@ type modernGroup interface {
 	offsetRules
 }
 
-// offsetRules are the methods of group.Membership in which the kinds of modern group differ.
+// offsetRules are the parts of group.Membership in which the kinds of modern group differ.
 type offsetRules interface {
 	AdmitCommit(at group.Instant, c *group.Commit, transactional bool) *kerr.Error
-	RetentionStart(topic string, committed int64) (start int64, ok bool)
+	// usesTopic reports whether the members may need the offsets of a topic.
+	usesTopic(topic string) bool
 	Abandoned() bool
 }
 
@@ -89,6 +90,14 @@ func (g modernMembership) AdmitCommit(at group.Instant, c *group.Commit, transac
 		return nil
 	}
 	return g.modernGroup.AdmitCommit(at, c, transactional)
+}
+
+// RetentionStart implements group.Membership, by the rules of a classic group.
+func (g modernMembership) RetentionStart(topic string, committed int64) (int64, bool) {
+	if g.MemberCount() == 0 {
+		return g.m.epochTime, g.Abandoned()
+	}
+	return committed, !g.usesTopic(topic)
 }
 
 // CommitsUndone implements group.Membership. A modern group exists without offsets.

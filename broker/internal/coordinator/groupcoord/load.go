@@ -107,6 +107,9 @@ func (l *loader) modernRecord(rec *batch.Record) error {
 	records := g.byKind[k]
 	records.set(group.Record{Key: rec.Key, Value: bytes.Clone(rec.Value)})
 	g.byKind[k] = records
+	if isEpochRecord(group.Record{Key: rec.Key, Value: rec.Value}) {
+		g.epochTime = rec.Timestamp
+	}
 	return nil
 }
 
@@ -169,6 +172,7 @@ func (l *loader) finish(ctx context.Context) {
 		if !g.Exists() {
 			continue
 		}
+		g.noteSubscriptions(p.Now())
 		topics := topicsOf(g.Store)
 		s := p.Restore(id, g.machine)
 		deleted := l.deletedAmong(ctx, topics)

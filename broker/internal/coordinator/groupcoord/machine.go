@@ -24,6 +24,9 @@ type machine struct {
 	shareTopics   []string    // that a share group has in shard.topics
 	checkedTopics uint64      // the version of the topics when the offsets' topic ids were last checked, plus one
 
+	epochTime    int64            // when the modern group's epoch was last written, in Unix milliseconds
+	subscribedAt map[string]int64 // when each topic was last seen with a subscriber; see noteSubscriptions
+
 	failedSeq uint64 // the newest write that could not be appended, until that is reported; otherwise 0
 	blocked   bool   // one of changes could not be appended, so no later write may be
 }

@@ -79,7 +79,7 @@ func (p *shard) appendUnlessBlocked(m *machine, w group.Write) (log.Appended, er
 	if m.blocked {
 		return log.Appended{}, kerr.CoordinatorNotAvailable
 	}
-	appended, err := p.appendWrite(m.ID(), w)
+	appended, err := p.appendWrite(m, w)
 	if err != nil && !coordinator.HasMoved(err) && p.failureLog.Allow() {
 		p.c.config.Logger.Warn("group could not be stored",
 			"group", m.ID(), "partition", p.Partition.Index, "error", err)
@@ -87,39 +87,44 @@ func (p *shard) appendUnlessBlocked(m *machine, w group.Write) (log.Appended, er
 	return appended, err
 }
 
-// appendWrite appends a write of the group id, as part of a transaction if it has a producer.
-func (p *shard) appendWrite(id string, w group.Write) (a log.Appended, err error) {
+// appendWrite appends a write of a group, as part of a transaction if it has a producer.
+func (p *shard) appendWrite(m *machine, w group.Write) (a log.Appended, err error) {
 	if w.Producer == nil {
-		return p.appendRecords(w.Records)
+		return p.appendRecords(w.Records, m.epochTime)
 	}
 	p.foreign.Store(true)
 	sender := &batch.Producer{ID: w.Producer.ID, Epoch: w.Producer.Epoch} // sequence 0, as in Kafka
 	options := batch.Options{Codec: p.codec(), Producer: sender, Transactional: true}
-	if a, _, err = p.appendBatch(options, w.Records); err != nil {
+	if a, _, err = p.appendBatch(options, w.Records, m.epochTime); err != nil {
 		return a, err
 	}
 	p.openMu.Lock()
 	defer p.openMu.Unlock()
-	p.open.add(sender.ID, id)
+	p.open.add(sender.ID, m.ID())
 	return a, nil
 }
 
 // appendRecords appends one batch outside any transaction.
-func (p *shard) appendRecords(records []group.Record) (log.Appended, error) {
-	a, size, err := p.appendBatch(batch.Options{Codec: p.codec()}, records)
+func (p *shard) appendRecords(records []group.Record, epochTime int64) (log.Appended, error) {
+	a, size, err := p.appendBatch(batch.Options{Codec: p.codec()}, records, epochTime)
 	if err == nil && p.grown.Add(int64(size)) > p.compactAt.Load() {
 		p.requestCompaction()
 	}
 	return a, err
 }
 
-func (p *shard) appendBatch(options batch.Options, records []group.Record) (log.Appended, int, error) {
+// appendBatch gives the record of a group's epoch the timestamp epochTime, and the others the current time.
+func (p *shard) appendBatch(
+	options batch.Options, records []group.Record, epochTime int64,
+) (log.Appended, int, error) {
 	return p.AppendBatch(options, func(w *batch.Builder, now int64) {
 		for i := range records {
-			r := &records[i]
-			if r.TopicID == [16]byte{} {
+			switch r := &records[i]; {
+			case epochTime > 0 && isEpochRecord(*r):
+				w.Append(epochTime, r.Key, r.Value)
+			case r.TopicID == [16]byte{}:
 				w.Append(now, r.Key, r.Value)
-			} else {
+			default:
 				w.Append(now, r.Key, r.Value, batch.RecordHeader{Key: topicIDHeader, Value: r.TopicID[:]})
 			}
 		}

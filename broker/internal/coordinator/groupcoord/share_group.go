@@ -77,8 +77,8 @@ func (*shareGroup) AdmitCommit(group.Instant, *group.Commit, bool) *kerr.Error {
 	return kerr.GroupIDNotFound
 }
 
-func (*shareGroup) RetentionStart(string, int64) (int64, bool) { return 0, false }
-func (*shareGroup) Abandoned() bool                            { return false }
+func (*shareGroup) usesTopic(string) bool { return true }
+func (*shareGroup) Abandoned() bool       { return false }
 
 // Tick implements modernGroup.
 func (g *shareGroup) Tick(at group.Instant) group.Effects { return g.effects(g.Group.Tick(at), nil) }

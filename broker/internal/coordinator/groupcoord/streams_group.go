@@ -51,6 +51,4 @@ func (g *streamsGroup) AdmitCommit(_ group.Instant, c *group.Commit, transaction
 
 func (g *streamsGroup) Abandoned() bool { return g.MemberCount() == 0 }
 
-func (g *streamsGroup) RetentionStart(topic string, committed int64) (int64, bool) {
-	return committed, !g.Subscribed(topic)
-}
+func (g *streamsGroup) usesTopic(topic string) bool { return g.Subscribed(topic) }

@@ -17,7 +17,7 @@ func (p *shard) Compact(ctx context.Context) error { return p.compact(ctx) }
 
 // AppendRecords appends records to the shard's log.
 func (p *shard) AppendRecords(records []group.Record) (log.Appended, error) {
-	return p.appendRecords(records)
+	return p.appendRecords(records, 0)
 }
 
 // Foreign reports whether the log has records that Compact cannot rewrite.

@@ -344,6 +344,7 @@ func TestConsumerGroupExpires(t *testing.T) {
 			t.Errorf("offset of the subscribed topic is %d", got)
 		}
 		one.leave()
+		b.DeleteTopic("t") // without offsets, the group need not wait for the retention
 		waittest.For(t, func() bool { b.Groups().Expire(); return listGroups(c) == "" })
 		reload(b)
 		wantGroups(c, "")

@@ -73,7 +73,7 @@ func TestApplicationChangesItsProtocolAndBack(t *testing.T) {
 		one.leave()
 		end := offsetsEnd(b)
 		j := classicConsumer(c)
-		wantRecords(b, end, -20, -17, -23, 2)
+		wantRecords(b, end, -20, -17, -23, 2, 2) // the classic group is stored empty, and then with its member
 		reload(b)
 		wantGroups(c, "g classic Stable")
 
@@ -151,6 +151,7 @@ func TestStreamsGroupIsDeletedOrExpires(t *testing.T) {
 		waittest.Until(t, func() error { return waittest.Equal(c.FetchOffset("g", "unused").Offset, -1) })
 		wantOffsetOfG(c, 1)
 		two.leave()
+		b.DeleteTopic("t") // without offsets, the group need not wait for the retention
 		waittest.For(t, func() bool { b.Groups().Expire(); return listGroups(c) == "" })
 		reload(b)
 		wantGroups(c, "")

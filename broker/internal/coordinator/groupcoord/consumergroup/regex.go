@@ -123,6 +123,9 @@ func MatchTopics(expr string, names []string) (matches []string) {
 	return matches
 }
 
+// HasUnresolvedRegex reports whether a member subscribes to a regular expression whose topics are not known yet.
+func (g *Group) HasUnresolvedRegex() bool { return len(g.matches) < len(g.regexes) }
+
 // DueRegexes returns the regular expressions that should be resolved now, if any. The caller matches them against the
 // topics that the sender of the last heartbeat may describe, and passes the result to RegexesResolved.
 func (g *Group) DueRegexes(at group.Instant) []string {
