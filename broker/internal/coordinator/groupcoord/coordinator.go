@@ -33,6 +33,8 @@ type Config struct {
 	Relay *relay.Registry
 	// Metadata decides which topic has a name where the catalog may be behind.
 	Metadata meta.Tree
+	// OutOfTouch reports whether another of the given brokers may have taken over unnoticed.
+	OutOfTouch func(isr []int32) bool
 }
 
 // Coordinator is a broker's group coordinator.

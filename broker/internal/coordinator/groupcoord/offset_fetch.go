@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +13,8 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/meta"
 )
 
 // The first versions of OffsetFetch with a feature.
@@ -19,6 +22,9 @@ const (
 	fetchTopLevelErrorVersion = 2 // one error for the request instead of each partition; null topics ask for all
 	fetchBatchedVersion       = 8 // several groups, each with its own error
 )
+
+// confirmTimeout bounds the wait for the metadata in confirmLeadership.
+const confirmTimeout = time.Second
 
 type fetchedOffset = kmsg.OffsetFetchResponseGroupTopicPartition
 
@@ -53,6 +59,9 @@ func (c *Coordinator) fetchGroup(
 	out.Topics = []kmsg.OffsetFetchResponseGroupTopic{}
 	byID := r.Version >= topicIDVersion
 	p, err := findAuthorized(req, api.Describe, in.Group, c.Find)
+	if err == nil {
+		err = p.confirmLeadership(ctx)
+	}
 	if err == nil {
 		err = p.checkFetch(in)
 	}
@@ -95,6 +104,28 @@ func (c *Coordinator) fetchGroup(
 	return out
 }
 
+// confirmLeadership keeps a coordinator that was replaced during a pause or a cut from giving old offsets. A write
+// would fail there, but a read has nothing to notice. The metadata is asked only while the heartbeats give cause.
+func (p *shard) confirmLeadership(ctx context.Context) *kerr.Error {
+	c, lead := &p.c.config, p.Partition.Leadership()
+	if !lead.Replicated() || !c.OutOfTouch(lead.ISR) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if metatree.Sync(ctx, c.Metadata) != nil {
+		return kerr.NotCoordinator // the client looks for the coordinator again, and may find a successor
+	}
+	data, _, err := c.Metadata.Get(ctx, meta.PartitionStatePath(p.Partition.Topic.Name, p.Partition.Index))
+	if err != nil {
+		return kerr.NotCoordinator
+	}
+	if stored, err := meta.DecodePartitionState(data); err != nil || stored.LeaderEpoch > lead.Epoch {
+		return kerr.NotCoordinator
+	}
+	return nil
+}
+
 // checkFetch fences a member of a consumer or streams group, which names itself from version 9 on.
 func (p *shard) checkFetch(in *kmsg.OffsetFetchRequestGroup) (err *kerr.Error) {
 	p.Read(in.Group, func(m *machine) {
@@ -111,6 +142,9 @@ func (c *Coordinator) fetchOneGroup(
 ) {
 	resp.Topics = []kmsg.OffsetFetchResponseTopic{}
 	p, err := findAuthorized(req, api.Describe, r.Group, c.Find)
+	if err == nil {
+		err = p.confirmLeadership(ctx)
+	}
 	if err == nil {
 		err = p.removeReplaced(ctx, r.Group)
 	}
@@ -210,6 +244,17 @@ func (c *Coordinator) allOffsets(q offsetQuery) []topicOffsets {
 	q.p.Read(q.id, func(m *machine) {
 		for at, o := range m.AllCommitted {
 			byTopic[at.Topic] = append(byTopic[at.Topic], q.one(m, at, o))
+		}
+		if !q.stable {
+			return
+		}
+		// To leave out a partition whose first offset is in an open transaction would say that it has none.
+		listed := make(map[group.Partition]bool)
+		for at := range m.AllUnstable {
+			if _, committed := m.Committed(at); !committed && !listed[at] {
+				listed[at] = true
+				byTopic[at.Topic] = append(byTopic[at.Topic], q.one(m, at, group.Offset{}))
+			}
 		}
 	})
 	all := make([]topicOffsets, 0, len(byTopic))

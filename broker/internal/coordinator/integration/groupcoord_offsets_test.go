@@ -353,3 +353,24 @@ func TestExpiry(t *testing.T) {
 		waittest.Until(t, func() error { return waittest.Equal(c.DescribeGroup("short", 0).State, "Dead") })
 	})
 }
+
+func TestFetchOfAllOffsetsListsAFirstCommitInATransaction(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		_, c := brokertest.StartTxns(t, t.TempDir())
+		c.AutoCreate("t")
+		p := c.InitTxn("txn", false)
+		kafkatest.WantCode(t, "adding the group", p.AddOffsets("g"), nil)
+		kafkatest.WantCode(t, "committing", p.CommitTxnOffset(3, "g", "t", 2), nil)
+		r := kmsg.NewPtrOffsetFetchRequest()
+		r.Group = "g"
+		if topics := kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, r).Topics; len(topics) != 0 {
+			t.Errorf("without RequireStable, the offsets are %+v", topics)
+		}
+		r.RequireStable = true
+		topics := kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, r).Topics
+		if len(topics) != 1 || len(topics[0].Partitions) != 1 {
+			t.Fatalf("the offsets are %+v, want one partition", topics)
+		}
+		kafkatest.WantCode(t, "fetching", topics[0].Partitions[0].ErrorCode, kerr.UnstableOffsetCommit)
+	})
+}

@@ -5,10 +5,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -37,6 +41,36 @@ func TestFollowerAdoptsTheRewrite(t *testing.T) {
 		leader.Kill()
 		client = follower.Dial()
 		waittest.Until(t, func() error { return waittest.Equal(client.FetchOffset("g", "t").Offset, 9) })
+	})
+}
+
+func TestReplacedCoordinatorGivesNoOffsets(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 2, "offsets.topic.num.partitions", "1").OnZooKeeper()
+		for id := range int32(2) {
+			c.Brokers[id] = c.New(id)
+			brokertest.Replace(c.Brokers[id], func(func([]int32) bool) func([]int32) bool {
+				return func([]int32) bool { return true } // as after a pause
+			})
+			c.Brokers[id].MustStart()
+		}
+		c.CreateTopic("t", []int32{0})
+		c.CreateTopic(replica.OffsetsTopic, []int32{1, 0})
+		client := c.Brokers[1].Dial()
+		waittest.For(t, func() bool { return client.CommitOffset("g", "t", 5) == 0 })
+		if got := client.FetchOffset("g", "t").Offset; got != 5 {
+			t.Fatalf("a coordinator that still leads gives offset %d", got)
+		}
+
+		// The controller has stored a new leader, and the old one has not heard of it.
+		state := c.State(replica.OffsetsTopic, 0)
+		state.Leader, state.LeaderEpoch = 0, state.LeaderEpoch+1
+		c.Brokers[0].Change(meta.SetOp(meta.PartitionStatePath(replica.OffsetsTopic, 0), state.Encode(), meta.AnyVersion))
+		r := kmsg.NewPtrOffsetFetchRequest()
+		r.Group, r.Groups = "g", []kmsg.OffsetFetchRequestGroup{{Group: "g"}}
+		kafkatest.WantCode(t, "v7", kafkatest.Do[*kmsg.OffsetFetchResponse](client, 7, r).ErrorCode, kerr.NotCoordinator)
+		batched := kafkatest.Do[*kmsg.OffsetFetchResponse](client, 8, r)
+		kafkatest.WantCode(t, "v8", batched.Groups[0].ErrorCode, kerr.NotCoordinator)
 	})
 }
 

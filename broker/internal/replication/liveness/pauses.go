@@ -3,6 +3,7 @@ package liveness
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,15 @@ func (m *Monitor) PausedSince(t time.Time) time.Duration {
 		return 0
 	}
 	return m.standstill.since(t)
+}
+
+// OutOfTouch reports whether one of the brokers may have taken over from this one unnoticed, because this process has
+// just stood still or that broker is silent.
+func (m *Monitor) OutOfTouch(ids []int32) bool {
+	if m == nil {
+		return false
+	}
+	return m.standstill.recent() || slices.ContainsFunc(ids, func(id int32) bool { return m.State(id) == Silent })
 }
 
 func (s *standstill) overdueLocked() bool {
