@@ -17,6 +17,16 @@ var (
 		Name: "unread_expiring", Impact: AtRisk, Page: "guides/groups.md#unread-records-and-retention",
 	}
 
+	// OffsetsExpiring means that a group with unread records will soon lose its offsets.
+	// Symptom: reads.
+	// Fix: start the group, name it in the topic's `gregor.retention.groups`, or delete it.
+	OffsetsExpiring = Kind{Name: "offsets_expiring", Impact: AtRisk, Page: "reference/groups.md#when-offsets-expire"}
+
+	// GroupHoldsRecords means that a topic keeps growing for a group that stopped long ago.
+	// Symptom: reads.
+	// Fix: start the group, or remove it from the topic's `gregor.retention.groups`.
+	GroupHoldsRecords = Kind{Name: "group_holds_records", Impact: AtRisk, Page: "reference/groups.md#when-offsets-expire"}
+
 	// QueueNoWorker means that jobs wait in a queue without workers.
 	// Symptom: reads.
 	// Fix: start a worker.

@@ -98,7 +98,8 @@ func (m *machine) topicWaits(topic string) (waits, known bool) {
 
 // Expiry is the end of an offset's retention.
 type Expiry struct {
-	At time.Time
+	Offset int64
+	At     time.Time
 	// Waived says that the offset stays all the same, because its topic waits for the group.
 	Waived bool
 }
@@ -127,7 +128,7 @@ func (v View) Expiries() (near map[group.Partition]Expiry) {
 		if near == nil {
 			near = make(map[group.Partition]Expiry)
 		}
-		near[p] = Expiry{At: time.UnixMilli(end).Add(delay), Waived: waits}
+		near[p] = Expiry{Offset: o.Offset, At: time.UnixMilli(end).Add(delay), Waived: waits}
 	}
 	return near
 }

@@ -5,7 +5,8 @@
 //   - The [Tracker] tells retention how far the groups of gregor.retention.groups have come in the partitions that
 //     this broker leads. It stores nothing: a group holds every record until its coordinator says otherwise.
 //   - The [Watcher] lists the queues, and reports those without a worker or with failed jobs, and the groups whose
-//     unread records retention has deleted or soon will.
+//     unread records retention has deleted or soon will. It also reports the groups that have been away for about as
+//     long as their offsets are kept (absence.go).
 //
 // Each has its own question and interval, because retention must not wait for the Watcher's slower check. Both add the
 // records that are gone to the [Counters], for the log and the metrics.

@@ -170,6 +170,8 @@ type readerState struct {
 	Groups []groupState `json:"groups"`
 	// Shards are the partitions of __consumer_offsets that it has loaded.
 	Shards []int32 `json:"shards"`
+	// Expiring are the offsets in the leader's partitions that are near the end of their retention, or beyond it.
+	Expiring []expiringOffset `json:"expiring,omitempty"`
 }
 
 func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState, error) {
@@ -195,7 +197,7 @@ func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState,
 		}
 		groups = append(groups, g)
 	}
-	return readerState{groups, shards}, nil
+	return readerState{groups, shards, w.expiringOffsets(leader)}, nil
 }
 
 // queueState is one broker's part of the list of queues.

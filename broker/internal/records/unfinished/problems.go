@@ -69,6 +69,7 @@ func (s status) problems(group string) (problems []problem.Problem) {
 				"or delete the group if nobody needs it",
 		})
 	}
+	problems = append(problems, s.absenceProblems(group)...)
 	for _, q := range s.queues {
 		problems = append(problems, q.problems()...)
 	}
@@ -86,7 +87,8 @@ func (s status) listed(group string) []problem.Problem {
 	}
 	for i := range problems {
 		switch p := &problems[i]; {
-		case s.inactive:
+		case p.Kind == problem.GroupHoldsRecords: // without its offsets, the group would hold even more
+		case s.inactive && p.Kind != problem.OffsetsExpiring:
 			p.Kind, p.Command = problem.GroupInactive, ""
 			p.Fix = "start its consumers, or delete the group if nobody needs it"
 		case s.unreadTopic != "":
@@ -99,6 +101,11 @@ func (s status) listed(group string) []problem.Problem {
 
 // sum adds up one count of the findings, and says in which topics the records are.
 func (s status) sum(count func(finding) int64) (records int64, topics string) {
+	return s.sumAs(func(n int64) string { return fmt.Sprint(n) }, count)
+}
+
+// sumAs is sum with a format for the count of each topic.
+func (s status) sumAs(format func(int64) string, count func(finding) int64) (records int64, topics string) {
 	byTopic := map[string]int64{}
 	for _, f := range s.findings {
 		if n := count(f); n > 0 {
@@ -112,7 +119,7 @@ func (s status) sum(count func(finding) int64) (records int64, topics string) {
 			parts = append(parts, "the rest in "+prose.Count(len(byTopic)-i, "other topic"))
 			break
 		}
-		parts = append(parts, fmt.Sprintf("%d in %s", byTopic[name], name))
+		parts = append(parts, format(byTopic[name])+" in "+name)
 	}
 	return records, strings.Join(parts, ", ")
 }

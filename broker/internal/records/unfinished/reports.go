@@ -23,6 +23,7 @@ type finding struct {
 	Topic    string `json:"topic"`
 	Deleted  int64  `json:"deleted,omitempty"`
 	Expiring int64  `json:"expiring,omitempty"`
+	absence
 }
 
 // reports holds what this broker has found as a leader. The zero value is empty.
@@ -31,6 +32,7 @@ type reports struct {
 	byKey    map[reportKey]report
 	changes  int // of losses
 	expiring map[subscription]int64
+	absences map[subscription]absence
 }
 
 // reportKey is a subscription in a form that outlasts the process.
@@ -93,10 +95,10 @@ func (l *reports) snapshot() (list []report, changes int) {
 	return slices.Collect(maps.Values(l.byKey)), l.changes
 }
 
-func (l *reports) setExpiring(expiring map[subscription]int64) {
+func (l *reports) setExpiring(expiring map[subscription]int64, absences map[subscription]absence) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.expiring = expiring
+	l.expiring, l.absences = expiring, absences
 }
 
 // findings returns those of one group, or of all if only is empty. It hides the losses of an unknown topic but keeps
@@ -116,6 +118,11 @@ func (l *reports) findings(catalog *replica.Catalog, only string, now time.Time)
 	for key, records := range l.expiring {
 		if (only == "" || key.group == only) && !key.topic.Deleted() {
 			all = append(all, finding{Group: key.group, Topic: key.topic.Name, Expiring: records})
+		}
+	}
+	for key, a := range l.absences {
+		if (only == "" || key.group == only) && !key.topic.Deleted() {
+			all = append(all, finding{Group: key.group, Topic: key.topic.Name, absence: a})
 		}
 	}
 	return all

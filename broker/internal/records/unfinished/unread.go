@@ -30,6 +30,7 @@ type reader struct {
 type readers struct {
 	byPartition map[*replica.Partition][]reader
 	unheard     []groupSet
+	expiring    []expiringOffset
 	taken       time.Time
 	took        time.Duration
 }
@@ -68,12 +69,13 @@ func (w *Watcher) readersSince(ctx context.Context, since time.Time) (readers, e
 	for _, r := range replies {
 		all.Groups = append(all.Groups, r.Value.Groups...)
 		all.Shards = append(all.Shards, r.Value.Shards...)
+		all.Expiring = append(all.Expiring, r.Value.Expiring...)
 	}
 	groups, unheard := all.complete(shards)
 	for i := range groups {
 		w.addReaders(found, &groups[i])
 	}
-	w.readers.last = readers{found, unheard, time.Now(), time.Since(began)}
+	w.readers.last = readers{found, unheard, all.Expiring, time.Now(), time.Since(began)}
 	return w.readers.last, err
 }
 
@@ -180,7 +182,8 @@ func (w *Watcher) readersBehind(ctx context.Context, e maintenance.Expiry) (behi
 	return behind, known.unheard
 }
 
-// findExpiring counts the unread records that retention will soon delete. It returns how many offsets it looked at.
+// findExpiring counts the unread records that retention will soon delete, and those behind offsets that expire. It
+// returns how many offsets it looked at.
 func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 	known, err := w.readersSince(ctx, time.Now())
 	if err != nil {
@@ -190,6 +193,14 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 	loading, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	expiring, searches := map[subscription]int64{}, map[lag.Position]lag.NextRecord{}
+	search := func(at lag.Position) lag.NextRecord {
+		next, searched := searches[at]
+		if !searched {
+			next = w.resumeSearch(ctx, loading, at)
+			searches[at] = next
+		}
+		return next
+	}
 	for p, all := range known.byPartition {
 		offsets += len(all)
 		if !known.anyBelow(p, p.Log.HighWatermark()) {
@@ -201,19 +212,14 @@ func (w *Watcher) findExpiring(ctx context.Context) (offsets int, err error) {
 			if at.Offset >= below || r.passesSoon(p, below) {
 				continue
 			}
-			next, searched := searches[at]
-			if !searched {
-				next = w.resumeSearch(ctx, loading, at)
-				searches[at] = next
-			}
-			if records := r.unread(p, next.Offset, below); records > 0 {
+			if records := r.unread(p, search(at).Offset, below); records > 0 {
 				expiring[subscription{p.Topic, r.group.ID}] += records
 			}
 		}
 	}
+	w.reports.setExpiring(expiring, w.judgeExpiringOffsets(ctx, known.expiring, search))
 	w.searches = searches
-	w.reports.setExpiring(expiring)
-	return offsets, nil
+	return offsets + len(known.expiring), nil
 }
 
 // resumeSearch is nextRecord with what the last check has found.

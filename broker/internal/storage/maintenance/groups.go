@@ -33,7 +33,7 @@ type Basis int8
 // With the first three, a group holds the whole partition.
 const (
 	OffsetUnknown   Basis = iota // the coordinator has not answered, or this replica is a follower
-	OffsetMissing                // the group has never run or was deleted, or its offset has expired
+	OffsetMissing                // the group has never run or was deleted, or was named after its offset had expired
 	OffsetBeyondEnd              // the offset does not belong to this log, as after an unclean election
 	OffsetKnown
 	OffsetAtLoss // the group has reached missing offsets, and needs them if their files are put back
