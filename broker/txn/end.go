@@ -23,6 +23,10 @@ func (t *Txn) End(at Instant, w Waiter, r End) Effects {
 		if t.busy() {
 			return kerr.ConcurrentTransactions
 		}
+		if r.Commit && r.Producer.Epoch < 0 && t.meta.has(r.Producer.ID) && t.meta.state != Dead {
+			// The epoch overflowed in an abort. The marker of this commit would also commit the records of that one.
+			return kerr.ProducerFenced
+		}
 		if r.Bump {
 			return t.endBumping(s, w, &r)
 		}
@@ -74,7 +78,7 @@ func (t *Txn) endAgain(s *step, w Waiter, r *End, p Producer) *kerr.Error {
 // endBumping ends a transaction of version 2. The same epoch is another end, the one before a repeated one.
 func (t *Txn) endBumping(s *step, w Waiter, r *End) *kerr.Error {
 	now, p := t.meta.holder(), r.Producer
-	overflown := t.meta.previousID == p.ID && p.ID != now.ID && p.Epoch == maxEpoch && now.Epoch == 0
+	overflown := t.meta.previousID == p.ID && p.ID != now.ID && isLast(p.Epoch) && now.Epoch == 0
 	bumped := now.ID == p.ID && now.Epoch == p.Epoch+1
 	again := false
 	switch state := t.meta.state; {
@@ -88,16 +92,35 @@ func (t *Txn) endBumping(s *step, w Waiter, r *End) *kerr.Error {
 	case again && r.Commit && t.meta.state == CompleteAbort:
 		// The coordinator has aborted it, as after a timeout. INVALID_TXN_STATE would be fatal even in Kafka Streams.
 		return kerr.ProducerFenced
+	case again && !isUsable(now.Epoch):
+		return t.endAgainWithNewID(s, w, r)
 	case again:
 		return t.endAgain(s, w, r, now)
 	case now != p:
 		return kerr.ProducerFenced
+	case t.meta.state == CompleteAbort && r.Commit && !isUsable(p.Epoch):
+		return kerr.ProducerFenced // as above, but the abort had no epoch left to fence it with
 	case t.meta.state != Ongoing && r.Commit:
 		return kerr.InvalidTxnState
 	case t.meta.exhausted() && r.Fresh < 0:
 		return kerr.ConcurrentTransactions
 	}
 	t.prepare(s, w, r, 2)
+	return nil
+}
+
+// endAgainWithNewID is endAgain for a transaction whose markers have used up the epochs, as after a timeout at the last
+// one. The markers of a further transaction would have no epoch, so the producer goes on with a new id (KAFKA-20090).
+func (t *Txn) endAgainWithNewID(s *step, w Waiter, r *End) *kerr.Error {
+	if r.Commit != (t.meta.state == CompleteCommit) {
+		return kerr.InvalidTxnState
+	}
+	if r.Fresh < 0 {
+		return kerr.ConcurrentTransactions
+	}
+	m := t.meta.become(t.meta.state, s.Instant)
+	m.producer, m.lastEpoch = Producer{r.Fresh, 0}, r.Producer.Epoch
+	t.store(s, m, t.answerInit(w, m.producer))
 	return nil
 }
 
@@ -111,7 +134,7 @@ func (t *Txn) prepare(s *step, w Waiter, r *End, version int16) {
 	next := t.meta.holder()
 	if version >= 2 {
 		m.lastEpoch = next.Epoch
-		m.producer.Epoch++
+		m.producer.Epoch = markerEpoch(m.producer.Epoch)
 		if next.Epoch++; t.meta.exhausted() {
 			next = Producer{r.Fresh, 0}
 			m.nextID = r.Fresh

@@ -24,7 +24,9 @@ type Init struct {
 }
 
 // NeedsID reports if an Init or End may need a fresh producer id. It is true a little early, since requests may be parked.
-func (t *Txn) NeedsID() bool { return t.meta.state == Dead || t.meta.holder().Epoch >= LastEpochs }
+func (t *Txn) NeedsID() bool {
+	return t.meta.state == Dead || t.meta.exhausted() || t.meta.holder().Epoch >= LastEpochs
+}
 
 // CheckTimeout says if a transaction timeout, in milliseconds, is allowed.
 func (c *Config) CheckTimeout(ms int32) *kerr.Error {
@@ -57,7 +59,7 @@ func (t *Txn) tryInit(s *step, w Waiter, r *Init) *kerr.Error {
 		return t.found(s, w, r)
 	case r.Expected.ID >= 0 && !t.knows(r.Expected):
 		return kerr.ProducerFenced
-	case t.meta.state == Ongoing && r.Keep:
+	case t.meta.state == Ongoing && r.Keep && t.meta.producer.Epoch >= 0: // a negative epoch cannot commit, see End
 		return t.keep(s, w, r)
 	case t.meta.state == Ongoing:
 		t.fence(s, false, func(s *step, err *kerr.Error) {
@@ -85,7 +87,7 @@ func (t *Txn) knows(p Producer) bool {
 	if t.meta.kept() {
 		return p == t.meta.holder()
 	}
-	return p.ID == t.meta.producer.ID || p.ID == t.meta.previousID && p.Epoch >= maxEpoch
+	return p.ID == t.meta.producer.ID || p.ID == t.meta.previousID && isLast(p.Epoch)
 }
 
 // found is the first Init of an id.
@@ -103,7 +105,7 @@ func (t *Txn) renew(s *step, w Waiter, r *Init) *kerr.Error {
 	m := t.meta.become(Empty, s.Instant)
 	m.timeout, m.partitions, m.started, m.nextID = r.Timeout, nil, -1, -1
 	again := r.Expected.ID >= 0
-	fenced := t.meta.producer.Epoch > maxEpoch // no producer may have that one
+	fenced := !isUsable(t.meta.producer.Epoch)
 	switch {
 	case t.meta.exhausted() && (!again || r.Expected.Epoch == t.meta.producer.Epoch || fenced && r.Expected.Epoch == t.meta.lastEpoch):
 		if r.Fresh < 0 {
@@ -116,6 +118,9 @@ func (t *Txn) renew(s *step, w Waiter, r *Init) *kerr.Error {
 	case !again:
 		m.producer.Epoch++
 		m.lastEpoch = -1
+	case r.Expected.ID != t.meta.producer.ID && t.meta.lastEpoch >= maxEpoch:
+		// The producer has not heard of its new id. The old one is kept, because this response may get lost too.
+		m.previousID = r.Expected.ID
 	case r.Expected.Epoch == t.meta.producer.Epoch:
 		m.lastEpoch = m.producer.Epoch
 		m.producer.Epoch++
@@ -146,7 +151,8 @@ func (t *Txn) fence(s *step, timedOut bool, done func(*step, *kerr.Error)) {
 	if timedOut || m.client >= 2 {
 		m.lastEpoch = t.meta.holder().Epoch
 	}
-	m.producer.Epoch++
+	// The timer has no fresh producer id. If this uses up the epochs, the producer's next Init or End brings one.
+	m.producer.Epoch = markerEpoch(m.producer.Epoch)
 	if t.meta.kept() {
 		m.nextEpoch++ // its client is fenced too
 	}

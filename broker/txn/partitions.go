@@ -45,6 +45,9 @@ func (t *Txn) mayChange(p Producer) *kerr.Error {
 		return kerr.ProducerFenced
 	case t.meta.kept():
 		return kerr.InvalidTxnState
+	case !isUsable(p.Epoch) && t.meta.state != Ongoing:
+		// The producer may have been fenced without a new epoch. Its abort or its Init gives it a new id.
+		return kerr.ProducerFenced
 	}
 	return nil
 }

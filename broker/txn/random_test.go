@@ -33,7 +33,7 @@ func TestRandom(t *testing.T) {
 	}
 	t.Logf("%+v", sum)
 	for name, n := range map[string]int{"commits": sum.commits, "aborts": sum.aborts, "crashes": sum.crashes, "timeouts and fences": sum.fences,
-		"refused late writes": sum.late, "kept": sum.kept, "new producer ids": sum.ids} {
+		"refused late writes": sum.late, "kept": sum.kept, "new producer ids": sum.ids, "fences at the last epoch": sum.lastFences} {
 		if n == 0 {
 			t.Errorf("no %s: the clients do nothing worth testing", name)
 		}
@@ -41,11 +41,12 @@ func TestRandom(t *testing.T) {
 }
 
 // tally counts what happened, so that a run that tests nothing is noticed.
-type tally struct{ commits, aborts, crashes, fences, late, ids, kept int }
+type tally struct{ commits, aborts, crashes, fences, late, ids, kept, lastFences int }
 
 func (y *tally) add(o *tally) {
 	y.commits, y.aborts, y.crashes = y.commits+o.commits, y.aborts+o.aborts, y.crashes+o.crashes
 	y.fences, y.late, y.ids, y.kept = y.fences+o.fences, y.late+o.late, y.ids+o.ids, y.kept+o.kept
+	y.lastFences += o.lastFences
 }
 
 // outcome of a transaction.
@@ -112,6 +113,9 @@ type world struct {
 	nextID  int64
 	all     []*transaction
 
+	nearEnd   bool // the id starts near its last epoch, and returns there
+	crashOdds int  // with few crashes, producers get further
+
 	open  []Write // not durable, oldest first
 	log   []Record
 	marks []mark
@@ -135,7 +139,9 @@ func newWorld(seed uint64) *world {
 	for range 1 + w.r.IntN(3) {
 		w.parts = append(w.parts, &partLog{})
 	}
-	if w.r.IntN(3) == 0 { // the epochs come to their end
+	w.crashOdds = []int{3, 30}[w.r.IntN(2)]
+	w.nearEnd = w.r.IntN(3) > 0
+	if w.nearEnd {
 		m := meta{producer: Producer{0, int16(maxEpoch - w.r.IntN(6))}, lastEpoch: -1, previousID: 0, nextID: -1, nextEpoch: -1, timeout: 1000, state: Empty, started: -1, updated: w.now.Wall}
 		w.log = append(w.log, Record{keyOf("t"), valueOf(&m, valueVersion)})
 		w.x.meta = m
@@ -172,6 +178,8 @@ func (w *world) event() {
 		w.markOne()
 	case n < 82:
 		w.sync(w.r.IntN(len(w.parts)))
+	case n < 92 && w.x.State() == Ongoing && w.x.Producer().Epoch >= maxEpoch && w.r.IntN(8) == 0:
+		w.pass(30 * time.Second) // longer than any timeout
 	case n < 92:
 		w.pass(time.Duration(w.r.IntN(300)) * time.Millisecond)
 	case n < 94 && len(w.clients) < 4 && w.r.IntN(8) == 0:
@@ -180,10 +188,36 @@ func (w *world) event() {
 		i := w.r.IntN(len(w.clients))
 		w.clients[i].dead = true // kill -9
 		w.clients = append(w.clients[:i], w.clients[i+1:]...)
-	case n < 97 && w.r.IntN(3) == 0:
+	case n < 97 && w.r.IntN(w.crashOdds) == 0:
 		w.crash()
 	case n < 98:
 		w.late()
+	case w.nearEnd:
+		w.skipEpochs()
+	}
+}
+
+// skipEpochs stands for thousands of transactions, after which the producer has few epochs left.
+func (w *world) skipEpochs() {
+	m := w.x.meta
+	settled := !w.x.busy() && len(w.open) == 0 && len(w.waiting) == 0
+	if !settled || m.state == Dead || m.state == Ongoing || m.producer.Epoch < 0 || m.producer.Epoch >= LastEpochs {
+		return
+	}
+	before := m.producer
+	m.producer.Epoch = int16(maxEpoch - w.r.IntN(2))
+	m.state, m.lastEpoch, m.previousID = Empty, -1, m.producer.ID
+	w.x.meta = m
+	w.log = append(w.log, Record{keyOf("t"), valueOf(&m, valueVersion)})
+	w.note("%v skips to %v", before, m.producer)
+	for _, c := range w.clients {
+		if c.who != before {
+			continue
+		}
+		c.who = m.producer
+		if c.state != "new" {
+			c.state, c.now = "idle", nil
+		}
 	}
 }
 
@@ -298,6 +332,11 @@ func at(p int) Partition { return Partition{"p", int32(p)} }
 
 // lost is a client that was told that its transaction cannot go on.
 func (w *world) lost(c *process) {
+	// With transaction version 2, Java's producer aborts and goes on with the epoch of the response.
+	if c.bump && c.state == "writing" && w.r.IntN(4) > 0 {
+		c.state, c.goal = "ending", aborted
+		return
+	}
 	c.state, c.now = "new", nil
 	if w.r.IntN(2) == 0 {
 		c.who = none()

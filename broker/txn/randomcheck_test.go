@@ -81,6 +81,9 @@ func (w *world) persist(write Write) {
 					w.fail("transaction %d was committed, and nobody asked for it", before.number)
 				}
 				w.fences++
+				if before.who.Epoch == maxEpoch {
+					w.lastFences++
+				}
 			}
 		}
 	}

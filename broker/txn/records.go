@@ -123,7 +123,7 @@ func (m *meta) unheard() int16 {
 	}
 	switch {
 	case !ended || m.client < 2:
-	case p.Epoch > 0:
+	case p.Epoch != 0:
 		return p.Epoch - 1
 	case m.previousID != p.ID:
 		return maxEpoch // its epochs are used up

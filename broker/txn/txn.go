@@ -42,7 +42,23 @@ func (m *meta) become(state State, at Instant) meta {
 	return n
 }
 
-func (m *meta) exhausted() bool { return m.holder().Epoch >= maxEpoch }
+func (m *meta) exhausted() bool { return isLast(m.holder().Epoch) }
+
+// isUsable reports whether a producer may be given an epoch and begin transactions with it. Releases up to 0.6 also
+// handed out 32767, and the negative epochs that follow it, so both occur in stored state and in requests.
+func isUsable(epoch int16) bool { return epoch >= 0 && epoch <= maxEpoch }
+
+// isLast reports whether no usable epoch follows, so that the producer needs a new id.
+func isLast(epoch int16) bool { return epoch < 0 || epoch >= maxEpoch }
+
+// markerEpoch returns the epoch that ends a transaction and fences its producer. It never overflows. An epoch that is
+// not usable stays, because no further transaction can begin with it.
+func markerEpoch(epoch int16) int16 {
+	if !isUsable(epoch) {
+		return epoch
+	}
+	return epoch + 1
+}
 
 // Txn is one transactional id. It is for one goroutine at a time.
 type Txn struct {

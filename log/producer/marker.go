@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"gregor/internal/logapi/mirrorlog"
@@ -39,7 +40,8 @@ func (s *State) CheckMarker(m Marker) error {
 	if m.Epoch < e.epoch {
 		return fmt.Errorf("%w: marker of producer %d has epoch %d, newest is %d", ErrFenced, m.ProducerID, m.Epoch, e.epoch)
 	}
-	if m.Version >= 2 && m.Epoch == e.epoch && e.txnFirst >= 0 {
+	// A transaction at the highest epoch could never end if its marker needed a newer one (KAFKA-20090).
+	if m.Version >= 2 && m.Epoch == e.epoch && e.txnFirst >= 0 && m.Epoch != math.MaxInt16 {
 		return fmt.Errorf("%w: marker of producer %d has the open transaction's epoch %d, want a newer one", ErrFenced, m.ProducerID, m.Epoch)
 	}
 	if m.CoordinatorEpoch < e.coord {

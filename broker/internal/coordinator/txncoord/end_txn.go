@@ -41,7 +41,7 @@ func (c *Coordinator) handleEndTxn(ctx context.Context, req api.Request) wire.Re
 	if p, err := c.Find(r.TransactionalID); err != nil || p.Partition.Leadership().Replicated() {
 		end.Confirm = true
 	}
-	if end.Bump && r.ProducerEpoch >= txn.LastEpochs {
+	if end.Bump && (r.ProducerEpoch >= txn.LastEpochs || r.ProducerEpoch < 0) {
 		var err *kerr.Error
 		if end.Fresh, err = c.freshProducerID(ctx, r.TransactionalID); err != nil {
 			return wire.Reply{Body: wire.Message(respond(rejection(err)))}
