@@ -127,6 +127,7 @@ func (b *instance) serve(_ context.Context, s *services) error {
 	b.server.Serve()
 	b.http.Serve()
 	b.listeners.CheckLogin()
+	s.coordinators.markers.Start()
 	s.records.unfinished.Start(b.jobs)
 	b.onStop(s.records.unfinished.Stop)
 	b.onStop(s.inspection.backlog.Start(b.jobs))

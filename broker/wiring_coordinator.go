@@ -15,6 +15,7 @@ type coordinatorParts struct {
 	runtime    coordinator.Config // what all coordinators and the store of delayed delivery run on
 	groups     *groupcoord.Coordinator
 	txns       *txncoord.Coordinator
+	markers    *txncoord.MarkerRecovery
 	shareState *sharecoord.Client // reaches the share coordinator on whichever broker has it
 }
 

@@ -86,10 +86,28 @@ type HangingTransaction struct {
 
 // Abort writes the abort marker. gregor refuses if the transaction has ended or got more records.
 func (t HangingTransaction) Abort(ctx context.Context, c Cluster) error {
+	err := t.writeMarker(ctx, c, false)
+	if errors.Is(err, kerr.InvalidTxnState) {
+		return notAborted("the transaction in %v has just ended or got more records", t.ID)
+	}
+	return err
+}
+
+// Commit is like Abort, for a transaction whose commit marker was dropped.
+func (t HangingTransaction) Commit(ctx context.Context, c Cluster) error {
+	err := t.writeMarker(ctx, c, true)
+	if errors.Is(err, kerr.InvalidTxnState) {
+		return fmt.Errorf("nothing was committed: the transaction in %v has just ended or got more records", t.ID)
+	}
+	return err
+}
+
+func (t HangingTransaction) writeMarker(ctx context.Context, c Cluster, commit bool) error {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{
 		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0),
-		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: t.Topic, Partitions: []int32{t.Partition}}},
+		Committed: commit,
+		Topics:    []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: t.Topic, Partitions: []int32{t.Partition}}},
 	}}
 	t.Restrict(req)
 	// A client that routes the request itself would rebuild it without the tagged field.
@@ -98,11 +116,7 @@ func (t HangingTransaction) Abort(ctx context.Context, c Cluster) error {
 		return err
 	}
 	if len(resp.Markers) == 0 || len(resp.Markers[0].Topics) == 0 || len(resp.Markers[0].Topics[0].Partitions) == 0 {
-		return fmt.Errorf("the leader of %v has not confirmed the abort; look at the transaction again", t.ID)
+		return fmt.Errorf("the leader of %v has not confirmed the marker; look at the transaction again", t.ID)
 	}
-	err = kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode)
-	if errors.Is(err, kerr.InvalidTxnState) {
-		return notAborted("the transaction in %v has just ended or got more records", t.ID)
-	}
-	return err
+	return kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode)
 }

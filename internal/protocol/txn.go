@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"math"
 	"time"
 
 	"gregor/internal/admin/placement"
@@ -72,6 +73,19 @@ type Transaction struct {
 
 // Age returns how long ago Since was when the broker answered.
 func (t Transaction) Age() time.Duration { return time.Duration(t.AgeMillis) * time.Millisecond }
+
+// HighestEpoch is the producer epoch that is reserved for markers. Releases up to 0.6 could give it to a producer, and
+// then dropped the markers of its transaction (KAFKA-20090).
+const HighestEpoch = math.MaxInt16
+
+// MayBeCommitted reports whether the transaction hangs although its producer may have been told that it is committed.
+func (t Transaction) MayBeCommitted() bool {
+	return t.Status == TxnHanging && t.ProducerEpoch == HighestEpoch
+}
+
+// MayBeCommittedWarning is shown before such a transaction is aborted.
+const MayBeCommittedWarning = "its producer may have committed this transaction; " +
+	"if so, keep its records with gregor cluster txn commit"
 
 // OverdueAfter is the default transaction.timeout.ms of producers, within which ordinary transactions end.
 const OverdueAfter = time.Minute

@@ -20,9 +20,9 @@ func unsupervised() map[string][]string {
 			"core/diskwatch", "core/network", "controlplane/clustertime", "controlplane/isolation", "controlplane/membership",
 			"controlplane/activecontroller:avoid", "quorum", "replication/liveness", "core/shortage",
 		},
-		"their result is checked: the ISR, the copied offsets, the damage that remains": {
+		"their result is checked: the ISR, the copied offsets, the damage that remains, the transactions that hang": {
 			"replication/isrchange:checkFollowers", "mirror/fetcher",
-			"integrity/scrub:runRetries", "integrity/scrub:runSuspects",
+			"integrity/scrub:runRetries", "integrity/scrub:runSuspects", "coordinator/txncoord:recoverPartition",
 		},
 		"they serve requests, whose clients get the error": {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",

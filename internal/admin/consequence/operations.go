@@ -20,6 +20,7 @@ const (
 	ResetGroup             Operation = "Reset a group"
 	DeleteQueue            Operation = "Delete a queue"
 	AbortTransaction       Operation = "Abort a transaction"
+	CommitTransaction      Operation = "Commit a hanging transaction"
 	DeleteSubject          Operation = "Delete a subject or version permanently"
 	DeleteUser             Operation = "Delete a user"
 	PromoteMirror          Operation = "Promote a mirror"
@@ -53,6 +54,7 @@ func operationRows() []operationRow {
 			"the waiting jobs and the dead letters of a deleted queue are gone for good"},
 		{AbortTransaction, DeletesRecords | Irreversible,
 			"consumers with read_committed never get the records of an aborted transaction"},
+		{CommitTransaction, Irreversible, "consumers get the records, even if the producer aborted them"},
 		{DeleteSubject, Irreversible, "records that use a permanently deleted schema can no longer be decoded"},
 		{DeleteUser, Irreversible, "the password of a deleted user cannot be recovered"},
 		{PromoteMirror, Irreversible, "the copy ends, and this cannot be undone"},

@@ -7,6 +7,8 @@
 //
 // Produce and TxnOffsetCommit write under a [Guard], which ensures that no record follows its transaction's marker.
 //
+// [MarkerRecovery] ends the transactions whose markers releases up to 0.6 have dropped.
+//
 // # Locks
 //
 // Outermost first. None is held over a sync of a log.
@@ -21,5 +23,6 @@
 //
 // # Goroutines
 //
-// Besides those of the runtime, there is one for each request to another broker, with markers or for verification.
+// Besides those of the runtime, there is one for each request to another broker, with markers or for verification,
+// and one for each partition with an open transaction at the highest epoch.
 package txncoord

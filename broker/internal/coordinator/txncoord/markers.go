@@ -46,6 +46,7 @@ func markerSpec() jobs.Spec {
 // writeMarkers starts to write the markers of a transaction. The slot is locked.
 func (p *shard) writeMarkers(s *slot, m *txn.Markers) {
 	marker := producer.Marker{ProducerID: m.Producer.ID, Epoch: m.Producer.Epoch, Commit: m.Commit, Version: m.Version}
+	marker = withoutOverflow(marker)
 	for _, at := range m.Partitions {
 		d := &delivery{shard: p, slot: s, round: m.Round, at: at, marker: marker}
 		p.apply(s, d.attempt(s.Machine(), p.Now()))

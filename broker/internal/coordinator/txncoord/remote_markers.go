@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/txn"
+	"gregor/internal/protocol"
 	"gregor/log/producer"
 )
 
@@ -83,6 +84,10 @@ func markersRequest(markers []remoteMarker) *kmsg.WriteTxnMarkersRequest {
 			one.ProducerID, one.ProducerEpoch = m.ProducerID, m.Epoch
 			one.CoordinatorEpoch, one.Committed = m.CoordinatorEpoch, m.Commit
 			one.TransactionVersion = int8(m.Version)
+			if m.Epoch == protocol.HighestEpoch {
+				// The transaction may have this epoch too, which leaders of older releases reject from version 2 on.
+				one.TransactionVersion = min(one.TransactionVersion, 1)
+			}
 			req.Markers = append(req.Markers, one)
 		}
 		addMarker(&req.Markers[n], markers[i].at)

@@ -17,6 +17,8 @@ type shard struct {
 	clients clientTable
 	// committing counts the commit markers in flight by producer id. The barrier guards it.
 	committing map[int64]int
+	// retired is filled by Load, and may be read once the shard is ready.
+	retired outcomes
 }
 
 type slot = coordinator.Slot[*txn.Txn, txn.Instant, txn.Effects]
@@ -27,7 +29,7 @@ type receiver interface {
 }
 
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
-	p := &shard{c: c, committing: map[int64]int{}}
+	p := &shard{c: c, committing: map[int64]int{}, retired: outcomes{}}
 	p.Shard = coordinator.NewShard(l, c.newTxn, p.apply)
 	return p
 }
@@ -79,7 +81,10 @@ func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
 		if all[id] == nil {
 			all[id] = p.c.newTxn(id)
 		}
-		return all[id].Replay(rec.Value)
+		if err := all[id].Replay(rec.Value); err != nil {
+			return err
+		}
+		return p.retired.note(all[id], rec.Value)
 	})
 	if err != nil || stop() {
 		return 0, err

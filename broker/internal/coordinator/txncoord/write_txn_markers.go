@@ -50,7 +50,7 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 			Commit: in.Committed, Version: int16(in.TransactionVersion),
 		}
 		for j := range in.Topics {
-			c.markTopic(m, &in.Topics[j], &out.Topics[j], p, denied)
+			c.markTopic(withoutOverflow(m), &in.Topics[j], &out.Topics[j], p, denied)
 		}
 	}
 	now := time.Now()

@@ -2,6 +2,7 @@ package command_test
 
 import (
 	"hash/crc32"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/explain"
 	"gregor/cmd/gregor/internal/command/txn"
+	"gregor/internal/protocol"
 )
 
 func TestTxnAbortOpen(t *testing.T) {
@@ -43,15 +46,40 @@ func TestTxnAbortOpen(t *testing.T) {
 func TestTxnAbortHanging(t *testing.T) {
 	b := embedtest.StartBroker(t, "transaction.partition.verification.enable=false")
 	b.CreateTopic("orders", 1)
-	produceWithoutCoordinator(t, b)
+	produceWithoutCoordinator(t, b, 0)
 
 	txn := b.Command(txn.Command)
 	abort := []string{"abort", "-t", "orders", "-p", "0", "--start-offset", "0"}
 	txn.Previews(abort...)
 	txn.Prints("orders 0 0 77 0", "list", "--hanging")
+	txn.Fails("end it with gregor cluster txn abort", "commit", "-t", "orders", "-p", "0", "--start-offset", "0")
 	txn.Prints("Aborted", abort...)
 	txn.Prints("[]\n", "list", "--hanging", "--format", "json")
 	checkAborted(t, b)
+}
+
+// No coordinator knows how this transaction ended, so the user decides, with the command that explain prints.
+func TestTxnCommitHanging(t *testing.T) {
+	b := embedtest.StartBroker(t, "transaction.partition.verification.enable=false")
+	b.CreateTopic("orders", 1)
+	produceWithoutCoordinator(t, b, protocol.HighestEpoch)
+
+	commit := []string{"commit", "--topic", "orders", "--partition", "0", "--start-offset", "0"}
+	explained := strings.Join(strings.Fields(b.Command(explain.Command).Output("txn")), " ")
+	for _, want := range []string{"may have been committed", "gregor cluster txn commit", strings.Join(commit[1:], " ")} {
+		if !strings.Contains(explained, want) {
+			t.Errorf("explain txn lacks %q: %s", want, explained)
+		}
+	}
+	txn := b.Command(txn.Command)
+	txn.Fails("give --topic", "commit")
+	txn.Previews(commit...)
+	txn.Prints("Committed", commit...)
+	txn.Fails("no hanging transaction", commit...)
+	consumer := b.Client(kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if records := consumer.PollFetches(t.Context()).Records(); len(records) != 1 || records[0].Offset != 0 {
+		t.Errorf("got %v, want the record at offset 0", records)
+	}
 }
 
 // checkAborted checks that a read_committed consumer skips the record at offset 0 and gets past its marker.
@@ -65,11 +93,11 @@ func checkAborted(t *testing.T, b *embedtest.Broker) {
 }
 
 // produceWithoutCoordinator writes a transactional record of producer 77 to orders-0.
-func produceWithoutCoordinator(t *testing.T, b *embedtest.Broker) {
+func produceWithoutCoordinator(t *testing.T, b *embedtest.Broker, epoch int16) {
 	const transactional, lengthEnd, crcEnd = 0x10, 12, 21
 	now := time.Now().UnixMilli()
 	batch := kmsg.RecordBatch{
-		Magic: 2, Attributes: transactional, ProducerID: 77, FirstTimestamp: now, MaxTimestamp: now,
+		Magic: 2, Attributes: transactional, ProducerID: 77, ProducerEpoch: epoch, FirstTimestamp: now, MaxTimestamp: now,
 		NumRecords: 1, Records: (&kmsg.Record{Length: 6}).AppendTo(nil),
 	}
 	raw := batch.AppendTo(nil)

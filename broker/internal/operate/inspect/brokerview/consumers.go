@@ -79,6 +79,11 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 			p.Cause = "a hanging transaction holds back read_committed consumers"
 			p.Fix = "abort it, which discards its records; no producer can end it any more"
 		}
+		if t.MayBeCommitted() {
+			p.Cause = "a hanging transaction that may have been committed holds back read_committed consumers"
+			p.Fix = "upgrade all brokers. If it stays, commit or abort it as gregor explain txn describes"
+			p.Command = "" // an abort could discard committed records
+		}
 		all = append(all, p)
 	}
 	if len(overdue) > maxListed {

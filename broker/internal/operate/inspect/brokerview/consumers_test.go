@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"gregor/broker/internal/operate/inspect/groupexplain"
+	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 )
 
 func TestAMergedEntryHasEachNameAndCommandOnce(t *testing.T) {
@@ -18,6 +20,16 @@ func TestAMergedEntryHasEachNameAndCommandOnce(t *testing.T) {
 	for _, part := range []string{`"shop"`, "has no consumer", "explain group", "gregor group delete shop --topic inv"} {
 		if strings.Count(text, part) != 1 {
 			t.Errorf("want %q once in: %s", part, text)
+		}
+	}
+}
+
+func TestAbortIsNotAdvisedIfATransactionMayBeCommitted(t *testing.T) {
+	for epoch, wantAbort := range map[int16]bool{0: true, protocol.HighestEpoch - 1: true, protocol.HighestEpoch: false} {
+		hanging := txnview.Transaction{Status: txnview.Hanging, ProducerEpoch: epoch, Command: "gregor cluster txn abort"}
+		got := transactionProblems([]txnview.Transaction{hanging})[0]
+		if (got.Command != "") != wantAbort || strings.HasPrefix(got.Fix, "abort it") != wantAbort {
+			t.Errorf("epoch %d: %+v", epoch, got)
 		}
 	}
 }

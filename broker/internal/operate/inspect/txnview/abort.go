@@ -76,8 +76,12 @@ func PlanAbortHanging(ctx context.Context, c relay.Caller, topic string, partiti
 	}
 	t := report.Transactions[0]
 	p, err := describeProducer(ctx, c, t)
+	warnings := []string{}
+	if t.MayBeCommitted() {
+		warnings = append(warnings, protocol.MayBeCommittedWarning)
+	}
 	return Abort{
-		Transaction: t, Warnings: []string{}, hanging: p,
+		Transaction: t, Warnings: warnings, hanging: p,
 		Identity: []int64{p.ProducerID, int64(p.ProducerEpoch), p.CurrentTxnStartOffset, int64(p.LastSequence)},
 	}, err
 }

@@ -14,7 +14,11 @@ func abortCommand(id string) string {
 	return advice.Command("cluster txn abort", advice.Operand(id))
 }
 
-func abortHangingCommand(p pin) string {
-	return advice.Command("cluster txn abort",
+func abortHangingCommand(p pin) string { return hangingCommand("cluster txn abort", p) }
+
+func commitHangingCommand(p pin) string { return hangingCommand("cluster txn commit", p) }
+
+func hangingCommand(name string, p pin) string {
+	return advice.Command(name,
 		"--topic", p.Partition.Topic, "--partition", p.Partition.Partition, "--start-offset", p.FirstOffset)
 }

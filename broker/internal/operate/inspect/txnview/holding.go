@@ -275,6 +275,9 @@ func (p pin) transaction(status Status) Transaction {
 		t.Command = abortHangingCommand(p)
 	}
 	t.Text = describeUncoordinated(t)
+	if t.MayBeCommitted() {
+		t.Text = describeDroppedMarker(t, commitHangingCommand(p))
+	}
 	if p.Loss != "" {
 		t.Text = "A transaction holds back " + heldRecords(t) + ". Its marker may be lost: " + p.Loss + "."
 	}

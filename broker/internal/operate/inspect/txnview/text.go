@@ -95,6 +95,14 @@ func describeUncoordinated(t Transaction) string {
 		"No coordinator knows it, so it stays open until you abort it.", t.ProducerID, held, idle)
 }
 
+func describeDroppedMarker(t Transaction, commit string) string {
+	return fmt.Sprintf("A hanging transaction of producer %d holds back %s. It has epoch %d, at which gregor 0.6 and "+
+		"earlier dropped the marker, so it may have been committed. Once all brokers are upgraded, it ends by itself "+
+		"if __transaction_state still has its outcome. If it stays, find out from the application how it ended. "+
+		"If it was aborted, abort it. If it was committed, run: %s",
+		t.ProducerID, heldRecords(t), t.ProducerEpoch, commit)
+}
+
 func heldRecords(t Transaction) string {
 	first, records := t.Partitions[0], prose.Count(t.Waiting, "record")
 	if others := len(t.Partitions) - 1; others > 0 {

@@ -51,10 +51,14 @@ its partitions.`,
 }
 
 func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
-	var commands []string
+	var commands, undecided []string
 	started := false
 	for _, t := range transactions {
-		if t.Command != "" {
+		switch {
+		case t.Command == "":
+		case t.MayBeCommitted():
+			undecided = append(undecided, t.Command)
+		default:
 			commands = append(commands, t.Command)
 		}
 		var producer *int64
@@ -73,11 +77,17 @@ func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
 			p.Row(at.Topic, at.Partition, at.LastStable, at.Waiting, string(t.Status), age, producer, short(t.ID))
 		}
 	}
-	if len(commands) > 0 {
-		p.Linef("")
-		p.Linef("To abort a transaction and discard its records:")
-		for _, command := range commands {
-			p.Advicef("  %s", command)
-		}
+	showCommands(p, "To abort a transaction and discard its records:", commands)
+	showCommands(p, "These may have been committed. To keep their records, replace abort with commit:", undecided)
+}
+
+func showCommands(p *terminal.Page, heading string, commands []string) {
+	if len(commands) == 0 {
+		return
+	}
+	p.Linef("")
+	p.Linef("%s", heading)
+	for _, command := range commands {
+		p.Advicef("  %s", command)
 	}
 }

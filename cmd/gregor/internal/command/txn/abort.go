@@ -30,11 +30,7 @@ start offset that txn list --hanging shows.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	var at location
-	c.Flags().StringVarP(&at.Topic, "topic", "t", "", "`TOPIC` of a hanging transaction")
-	c.Flags().Int32VarP(&at.Partition, "partition", "p", 0, "`PARTITION` of a hanging transaction")
-	c.Flags().Int64Var(&at.StartOffset, "start-offset", 0, "first `OFFSET` of a hanging transaction")
-	c.MarkFlagsRequiredTogether("topic", "partition", "start-offset")
-	s.Connection.CompleteTopicFlag(c)
+	at.addFlags(s, c)
 	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
 		switch {
 		case len(args) == 1 && at.Topic == "":

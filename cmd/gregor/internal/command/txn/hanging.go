@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/client/admin"
@@ -21,6 +22,14 @@ type location struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
 	StartOffset int64  `json:"start_offset"`
+}
+
+func (at *location) addFlags(s *admin.Session, c *cobra.Command) {
+	c.Flags().StringVarP(&at.Topic, "topic", "t", "", "`TOPIC` of a hanging transaction")
+	c.Flags().Int32VarP(&at.Partition, "partition", "p", 0, "`PARTITION` of a hanging transaction")
+	c.Flags().Int64Var(&at.StartOffset, "start-offset", 0, "first `OFFSET` of a hanging transaction")
+	c.MarkFlagsRequiredTogether("topic", "partition", "start-offset")
+	s.Connection.CompleteTopicFlag(c)
 }
 
 // openInLog is a transaction that has records in a partition and no marker yet.
@@ -129,30 +138,46 @@ func hangingAt(ctx context.Context, s *admin.Session, at location) (openInLog, e
 		"see gregor cluster txn list --hanging, or abort an open one by its transactional ID", at.StartOffset, at.Topic, at.Partition)
 }
 
-func abortHanging(ctx context.Context, s *admin.Session, at location) error {
+// selectHanging is hangingAt for a location that the user has typed.
+func selectHanging(ctx context.Context, s *admin.Session, at location) (openInLog, error) {
 	if _, err := s.Select(ctx, changes.Selection{at.Topic: {fmt.Sprint(at.Partition)}}); err != nil {
-		return err
+		return openInLog{}, err
 	}
-	shown, err := hangingAt(ctx, s, at)
+	return hangingAt(ctx, s, at)
+}
+
+// stillHanging returns what ends a transaction, provided that it is still as it was shown.
+func stillHanging(ctx context.Context, s *admin.Session, shown openInLog) (changes.HangingTransaction, error) {
+	t, err := hangingAt(ctx, s, shown.location)
+	return changes.HangingTransaction{
+		ID: t.name().ID, Leader: t.described.Leader,
+		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: t.described.CoordinatorEpoch,
+		HangingAbort: protocol.HangingAbort{StartOffset: shown.StartOffset, LastSequence: shown.described.LastSequence},
+	}, err
+}
+
+func abortHanging(ctx context.Context, s *admin.Session, at location) error {
+	shown, err := selectHanging(ctx, s, at)
 	if err != nil {
 		return err
+	}
+	var warnings []string
+	if shown.ProducerEpoch == protocol.HighestEpoch {
+		warnings = append(warnings, protocol.MayBeCommittedWarning)
 	}
 	plan := []openInLog{shown}
 	return s.Execute(ctx, admin.Change{
 		Plan:         plan,
 		Show:         hangingTable(plan),
+		Warnings:     warnings,
 		Consequences: admin.Consequences(consequence.AbortTransaction),
 		Question:     "Abort this hanging transaction?",
 		Apply: func(ctx context.Context) error {
-			t, err := hangingAt(ctx, s, at)
+			t, err := stillHanging(ctx, s, shown)
 			if err != nil {
 				return err
 			}
-			return changes.HangingTransaction{
-				ID: t.name().ID, Leader: t.described.Leader,
-				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: t.described.CoordinatorEpoch,
-				HangingAbort: protocol.HangingAbort{StartOffset: at.StartOffset, LastSequence: shown.described.LastSequence},
-			}.Abort(ctx, s.Transport())
+			return t.Abort(ctx, s.Transport())
 		},
 		Done: "Aborted the hanging transaction.",
 	})

@@ -26,7 +26,7 @@ const ongoing = "Ongoing"
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{Use: "txn", Aliases: []string{"transactions"}, Short: "List, describe and abort transactions"}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, listCommand(s), describeCommand(s), abortCommand(s))
+	return usage.Parent(c, listCommand(s), describeCommand(s), abortCommand(s), commitCommand(s))
 }
 
 type transaction struct {
