@@ -55,6 +55,9 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	l.mu.Unlock()
 	if raised {
 		l.highRaised()
+	} else {
+		// The follower's last Follower.SetHighWatermark may not have moved it yet, and a leader reports it at once.
+		l.advanceLastStable()
 	}
 	return l.writable()
 }

@@ -85,6 +85,24 @@ func TestLastStableFollowsTheLimit(t *testing.T) {
 	}
 }
 
+// A follower raises its high watermark first, and its last stable offset after it has released the lock.
+func TestNewLeaderHasTheLastStableOfItsHighWatermark(t *testing.T) {
+	l := mustOpen(t, options(newFS(t)))
+	defer l.Abandon()
+	must(t, l.Lead(0, 0))
+	mustAppend(t, l, inTransaction(t, 1, 0))
+	_, err := l.AppendMarker(producer.Marker{ProducerID: 1, Commit: true}, 0)
+	must(t, errors.Join(err, l.Flush()))
+	l.Follow(1)
+	l.flush.Lock()
+	l.setLimit(2)
+	l.flush.Unlock()
+	must(t, l.Lead(2, 0))
+	if l.LastStable() != 2 {
+		t.Fatalf("last stable offset is %d, but the previous leader has reported 2", l.LastStable())
+	}
+}
+
 func TestCommittedIsBoundToTheLeadership(t *testing.T) {
 	l := mustOpen(t, options(newFS(t)))
 	defer l.Abandon()

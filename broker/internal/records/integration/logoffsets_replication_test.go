@@ -1,7 +1,11 @@
 package integration_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +15,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
 
@@ -62,10 +67,118 @@ func TestListOffsetsOfNewLeader(t *testing.T) {
 	wantOffset(b, 7, -1, 0, 0, nil)
 	wantOffset(b, 7, -1, kafkatest.TimeEarliest, 0, nil)
 	wantOffset(b, 7, 1, kafkatest.TimeLatest, 2, nil)
-	wantOffset(b, 0, -1, kafkatest.TimeLatest, 1, nil)
+	wantOffset(b, 0, -1, kafkatest.TimeLatest, -1, kerr.LeaderNotAvailable)
+	wantOffset(b, 0, -1, kafkatest.TimeEarliest, 0, nil)
 	b.Commit(2)
+	wantOffset(b, 0, -1, kafkatest.TimeLatest, 2, nil)
 	wantOffset(b, 5, -1, kafkatest.TimeLatest, 2, nil)
 	wantOffset(b, 7, -1, future, -1, nil)
+}
+
+func listStableEnd(b *brokertest.Replicated) kmsg.ListOffsetsResponseTopicPartition {
+	r := kafkatest.ListOffsetsRequest(replicatedTopic, kafkatest.TimeLatest, 0)
+	r.IsolationLevel = 1
+	return b.Call(7, r).Response().(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+}
+
+// Retention may delete the beginning of an open transaction, which pushes the stable end up to the log start. A
+// follower that is elected before it hears of that start has a lower stable end.
+func TestStableEndWaitsUntilFollowersHaveTheLogStart(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a")
+	b.Commit(1)
+	want := func(what string, offset int64, code *kerr.Error) {
+		t.Helper()
+		got := listStableEnd(b)
+		kafkatest.WantCode(t, what, got.ErrorCode, code)
+		if got.Offset != offset {
+			t.Errorf("%s: the stable end is %d, want %d", what, got.Offset, offset)
+		}
+	}
+	moveStart := func(start int64) {
+		t.Helper()
+		if err := b.Partition().Log.MoveStart(start); err != nil {
+			t.Fatal(err)
+		}
+	}
+	report := func(follower int32, start int64) {
+		r := b.FollowerFetch(12, follower, 4)
+		r.Topics[0].Partitions[0].LogStartOffset = start
+		b.Call(12, r).Response()
+	}
+	moveStart(1)
+	want("an empty log without a transaction", 1, nil)
+
+	var open batch.Builder
+	open.Reset(batch.Options{Producer: &batch.Producer{ID: 7}, Transactional: true})
+	open.Append(kafkatest.NowMillis(), nil, []byte("open"))
+	records, err := open.Finish(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	header, err := batch.ReadHeader(records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.Partition().Log.Append(records, header, 1); err != nil {
+		t.Fatal(err)
+	}
+	b.Write("b", "c")
+	b.Commit(4)
+	report(1, 1)
+	report(2, 1)
+	want("the transaction begins at the start", 1, nil)
+
+	moveStart(3)
+	want("no follower has the start", -1, kerr.OffsetNotAvailable)
+	wantOffset(b, 7, -1, kafkatest.TimeLatest, 4, nil)
+	report(1, 3)
+	want("one follower lacks the start", -1, kerr.OffsetNotAvailable)
+	report(2, 3)
+	want("both followers have the start", 3, nil)
+
+	moveStart(4)
+	report(1, 4)
+	want("all records are deleted", -1, kerr.OffsetNotAvailable)
+	b.Elect(0, 2, 0, 1)
+	report(1, 4)
+	want("the other follower has left the ISR", 4, nil)
+}
+
+// awaitCall waits until some goroutine is in a function.
+func awaitCall(t *testing.T, function string) {
+	t.Helper()
+	stacks := make([]byte, 4<<20)
+	waittest.Until(t, func() error {
+		if !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte(function+"(")) {
+			return fmt.Errorf("no goroutine is in %s", function)
+		}
+		return nil
+	})
+}
+
+func TestNewLeaderThatIsReplacedDuringALookupListsNoEnd(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a", "b")
+	b.Commit(1)
+	b.Elect(-1, 2, 0, 1, 2)
+	b.Elect(0, 3, 0, 1, 2)
+	var running sync.WaitGroup
+	// A slow append holds up the change of the role, and that holds up the lookup.
+	errGivenUp := errors.New("the append is given up")
+	_, err := b.Partition().Log.AppendSet(3, func(int64) ([]byte, error) {
+		running.Go(func() { b.Elect(-1, 4, 0, 1, 2) })
+		awaitCall(t, "(*Partition).follow")
+		running.Go(func() {
+			kafkatest.WantCode(t, "the lookup", listStableEnd(b).ErrorCode, kerr.OffsetNotAvailable)
+		})
+		awaitCall(t, "(*Partition).EpochStart")
+		return nil, errGivenUp
+	})
+	running.Wait()
+	if !errors.Is(err, errGivenUp) {
+		t.Errorf("the append ends with %v", err)
+	}
 }
 
 func TestEpochEndsForFollowers(t *testing.T) {

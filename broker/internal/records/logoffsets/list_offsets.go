@@ -3,6 +3,7 @@ package logoffsets
 import (
 	"context"
 	"errors"
+	"slices"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
@@ -28,6 +30,7 @@ import (
 //   - With one replica, a lookup that depends on the end waits for the sync of acknowledged records.
 //   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
 //     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
+//     So is a stable end that the next leader might not reach; see stableEndMayFall.
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - A lookup that may need tiered storage runs on another goroutine, and is REQUEST_TIMED_OUT if the store is away.
 
@@ -199,12 +202,15 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 		return emptyResult(l.in, kerr.UnsupportedForMessageFormat)
 	}
 	// This is decided before the lookup, because the high watermark may catch up meanwhile.
-	behind := l.limit != log.ToLogEnd && p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart()
+	behind := l.mayBeBehind(p)
 	if behind && (at == timeLatest || at == timeMax) {
 		return l.notAvailable()
 	}
 	found, ok, err := l.find(p, wholelog.Waiting(ctx, p))
 	if behind && at >= 0 && !ok && err == nil {
+		return l.notAvailable()
+	}
+	if at == timeLatest && l.limit == log.ToLastStable && stableEndMayFall(p, found.Offset) {
 		return l.notAvailable()
 	}
 	out := emptyResult(l.in, err)
@@ -217,6 +223,34 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 		}
 	}
 	return out
+}
+
+// mayBeBehind reports whether an earlier leader may have shown the client a higher end than this one has.
+func (l offsetLookup) mayBeBehind(p *replica.Partition) bool {
+	before := p.Leadership()
+	if l.limit == log.ToLogEnd || !before.Replicated() {
+		return false
+	}
+	if p.Log.HighWatermark() < p.EpochStart() {
+		return true
+	}
+	// EpochStart waits for a change of the role that is in progress, and is 0 on a follower.
+	after := p.Leadership()
+	return !after.IsLeader || after.Epoch != before.Epoch
+}
+
+// stableEndMayFall reports whether a follower would have a lower stable end if it were elected now. Deleting the
+// beginning of an open transaction pushes the stable end up to the log start, which followers learn only afterwards.
+func stableEndMayFall(p *replica.Partition, stable int64) bool {
+	if stable == 0 || stable > p.Log.StartOffset() {
+		return false
+	}
+	lacksStart := func(f isr.Follower) bool { return f.InSync && f.LogStart < stable }
+	if !slices.ContainsFunc(p.Followers(), lacksStart) {
+		return false
+	}
+	// Even a log without records can have an open transaction.
+	return stable < p.Log.EndOffset() || len(p.Log.OpenTransactions()) > 0
 }
 
 // knownTimestamp reports whether a request of that version may use the timestamp.

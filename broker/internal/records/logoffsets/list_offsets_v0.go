@@ -21,6 +21,9 @@ func (l offsetLookup) segmentOffsets(ctx context.Context) offsetResult {
 	out.Partition = l.in.Partition
 	out.OldStyleOffsets = []int64{}
 	p, err := l.partition()
+	if err == nil && l.in.Timestamp == timeLatest && l.mayBeBehind(p) {
+		return l.notAvailable()
+	}
 	var offsets []int64
 	if err == nil {
 		offsets, err = offsetsBefore(wholelog.Waiting(ctx, p), l.in.Timestamp, int(l.in.MaxNumOffsets), l.limit)
