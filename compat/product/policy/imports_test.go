@@ -23,7 +23,7 @@ func mayImport() map[string][]string {
 		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "log/batch", "internal/admin", "internal/files",
 			"internal/limits", "internal/logapi/tierlog", "internal/protocol", "internal/schema"},
-		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol"},
+		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
 		"broker": {"broker", "wire", "log", "internal/admin/declared", "internal/logapi/diskturn", "internal/login",
 			"internal/problem"},
