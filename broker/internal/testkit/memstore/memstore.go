@@ -53,6 +53,7 @@ type Store struct {
 	mu      sync.Mutex
 	objects map[string]object
 	faults  func(Op, string) Fault
+	delay   func(key string) time.Duration
 	delayed []func() error
 	calls   [List + 1]int
 }
@@ -71,6 +72,13 @@ func (s *Store) SetFaults(decide func(op Op, key string) Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults = decide
+}
+
+// SetDelay sets the function that says how long each call takes, with or without a fault.
+func (s *Store) SetDelay(delay func(key string) time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.delay = delay
 }
 
 // Random gives a share of the calls a fault of any kind.
@@ -118,8 +126,11 @@ func (s *Store) begin(ctx context.Context, op Op, key string) (fault Fault, err 
 	}
 	s.mu.Lock()
 	s.calls[op]++
-	decide := s.faults
+	decide, delay := s.faults, s.delay
 	s.mu.Unlock()
+	if delay != nil {
+		time.Sleep(delay(key))
+	}
 	if decide != nil {
 		fault = decide(op, key)
 	}

@@ -35,7 +35,7 @@ func (w *world) dial(ctx context.Context, network, address string) (net.Conn, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return w.clients.DialContext(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
+	return w.dialNode(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
 }
 
 // applicationSettings returns what a node needs for the application.

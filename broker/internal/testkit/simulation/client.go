@@ -31,11 +31,11 @@ type client struct {
 	nodes   atomic.Pointer[[]int32]
 }
 
-func newClient(network *simnet.Network, host *simnet.Host) *client {
-	return &client{network: network, dialer: peers.Dialer{
+func (w *world) newClient() *client {
+	return &client{network: w.network, dialer: peers.Dialer{
 		ClientID:    "simulation",
 		Timeout:     shortTimeout,
-		DialContext: host.DialContext,
+		DialContext: w.dialNode,
 		// Later versions name topics by id.
 		Highest: map[int16]int16{
 			kmsg.Produce.Int16(): 12, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5,

@@ -28,7 +28,8 @@ type disk struct {
 	undo   []func()
 }
 
-func newDisk(stored *crashfs.FS, seed uint64) *disk {
+func newDisk(stored *crashfs.FS, seed uint64, slowReads bool) *disk {
+	reads := newLatency(seed, readTime)
 	d := &disk{FS: faultfs.New(stored), stored: stored, random: rand.New(rand.NewPCG(seed, 0))}
 	d.Observe(func(op faultfs.Op) {
 		switch {
@@ -36,6 +37,8 @@ func newDisk(stored *crashfs.FS, seed uint64) *disk {
 			time.Sleep(d.syncTime())
 		case isCommitLogWrite(op) && !d.slow.Load():
 			time.Sleep(d.syncTime() / 2) // so that frames in flight reach the file in any order
+		case slowReads && isRead(op):
+			time.Sleep(reads.of(op.Name))
 		}
 	})
 	return d
@@ -52,6 +55,10 @@ func (d *disk) syncTime() time.Duration {
 
 func isSync(op faultfs.Op) bool {
 	return op.Kind == faultfs.Sync || op.Kind == faultfs.SyncDir || op.Kind == faultfs.SyncAll
+}
+
+func isRead(op faultfs.Op) bool {
+	return op.Kind == faultfs.Read || op.Kind == faultfs.Open || op.Kind == faultfs.OpenRead
 }
 
 func isCommitLogWrite(op faultfs.Op) bool {

@@ -52,6 +52,7 @@ func allFaults() []fault {
 		{name: "new-node", inject: (*run).newNode},
 		{name: "lost-node", inject: (*run).loseNode, silent: true},
 		{name: "flapping", inject: (*run).flap, multiple: true},
+		{name: "moving-leaders", inject: (*run).moveLeaders, multiple: true},
 		{name: "storm", inject: (*run).storm, multiple: true},
 	}
 }
@@ -155,6 +156,7 @@ func (r *run) cut(n *node, hosts ...string) {
 	for _, other := range r.nodes {
 		hosts = append(hosts, other.name())
 	}
+	r.responses.Separate(n.id)
 	r.network.Cut(n.name(), hosts...)
 	r.holdReported(n)
 	r.network.Heal()
@@ -165,6 +167,7 @@ func (r *run) cutLink(n *node) {
 	others := slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
 	other := pick(r.random, others)
 	r.journal.printf("cut %s from %s", n.name(), other.name())
+	r.responses.Separate(n.id, other.id)
 	r.network.Cut(n.name(), other.name())
 	began := time.Now()
 	r.hold()
@@ -205,6 +208,7 @@ func (r *run) failingStore(*node) {
 	r.hold()
 	r.store.SetFaults(nil)
 	r.store.Repeat()
+	r.sleep(memstore.StallTime) // a call that still hangs would be a second fault beside the next
 }
 
 // flipBit changes one bit of a replica on the disk, in any field of any batch.

@@ -105,7 +105,7 @@ func (r *run) keepBroken(nodes []*node) (stop func()) {
 
 // forGoroutine returns a run with its own random numbers, through which another goroutine can start and stop a node.
 func (r *run) forGoroutine() *run {
-	return &run{store: r.store, nodes: r.nodes, world: &world{
+	return &run{store: r.store, nodes: r.nodes, responses: r.responses, world: &world{
 		options: r.options, ctx: r.ctx, fail: r.fail, random: r.fork(), journal: r.journal, network: r.network,
 		app: r.app, racks: r.racks,
 	}}
@@ -154,6 +154,7 @@ func (b *brokenNode) keepDisconnecting() {
 	period := pick(b.random, []time.Duration{2 * time.Second, 6 * time.Second})
 	for b.pause(period) {
 		b.journal.printf("%s loses its network", b.node.name())
+		b.responses.Separate(b.node.id)
 		b.network.Cut(b.node.name(), names(b.nodes)...)
 		b.pause(period)
 		b.journal.printf("%s has its network again", b.node.name())
@@ -171,6 +172,7 @@ func (b *brokenNode) breakOneDirection(f simnet.Fault) {
 	}
 	b.journal.printf("the links between %s and %v break; outgoing: %v", b.node.name(), names(others), outgoing)
 	for _, other := range others {
+		b.responses.Separate(b.node.id, other.id)
 		if outgoing {
 			b.network.Break(b.node.name(), other.name(), f)
 		} else {

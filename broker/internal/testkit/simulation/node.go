@@ -60,6 +60,7 @@ func (r *run) addNode() *node {
 	n := &node{id: r.nextID}
 	n.dir = filepath.Join(r.options.Dir, n.name())
 	r.nextID++
+	r.members.Store(r.network.Address(n.name()).String(), member{r, n.id})
 	r.emptyDisk(n)
 	r.nodes = append(r.nodes, n)
 	r.client.setNodes(r.nodeIDs())
@@ -67,7 +68,7 @@ func (r *run) addNode() *node {
 }
 
 func (r *run) emptyDisk(n *node) {
-	n.disk = newDisk(crashfs.New(), r.random.Uint64())
+	n.disk = newDisk(crashfs.New(), r.random.Uint64(), r.options.Readers)
 	r.check(os.RemoveAll(n.dir))
 	r.check(os.Mkdir(n.dir, 0o700))
 }
@@ -109,6 +110,9 @@ func (r *run) settings(n *node) map[string]string {
 	}
 	if r.app != nil {
 		maps.Copy(settings, r.applicationSettings(n))
+	}
+	if r.options.Readers {
+		maps.Copy(settings, readerSettings())
 	}
 	maps.Copy(settings, r.options.Settings)
 	return settings
@@ -177,7 +181,7 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	}
 	for _, n := range nodes {
 		old := n.disk
-		n.disk = newDisk(old.stored.CrashClone(r.fork(), policy), r.random.Uint64())
+		n.disk = newDisk(old.stored.CrashClone(r.fork(), policy), r.random.Uint64(), r.options.Readers)
 		old.repair()
 	}
 	for _, n := range nodes {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/readertest"
 	"gregor/log/batch"
 )
 
@@ -69,7 +70,8 @@ func (r *run) compareReplicas(p *partition, replicas []int32) error {
 }
 
 func isCompacted(topic string) bool {
-	return topic == apptest.Table || strings.HasPrefix(topic, "_") && topic != systemtopic.RemoteMetadata
+	internal := strings.HasPrefix(topic, "_") && topic != systemtopic.RemoteMetadata
+	return internal || topic == apptest.Table || topic == readertest.Compacted
 }
 
 // committedRecords verifies and decodes a log that has at most one transactional producer.

@@ -59,6 +59,7 @@ func (r *run) runRestore(n *node, at time.Time) error {
 	if err != nil {
 		return err
 	}
+	r.responses.Forget() // the restore takes back what came after the moment
 	c.At, c.Force = at, true
 	if len(r.nodes) > 1 {
 		c.NodeIDs = r.nodeIDs()

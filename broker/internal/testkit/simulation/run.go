@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,6 +16,8 @@ import (
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/readertest"
+	"gregor/internal/testkit/responsetest"
 	"gregor/log/batch"
 )
 
@@ -32,10 +35,15 @@ type Options struct {
 	Dir string
 	// Faults are the names of the faults to inject, each as often as it is listed. Nil means each fault once.
 	Faults []string
+	// MaxFaults, if set, ends a run of Run after that many of them.
+	MaxFaults int
 	// LongFaults makes every fault last for longer than a producer may wait.
 	LongFaults bool
 	// Application adds the application of package apptest to the plain producers.
 	Application bool
+	// Readers adds the load of package readertest to Run and RunLiveness, and makes reads take time. It needs
+	// Application, which brings the remote store.
+	Readers bool
 	// Move is the name of the way in which RunMoves leaves the primary.
 	Move string
 	// Settings override those of every broker.
@@ -46,8 +54,10 @@ type Options struct {
 
 // Result is what a run has seen.
 type Result struct {
-	// Violation is the first promise that the cluster broke, or nil.
+	// Violation is the first promise that the cluster broke, joined with its untrue responses, or nil.
 	Violation error
+	// Responses counts those that package responsetest has checked.
+	Responses int
 	// Reported are the problems with which the cluster has told of a broken invariant of the application.
 	Reported problem.List
 	// Lifetime is the virtual time that has passed.
@@ -90,7 +100,9 @@ type world struct {
 	watchers sync.WaitGroup
 	result   Result
 
-	fetchesAhead atomic.Int64 // for all goroutines
+	// These are for all goroutines.
+	fetchesAhead atomic.Int64
+	members      sync.Map // a member for each IP address
 }
 
 // run is the life of one cluster.
@@ -99,6 +111,8 @@ type run struct {
 	store        *memstore.Store
 	client       *client
 	admin        *session
+	responses    *responsetest.Checker
+	readers      *readertest.Load // nil without Options.Readers
 	availability availability
 	nodes        []*node
 	layout       *kmsg.MetadataResponse // as it was when the cluster was last seen whole
@@ -113,6 +127,9 @@ type run struct {
 func Run(o Options) Result {
 	w := newWorld(o)
 	schedule := w.schedule(o.Faults)
+	if o.MaxFaults > 0 {
+		schedule = schedule[:min(o.MaxFaults, len(schedule))]
+	}
 	return w.runFaults(pick(w.random, []int{3, 3, 3, 4, 5}), schedule)
 }
 
@@ -124,6 +141,9 @@ func (w *world) runFaults(nodes int, schedule []fault) Result {
 	if r.app != nil {
 		r.check(r.app.Install(r.ctx, r.addresses()))
 		r.startApplication()
+	}
+	if r.options.Readers {
+		r.startReaders()
 	}
 	r.awaitWhole(recoveryTime)
 	for _, f := range schedule {
@@ -153,6 +173,8 @@ func (w *world) end() Result {
 	result := w.result
 	result.Violation, result.Lifetime, result.Log = context.Cause(w.ctx), time.Since(w.journal.began), w.journal.String()
 	result.FetchesAhead = w.fetchesAhead.Load()
+	checked, untrue := w.checkResponses()
+	result.Responses, result.Violation = checked, errors.Join(result.Violation, untrue)
 	w.fail(nil)
 	w.watchers.Wait()
 	if w.app != nil {
@@ -160,6 +182,9 @@ func (w *world) end() Result {
 		w.app.Kill()
 	}
 	for _, r := range w.clusters {
+		if r.readers != nil {
+			r.readers.Stop()
+		}
 		r.admin.close()
 		r.kill(r.nodes...)
 	}
@@ -188,6 +213,9 @@ func (w *world) schedule(names []string) (schedule []fault) {
 // startCluster starts a cluster with its own remote store. One node is a single broker, without a quorum.
 func (w *world) startCluster(nodes int) *run {
 	r := w.newCluster(nodes, memstore.New())
+	if w.options.Readers {
+		r.store.SetDelay(newLatency(w.options.Seed, storeTime).of)
+	}
 	r.journal.printf("seed %d: start the nodes %v", r.options.Seed, r.nodeIDs())
 	r.startNodes()
 	r.availability.begin(fault{})
@@ -196,7 +224,7 @@ func (w *world) startCluster(nodes int) *run {
 
 // newCluster returns a cluster whose nodes are down and have empty disks.
 func (w *world) newCluster(nodes int, store *memstore.Store) *run {
-	r := &run{world: w, store: store, client: newClient(w.network, w.clients)}
+	r := &run{world: w, store: store, client: w.newClient(), responses: responsetest.New(w.journal.printf)}
 	r.admin = r.client.newSession(0)
 	w.clusters = append(w.clusters, r)
 	for range nodes {
@@ -228,6 +256,7 @@ func (r *run) survive(f fault) {
 	f.inject(r, victim)
 	r.journal.printf("%s ends", f.name)
 	r.awaitWhole(recoveryTime)
+	r.responses.Rejoin()
 	r.checkServed()
 	if r.app != nil {
 		r.checkCoordinator()

@@ -29,6 +29,7 @@ func crashAheadOfTheBackup(r *run) {
 	r.sleep(r.between(0, 20*time.Millisecond))
 	r.kill(r.nodes[0])
 	r.sleep(time.Second) // for the responses that are under way
+	r.responses.Forget() // the restore takes back the last writes
 	r.app.Moved(apptest.Move{Path: inventory.RestoreMoment, CopiedUpTo: promised, OneMoment: true})
 }
 

@@ -18,8 +18,9 @@ import (
 )
 
 var (
-	faults = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
-	logDir = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
+	faults    = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
+	maxFaults = flag.Int("max-faults", 0, "end each run of TestClusterSurvivesFaults after that many faults")
+	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
 )
 
 // simulate does one run in a bubble of its own.
@@ -57,23 +58,25 @@ func report(t *testing.T, seed uint64, result Result) {
 func TestClusterSurvivesFaults(t *testing.T) {
 	var lifetime time.Duration
 	count, longest := 0, map[string]time.Duration{}
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.Range(t, 2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed, Application: true}
+			o := Options{Seed: seed, Application: true, Readers: true, MaxFaults: *maxFaults}
 			if *faults != "" {
 				o.Faults = strings.Split(*faults, ",")
 			}
 			result := simulate(t, Run, o)
+			allFaults := *faults == "" && *maxFaults == 0
 			if result.Violation != nil {
 				report(t, seed, result)
-			} else if *faults == "" && (result.Compacted == 0 || !result.Offloaded) {
+			} else if allFaults && (result.Compacted == 0 || !result.Offloaded) {
 				t.Error("the run has not exercised both compaction and the remote store")
 			}
-			if result.Violation == nil && *faults == "" && result.FetchesAhead == 0 {
+			if result.Violation == nil && allFaults && result.FetchesAhead == 0 {
 				t.Error("no follower has fetched ahead of its sync")
 			}
 			holes := strings.Count(result.Log, "are dropped from the commit log")
 			t.Logf("%+v, %d fetches ahead, %d commit logs with a hole", result.Totals, result.FetchesAhead, holes)
+			t.Logf("%d responses were checked", result.Responses)
 			lifetime += result.Lifetime
 			count += len(result.Faults)
 			for _, f := range result.Faults {

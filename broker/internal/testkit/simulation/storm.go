@@ -37,9 +37,11 @@ func (r *run) overlapFaults(count int) {
 			r.network.Heal()
 		case event == 4:
 			r.journal.printf("block the connections from %s to %s", n.name(), other.name())
+			r.responses.Separate(n.id, other.id)
 			r.network.Break(n.name(), other.name(), simnet.Firewall)
 		default:
 			r.journal.printf("cut %s from %s", n.name(), other.name())
+			r.responses.Separate(n.id, other.id)
 			r.network.Cut(n.name(), other.name())
 		}
 		r.sleep(r.between(0, 4*time.Second))
