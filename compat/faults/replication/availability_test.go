@@ -64,7 +64,8 @@ func (c *campaign) startWatch(f fault) *watch {
 		c.newClient(kgo.ProducerLinger(0), kgo.ProduceRequestTimeout(probeTimeout), kgo.RequestTimeoutOverhead(probeTimeout)),
 	}
 	if f.answers && long.Enabled() {
-		client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.Dialer(c.dial),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		must(c.t, err)
 		clients = append(clients, client)
 	}

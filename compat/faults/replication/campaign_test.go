@@ -87,7 +87,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 		"producer.id.expiration.check.interval.ms=1000", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
 		"transaction.remove.expired.transaction.cleanup.interval.ms=1000",
 	}}
-	config.options = asInProduction()
+	config.options, config.checksResponses = asInProduction(), true
 	if long.Enabled() {
 		config.settings = append(config.settings, "gregor.auto.replace.after.ms=15000",
 			"gregor.scrub.interval.ms=15000", "gregor.scrub.bytes.per.second=16777216")
@@ -104,6 +104,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 	}
 	cluster := startCluster(t, config)
 	defer cluster.close()
+	defer cluster.checkResponses()
 	cluster.note("-seed %d -duration %v -nodes %d", seed, flags.duration, flags.nodes)
 	cluster.upgradeTransactions()
 	c := &campaign{cluster: cluster, load: startLoad(cluster, pace()), random: rand.New(rand.NewPCG(seed, 0)),
@@ -113,6 +114,8 @@ func runCampaign(t *testing.T, store metadataStore) {
 	c.createIncarnation()
 	c.createAgingTopics()
 	c.create(topic{name: probeTopic, replicas: replicationFactor, count: len(c.nodes)})
+	readers := c.startReaders(seed, 3*pace())
+	defer readers.Stop()
 	before := c.highestUsage()
 
 	var administrator crew
@@ -122,6 +125,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 		c.round()
 	}
 	administrator.stop()
+	readers.Stop()
 
 	c.finish()
 	c.awaitIncarnation()
@@ -195,6 +199,11 @@ func (c *campaign) round() {
 		} else {
 			c.note("%s: %v", f.name, victim)
 		}
+		if f.separates && f.everywhere {
+			c.responses.Separate(c.ids()...)
+		} else if f.separates {
+			c.responses.Separate(victim.id)
+		}
 		if end := f.begin(victim); end != nil {
 			ends = append(ends, end)
 		}
@@ -220,6 +229,7 @@ func (c *campaign) round() {
 		return
 	}
 	c.awaitRecovery()
+	c.responses.Rejoin()
 	c.recoveries = append(c.recoveries, time.Since(ended).Round(10*time.Millisecond))
 	c.note("  ended after %v; recovered in %v", length, c.recoveries[len(c.recoveries)-1])
 }

@@ -27,6 +27,7 @@ import (
 	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/poll"
 	"gregor/compat/internal/volume"
+	"gregor/internal/testkit/responsetest"
 )
 
 const (
@@ -60,6 +61,8 @@ type cluster struct {
 	client *kgo.Client
 	admin  *kadm.Client
 	events []string
+	// responses sees all clients, and is nil without clusterConfig.checksResponses.
+	responses *responsetest.Checker
 
 	awaitingHealth atomic.Pointer[time.Time] // since when; nil outside awaitHealthy
 
@@ -78,6 +81,8 @@ type clusterConfig struct {
 	bucket   string             // the folder of the remote store, if there is one
 	settings []string
 	options  []testcluster.Option
+
+	checksResponses bool
 }
 
 // asInProduction is for the tests in which brokers must detect failures, and must stop cleanly afterwards.
@@ -90,6 +95,11 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	t.Helper()
 	harness.Binary(t) // is built now, and not while a broker is down
 	c := &cluster{t: t, store: config.store, config: config}
+	if config.checksResponses {
+		c.responses = responsetest.New(func(format string, args ...any) {
+			t.Logf("%s %s", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+		})
+	}
 	c.config.settings = append([]string{
 		"auto.create.topics.enable=false", fmt.Sprint("min.insync.replicas=", minISR),
 		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3",
@@ -278,7 +288,11 @@ func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, 
 		address = addrs[position%len(addrs)]
 	}
 	dialer := net.Dialer{Timeout: 10 * time.Second} // the client's default
-	return dialer.DialContext(ctx, network, address)
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return c.watch(conn, address), nil
 }
 
 // newClient returns a client that notices changes quickly. It may be called from any goroutine.

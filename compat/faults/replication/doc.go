@@ -19,7 +19,8 @@
 //
 // Three or five gregors with min.insync.replicas=2 serve idempotent, transactional and acks=1 producers, two groups,
 // and readers of everything, one of which fetches from a follower. Reassignments, preferred elections, DeleteRecords
-// and compaction go on most of the time. One or two of these faults are in effect at once:
+// and compaction go on most of the time, and so does the load of package readertest. One or two of these faults are in
+// effect at once:
 //
 //   - Processes: SIGKILL, SIGTERM or SIGSTOP of one broker; a rolling restart; SIGKILL of all; SIGTERM of all in any
 //     order, after which the last may stay away; an absence longer than retention and delete.retention.ms.
@@ -46,6 +47,8 @@
 //
 //   - Every record acknowledged with acks=all is at its offset, once and in order. Nothing that a consumer read has
 //     changed.
+//   - Every response keeps the rules of package responsetest. Only a broker that a fault separates from the others, or
+//     pauses, may lack the news of that time.
 //   - Committed offsets never go back. A transaction is visible with all its records and its offset, or not at all.
 //   - After a power cut, the acknowledged records are on at least two disks. No leader epoch has two leaders.
 //   - During a single fault of one broker, acks=all gets through without an operator; only the long campaign checks

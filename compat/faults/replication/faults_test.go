@@ -19,6 +19,7 @@ type fault struct {
 	needsDisks bool
 	long       bool // it takes too long for the short campaign
 	unattended bool // it is always watched, so the administrator does nothing meanwhile
+	separates  bool // its victim, or every broker if it has none, may not hear that it was replaced
 
 	// These say what must hold if there is no second fault.
 	tolerated bool          // acks=all gets through while it lasts, and not only afterwards
@@ -35,7 +36,7 @@ func (c *campaign) processFaults() []fault {
 	return []fault{
 		{name: "kill", begin: act((*node).kill), tolerated: true},
 		{name: "stop", begin: act((*node).stop), tolerated: true},
-		{name: "pause", begin: pause, tolerated: true},
+		{name: "pause", begin: pause, tolerated: true, separates: true},
 		{name: "rolling restart", begin: act(c.rollingRestart), everywhere: true, alone: true, tolerated: true},
 		{name: "stop all in order", begin: act(c.stopAll), alone: true},
 		{name: "stop all, and start all but the last", begin: act(c.stopAllAndStartOthers), alone: true},

@@ -93,6 +93,7 @@ func (z *zooKeeper) faults(*campaign) []fault {
 	return []fault{
 		{name: "kill ZooKeeper", everywhere: true, begin: interrupt(z.server.Kill, z.server.Up), tolerated: true},
 		{name: "pause ZooKeeper", everywhere: true, begin: interrupt(z.server.Pause, z.server.Resume), tolerated: true},
-		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }, tolerated: long.Enabled()},
+		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }, tolerated: long.Enabled(),
+			separates: true},
 	}
 }

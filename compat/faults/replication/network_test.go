@@ -14,7 +14,7 @@ func (c *campaign) networkFaults() []fault {
 	// The brokers may disagree about who is at fault in a partial cut, and then wait for a timeout that is too long for
 	// the short campaign.
 	partial := long.Enabled()
-	return []fault{
+	faults := []fault{
 		{name: "isolate", begin: c.isolate, tolerated: true, answers: true},
 		{name: "cut from the other brokers", begin: withOthers(c.cluster, c.separate), tolerated: partial, answers: true},
 		{name: "cut from one broker", begin: c.cutPair, tolerated: partial},
@@ -27,6 +27,10 @@ func (c *campaign) networkFaults() []fault {
 		{name: "refuse connections", begin: refuse, tolerated: partial},
 		{name: "delay", begin: delay, tolerated: true},
 	}
+	for i := range faults {
+		faults[i].separates = true
+	}
+	return faults
 }
 
 // nameFaults are possible if the brokers use a name server of the test.
@@ -91,7 +95,11 @@ func (c *cluster) separate(a, b *node) func() {
 	return inOrder(c.blockConnections(a, b), c.blockConnections(b, a))
 }
 
-func (c *campaign) cutPair(n *node) func() { return c.separate(n, c.shuffle(c.others(n))[0]) }
+func (c *campaign) cutPair(n *node) func() {
+	other := c.shuffle(c.others(n))[0]
+	c.responses.Separate(other.id)
+	return c.separate(n, other)
+}
 
 // cutAll leaves no majority anywhere.
 func (c *cluster) cutAll(*node) func() {

@@ -145,6 +145,9 @@ func (c *cluster) awaitEqualReplicas() {
 			if name.topic == tombstoneTopic {
 				continue // each replica drops tombstones in its own time; see awaitHistoryOfKeys
 			}
+			if name.ofReaders() {
+				continue // retention goes on in them, and the responses are what is checked
+			}
 			for _, id := range p.Replicas {
 				if c.tiered(name.topic) {
 					starts[name] = max(starts[name], c.node(id).localStart(name))

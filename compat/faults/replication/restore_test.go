@@ -53,6 +53,7 @@ func (c *campaign) backUpDuringLoad(n *node) {
 		n.start(gregor)
 	} else {
 		c.note("  taking a snapshot of the running %v", n)
+		c.responses.Separate(n.id)
 		resume := pause(n)
 		c.await(fmt.Sprint(n, " to stand still"), func(context.Context) error { return n.frozen() })
 		n.backUp()

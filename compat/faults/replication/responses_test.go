@@ -1,0 +1,73 @@
+package replication
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/compat/internal/long"
+	"gregor/internal/testkit/readertest"
+)
+
+// watch shows a client's connection to the checker of responses, if the cluster has one.
+func (c *cluster) watch(conn net.Conn, address string) net.Conn {
+	if c.responses == nil {
+		return conn
+	}
+	for _, n := range c.members() {
+		if n.addr == address {
+			return c.responses.Watch(conn, n.id)
+		}
+	}
+	return conn // it has just left the cluster
+}
+
+// checkResponses fails the test if any response so far has broken a rule.
+func (c *cluster) checkResponses() {
+	c.t.Helper()
+	c.note("%d responses were checked", c.responses.Responses())
+	if err := c.responses.Err(); err != nil {
+		c.t.Error(err)
+	}
+}
+
+// startReaders starts the load of package readertest. The caller must stop it.
+func (c *cluster) startReaders(seed uint64, pace time.Duration) (readers *readertest.Load) {
+	c.t.Helper()
+	o := readertest.Options{
+		Seed: seed, Pace: pace, Timeout: requestTimeout, Replicas: replicationFactor, Tiered: c.config.bucket != "",
+		Servers: c.seeds, Dial: c.dial,
+	}
+	c.await("the topics of the readers", func(context.Context) (err error) {
+		readers, err = readertest.Start(c.t.Context(), o)
+		return err
+	})
+	return readers
+}
+
+// ofReaders reports whether the partition belongs to the load of package readertest.
+func (p partition) ofReaders() bool { return strings.HasPrefix(p.topic, readertest.TopicPrefix) }
+
+// TestReadersAtFullSpeed looks for the races that have no I/O in them, which virtual time cannot open. Clients hardly
+// pause, the leaders move every second, and a broker is killed now and then.
+func TestReadersAtFullSpeed(t *testing.T) {
+	long.Only(t)
+	c := startCluster(t, clusterConfig{software: gregor, store: quorum{}, checksResponses: true, options: asInProduction()})
+	defer c.close()
+	defer c.checkResponses()
+	readers := c.startReaders(flags.seed, 4*time.Millisecond)
+	defer readers.Stop()
+	random := rand.New(rand.NewPCG(flags.seed, 0))
+	for began := time.Now(); time.Since(began) < flags.duration && sleep(t.Context(), time.Second); {
+		readers.MoveLeaders()
+		if random.IntN(8) == 0 {
+			victim := c.nodes[random.IntN(len(c.nodes))]
+			victim.kill()
+			victim.start(gregor)
+		}
+	}
+	c.awaitHealthy()
+}
