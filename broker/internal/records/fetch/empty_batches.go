@@ -32,8 +32,8 @@ func emptyBatchRuleFor(r *kmsg.FetchRequest, clientID string) emptyBatchRule {
 	switch {
 	case r.Version >= 12:
 		return sendEmpty
-	case r.Version == 10 && r.SessionEpoch < 0:
-		return withholdEmpty // kafka-go would go back to offset 1; Java uses a session
+	case isKafkaGo(r):
+		return withholdEmpty // it would go back to offset 1
 	case r.Version == 4 && strings.HasPrefix(clientID, "aiokafka"):
 		return delayEmpty // only its default client id tells it from kafka-python
 	case r.Version <= 4:

@@ -44,6 +44,7 @@ type fetch struct {
 	barrier  *syncbarrier.Barrier // not nil while the first read waits for syncs
 	limit    log.ReadLimit        // for consumers
 	metered  bool                 // client quotas apply
+	kafkaGo  bool                 // see isKafkaGo
 
 	emptyBatches emptyBatchRule // for consumers
 	turns        turns

@@ -162,6 +162,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		req:      req,
 		wake:     req.Wake,
 		metered:  !req.FromBroker,
+		kafkaGo:  isKafkaGo(r),
 		client:   conversion.ClientOf(req),
 		arrived:  now,
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),

@@ -31,6 +31,9 @@ func senderOf(r *kmsg.FetchRequest) sender {
 	return sender{r.ReplicaID, -1}
 }
 
+// isKafkaGo reports whether a request has the form of kafka-go's. Java uses a session with that version.
+func isKafkaGo(r *kmsg.FetchRequest) bool { return r.Version == 10 && r.SessionEpoch < 0 }
+
 // follows reports whether s is served as a follower of a partition. Where there is only one replica, everyone is a
 // consumer.
 func (s sender) follows(l *replica.Leadership) bool { return s.replicaID >= 0 && l.Replicated() }

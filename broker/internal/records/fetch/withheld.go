@@ -26,6 +26,9 @@ func (f *fetch) isForOnePartition() bool { return f.session.Size() == 1 }
 // withhold notes that p lacks records. reason is the error for a fetch of only that partition.
 func (f *fetch) withhold(p *partitionFetch, reason error) {
 	p.withheld = reason
+	if f.kafkaGo { // it hands the other errors to the application, which usually stops
+		p.withheld = kerr.NotLeaderForPartition
+	}
 	if f.isForOnePartition() && f.deadline.After(f.arrived) {
 		f.patience = minErrorDelay
 	}

@@ -57,6 +57,8 @@ func TestTieredOutageIsNeitherAGapNorAnEnd(t *testing.T) {
 				t.Errorf("version %d: a fetch of one partition gets the code %d, want one that Java retries", version, code)
 			}
 		}
+		kafkaGo := b.Call(10, fetchJobs(0, 0)).WantWaiting("for the store").Expire()
+		kafkatest.WantCode(t, "a fetch of kafka-go", fetched(kafkaGo).ErrorCode, kerr.NotLeaderForPartition)
 		search := kafkatest.ListOffsetsRequest(jobTopic, 0, 0)
 		search.TimeoutMillis = 1
 		found := kafkatest.Do[*kmsg.ListOffsetsResponse](b.c, 10, search).Topics[0].Partitions[0]
