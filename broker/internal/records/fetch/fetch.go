@@ -25,6 +25,9 @@ const maxMisfits = 16
 // pauseDoubt is how long after a pause of its process a broker may still have to learn that it was replaced.
 const pauseDoubt = 10 * time.Second
 
+// followerSlack is how long a follower may take between a response and its next request.
+const followerSlack = 250 * time.Millisecond
+
 // fetch is a request in progress. Only its connection's goroutine uses it; other goroutines wake its watches.
 type fetch struct {
 	handler  *Handler
@@ -136,6 +139,10 @@ func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
 	}
 	if p.FetchOffset < p.partition.Log.StartOffset() {
 		return false
+	}
+	// A follower that has missed a fetch may have been elected. If it has failed instead, it soon leaves the ISR.
+	if !p.partition.FollowedSince(time.Now().Add(-f.handler.settings().Replication.FetchWaitMax - followerSlack)) {
+		return true
 	}
 	paused := f.handler.pausedSince
 	return f.handler.gate.Refuses(p.partition) ||

@@ -222,6 +222,17 @@ func (l *Leader) Followers() []Follower {
 	return all
 }
 
+// FollowedSince reports whether every follower in the ISR has fetched at or after t, and so had no other leader then.
+func (l *Leader) FollowedSince(t time.Time) bool {
+	l.applyStandingClaims()
+	for i := range l.followers {
+		if f := &l.followers[i]; f.InSync && f.fetchedAt.Before(t) {
+			return false
+		}
+	}
+	return true
+}
+
 // LowWatermark returns the smallest log start among the leader, whose log starts at start, and the followers that are
 // alive or could be elected. While the ISR is below its minimum, that may be any of them.
 func (l *Leader) LowWatermark(start int64, c Conditions) int64 {

@@ -107,6 +107,13 @@ func (p *Partition) Followers() []isr.Follower {
 	return p.followers.Followers()
 }
 
+// FollowedSince is isr.Leader.FollowedSince. It is true on a broker that leads no followers.
+func (p *Partition) FollowedSince(t time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.followers == nil || p.followers.FollowedSince(t)
+}
+
 // EpochStart returns the end of the log when this broker became the leader of a replicated partition, otherwise 0.
 func (p *Partition) EpochStart() int64 {
 	p.mu.Lock()
