@@ -60,6 +60,7 @@ func TestReadersAtFullSpeed(t *testing.T) {
 	defer c.checkResponses()
 	readers := c.startReaders(flags.seed, 4*time.Millisecond)
 	defer readers.Stop()
+	readers.AddBusyFetchers()
 	random := rand.New(rand.NewPCG(flags.seed, 0))
 	for began := time.Now(); time.Since(began) < flags.duration && sleep(t.Context(), time.Second); {
 		readers.MoveLeaders()

@@ -15,13 +15,15 @@ const (
 	followerVersion = 11
 	topicIDVersion  = 13
 	// fetchesPerHabit is how many requests a fetcher sends before it changes its habits.
-	fetchesPerHabit = 12
+	fetchesPerHabit     = 12
+	busyFetchesPerHabit = 2000
 )
 
 // fetcher is a consumer without a group. It stays at the tail of the logs, or if it is lagging, near their start.
 type fetcher struct {
 	*client
 	lagging   bool
+	busy      bool // see AddBusyFetchers
 	positions map[partition]*position
 }
 
@@ -53,8 +55,13 @@ func (f *fetcher) run() {
 		for _, p := range h.partitions {
 			f.seek(p, h.request.IsolationLevel)
 		}
-		for i := 0; i < fetchesPerHabit && f.fetch(h); i++ {
-			if f.lagging || h.request.MinBytes == 0 || h.request.MaxWaitMillis == 0 {
+		fetches := fetchesPerHabit
+		if f.busy {
+			h.request.MinBytes, h.partitions, fetches = 0, h.partitions[:1], busyFetchesPerHabit
+		}
+		for i := 0; i < fetches && f.fetch(h); i++ {
+			waits := h.request.MinBytes > 0 && h.request.MaxWaitMillis > 0
+			if f.lagging || (!waits && !f.busy) {
 				f.pause(f.options.Pace / 4)
 			}
 		}

@@ -108,6 +108,15 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	return l, nil
 }
 
+// AddBusyFetchers starts fetchers that poll the tail of one partition without a wait or a pause, as brod does under
+// load. Virtual time would stand still with them.
+func (l *Load) AddBusyFetchers() {
+	for i := range uint64(fetchers) {
+		f := &fetcher{client: l.newClient(20 + i), busy: true, positions: map[partition]*position{}}
+		l.running.Go(f.run)
+	}
+}
+
 // Stop ends the clients, and may leave transactions open.
 func (l *Load) Stop() {
 	l.stop()
