@@ -45,13 +45,13 @@ func (w *writer) write(producer *kgo.Client) error {
 	if w.id == "" {
 		// The keys with high numbers are rare, so compaction has to keep old records between those that it removes.
 		key := fmt.Append(nil, w.random.IntN(1+w.random.IntN(30)))
-		return producer.ProduceSync(w.ctx, &kgo.Record{Topic: Compacted, Key: key, Value: w.value()}).FirstErr()
+		return w.produce(producer, &kgo.Record{Topic: Compacted, Key: key, Value: w.value()})
 	}
 	if err := producer.BeginTransaction(); err != nil {
 		return err
 	}
 	for more := true; more; more = w.oneIn(3) {
-		if err := producer.ProduceSync(w.ctx, w.records()...).FirstErr(); err != nil {
+		if err := w.produce(producer, w.records()...); err != nil {
 			return err
 		}
 		w.pause(w.options.Pace / 2) // so that transactions overlap each other, and segments
@@ -59,6 +59,26 @@ func (w *writer) write(producer *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 	defer cancel()
 	return producer.EndTransaction(ctx, kgo.TransactionEndTry(!w.oneIn(3)))
+}
+
+// produce is ProduceSync, except that it returns when the load stops. Only Close fails the records that a stopped
+// client still holds.
+func (w *writer) produce(producer *kgo.Client, records ...*kgo.Record) error {
+	results := make(chan error, len(records))
+	for _, r := range records {
+		producer.Produce(w.ctx, r, func(_ *kgo.Record, err error) { results <- err })
+	}
+	for range records {
+		select {
+		case <-w.ctx.Done():
+			return w.ctx.Err()
+		case err := <-results:
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // records returns a few records for the topics that are not compacted.
