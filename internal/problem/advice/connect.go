@@ -16,7 +16,7 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`mirror (?:create|list|describe|update|status|verify|pause|resume|promote|failover|delete|copy-back)`,
 		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
 		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
-		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `repair`, `consume`,
+		`explain (?:topic|group|txn)`, `txn commit`, `partitions open`, `perf produce`, `health`, `scrub`, `repair`, `consume`,
 		`group accept-loss`, `queue (?:create|list|describe|delete|replay)`, `quota set`,
 		`acl (?:denied|explain)`, `config (?:show|describe|delete)`,
 		`backup (?:status|verify)`, `debug bundle`, `partitions list`, `perf consume`, `stats(?: live| offsets| topics)?`,
