@@ -144,8 +144,7 @@ func (c *Checker) checkRefusal(f *fetched) {
 
 func (c *Checker) checkOutOfRange(f *fetched) {
 	p, offset := f.partition, f.asked.FetchOffset
-	// Not even a node that is cut off may say so, because the client cannot undo its reset.
-	end := max(p.ends[0].before(f.sent), p.acknowledged.before(f.sent))
+	end := max(p.ends[0].before(f.horizon.tick), p.acknowledged.before(f.horizon.tick))
 	if 0 <= offset && offset <= end {
 		c.noteAbsence(f.exchange, p, offset, OutOfRange, f.tell("it is out of range although the end has been %d", end))
 	}

@@ -143,7 +143,8 @@ type absence struct {
 
 // noteAbsence remembers that a response is a breach of rule if offset is still in the log.
 func (c *Checker) noteAbsence(x *exchange, p *partition, offset int64, rule Rule, example string) {
-	a := absence{offset: offset, epoch: p.epoch.before(x.sent), told: c.now, rule: rule, example: example}
+	// A leader that is cut off goes on with retention under its old epoch, and may get ahead of its successor.
+	a := absence{offset: offset, epoch: p.epoch.before(x.horizon.tick), told: c.now, rule: rule, example: example}
 	p.absences = appendBounded(p.absences, a, maxPending)
 }
 
