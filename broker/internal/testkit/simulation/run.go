@@ -251,6 +251,7 @@ func (r *run) survive(f fault) {
 	r.sleep(r.between(time.Second, 10*time.Second))
 	victim := pick(r.random, r.nodes)
 	r.availability.begin(f)
+	r.sleep(shortTimeout) // a request with the earlier timeout must not be in flight when a node goes silent
 	r.rush()
 	r.journal.printf("%s of %s begins", f.name, victim.name())
 	f.inject(r, victim)

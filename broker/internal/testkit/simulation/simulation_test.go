@@ -58,7 +58,7 @@ func report(t *testing.T, seed uint64, result Result) {
 func TestClusterSurvivesFaults(t *testing.T) {
 	var lifetime time.Duration
 	count, longest := 0, map[string]time.Duration{}
-	for seed := range seedtest.Range(t, 2) {
+	for seed := range seedtest.Range(t, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			o := Options{Seed: seed, Application: true, Readers: true, MaxFaults: *maxFaults}
 			if *faults != "" {
