@@ -40,12 +40,14 @@ ONLY_TESTS = cmd/gregor/internal/command $(addprefix broker/internal/,.../integr
 UNOPTIMIZED = '-gcflags=./broker/internal/testkit/...=-dwarf=false -l' \
 	$(foreach pattern,$(ONLY_TESTS),'-gcflags=./$(pattern)=-dwarf=false -N -l')
 # The package virtualtime explains these flags. With VIRTUAL_TIME= the broker's tests use the real clock and sockets.
-VIRTUAL_TIME = -tags virtualtime -ldflags=-checklinkname=0
+VIRTUAL_TIME = -tags invariants,virtualtime -ldflags=-checklinkname=0
+# The tag turns the assertions on. Of two -tags, the last one counts.
+TAGS = -tags invariants $(VIRTUAL_TIME)
 # .ci/run sets TEST_NOTE_SKIPS, because go test names skipped tests only with -v.
 SHOW_SKIPS = $(if $(TEST_NOTE_SKIPS),-v)
 # To cache a result, go test resolves every path that the tests have opened, which can cost as much as running them.
 # -count=1 prevents that. Many tests wait for timers, so more packages run at once than there are cores.
-TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) $(VIRTUAL_TIME) \
+TESTFLAGS = -vet=off -count=1 -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) $(UNOPTIMIZED) $(TAGS) \
 	$(SHOW_SKIPS) $(if $(TEST_TMPDIR),-exec 'env TMPDIR=$(TEST_TMPDIR)')
 
 run: build ## Run the broker on 127.0.0.1:9092, with its console on 9308, its registry on 8081 and its data in ./gregor-data
@@ -95,13 +97,13 @@ policy: ## Check the rules for imports, file sizes and layout
 # The second command tests the system calls on a real file system too.
 unit: ## Run the unit tests
 	go test $(TESTFLAGS) ./...
-	go test -vet=off -count=1 $(SHOW_SKIPS) ./log/vfs ./log/internal/uncached
+	go test -vet=off -count=1 -tags invariants $(SHOW_SKIPS) ./log/vfs ./log/internal/uncached
 
 unit-short:
 	go test -short $(TESTFLAGS) ./...
 
 simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_SEEDS=50 runs other seeds
-	go test $(TESTFLAGS) -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 \
+	go test $(TESTFLAGS) -v -timeout 3h -tags invariants,simulation -ldflags=-checklinkname=0 \
 		./broker/internal/testkit/simulation $(SIMULATION)
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
@@ -129,7 +131,7 @@ race-core: race ## The same as race
 
 # Compiles what race links.
 race-build:
-	@go list -race -test -export -deps $(UNOPTIMIZED) $(VIRTUAL_TIME) $(RACE) >/dev/null
+	@go list -race -test -export -deps $(UNOPTIMIZED) $(TAGS) $(RACE) >/dev/null
 
 # Nobody runs this binary, so the compiler need not optimize it.
 cross: ## Check that gregor builds for macOS
@@ -159,8 +161,8 @@ apidiff-record:
 
 fuzz: ## Run every fuzz target for FUZZTIME
 	@set -e; for package in $$(go list ./...); do \
-		for target in $$(go test -list '^Fuzz' $$package | grep '^Fuzz' || true); do \
-			echo "$$package $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
+		for target in $$(go test -tags invariants -list '^Fuzz' $$package | grep '^Fuzz' || true); do \
+			echo "$$package $$target"; go test -tags invariants -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
 		done; \
 	done
 

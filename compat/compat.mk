@@ -43,7 +43,7 @@ CAMPAIGN ?= -nodes 5 -duration 30m
 compat-long: export GREGOR_COMPAT_LONG = 1
 compat-long: compat-deps ## Run all of compat with the long tests, and 30 minutes of faults in a cluster
 	status=0; \
-	go test -vet=off -count=1 -timeout 1h ./broker/internal/testkit/filefaults -all || status=$$?; \
+	go test -vet=off -count=1 -tags invariants -timeout 1h ./broker/internal/testkit/filefaults -all || status=$$?; \
 	$(COMPAT_TEST) -timeout 45m $(filter-out ./faults/replication,$(COMPAT_ALL)) || status=$$?; \
 	$(ON_THREE_NODES) -timeout 45m $(THREE_NODES_ALL) || status=$$?; \
 	$(COMPAT_TEST) -timeout 0 -v ./faults/replication $(CAMPAIGN) && exit $$status

@@ -53,7 +53,8 @@ func build() (string, error) {
 	}
 	sum := sha256.Sum256([]byte(root)) // two checkouts must not overwrite each other's binary
 	name := "gregor-" + hex.EncodeToString(sum[:4])
-	args := []string{"build", "-ldflags=-s"} // as in a release, and much faster to link
+	// A release is stripped too, and it links much faster.
+	args := []string{"build", "-tags=invariants", "-ldflags=-s"}
 	if Race() {
 		name += "-race"
 		args = append(args, "-race")

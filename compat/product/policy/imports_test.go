@@ -128,6 +128,7 @@ func (l layers) checkImports(f *source) []violation {
 		case !ours && !f.test:
 			reason = objectionToLibrary(dir, target)
 		case !ours, f.test && testMayImport(dir, pkg):
+		case pkg == "internal/invariants" && !within(dir, "compat"): // all state has rules
 		case !withinAny(pkg, rows[key]...):
 			reason = "it is not in the row of " + key + " in mayImport"
 		case !f.test:
