@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/internal/invariants"
 )
 
 // never is a time that does not come.
@@ -113,6 +114,9 @@ func (g *Group) wake(at time.Duration) { g.due = min(g.due, at) }
 
 // enter changes the state.
 func (g *Group) enter(s *step, to State) {
+	if invariants.Enabled {
+		g.checkTransition(to)
+	}
 	g.previous, g.state, g.since, g.entered = g.state, to, s.Wall, s.Timer
 	g.assigner = nil
 }

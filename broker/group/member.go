@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/invariants"
 )
 
 // member is one member.
@@ -179,6 +181,9 @@ func (g *Group) roster() []kmsg.JoinGroupResponseMember {
 
 // assigned gives a member its assignment.
 func (g *Group) assigned(m *member) *kmsg.SyncGroupResponse {
+	if invariants.Enabled {
+		g.checkAssignmentDurable(m)
+	}
 	r := kmsg.NewPtrSyncGroupResponse()
 	protocolType, protocol := g.protocolType, g.protocol
 	r.ProtocolType, r.Protocol, r.MemberAssignment = &protocolType, &protocol, m.assignment

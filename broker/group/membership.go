@@ -1,6 +1,10 @@
 package group
 
-import "github.com/twmb/franz-go/pkg/kerr"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/invariants"
+)
 
 // The first versions of OffsetCommit and TxnOffsetCommit that may be told that the group does not exist (KIP-848).
 const (
@@ -134,4 +138,9 @@ func (g *Group) tombstone() []Record {
 }
 
 // Deleted implements Membership.
-func (g classic) Deleted() { g.reset() }
+func (g classic) Deleted() {
+	if invariants.Enabled {
+		g.checkNoMembers()
+	}
+	g.reset()
+}

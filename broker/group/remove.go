@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/internal/invariants"
 )
 
 // Delete removes an empty group with its offsets (DeleteGroups). The answer's Err says why not.
@@ -205,6 +206,9 @@ func (g *Store) ExpireFunc(at Instant, mayExpire func(topic string) bool) Effect
 		if at.Wall >= expiry && mayExpire(p.Topic) {
 			old = append(old, p)
 		}
+	}
+	if invariants.Enabled {
+		g.checkStoredCount()
 	}
 	if len(old) == g.stored && len(g.txns) == 0 && g.membership.Abandoned() && !g.Writing() {
 		g.dissolve(&s, Removal{Expired: true})

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/invariants"
 )
 
 // startMarking asks for the markers of a decision that is durable.
@@ -60,6 +62,9 @@ func (t *Txn) complete(s *step) {
 		m.state = CompleteAbort
 	}
 	m.producer, m.previousID, m.nextID, m.nextEpoch, m.partitions = t.meta.after(), t.meta.clientID(), -1, -1, nil
+	if invariants.Enabled {
+		t.checkState(m.state)
+	}
 	t.retryAt = never
 	t.seq++
 	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{t.record(&m)}})

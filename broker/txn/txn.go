@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/invariants"
 )
 
 // never is a time that does not come.
@@ -166,6 +168,9 @@ func (t *Txn) unpark(s *step) {
 
 // store asks for a transition to be written.
 func (t *Txn) store(s *step, to meta, stored func(*step, *kerr.Error)) {
+	if invariants.Enabled {
+		t.checkTransition(&to)
+	}
 	t.seq++
 	t.next = &transition{seq: t.seq, to: to, stored: stored}
 	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{t.record(&to)}})
@@ -188,6 +193,9 @@ func (t *Txn) Stored(at Instant, seq uint64, err *kerr.Error) Effects {
 	}
 	n.stored(&s, err)
 	t.unpark(&s)
+	if invariants.Enabled {
+		t.checkProgress()
+	}
 	return s.Effects
 }
 
@@ -286,6 +294,9 @@ func (t *Txn) Tick(at Instant) Effects {
 		return true
 	})
 	t.reschedule(&s)
+	if invariants.Enabled {
+		t.checkProgress()
+	}
 	return s.Effects
 }
 
@@ -305,6 +316,9 @@ func (t *Txn) expire(s *step) {
 	if c, ok := t.conf.Clock.(interface{ KeepsID(int64) bool }); ok && c.KeepsID(t.meta.updated) {
 		t.expiry = s.Timer + max(t.conf.ExpireEvery, time.Millisecond)
 		return
+	}
+	if invariants.Enabled {
+		t.checkState(Dead)
 	}
 	t.expiry = never
 	t.seq++

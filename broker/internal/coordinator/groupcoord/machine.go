@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/internal/invariants"
 )
 
 // machine is what a slot holds for one group id: the offsets, and the members of one kind of group. An id that is not
@@ -71,6 +72,9 @@ func (m *machine) Tick(at group.Instant) group.Effects {
 
 // Stored implements coordinator.Machine.
 func (m *machine) Stored(at group.Instant, seq uint64, err *kerr.Error) group.Effects {
+	if invariants.Enabled {
+		m.checkWriteOrder(seq)
+	}
 	if seq >= m.failedSeq {
 		m.failedSeq = 0
 	}

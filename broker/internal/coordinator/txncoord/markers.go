@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
+	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 	"gregor/log"
@@ -59,6 +60,9 @@ func (d *delivery) attempt(t *txn.Txn, now txn.Instant) txn.Effects {
 	var err error
 	if marker.CoordinatorEpoch, err = d.shard.Epoch(); err != nil {
 		return txn.Effects{} // the next coordinator writes it
+	}
+	if invariants.Enabled {
+		d.checkDecision(t)
 	}
 	switch part := c.partitionAt(d.at); {
 	case part == nil:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/txn"
+	"gregor/internal/invariants"
 )
 
 // Paused is the state of a coordinator while its barrier is closed. No commit begins or ends, so every transaction has
@@ -72,6 +73,9 @@ func (d *delivery) mayEnd() bool {
 		return true
 	}
 	count := func() {
+		if invariants.Enabled {
+			d.checkCommitting()
+		}
 		committing, id := d.shard.committing, d.marker.ProducerID
 		committing[id]--
 		if committing[id] == 0 {

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/internal/invariants"
 )
 
 // Heartbeat handles a ConsumerGroupHeartbeat that has passed CheckHeartbeat. Nothing of r is kept. c.Unique is needed
@@ -30,6 +31,9 @@ func (g *Group) Heartbeat(
 		err = g.heartbeat(&s, c, r, resp)
 	}
 	if err != nil {
+		if invariants.Enabled {
+			g.checkUnchanged(&s, err)
+		}
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
 	return g.reply(&s, w, resp)

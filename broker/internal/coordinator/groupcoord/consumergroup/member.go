@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
+	"gregor/internal/invariants"
 )
 
 // member is a member of either protocol. Whatever info, target and current refer to is replaced and never changed, so
@@ -100,6 +101,9 @@ func (g *Group) fence(s *step, members []departure) {
 	}
 	g.updateEpoch(s, causes...)
 	if g.members.Len() == 0 {
+		if invariants.Enabled {
+			g.checkEmpty()
+		}
 		// There is nothing to assign, and the next member should not wait for the assignment interval.
 		g.setTargetEpoch(s, 0)
 	}
@@ -123,6 +127,9 @@ func (g *Group) setCurrent(s *step, m *member, current grouprecord.Current) {
 	if samePartitions(&m.current, &current) {
 		m.current = current
 	} else {
+		if invariants.Enabled {
+			g.checkSingleOwner(m, &current)
+		}
 		g.indexPartitions(m, -1)
 		m.current = current
 		g.indexPartitions(m, 1)

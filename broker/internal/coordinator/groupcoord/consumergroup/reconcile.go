@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/internal/invariants"
 )
 
 // owned is the partitions that a member says it owns. It is nil if the request does not say.
@@ -48,6 +49,9 @@ func (g *Group) reconcile(s *step, m *member, o owned, resubscribed bool) bool {
 		next.AssignedAt = assignmentEpochs(&old, &next)
 	} else if next.State == old.State && next.Epoch == old.Epoch && next.PreviousEpoch == old.PreviousEpoch {
 		return false
+	}
+	if invariants.Enabled {
+		g.checkReconciliation(m, &next, o)
 	}
 	g.setCurrent(s, m, next)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/internal/invariants"
 )
 
 // metadata is the group's own view of its subscribed topics. The hash, the assignor and the reconciliation all use it,
@@ -85,6 +86,9 @@ func (g *Group) updateTargets(s *step) {
 		if m := members[i]; !m.stored.target || !target.Equal(m.target) {
 			g.setTarget(s, m, target)
 		}
+	}
+	if invariants.Enabled {
+		g.checkTargets(members)
 	}
 	g.setTargetEpoch(s, s.Wall)
 	s.rebalances = append(s.rebalances, group.Rebalance{Generation: g.epoch.Epoch, Reason: g.reason, Members: ids})

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/internal/invariants"
 )
 
 // raiseEpoch starts a new group epoch, which is also above the state epoch of every call that has failed.
@@ -50,6 +51,9 @@ func (g *Group) assign(s *step) {
 			m.target = &grouprecord.Target{Partitions: partitions}
 			g.store(s, grouprecord.ShareTargetType, m.id, m.target)
 		}
+	}
+	if invariants.Enabled {
+		g.checkTargets(members)
 	}
 	g.finishAssignment(s, ids, s.Wall)
 }

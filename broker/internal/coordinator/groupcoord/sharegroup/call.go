@@ -9,6 +9,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/internal/invariants"
 )
 
 // NoStartOffset leaves the start offset of a partition to the group's share.auto.offset.reset, at the first fetch.
@@ -106,6 +107,9 @@ func (g *Group) addDeletion(s *step, call *Call, id topicID) {
 func (g *Group) begin(s *step, call *Call) {
 	if len(call.Initialize) > 0 || len(call.deleting) > 0 {
 		call.StateEpoch = g.epoch
+		if invariants.Enabled {
+			g.checkCall(call)
+		}
 		g.call, s.Call = call, call
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
+	"gregor/internal/invariants"
 )
 
 // member is one thread of an application. Whatever its fields refer to is replaced and never changed, so that responses
@@ -112,6 +113,9 @@ func (g *Group) fence(s *step, members []*member, why func(*member) grouphistory
 	}
 	g.raiseEpoch(s, causes)
 	if g.members.Len() == 0 {
+		if invariants.Enabled {
+			g.checkEmpty()
+		}
 		g.shutdown, g.delayedUntil = "", memberset.Never
 		g.setTargetEpoch(s, 0) // the next member should not wait for the assignment interval
 	}

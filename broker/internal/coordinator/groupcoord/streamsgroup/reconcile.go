@@ -3,6 +3,7 @@ package streamsgroup
 import (
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/task"
+	"gregor/internal/invariants"
 )
 
 // reconcile takes m one step towards its target. owned is what it says it has, or nil.
@@ -21,6 +22,9 @@ func (g *Group) reconcile(s *step, m *member, owned *task.Assignment) {
 		})
 	} else if next.Epoch == old.Epoch && next.State == old.State {
 		return
+	}
+	if invariants.Enabled {
+		g.checkReconciliation(m, &next, owned)
 	}
 	g.setCurrent(s, m, next)
 }

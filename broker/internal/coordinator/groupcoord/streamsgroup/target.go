@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
+	"gregor/internal/invariants"
 )
 
 // updateGroup brings the group epoch and the targets up to date. Any cause raises the epoch.
@@ -78,6 +79,9 @@ func (g *Group) assign(s *step) {
 		if m := members[i]; !m.stored.target || !target.Equal(m.target) {
 			g.setTarget(s, m, target)
 		}
+	}
+	if invariants.Enabled {
+		g.checkTargets(members)
 	}
 	g.setTargetEpoch(s, s.Wall)
 	s.Rebalances = append(s.Rebalances, group.Rebalance{Generation: g.epoch.Epoch, Reason: g.reason, Members: ids})

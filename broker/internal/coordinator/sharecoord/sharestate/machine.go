@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/invariants"
 )
 
 // Machine holds the state of one share-partition. It is not safe for concurrent use.
@@ -170,6 +172,9 @@ func (m *Machine) write(e *Entry) (*Write, Reply) {
 	if n := len(result.Batches); n > max(MaxBatches, len(before.Batches)) {
 		return nil, Reply{Err: kerr.InvalidRequest,
 			Reason: fmt.Sprintf("the state would have %d batches, more than the limit of %d", n, MaxBatches)}
+	}
+	if invariants.Enabled {
+		m.checkWrite(&before, &result)
 	}
 	m.seq++
 	m.inFlight = append(m.inFlight, pendingWrite{entry: e, result: result})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/internal/invariants"
 )
 
 // maxWindows limits the offsets after the start offset to this multiple of MaxLocks while writes are in flight.
@@ -41,6 +42,9 @@ func (p *Partition) Acquire(now time.Duration, f Fetch, acquired []Acquired) ([]
 		a.takeAvailable()
 	}
 	a.takeNew()
+	if invariants.Enabled {
+		checkAcquired(f.Batches, a.acquired[len(acquired):])
+	}
 	effects := p.finish(nil, a.archived)
 	effects.Absent = a.absent
 	return a.acquired, effects
@@ -211,6 +215,9 @@ func (a *acquisition) lock(ranges []Acquired) {
 	p.spans.split(p.cuts...)
 	for _, r := range ranges {
 		s := &p.spans.from(r.First)[0]
+		if invariants.Enabled {
+			p.checkDelivery(s, r)
+		}
 		s.state, s.count, s.owner, s.deadline = sharestate.Acquired, r.DeliveryCount, a.Member, a.deadline
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/internal/invariants"
 )
 
 // Partition is the state of one share group in one topic partition.
@@ -154,6 +155,9 @@ func (p *Partition) normalize() {
 	}
 	p.spans.dropFinal()
 	p.spans.merge()
+	if invariants.Enabled {
+		p.checkSpans()
+	}
 }
 
 // AcquiredCount returns the number of records that members hold.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/internal/invariants"
 )
 
 // retryDelay is how long the machine waits before it repeats a write of its own that failed.
@@ -78,6 +79,9 @@ func (p *Partition) rollBack(seq uint64, retryAt time.Duration) {
 
 // begin starts the change of s to a state, as a part of the next write, and adds it to that write's batches.
 func (p *Partition) begin(batches []sharestate.Batch, s *span, to sharestate.DeliveryState) []sharestate.Batch {
+	if invariants.Enabled {
+		checkChange(s, to)
+	}
 	s.write, s.next = p.seq+1, to
 	return appendBatch(batches, s)
 }
