@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
 )
@@ -207,25 +208,37 @@ func TestFetchOldReaderLeaves(t *testing.T) {
 		}
 		left.Conn.Close()
 	}
-	if err := b.Topic("t").Partition(0).Log.AdvanceStart(29); err != nil {
+	// The test holds a segment itself, to show that it would notice one.
+	l := b.Topic("t").Partition(0).Log
+	held, err := l.Fetch(log.FetchRequest{Offset: 28, MaxBytes: 1, MinOne: true})
+	if err != nil {
 		t.Fatal(err)
 	}
-	waittest.For(t, func() bool { return !deletedOpen(t, dir) })
+	if err := l.AdvanceStart(29); err != nil {
+		t.Fatal(err)
+	}
+	waittest.Until(t, func() error { return waittest.Equal(openDeletedSegments(t, dir), "00000000000000000028") })
+	held.Release()
+	waittest.Until(t, func() error { return waittest.Equal(openDeletedSegments(t, dir), "") })
 }
 
-// deletedOpen reports if this process has a file of dir open that was deleted.
-func deletedOpen(t testing.TB, dir string) bool {
+// openDeletedSegments lists the deleted segments below dir that this process has open. Their files are renamed at once,
+// and removed only after file.delete.delay.ms.
+func openDeletedSegments(t testing.TB, dir string) string {
 	t.Helper()
 	open, err := filepath.Glob("/proc/self/fd/*")
 	if err != nil {
 		t.Fatal(err)
 	}
+	var segments []string
 	for _, fd := range open {
-		if name, err := os.Readlink(fd); err == nil && strings.HasPrefix(name, dir) && strings.HasSuffix(name, "(deleted)") {
-			return true
+		path, err := os.Readlink(fd)
+		name, _, deleted := strings.Cut(filepath.Base(path), ".log.deleted")
+		if err == nil && deleted && strings.HasPrefix(path, dir) {
+			segments = append(segments, name)
 		}
 	}
-	return false
+	return strings.Join(segments, " ")
 }
 
 // In one response what must be converted is, and the rest goes out from the file.
