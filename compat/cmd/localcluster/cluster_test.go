@@ -182,3 +182,19 @@ func TestProblemsNameTheirFix(t *testing.T) {
 	c.brokerPorts = append(ports[1:], ports[0])
 	check(t, c.followEarlierRun())
 }
+
+func TestSparePortsCannotBeTakenByConnections(t *testing.T) {
+	const firstEphemeral = 32768
+	var c cluster
+	seen := map[int]bool{}
+	for id := 1; id <= 6; id++ {
+		chosen, err := c.httpAddress(0, id)
+		check(t, err)
+		port, err := strconv.Atoi(strings.TrimPrefix(chosen, address("")))
+		check(t, err)
+		if port >= firstEphemeral || seen[port] {
+			t.Errorf("broker %d gets the port %d, which is ephemeral or among %v", id, port, seen)
+		}
+		seen[port] = true
+	}
+}

@@ -42,8 +42,9 @@ type cluster struct {
 	gregor, dir   string
 	zooKeeperPort string // empty for the built-in quorum
 	brokerPorts   []string
-	consolePort   int // of the first broker
-	registryPort  int // of the first broker
+	consolePort   int      // of the first broker
+	registryPort  int      // of the first broker
+	httpPorts     []string // chosen so far; their brokers may not listen yet
 }
 
 func address(port string) string { return net.JoinHostPort("127.0.0.1", port) }
@@ -127,18 +128,32 @@ func (c *cluster) checkPorts() error {
 // httpAddress chooses where a broker's console or registry listens. A port that is taken is no reason to do without a
 // cluster, so another stands in for it.
 func (c *cluster) httpAddress(firstPort, id int) (string, error) {
-	port := strconv.Itoa(firstPort + id - 1)
-	if firstPort == 0 || slices.Contains(c.brokerPorts, port) {
-		port = "0"
+	if wanted := firstPort + id - 1; firstPort != 0 && c.claimPort(wanted) {
+		return address(strconv.Itoa(wanted)), nil
+	}
+	// These lie below the ephemeral range, in which any new connection could take the port before the broker listens.
+	const firstSpare, lastSpare = 18300, 18999
+	for spare := firstSpare; spare <= lastSpare; spare++ {
+		if c.claimPort(spare) {
+			return address(strconv.Itoa(spare)), nil
+		}
+	}
+	return "", fmt.Errorf("no port from %d to %d is free; set CONSOLE_PORT and REGISTRY_PORT", firstSpare, lastSpare)
+}
+
+// claimPort reports whether a port is free and meant for no other server, and then keeps it from the others.
+func (c *cluster) claimPort(number int) bool {
+	port := strconv.Itoa(number)
+	if slices.Contains(c.brokerPorts, port) || slices.Contains(c.httpPorts, port) {
+		return false
 	}
 	listener, err := net.Listen("tcp", address(port))
 	if err != nil {
-		if listener, err = net.Listen("tcp", address("0")); err != nil {
-			return "", err
-		}
+		return false
 	}
-	defer listener.Close()
-	return listener.Addr().String(), nil
+	listener.Close()
+	c.httpPorts = append(c.httpPorts, port)
+	return true
 }
 
 // lockDir keeps a second cluster out of the folder. ZooKeeper does not lock its data.
