@@ -231,6 +231,9 @@ func (b *Broker) Log() string {
 	return string(text)
 }
 
+// LogFile returns the path of the file that Log reads.
+func (b *Broker) LogFile() string { return b.logPath }
+
 func (b *Broker) take() *process {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -229,7 +229,7 @@ func (c *campaign) round() {
 		return
 	}
 	c.awaitRecovery()
-	c.responses.Rejoin()
+	c.rejoin()
 	c.recoveries = append(c.recoveries, time.Since(ended).Round(10*time.Millisecond))
 	c.note("  ended after %v; recovered in %v", length, c.recoveries[len(c.recoveries)-1])
 }

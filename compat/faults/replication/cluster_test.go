@@ -63,6 +63,7 @@ type cluster struct {
 	events []string
 	// responses sees all clients, and is nil without clusterConfig.checksResponses.
 	responses *responsetest.Checker
+	stalls    *stalls // nil without responses
 
 	awaitingHealth atomic.Pointer[time.Time] // since when; nil outside awaitHealthy
 
@@ -96,9 +97,7 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	harness.Binary(t) // is built now, and not while a broker is down
 	c := &cluster{t: t, store: config.store, config: config}
 	if config.checksResponses {
-		c.responses = responsetest.New(func(format string, args ...any) {
-			t.Logf("%s %s", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
-		})
+		c.startChecker()
 	}
 	c.config.settings = append([]string{
 		"auto.create.topics.enable=false", fmt.Sprint("min.insync.replicas=", minISR),
@@ -142,7 +141,7 @@ func (c *cluster) add(id int32) *node {
 		}
 	}
 	n := newNode(c.t, id, disk, c.config.names)
-	n.options = c.config.options
+	n.options, n.stalls = c.config.options, c.stalls
 	c.setNodes(append(slices.Clone(c.nodes), n))
 	client := c.newClient(kgo.SeedBrokers(n.addr), kgo.MetadataMaxAge(time.Hour))
 	c.t.Cleanup(client.Close)

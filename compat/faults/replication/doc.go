@@ -48,7 +48,7 @@
 //   - Every record acknowledged with acks=all is at its offset, once and in order. Nothing that a consumer read has
 //     changed.
 //   - Every response keeps the rules of package responsetest. Only a broker that a fault separates from the others, or
-//     pauses, may lack the news of that time.
+//     that stalls, may lack the news of that time.
 //   - Committed offsets never go back. A transaction is visible with all its records and its offset, or not at all.
 //   - After a power cut, the acknowledged records are on at least two disks. No leader epoch has two leaders.
 //   - During a single fault of one broker, acks=all gets through without an operator; only the long campaign checks

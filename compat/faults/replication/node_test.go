@@ -50,10 +50,11 @@ type node struct {
 	own      []string     // the settings that say who and where it is
 	settings []string
 	options  []testcluster.Option
-	config   string // gregor's server.properties
-	command  string // runs binary
-	binary   string // a symbolic link to the gregor that it runs
-	file     string // the server.properties that Kafka last ran with, if it did
+	stalls   *stalls // nil if no responses are checked
+	config   string  // gregor's server.properties
+	command  string  // runs binary
+	binary   string  // a symbolic link to the gregor that it runs
+	file     string  // the server.properties that Kafka last ran with, if it did
 
 	gregor  *harness.Broker // nil until it first runs
 	running process         // nil while the node is down
@@ -143,6 +144,9 @@ func (n *node) launch(software string) {
 			ExcusedStop: "the backup may lack the newest changes", // a fault may have taken the majority or the bucket
 		}, n.options...)
 		n.running = n.gregor
+		if n.stalls != nil {
+			n.stalls.follow(n.t, n.id, n.gregor.LogFile())
+		}
 	}
 	if !slices.Contains(n.all, n.running) {
 		n.all = append(n.all, n.running)

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"gregor/compat/internal/long"
 	"gregor/internal/testkit/readertest"
+	"gregor/internal/testkit/responsetest"
 )
 
 // watch shows a client's connection to the checker of responses, if the cluster has one.
@@ -19,7 +21,7 @@ func (c *cluster) watch(conn net.Conn, address string) net.Conn {
 	}
 	for _, n := range c.members() {
 		if n.addr == address {
-			return c.responses.Watch(conn, n.id)
+			return noticingConn{c.responses.Watch(conn, n.id), c.stalls}
 		}
 	}
 	return conn // it has just left the cluster
@@ -32,6 +34,20 @@ func (c *cluster) checkResponses() {
 	if err := c.responses.Err(); err != nil {
 		c.t.Error(err)
 	}
+}
+
+// startChecker makes the clients of the cluster show their connections to a checker of responses.
+func (c *cluster) startChecker() {
+	c.responses = responsetest.New(func(format string, args ...any) {
+		c.t.Logf("%s %s", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+	})
+	c.stalls = newStalls(c.responses.Separate)
+	// The logs of the brokers follow a failure, and a report may keep only the end of the output.
+	c.t.Cleanup(func() {
+		if err := c.responses.Err(); err != nil {
+			c.t.Log(err)
+		}
+	})
 }
 
 // startReaders starts the load of package readertest. The caller must stop it.
