@@ -36,7 +36,8 @@ func (r *recovery) loadAll(logStart int64) error {
 	}
 	// A power cut during an earlier restartAtLogStart may have left any of the segments.
 	complete := r.end >= r.recoveryPoint || logStart >= r.recoveryPoint && r.contents != ""
-	if err == nil && r.end < logStart && complete && !(r.replicated && r.doubtsStart()) {
+	// A fast boot accepts an incomplete log, which must not take appends below its start either.
+	if err == nil && r.end < logStart && (complete || r.fastBoot) && !(r.replicated && r.doubtsStart()) {
 		err = r.restartAtLogStart(logStart)
 	}
 	return err

@@ -188,3 +188,18 @@ func TestTruncate(t *testing.T) {
 		must(t, l.Close())
 	}
 }
+
+// A fast boot does not compare the log with its recovery point. Appends below the log start could not be read.
+func TestFastBootOfLogThatEndsBelowItsStart(t *testing.T) {
+	o := options(newFS(t))
+	l := mustOpen(t, o)
+	fill(t, l, 2)
+	must(t, l.Close())
+
+	o.FastBoot, o.LogStart, o.RecoveryPoint = true, 20, 30
+	l = mustOpen(t, o)
+	defer l.Abandon()
+	if got := mustAppend(t, l, batchOf(t, 1, 10, 1, batch.Options{})); got.BaseOffset < l.StartOffset() {
+		t.Errorf("a record got offset %d, below the log start %d", got.BaseOffset, l.StartOffset())
+	}
+}
