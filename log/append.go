@@ -137,6 +137,9 @@ func (l *Log) appended(end int64, deferred bool) {
 
 // writeAtEnd writes b after the last entry of s, the active segment. Log.mu must be held.
 func (l *Log) writeAtEnd(s *segment, b []byte) error {
+	if err := l.checkAppendable(s); err != nil {
+		return err
+	}
 	if err := s.noteWrite(); err != nil {
 		return err
 	}

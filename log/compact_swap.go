@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
 
@@ -147,9 +148,12 @@ func (c *cleaner) replaceInList(fresh *segment, old segments) (snapshots []int64
 	list := *c.Log.list.Load()
 	i := slices.Index(list, old[0]) // Log.files is held: it is there
 	next := list[i+len(old)]
+	if invariants.Enabled {
+		c.assertReplaceable(fresh, old, next)
+	}
 	c.moveHighWatermark(old, next.base)
 	changed := slices.Concat(list[:i], segments{fresh}, list[i+len(old):])
-	c.purges.add(c.filter.TakePurged(), func() { c.Log.list.Store(&changed) })
+	c.purges.add(c.filter.TakePurged(), func() { c.setSegments(changed) })
 	newest, _ := c.snapshots.newest()
 	c.snapshots.offsets = slices.DeleteFunc(c.snapshots.offsets, func(offset int64) bool {
 		if offset == newest || offset <= fresh.base || offset >= next.base {

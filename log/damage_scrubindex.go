@@ -163,7 +163,7 @@ func (l *Log) reindex(old *segment) error {
 	l.mu.Lock()
 	list := slices.Clone(*l.list.Load())
 	list[slices.Index(list, old)] = fresh
-	l.list.Store(&list)
+	l.setSegments(list)
 	old.retire()
 	l.mu.Unlock()
 	return errors.Join(err, fresh.loadIndexes())

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // AdvanceStart is MoveStart followed by DeleteBelowStart.
@@ -29,8 +31,16 @@ func (l *Log) MoveStart(offset int64) error {
 	if high := l.HighWatermark(); offset > high {
 		return fmt.Errorf("%w: moving the log start to %d, the high watermark is %d", ErrOffsetOutOfRange, offset, high)
 	}
-	l.start.Store(max(l.start.Load(), offset))
+	l.raiseStart(max(l.start.Load(), offset))
 	return nil
+}
+
+// raiseStart stores a log start that is not lower. Log.mu must be held.
+func (l *Log) raiseStart(offset int64) {
+	if invariants.Enabled {
+		l.assertStartRises(offset)
+	}
+	l.start.Store(offset)
 }
 
 // DeleteBelowStart deletes the segments that lie wholly below the log start offset. It blocks no append or sync.
@@ -111,8 +121,11 @@ func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err erro
 	if i <= 0 {
 		return nil, nil, nil
 	}
+	if err := l.checkDeletable(list[i].base); err != nil {
+		return nil, nil, err
+	}
 	kept := slices.Clone(list[i:])
-	l.list.Store(&kept)
+	l.setSegments(kept)
 	newest, _ := l.snapshots.newest()
 	l.snapshots.offsets = slices.DeleteFunc(l.snapshots.offsets, func(offset int64) bool {
 		if offset >= kept[0].base || offset == newest {

@@ -20,6 +20,7 @@
 //	open      open.go, inventory.go (the files found), recover.go, recoverstate.go, hints.go, close.go
 //	files     dir.go, handles.go (the cache of open files), writers.go (the limit on files open for writing),
 //	          turns.go (bulk work that yields to appends)
+//	checks    invariants.go (the rules that only a bug can break)
 //
 // Each prefix adds one subject:
 //

@@ -3,6 +3,8 @@ package log
 import (
 	"fmt"
 	"math"
+
+	"gregor/internal/invariants"
 )
 
 // FetchRequest says what Fetch is to read. The first four fields are the arguments of Read.
@@ -56,6 +58,9 @@ func (l *Log) fetch(turns readTurns, r FetchRequest) (Fetched, error) {
 		// Only a truncation changes the files of a view. The others replace or delete them, which fails the read.
 		truncated := l.truncations.Load() != v.truncations
 		if err == nil && !truncated {
+			if invariants.Enabled {
+				l.assertFetched(&r, v.bound, &out)
+			}
 			return out, nil
 		}
 		out.Release()

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
 
@@ -182,7 +183,11 @@ func (c *HandleCache) use(s *sharedFile) vfs.File {
 }
 
 func (c *HandleCache) release(s *sharedFile) {
-	if s.users.Add(-1) > 0 {
+	users := s.users.Add(-1)
+	if invariants.Enabled && users < 0 {
+		invariants.Failf("a segment file is released more often than it was acquired")
+	}
+	if users > 0 {
 		return
 	}
 	c.mu.Lock()

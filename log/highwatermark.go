@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"sort"
+
+	"gregor/internal/invariants"
 )
 
 // NoLimit lets the high watermark follow the durable end, as it does in a partition with one replica.
@@ -48,6 +50,9 @@ func (l *Log) LimitHighWatermark(offset int64) {
 func (l *Log) setLimit(offset int64) bool {
 	l.flush.limit = offset
 	l.limited.Store(offset != NoLimit)
+	if invariants.Enabled {
+		l.assertOrder()
+	}
 	return l.raiseHigh()
 }
 
@@ -63,6 +68,9 @@ func (l *Log) raiseDurable(m logPosition) bool {
 		return false
 	}
 	l.setDurable(m)
+	if invariants.Enabled {
+		l.assertOrder()
+	}
 	return l.raiseHigh()
 }
 
@@ -91,7 +99,13 @@ func (l *Log) raiseHigh() bool {
 		m = l.list.Load().unresolvedPosition(f.limit)
 	}
 	f.ends = slices.Delete(f.ends, 0, passed)
+	if invariants.Enabled {
+		l.assertHighRises(m)
+	}
 	l.high.store(m)
+	if invariants.Enabled {
+		l.assertOrder()
+	}
 	if f.limit != NoLimit && f.source != nil && f.source.watcher != nil {
 		f.source.watcher.HighWatermarkMoved()
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/producer"
 	"gregor/log/vfs"
@@ -19,6 +20,8 @@ type Log struct {
 	logger    *slog.Logger
 	now       func() time.Time
 	onOffline func() // Options.Offline
+	// stopsAtBug is invariants.Enabled, except in the tests of what a release does.
+	stopsAtBug bool
 
 	earliest func() time.Time // Options.Earliest
 	opened   time.Time
@@ -101,6 +104,7 @@ func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 func newLog(o Options) *Log {
 	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline}
 	l.role.epoch = math.MinInt32
+	l.stopsAtBug = invariants.Enabled
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)

@@ -428,7 +428,7 @@ func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(
 	f.refused = f.refused || l.end.offset.Load() != l.synced.Load()
 	f.Unlock()
 	l.attach(commitLogOf(committer))
-	l.list.Store(&list)
+	l.setSegments(list)
 	l.end.store(logPosition{offset: l.end.load().offset, segment: list.active().base})
 	for _, s := range old {
 		s.retire()

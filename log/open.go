@@ -3,6 +3,7 @@ package log
 import (
 	"fmt"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/internal/commitlog"
 )
@@ -54,6 +55,11 @@ func Open(o Options) (*Log, error) {
 	}
 	if unsynced {
 		l.markDirty()
+	}
+	if invariants.Enabled {
+		l.mu.Lock()
+		l.assertSettled()
+		l.mu.Unlock()
 	}
 	l.recovered.Store(true)
 	l.keepFileLimit()
@@ -184,8 +190,7 @@ func (r *recovery) rebuildState(logStart int64) error {
 // publish hands the segments to the log, and sets its start, end and recovery point.
 func (r *recovery) publish(start int64) {
 	s := r.list.active()
-	list := r.list // a pointer into r would keep it and its inventory for the life of the log
-	r.Log.list.Store(&list)
+	r.setSegments(r.list)
 	end := logPosition{offset: r.end, segment: s.base, pos: s.size.Load()}
 	r.Log.end.store(end)
 	r.start.Store(start)

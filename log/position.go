@@ -3,6 +3,8 @@ package log
 import (
 	"runtime"
 	"sync/atomic"
+
+	"gregor/internal/invariants"
 )
 
 // logPosition is an offset between two batches, with its segment and file position, like Kafka's LogOffsetMetadata. At
@@ -38,7 +40,17 @@ type atomicPosition struct {
 	pos     atomic.Int64
 }
 
+// store publishes a position that is not below the current one.
 func (b *atomicPosition) store(m logPosition) {
+	if invariants.Enabled && m.offset < b.offset.Load() {
+		invariants.Failf("the log end or the high watermark goes back from %d to %d without a truncation",
+			b.offset.Load(), m.offset)
+	}
+	b.reset(m)
+}
+
+// reset publishes any position, for a truncation.
+func (b *atomicPosition) reset(m logPosition) {
 	b.count.Add(1)
 	b.offset.Store(m.offset)
 	b.segment.Store(m.segment)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/invariants"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -33,6 +34,9 @@ func (r *recovery) loadEpochs() error {
 		}
 	}
 	list = r.withRemoteEpochs(list).truncateEnd(r.end).truncateStart(r.epochsStart())
+	if invariants.Enabled {
+		r.assertEpochs(list)
+	}
 	r.epochsNow.Store(&list)
 	if slices.Equal(r.storedEpochs, list) && (r.storedEpochs != nil || empty) {
 		return nil

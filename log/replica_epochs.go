@@ -8,6 +8,7 @@ import (
 	"sort"
 	"strconv"
 
+	"gregor/internal/invariants"
 	"gregor/log/batch"
 	"gregor/log/internal/plaintext"
 )
@@ -148,11 +149,16 @@ func (l *Log) AssignEpoch(epoch int32, start int64) error {
 
 // assignEpoch is AssignEpoch with Log.mu held.
 func (l *Log) assignEpoch(epoch int32, start int64) error {
-	list, changed := l.epochs().assign(epoch, start)
+	before := l.epochs()
+	list, changed := before.assign(epoch, start)
 	if !changed && !l.epochsAhead {
 		return nil
 	}
-	return l.setEpochs(list)
+	err := l.setEpochs(list)
+	if invariants.Enabled && err == nil {
+		l.assertEpochAssigned(before, epoch, start)
+	}
+	return err
 }
 
 // setEpochs publishes list and writes the checkpoint. Log.mu must be held.
@@ -175,6 +181,9 @@ func (l *Log) setEpochs(list epochList) error {
 // setEpochsInMemory publishes list and leaves the checkpoint to the next append. That is enough for a change of the
 // epochs at the log end, which Open drops. Log.mu must be held.
 func (l *Log) setEpochsInMemory(list epochList) {
+	if invariants.Enabled {
+		l.assertEpochs(list)
+	}
 	l.epochsNow.Store(&list)
 	l.epochsAhead = true
 }

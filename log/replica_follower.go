@@ -68,7 +68,7 @@ func (f *Follower) MoveStart(leaders int64) (moved bool, err error) {
 	if err := f.check(); err != nil || start <= l.StartOffset() {
 		return false, err
 	}
-	l.start.Store(start)
+	l.raiseStart(start)
 	return true, nil
 }
 

@@ -3,6 +3,7 @@ package log
 import (
 	"sync/atomic"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/mirrorlog"
 )
 
@@ -45,8 +46,12 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	if l.role.epoch != epoch {
 		l.role.epoch, l.role.mirrorWriter = epoch, nil
 	}
-	if list, changed := l.epochs().assign(epoch, l.EndOffset()); changed {
+	before := l.epochs()
+	if list, changed := before.assign(epoch, l.EndOffset()); changed {
 		l.setEpochsInMemory(list)
+	}
+	if invariants.Enabled {
+		l.assertEpochAssigned(before, epoch, l.EndOffset())
 	}
 	l.flush.Lock()
 	l.flush.leading = true

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -43,6 +44,9 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	}
 	start, err := q.start()
 	if err == nil {
+		if invariants.Enabled {
+			q.assertRetention(start)
+		}
 		err = l.MoveStart(start)
 	}
 	return err == nil, cmp.Or(err, failure)

@@ -103,8 +103,7 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if l.producers.Len() > 0 || l.producers.ExpiredBelow() > 0 {
 		l.needSync(&fileSync{l, fileName(base, batchesExt)})
 	}
-	list := append(slices.Clip(*l.list.Load()), s)
-	l.list.Store(&list)
+	l.setSegments(append(slices.Clip(*l.list.Load()), s))
 	l.end.store(logPosition{offset: base, segment: s.base})
 	if l.cfg.Load().FlushMessages > 1 {
 		l.markDirty() // the sealed segment holds a descriptor until a sync, which no append may request

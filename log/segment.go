@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"gregor/internal/invariants"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -256,6 +257,14 @@ func (s *segment) fits(offset int64) bool { return offset-s.base <= math.MaxInt3
 
 // segments lists a log's segments by base offset. It is never empty, and immutable once published.
 type segments []*segment
+
+// setSegments publishes list. Log.mu must be held.
+func (l *Log) setSegments(list segments) {
+	if invariants.Enabled {
+		l.assertSegments(list)
+	}
+	l.list.Store(&list)
+}
 
 func (list segments) active() *segment { return list[len(list)-1] }
 

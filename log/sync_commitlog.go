@@ -1,6 +1,7 @@
 package log
 
 import (
+	"gregor/internal/invariants"
 	"gregor/log/internal/commitlog"
 )
 
@@ -102,6 +103,9 @@ type syncMode struct {
 
 // publishEnd moves the log end to end, after b was written to s, and offers b to the commit log. Log.mu must be held.
 func (l *Log) publishEnd(s *segment, end logPosition, b []byte, mode syncMode) {
+	if invariants.Enabled {
+		l.assertAppend(s, len(b), end)
+	}
 	l.bulk.Store(mode.bulk)
 	// size is stored first, so that a reader who sees the new log end finds its bytes.
 	s.size.Store(end.pos)
@@ -109,6 +113,9 @@ func (l *Log) publishEnd(s *segment, end logPosition, b []byte, mode syncMode) {
 	f.Lock()
 	defer f.Unlock()
 	l.end.store(end)
+	if invariants.Enabled {
+		l.assertOrder()
+	}
 	if f.source != nil && f.source.counter != nil {
 		f.source.counter.Appended(len(b))
 	}
@@ -201,6 +208,9 @@ func (c *commitOwner) Committed(r commitlog.Receipt, durable bool) {
 	l := c.log
 	f := &l.flush
 	f.Lock()
+	if invariants.Enabled && r.Tag >= f.gaps.staleBelow {
+		l.assertReceipt(r.Offset, r.Tag)
+	}
 	switch {
 	case r.Tag < f.gaps.staleBelow || l.writable() != nil:
 	case !durable:

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/invariants"
 )
 
 // TruncateTo removes the records from offset on, including the whole batch that holds offset. The caller first
@@ -122,7 +123,14 @@ func (l *Log) changeFiles(allowed, f func() error) error {
 		return err
 	}
 	defer l.reinstate()
-	return l.withoutSyncPoint(f)
+	if invariants.Enabled {
+		l.assertRewritable()
+	}
+	err := l.withoutSyncPoint(f)
+	if invariants.Enabled && err == nil {
+		l.assertSettled()
+	}
+	return err
 }
 
 // reserveCut writes the buffered index entries of the segment that holds cut, so that a full disk stops a truncation
@@ -202,24 +210,24 @@ func (l *Log) lowerOffsets(at logPosition) {
 		// The markers that will be truncated have ended transactions that begin below at. Nothing counts as stable
 		// until the producers are loaded again, and the reads that are under way are repeated.
 		l.firstOpen.Store(0)
-		l.high.store(at)
+		l.high.reset(at)
 		l.truncations.Add(1)
 	}
 }
 
 // publishSegments replaces the segment list after a truncation or a rebuild. The segments must be synced up to end.
 func (l *Log) publishSegments(list segments, end logPosition) {
-	l.list.Store(&list)
-	l.end.store(end)
+	l.setSegments(list)
 	f := &l.flush
 	f.Lock()
+	l.end.reset(end)
 	l.truncations.Add(1)
 	l.synced.Store(end.offset)
 	f.syncedAt = end
 	l.setDurable(end)
 	f.ends = nil
 	if high := l.HighWatermark(); high >= end.offset || high < l.localStart() {
-		l.high.store(end)
+		l.high.reset(end)
 	}
 	f.Unlock()
 	l.changed = true

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
@@ -62,6 +63,9 @@ func (l *Log) trackMarker(s *segment, m producer.Marker, offset, now int64) {
 	l.publishProducers()
 	if !ended {
 		return
+	}
+	if invariants.Enabled {
+		defer l.assertStableHeld(l.firstOpen.Load(), offset)
 	}
 	l.publishFirstOpen()
 	if done.Aborted {

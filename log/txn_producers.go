@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
@@ -91,7 +92,7 @@ func (l *Log) trackProducer(h *batch.Header, now int64) {
 	l.producers.Append(producerBatch(h), h.BaseOffset, l.producerTime(now))
 	l.publishProducers()
 	if h.Transactional() {
-		l.publishFirstOpen()
+		l.moveFirstOpen()
 	}
 }
 
@@ -103,6 +104,14 @@ func (l *Log) publishFirstOpen() {
 	l.firstOpen.Store(first)
 }
 
+// moveFirstOpen is publishFirstOpen where the last stable offset cannot go back. Log.mu must be held.
+func (l *Log) moveFirstOpen() {
+	if invariants.Enabled {
+		defer l.assertStableMoves(l.firstOpen.Load())
+	}
+	l.publishFirstOpen()
+}
+
 // advanceLastStable completes the transactions whose markers the high watermark has passed.
 func (l *Log) advanceLastStable() {
 	if l.firstOpen.Load() == math.MaxInt64 {
@@ -110,6 +119,6 @@ func (l *Log) advanceLastStable() {
 	}
 	l.mu.Lock()
 	l.producers.SetHighWatermark(l.HighWatermark())
-	l.publishFirstOpen()
+	l.moveFirstOpen()
 	l.mu.Unlock()
 }

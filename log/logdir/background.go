@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // Touch says that offsets of a log moved in a way that makes no bytes to sync, such as a new log start offset: a checkpoint
@@ -119,6 +121,9 @@ func (d *Dir) checkpoint() error {
 
 // writeCheckpoints makes set the content of the files. The caller holds checkpoints.
 func (d *Dir) writeCheckpoints(set checkpointSet) error {
+	if invariants.Enabled {
+		d.ceilings.assertBelow(set)
+	}
 	c := &d.checkpoints
 	old := c.onDisk
 	for i := range old {
@@ -272,6 +277,9 @@ func (d *Dir) stopped() bool {
 }
 
 func (d *Dir) remove(path string) {
+	if invariants.Enabled {
+		assertRemovable(path)
+	}
 	err := emptyLinked(d.opts.FS, path)
 	if err == nil {
 		err = d.opts.FS.RemoveAll(path)

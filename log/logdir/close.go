@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
 
@@ -23,6 +24,9 @@ func (d *Dir) Close() error {
 		empty, err = d.commitLog.Close()
 	}
 	if empty && !d.anyOffline() {
+		if invariants.Enabled {
+			d.assertSynced()
+		}
 		err = WriteMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch)
 	}
 	if err != nil {

@@ -47,28 +47,28 @@ func (s *Set) withCeiling(tp TopicPartition, truncate func(prepare func(floor in
 			return err
 		}
 		defer d.end()
-		c := &ceiling{tp, floor}
+		c := &ceiling{id: tp, offset: floor}
 		d.ceilings.add(c)
 		lift = func() {
 			d.ceilings.remove(c)
 			d.Touch()
 		}
-		return d.lowerCheckpoints()
+		return d.lowerCheckpoints(c)
 	})
 }
 
 // lowerCheckpoints rewrites the checkpoints that exceed a ceiling. Usually none does, since they lag behind the log.
-func (d *Dir) lowerCheckpoints() error {
+func (d *Dir) lowerCheckpoints(c *ceiling) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	set := d.checkpoints.onDisk
 	d.ceilings.apply(&set)
-	if d.isOnDisk(set) {
-		return nil
+	if !d.isOnDisk(set) {
+		if err := d.writeCheckpoints(set); err != nil {
+			return advise(fmt.Errorf("lowering the checkpoints in %s before a truncation: %w", d.Path(), err))
+		}
 	}
-	if err := d.writeCheckpoints(set); err != nil {
-		return advise(fmt.Errorf("lowering the checkpoints in %s before a truncation: %w", d.Path(), err))
-	}
+	c.lowered = true
 	return nil
 }
 
@@ -76,6 +76,8 @@ func (d *Dir) lowerCheckpoints() error {
 type ceiling struct {
 	id     TopicPartition
 	offset int64
+	// lowered is set once no write of the checkpoints can have missed the ceiling. Guarded by Dir.checkpoints.
+	lowered bool
 }
 
 // ceilings are those of the truncations in progress. The lock is a leaf.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"gregor/internal/invariants"
 )
 
 // A producer that is forgotten early has its retries appended twice. So expiry never goes by the timestamps of records,
@@ -60,6 +62,9 @@ func (s *State) Expire(nowMillis int64) int {
 		// A map never shrinks, so a burst of short-lived producers would hold its memory for good.
 		s.producers = maps.Collect(maps.All(s.producers))
 		s.peak = len(s.producers)
+	}
+	if invariants.Enabled {
+		s.assertTransactions()
 	}
 	return before - len(s.producers)
 }

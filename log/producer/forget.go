@@ -1,5 +1,7 @@
 package producer
 
+import "gregor/internal/invariants"
+
 // ForgetBelow removes what the batches and markers below offset have contributed, except open transactions. It is for a
 // log whose earlier records come from another cluster, which hands out the same producer ids. The state must have
 // reached offset. Repeating the call costs nothing.
@@ -22,5 +24,8 @@ func (s *State) ForgetBelow(offset int64) {
 		if e.n == 0 && e.txnFirst < 0 {
 			delete(s.producers, id)
 		}
+	}
+	if invariants.Enabled {
+		s.assertTransactions()
 	}
 }

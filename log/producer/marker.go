@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/mirrorlog"
 )
 
@@ -80,6 +81,9 @@ func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok
 		return Completed{}, false
 	}
 	c = Completed{ProducerID: m.ProducerID, FirstOffset: e.txnFirst, LastOffset: offset, LastStableOffset: offset + 1, Aborted: !m.Commit}
+	if invariants.Enabled {
+		defer s.assertEnded(c, len(s.open))
+	}
 	e.txnFirst = -1
 	if i, ok := slices.BinarySearchFunc(s.open, c.FirstOffset, func(t txn, first int64) int { return cmp.Compare(t.first, first) }); ok {
 		s.open = slices.Delete(s.open, i, i+1)

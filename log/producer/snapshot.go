@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+
+	"gregor/internal/invariants"
 )
 
 // Layout of Kafka's ProducerSnapshot file: version int16, crc uint32 (CRC-32C of everything after it), count int32, then count
@@ -168,6 +170,9 @@ func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 		s.producers[in.ProducerID] = e
 	}
 	slices.SortFunc(s.open, func(a, b txn) int { return int(min(max(a.first-b.first, -1), 1)) })
+	if invariants.Enabled {
+		s.assertTransactions()
+	}
 }
 
 func (e *Entry) slot() slot {

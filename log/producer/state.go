@@ -3,6 +3,8 @@ package producer
 import (
 	"fmt"
 	"slices"
+
+	"gregor/internal/invariants"
 )
 
 // State is what one partition knows about its producers. It is not safe for concurrent use: the log's lock guards it.
@@ -133,6 +135,9 @@ func (s *State) Append(b Batch, firstOffset, nowMillis int64) {
 	if b.Transactional && e.txnFirst < 0 {
 		e.txnFirst = firstOffset
 		s.open = insert(s.open, txn{first: firstOffset, producer: b.ProducerID})
+	}
+	if invariants.Enabled {
+		e.assertRemembered(b, firstOffset)
 	}
 	s.noteWrite(b.ProducerID, e)
 }

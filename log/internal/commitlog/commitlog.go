@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
@@ -192,6 +193,9 @@ func (l *Log) await(done func() bool) {
 func (l *Log) removeFile() error {
 	recorded := l.opts.SyncPoints.CommitLog()
 	l.mu.Lock()
+	if invariants.Enabled {
+		l.assertRemovable()
+	}
 	never := l.path == "" && !l.littered
 	// The next file begins above this one, so that a copy of this one cannot pass for it.
 	l.next = max(l.next, recorded.Next) + 1

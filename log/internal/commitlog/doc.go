@@ -23,6 +23,7 @@
 //	file       creating and growing the file
 //	handle     durable writes to it
 //	pass       syncing segments to free it
+//	invariants the rules that only a bug can break
 //
 // # Locks
 //

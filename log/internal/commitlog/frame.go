@@ -1,5 +1,7 @@
 package commitlog
 
+import "gregor/internal/invariants"
+
 // maxPending bounds the frames that wait for their write, and so the memory.
 const maxPending = 64
 
@@ -54,6 +56,9 @@ func (l *Log) releaseFrame(f *frame) {
 	clear(f.receipts)
 	*f = frame{data: f.data, receipts: f.receipts[:0]}
 	l.frames.Put(f)
+	if invariants.Enabled {
+		l.assertQueue()
+	}
 }
 
 // extend makes data, which continues f.data, the contents of a pending frame. l.mu must be held.

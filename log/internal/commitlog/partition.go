@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 const (
@@ -197,6 +199,9 @@ func (p *Partition) endBypass(size int64) {
 	p.bypassing -= size
 	p.log.bypassing -= size
 	p.syncing = 0
+	if invariants.Enabled {
+		p.assertBypassing()
+	}
 }
 
 // Add puts an append into the next frame, or reports that it cannot. With start, the frame is written as soon as
@@ -217,6 +222,9 @@ func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 		p.bypass(len(data))
 		l.declined()
 		return false
+	}
+	if invariants.Enabled {
+		p.assertContinues(at)
 	}
 	l.extend(f, appendEntry(f.data, p.name, p.topicID, at, data))
 	l.entries++

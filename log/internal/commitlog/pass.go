@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // A pass syncs one log at a time and pauses in between, so that frames neither wait behind many syncs nor find the
@@ -161,6 +163,9 @@ func (l *Log) pause(d time.Duration) {
 
 // advance makes h the header, and frees the chunks below its tail. l.mu is held, and released for the write.
 func (l *Log) advance(h header) {
+	if invariants.Enabled {
+		l.assertFreeable(h.tail)
+	}
 	path := l.path
 	l.mu.Unlock()
 	err := l.update(path, h.chunks, h)

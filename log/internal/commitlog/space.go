@@ -3,6 +3,8 @@ package commitlog
 import (
 	"path/filepath"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // The file starts small and grows under load, since most directories never need its full size.
@@ -125,6 +127,9 @@ func (l *Log) place(size int, mayUseReserve bool) (at int64, ok bool) {
 		}
 		if len(l.free) == 0 || len(l.free) <= reservedChunks && !mayUseReserve {
 			return 0, false
+		}
+		if invariants.Enabled {
+			l.assertChunkFree(l.free[0])
 		}
 		l.bulk = l.head != noChunk && l.headFrames <= bulkFrames
 		l.head, l.headUsed, l.headFrames, l.free = l.free[0], 0, 0, l.free[1:]

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // maxInFlight bounds the frames that are being written, or wait for an earlier one to be written.
@@ -74,6 +76,9 @@ func (l *Log) writeNext() {
 	at, placed := l.placeFrame(f)
 	l.inFlight = append(l.inFlight, f)
 	if placed {
+		if invariants.Enabled {
+			l.assertPlaced(f, position, at)
+		}
 		file, id, start := l.takeHandle(), l.id, time.Now()
 		l.disk.noteStart(start)
 		l.startWriter()
@@ -160,6 +165,9 @@ func (l *Log) report() {
 			l.noteDurable(f)
 		}
 		l.inFlight = slices.Delete(l.inFlight, 0, 1)
+		if invariants.Enabled {
+			l.assertReported(f)
+		}
 		if l.isBelowTail(f) {
 			l.freeChunks()
 			signal(l.wakeKeeper)
