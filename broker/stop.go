@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/integrity/repair"
+	"gregor/internal/invariants"
 	"gregor/log/logdir"
 )
 
@@ -28,6 +29,8 @@ type lifecycle struct {
 	done     chan struct{}
 
 	salvages repair.Salvages // what a clean stop does after it has closed the logs
+	// budgets bound the memory of requests, and must be unused after the stop.
+	budgets []interface{ AssertUnused() }
 }
 
 func newLifecycle() *lifecycle {
@@ -175,6 +178,11 @@ func (b *instance) closeAll(ctx context.Context, closeLogs func(*logdir.Set) err
 	}
 	b.listeners.StopDialing()
 	b.jobs.Stop()
+	if invariants.Enabled {
+		for _, budget := range b.life.budgets {
+			budget.AssertUnused()
+		}
+	}
 	if err := b.tempDir.Remove(); err != nil {
 		b.logger.Warn("the temporary directory cannot be removed; delete it", "dir", b.conf.LogDir, "error", err)
 	}

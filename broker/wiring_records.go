@@ -55,12 +55,18 @@ func (b *instance) serveProduce(s *services) *produce.Handler {
 		DiskAlarm:    s.storage.diskAlarm,
 		Disks:        s.storage.disks,
 		Now:          b.clock.Stamp,
-		Workspace:    workspace.For(b.conf),
+		Workspace:    b.newWorkspace(),
 		Spill:        s.server.limits.Spill,
 		Schemas:      s.registry.Validator(),
 	})
 	b.router.Add(handler.Routes()...)
 	return handler
+}
+
+func (b *instance) newWorkspace() *workspace.Pool {
+	pool := workspace.For(b.conf)
+	b.life.budgets = append(b.life.budgets, pool)
+	return pool
 }
 
 func (b *instance) serveFetch(s *services) {
@@ -75,6 +81,7 @@ func (b *instance) serveFetch(s *services) {
 		PausedSince:  func(t time.Time) time.Duration { return s.replication.heartbeats.PausedSince(t) },
 		Refetched:    s.storage.scrubber.Refetched,
 	})
+	b.life.budgets = append(b.life.budgets, handler)
 	b.router.Add(handler.Routes()...)
 }
 
@@ -82,7 +89,7 @@ func (b *instance) serveFetch(s *services) {
 func (b *instance) serveLogOffsets(s *services) {
 	catalog := b.replicas.Catalog()
 	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetentionOf, b.logger)
-	handler.Workspace, handler.Settings = workspace.For(b.conf), b.settings.Current
+	handler.Workspace, handler.Settings = b.newWorkspace(), b.settings.Current
 	handler.BeforeDelete = s.records.unfinished.Watch
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
 	"gregor/internal/limits/spill"
 )
@@ -191,5 +192,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	defer s.pipes.close()
+	if invariants.Enabled {
+		defer s.assertNoMemoryHeld()
+	}
 	return stop(ctx, conns, &s.running)
 }

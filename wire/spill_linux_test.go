@@ -116,6 +116,7 @@ func TestSlowUploadHoldsUpNoOther(t *testing.T) {
 func TestFramesTakeTurnsBeyondTheUploadLimit(t *testing.T) {
 	s, addr := runningWithLittleMemory(t, echo, t.TempDir())
 	s.buffers.uploads.Take(uploadBytes)
+	defer s.buffers.uploads.Release(uploadBytes)
 	c := dial(t, addr)
 	c.send(frame(produceRequest(9, -1, 6<<20), 1))
 	c.recvIDs(1)

@@ -3,6 +3,8 @@ package budget
 import (
 	"sync"
 	"sync/atomic"
+
+	"gregor/internal/invariants"
 )
 
 // Budget bounds the memory that requests hold together. Set Limit before the first use.
@@ -78,6 +80,9 @@ func (b *Budget) Acquire(w *Waiter, n int64) bool {
 	}
 	w.size, w.granted = n, false
 	b.queue = append(b.queue, w)
+	if invariants.Enabled {
+		b.assertProgress()
+	}
 	return false
 }
 
@@ -97,13 +102,20 @@ func (b *Budget) admit(w *Waiter, n int64) bool {
 
 // Release gives n bytes back and grants what has become possible.
 func (b *Budget) Release(n int64) {
-	b.used.Add(-n)
+	b.giveBack(n)
 	if b.waiting.Load() == 0 {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.grant()
+}
+
+func (b *Budget) giveBack(n int64) {
+	used := b.used.Add(-n)
+	if invariants.Enabled {
+		assertReleased(n, used)
+	}
 }
 
 // grant serves the queue as far as possible. mu is held.
@@ -115,6 +127,9 @@ func (b *Budget) grant() {
 		w.granted = true
 		b.waiting.Add(-1)
 		w.Wake()
+	}
+	if invariants.Enabled {
+		b.assertProgress()
 	}
 }
 
@@ -140,7 +155,7 @@ func (b *Budget) Leave(w *Waiter) {
 		}
 	}
 	if w.granted {
-		b.used.Add(-w.size)
+		b.giveBack(w.size)
 	}
 	if b.favored == w {
 		b.favored = nil

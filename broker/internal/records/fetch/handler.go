@@ -104,6 +104,12 @@ func New(c Config) *Handler {
 	}
 }
 
+// AssertUnused is budget.Budget.AssertUnused for the memory of conversions.
+func (h *Handler) AssertUnused() {
+	h.streaming.AssertUnused("conversions that are being sent")
+	h.converting.AssertUnused("short conversions")
+}
+
 // Routes returns the route of Fetch.
 func (h *Handler) Routes() []api.Route {
 	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle}}

@@ -55,6 +55,9 @@ func (p *Pool) Reserve(n int64) (budget.Lease, error) {
 	return lease, nil
 }
 
+// AssertUnused is budget.Budget.AssertUnused.
+func (p *Pool) AssertUnused() { p.budget.AssertUnused("codecs") }
+
 // ToDecompress estimates the memory for reading a batch or a message set, which need not be valid. It is 0 without
 // compression.
 func ToDecompress(records []byte) int64 {
