@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/invariants"
 	"gregor/log/logdir"
 )
 
@@ -99,6 +100,9 @@ func (t *term) decide(topic *controller.Topic, n int32, c election.Conditions) d
 func (t *term) commit(ctx context.Context, decisions []decision) error {
 	changes := make([]controller.PartitionChange, len(decisions))
 	for i := range decisions {
+		if invariants.Enabled {
+			decisions[i].assertElection()
+		}
 		changes[i] = decisions[i].PartitionChange
 		if len(changes[i].Next.ELR) > 0 {
 			if err := t.vouchForELRs(ctx); err != nil {

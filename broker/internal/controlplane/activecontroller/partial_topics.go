@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/internal/invariants"
 )
 
 // A topic's node lists all its partitions, so a change of one ISR does without it. The assignment comes from the
@@ -154,6 +155,9 @@ func (t *term) commitISRs(ctx context.Context, decisions []isrDecision) error {
 	ops, written := make([]meta.Op, len(decisions)), make([]decision, len(decisions))
 	for i := range decisions {
 		d := &decisions[i]
+		if invariants.Enabled {
+			d.assertChange()
+		}
 		d.Next.Version, d.Next.ControllerEpoch = d.before.Version+1, t.epoch
 		ops[i] = meta.SetOp(meta.PartitionStatePath(d.Topic.Name, d.Number), d.Next.State().Encode(), d.before.Version)
 		written[i] = d.decision

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/invariants"
 	"gregor/log"
 )
 
@@ -131,6 +132,9 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 
 // join puts a partition into the session. Its log is durable up to claim, and ends at end.
 func (f *fetcher) join(p *partition, claim, end int64, lastEpoch int32) {
+	if invariants.Enabled {
+		f.assertClaim(p, claim)
+	}
 	at := fetchclient.Position{Offset: claim, LastEpoch: lastEpoch, LogStart: p.storedStart,
 		HighWatermark: fetchclient.NoHighWatermark}
 	if claim < end {

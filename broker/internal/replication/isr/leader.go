@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 // NoLimit is the limit of the high watermark when no follower has to confirm records.
@@ -115,6 +117,9 @@ func (l *Leader) Update(s State, now time.Time) bool {
 	if l.proposal != nil && (newEpoch || s.PartitionEpoch > l.state.PartitionEpoch) {
 		l.endProposal(now) // it is stored now, or never will be
 	}
+	if invariants.Enabled {
+		defer l.assertAdopted(l.state)
+	}
 	l.adopt(s, newEpoch, now)
 	return true
 }
@@ -203,7 +208,10 @@ func (l *Leader) Limit(c Conditions) int64 {
 		}
 	}
 	if inSync < c.MinISR {
-		return 0
+		limit = 0
+	}
+	if invariants.Enabled {
+		l.assertLimit(limit, c.MinISR)
 	}
 	return limit
 }

@@ -3,6 +3,8 @@ package isr
 import (
 	"slices"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 const (
@@ -63,6 +65,9 @@ func (l *Leader) Propose(c Conditions) bool {
 		}
 	}
 	l.proposal = p
+	if invariants.Enabled {
+		l.assertProposal(c.HighWatermark)
+	}
 	return true
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/isr"
+	"gregor/internal/invariants"
 	"gregor/log"
 )
 
@@ -58,6 +59,9 @@ func (p *Partition) takeRole(before, l *Leadership) {
 		p.follow(before, l)
 	}
 	p.leadership.Store(l)
+	if invariants.Enabled {
+		p.assertRole(before, l)
+	}
 	if p.followers != nil {
 		p.isrChanged(before, l)
 	}
