@@ -9,9 +9,12 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // MaxBody is the size limit of JSON bodies and forms that carry no records.
@@ -142,9 +145,22 @@ func (n *Int64) UnmarshalJSON(text []byte) error {
 	}
 	value, err := strconv.ParseInt(strings.Trim(string(text), `"`), 10, 64)
 	if err != nil {
-		// The decoder adds the name of the field to an error of this type.
+		// The decoder of Go 1.26 adds the name of the field to an error of this type.
 		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[int64]()}
 	}
 	*n = Int64(value)
 	return nil
+}
+
+// UnmarshalJSONFrom is what encoding/json calls from Go 1.27 on, where it leaves naming the field to the method.
+func (n *Int64) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	text, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+	err = n.UnmarshalJSON(text)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		wrong.Field = strings.Join(slices.Collect(d.StackPointer().Tokens()), ".")
+	}
+	return err
 }

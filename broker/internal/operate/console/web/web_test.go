@@ -31,6 +31,8 @@ func TestReadJSON(t *testing.T) {
 		"\uFEFF{\"offset\": 7}\r\n":       "{7 0} <nil>",
 		`{"offset": "9007199254740993"}`:  "{9007199254740993 0} <nil>",
 		`{"offset": "x"}`:                 `field "offset" must be a whole number`,
+		`{"offset": [1]}`:                 `field "offset" must be a whole number`,
+		`{"offset": null}`:                "{0 0} <nil>",
 		`{"partition": 3000000000}`:       `field "partition" must be a whole number of at most 32 bits`,
 		`{"ofset": 1}`:                    `unknown field "ofset"`,
 		`{'offset': 1}`:                   "at byte 2",
