@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"encoding/hex"
+	"fmt"
 	"math"
 	"os"
 	"strings"
@@ -130,7 +131,7 @@ func restartWithState(b *brokertest.Broker, dir, id string, values ...[]byte) (*
 // At epoch 32767, the transaction is one that release 0.6 has begun.
 func TestCommitAfterTimeoutAtLastEpoch(t *testing.T) {
 	for _, epoch := range []int16{protocol.HighestEpoch - 1, protocol.HighestEpoch} {
-		brokertest.Run(t, func(t testing.TB) {
+		brokertest.Subtest(t, fmt.Sprint("epoch=", epoch), func(t testing.TB) {
 			dir := t.TempDir()
 			b, _ := brokertest.StartTxns(t, dir, lastEpochSettings()...)
 			p := leaveOpen(b, "out", batch.Producer{ID: 5000, Epoch: epoch})
@@ -276,7 +277,7 @@ func TestDroppedMarkerIsRecoveredFromAnotherBroker(t *testing.T) {
 // During an upgrade, the coordinator may still run release 0.6.
 func TestMarkerWithOverflowedEpoch(t *testing.T) {
 	for _, commit := range []bool{true, false} {
-		brokertest.Run(t, func(t testing.TB) {
+		brokertest.Subtest(t, fmt.Sprint("commit=", commit), func(t testing.TB) {
 			b, c := brokertest.StartTxns(t, t.TempDir(), lastEpochSettings()...)
 			leaveOpen(b, "out", batch.Producer{ID: 7, Epoch: protocol.HighestEpoch})
 			send := func(epoch int16, version int8, commit bool) int16 {

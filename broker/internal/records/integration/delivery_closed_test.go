@@ -13,7 +13,7 @@ import (
 // A mirror cannot be promoted while its source is in a round, and the manual says to close the target first.
 func TestRoundIsWithdrawnOnlyIfItsClosedTargetHasNoneOfIt(t *testing.T) {
 	for step, failure := range map[string]error{"before append": nil, "after append": context.DeadlineExceeded} {
-		brokertest.Run(t, func(t testing.TB) {
+		brokertest.Subtest(t, step, func(t testing.TB) {
 			n := startTopics(t)
 			var once sync.Once
 			n.intercept.Store(new(func(at string) (err error) {

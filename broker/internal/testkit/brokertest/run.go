@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,15 +15,28 @@ import (
 )
 
 // Run runs a test on virtual time and a simulated network, whose delays TEST_SEED chooses. In a build without virtual
-// time it uses the real clock and sockets, and then runs in parallel with other tests because it mostly waits.
+// time it uses the real clock and sockets, and then runs in parallel with other tests because it mostly waits. A test
+// therefore calls it only once, and not after t.Parallel; the cases of a table use Subtest.
 //
 // The test must reach the network through kafkatest or NewClient. A goroutine that waits for a real socket, or that
 // never blocks, stops virtual time.
 func Run(t *testing.T, test func(testing.TB)) {
-	if !virtualtime.Available {
+	if virtualtime.Available {
+		requireFitForParallel(t)
+	} else {
 		t.Parallel()
 	}
 	run(t, test)
+}
+
+// requireFitForParallel fails a test on virtual time if t.Parallel would be called twice on the real clock. Setenv marks
+// the test until it ends, and panics if the test is parallel or becomes so.
+func requireFitForParallel(t *testing.T) {
+	const variable = "BROKERTEST_RUN"
+	if os.Getenv(variable) == t.Name() {
+		t.Fatal("the test calls brokertest.Run twice, which panics on the real clock. Use brokertest.Subtest for each case")
+	}
+	t.Setenv(variable, t.Name())
 }
 
 // Subtest is like Run for a subtest, and returns when that has ended.
