@@ -80,7 +80,7 @@ type Consumer struct {
 	Text    string  `json:"text"`
 	// Reason is the part of Text that says why, without the member's name and the figures below.
 	Reason string `json:"reason,omitempty"`
-	// StuckAt is the oldest of the records that a stuck consumer does not get past.
+	// StuckAt is the next record of a stuck consumer. It is nil if more than one partition may hold the consumer up.
 	StuckAt *Position `json:"stuck_at,omitempty"`
 
 	Partitions    int        `json:"partitions"`

@@ -5,6 +5,7 @@ import (
 	"math"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestIncident(t *testing.T) {
 	})
 }
 
-func stuckGroup(_ *testing.T, b *browser) {
+func stuckGroup(t *testing.T, b *browser) {
 	b.follow("Groups")
 	b.see("Stuck", "Slow", "Healthy")
 	b.audit("incident-groups")
@@ -68,8 +69,19 @@ func stuckGroup(_ *testing.T, b *browser) {
 	b.show(screen{360, 740, "light"})
 	b.waitFor(`document.querySelector(".tiles").getBoundingClientRect().bottom + scrollY <= innerHeight`)
 	b.show(desktopLight)
-	b.follow("Show the record")
-	b.see(poison)
+
+	// The consumer stands still in all its partitions, so the page points at none. It links to the next record of each.
+	b.see("Only the consumer's log can tell", "orders-0", "orders-1", "orders-2")
+	b.miss("Show the record")
+	links := eval[[]string](b, `[...document.querySelectorAll('a[title="Show the next record"]')].map((a) => a.getAttribute("href"))`)
+	for _, link := range links {
+		b.open(link)
+		b.see("order-")
+		if strings.Contains(b.text(), poison) {
+			return
+		}
+	}
+	t.Errorf("none of %q shows %s", links, poison)
 }
 
 // gregor runs a command as a user would paste it.

@@ -21,7 +21,7 @@ func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time
 	}
 	worst := f.judgePartitions(partitions)
 	switch quiet := lastCommit == nil || f.now().Sub(*lastCommit) >= stuckAfter; {
-	case quiet && worst.stuckAt != nil:
+	case quiet && worst.stalledIn != nil:
 		o := f.judgeAbsence(partitions, "it has stopped committing")
 		if o.verdict == Gone {
 			o.reason += ". It may also be stuck, since a consumer that is not a member sends no heartbeats"

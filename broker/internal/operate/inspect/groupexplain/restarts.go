@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/broker/internal/operate/inspect/groupview"
 )
 
 // minRepeats is how often members must have gone before that counts as a pattern.
@@ -17,8 +18,10 @@ func (f *facts) crashLoop() (worst finding, ok bool) {
 	if len(f.History.Rebalances) < minRepeats || f.view.Type == shareType {
 		return finding{}, false
 	}
+	partitions := make([]*groupview.Partition, len(f.view.Partitions))
 	for i := range f.view.Partitions {
 		p := &f.view.Partitions[i]
+		partitions[i] = p
 		if !f.isOverdue(p) || f.commits[key(p)].InTransaction {
 			continue
 		}
@@ -41,8 +44,8 @@ func (f *facts) crashLoop() (worst finding, ok bool) {
 	if stops < minRepeats || sinceLast > frequentWithin {
 		return finding{}, false
 	}
-	worst.reason += fmt.Sprintf(". Consumers have started and stopped at least %d times without progress", stops)
-	return worst, true
+	worst.reason = fmt.Sprintf(". Consumers have started and stopped at least %d times without progress", stops)
+	return f.locate(worst, partitions), true
 }
 
 // rebalanceFix returns the advice for the way in which members have gone most often of late, if there is a pattern.

@@ -53,9 +53,11 @@ type finding struct {
 	urgency    urgency
 	catchingUp bool
 	// weak marks a partition without a commit, which says nothing against a consumer that is healthy elsewhere.
-	weak    bool
-	stuckAt *Position
-	unread  string // the topic that nobody reads
+	weak bool
+	// stalledIn is the partition of a standstill. stuckAt is set only if no other partition can be its cause.
+	stalledIn *groupview.Partition
+	stuckAt   *Position
+	unread    string // the topic that nobody reads
 }
 
 // compareFindings puts the worst last.
@@ -114,6 +116,9 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 		findings = slices.DeleteFunc(findings, func(o finding) bool { return o.weak })
 	}
 	worst := slices.MaxFunc(findings, compareFindings)
+	if worst.stalledIn != nil {
+		return f.locate(worst, partitions)
+	}
 	alike := 0
 	for _, o := range findings {
 		if o.verdict == worst.verdict {
@@ -156,7 +161,7 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 	case min(stalled, active) >= stuckAfter && !commit.Rhythm.Known():
 		o := f.standstill(p)
 		o.verdict, o.urgency = Unknown, note
-		o.reason += ". It has committed too seldom to tell whether that is usual"
+		o.reason = ". It has committed too seldom to tell whether that is usual"
 		return o
 	case stalled >= patience, still >= patience && f.flows[key(p)].unseen:
 		return found(Unknown, still, "its offset in %s has not moved yet, but it has had only %s to do so",
@@ -180,18 +185,6 @@ func (f *facts) patience(p *groupview.Partition) time.Duration {
 		return stuckAfter
 	}
 	return firstPatience
-}
-
-// standstill returns the finding for a consumer that is stuck in a partition.
-func (f *facts) standstill(p *groupview.Partition) finding {
-	waited := f.flows[key(p)].waited
-	// One record can stop a consumer in all its partitions. The oldest is the most likely one.
-	o := found(Stuck, waited, "its offset in %s-%d has stayed at %d for %s, and records have waited for %s", p.Topic,
-		p.Partition, *p.Offset, prose.Duration(f.since(f.commits[key(p)].Moved)), prose.Duration(waited))
-	o.urgency, o.age = warning, valueOf(p.Millis)
-	// Retention may have deleted the record.
-	o.stuckAt = &Position{Topic: p.Topic, Partition: p.Partition, Offset: p.Skips.Next(max(*p.Offset, *p.Start))}
-	return o
 }
 
 // judgePace returns the verdict on a consumer that reads a partition with the given delay.

@@ -196,14 +196,6 @@ func TestStuckConsumerNamesItsRecord(t *testing.T) {
 	if got := f.explanation().Consumers[0].StuckAt; got == nil || *got != (Position{Topic: "orders", Partition: 0, Offset: 6000}) {
 		t.Errorf("it is stuck at %v", got)
 	}
-	later := consumer(5, 30*time.Minute, 2*time.Hour)
-	later.view.Partitions[0].Partition = 1
-	f.view.Partitions = append(f.view.Partitions, later.view.Partitions[0])
-	f.flows[group.Partition{Topic: "orders", Number: 1}] = later.flows[orders]
-	f.commits[group.Partition{Topic: "orders", Number: 1}] = later.commits[orders]
-	if got := f.explanation().Consumers[0].StuckAt; got == nil || got.Partition != 0 {
-		t.Errorf("of two partitions, it is stuck at %v and not at the oldest record", got)
-	}
 	*f.view.Partitions[0].Start = 6500
 	if got := f.explanation().Consumers[0].StuckAt; got == nil || got.Offset != 6500 {
 		t.Errorf("after retention has deleted the record, it is stuck at %v", got)
