@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The long tests and the fuzzers run at night, or when the workflow is started by hand.
+        # The long tests, the fuzzers and the newest Go run at night, or when the workflow is started by hand.
         stage: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
           && '["nightly"]' || '["lint", "unit", "race", "compat"]') }}

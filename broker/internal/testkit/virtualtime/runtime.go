@@ -1,4 +1,4 @@
-//go:build simulation || (virtualtime && !go1.27)
+//go:build simulation || (virtualtime && !go1.28)
 
 package virtualtime
 
