@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -37,9 +38,10 @@ func TestConcurrent(t *testing.T) {
 	for range 3 {
 		reading.Go(func() { consume(t, l, &done) })
 	}
+	random := seedtest.Rand(t)
 	reading.Go(func() {
 		for !done.Load() {
-			if _, _, err := l.SearchTimestamp(rand.Int64N(batches), ToHighWatermark); err != nil {
+			if _, _, err := l.SearchTimestamp(random.Int64N(batches), ToHighWatermark); err != nil {
 				t.Error(err)
 			}
 			if _, _, err := l.MaxTimestamp(ToLogEnd); err != nil {
@@ -121,10 +123,11 @@ func TestReadersDuringTruncation(t *testing.T) {
 	stable := l.EndOffset()
 	var done atomic.Bool
 	var all sync.WaitGroup
-	for range 3 {
+	for reader := range uint64(3) {
+		random := rand.New(rand.NewPCG(seedtest.One(t), reader))
 		all.Go(func() {
 			for !done.Load() {
-				offset := rand.Int64N(stable)
+				offset := random.Int64N(stable)
 				s, err := l.Read(offset, 1, ToHighWatermark, true)
 				if err != nil {
 					t.Error(err)
@@ -136,7 +139,7 @@ func TestReadersDuringTruncation(t *testing.T) {
 					t.Errorf("offset %d is something else", offset)
 					return
 				}
-				s, err = l.Read(stable+rand.Int64N(30), 100, ToLogEnd, true)
+				s, err = l.Read(stable+random.Int64N(30), 100, ToLogEnd, true)
 				if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
 					t.Errorf("follower: %v", err)
 					return

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 )
 
@@ -98,10 +99,11 @@ func TestWatchLosesNoWake(t *testing.T) {
 	defer l.Close()
 	const end = 2000
 	var all sync.WaitGroup
-	for range 8 {
+	for waiter := range uint64(8) {
+		random := rand.New(rand.NewPCG(seedtest.One(t), waiter))
 		all.Go(func() {
 			w := &channel{make(chan struct{}, 1)}
-			for offset := int64(1); offset < end; offset += 1 + rand.Int64N(3) {
+			for offset := int64(1); offset < end; offset += 1 + random.Int64N(3) {
 				// A wake may be one of an earlier watch that crossed with it.
 				for !l.Watch(w, offset, ToHighWatermark) {
 					<-w.c

@@ -3,7 +3,6 @@ package wire
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/limits/spill"
+	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -40,7 +40,7 @@ func mappingsIn(t *testing.T, dir string) int {
 
 func TestSpilledFramesAreHandledOneAtATime(t *testing.T) {
 	dir, records := t.TempDir(), make([]byte, 1<<20)
-	rand.Read(records)
+	seedtest.Noise(t).Read(records)
 	var handled atomic.Int32
 	_, addr := runningWithLittleMemory(t, func(ctx context.Context, req *Request) Reply {
 		if handled.Add(1) > 1 {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/testkit/seedtest"
 )
 
 // tlsPair returns the configurations of a server and of a client that trusts it.
@@ -95,10 +97,10 @@ func mirror(_ context.Context, req *Request) Reply {
 	})}
 }
 
-func randomProduce(size int) (*kmsg.ProduceRequest, []byte) {
+func randomProduce(t *testing.T, size int) (*kmsg.ProduceRequest, []byte) {
 	req := produceRequest(7, -1, size)
 	records := req.Topics[0].Partitions[0].Records
-	rand.Read(records)
+	seedtest.Noise(t).Read(records)
 	return req, records
 }
 
@@ -108,7 +110,7 @@ func TestTLSCarriesPipelinedFramesOfAnySize(t *testing.T) {
 		var all []byte
 		var want [][]byte
 		for i, size := range sizes {
-			req, records := randomProduce(size)
+			req, records := randomProduce(t, size)
 			all, want = append(all, frame(req, int32(i))...), append(want, records)
 		}
 		go c.Write(all)
@@ -169,7 +171,7 @@ func TestTLSGathersRecordsAndSurvivesWriteDeadlines(t *testing.T) {
 		newConn(s, socket, listener{protection: &Protection{TLS: server}}).serve()
 	}()
 	c := client{t, tls.Client(near, trusting)}
-	req, records := randomProduce(8*tlsBurst - 8)
+	req, records := randomProduce(t, 8*tlsBurst-8)
 	c.send(frame(req, 1))
 	if _, got := c.recv(); !bytes.Equal(got, records) {
 		t.Error("the response is damaged")

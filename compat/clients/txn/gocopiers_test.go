@@ -3,8 +3,8 @@ package txn
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -29,8 +29,11 @@ func untilStopped(stop <-chan struct{}) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// abortNow says of every fifth transaction that it is to be aborted.
-func abortNow() bool { return rand.IntN(5) == 0 }
+// transactionsEnded counts the transactions of this process, which is one copier.
+var transactionsEnded atomic.Int64
+
+// abortNow says of every fifth transaction that it is to be aborted. It begins early, because a copier may be killed soon.
+func abortNow() bool { return transactionsEnded.Add(1)%5 == 2 }
 
 // newSession is franz-go's read, process, write.
 func newSession(j job) (*kgo.GroupTransactSession, error) {

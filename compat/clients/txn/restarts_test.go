@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestRestarts ends the broker in the middle of a copy by two members of a group, in turn by SIGKILL and by SIGTERM, and starts it again at once or
@@ -34,8 +34,9 @@ func TestRestarts(t *testing.T) {
 	feeding := make(chan struct{})
 	var fed sync.WaitGroup
 	fed.Go(func() { r.feedUntil(feeding, feeder) })
+	random := seedtest.Rand(t)
 	for i := range restarts {
-		time.Sleep(time.Duration(rand.IntN(1000)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 		poll.True(t, "an open transaction", func() bool { return members[0].open.Load() || members[1].open.Load() })
 		if i%2 == 0 {
 			b.Kill(t)
@@ -43,7 +44,7 @@ func TestRestarts(t *testing.T) {
 			b.Stop(t)
 		}
 		if i%4 < 2 {
-			time.Sleep(time.Duration(rand.IntN(1500)) * time.Millisecond)
+			time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
 		}
 		b.Up(t)
 	}

@@ -2,7 +2,6 @@ package crash
 
 import (
 	"context"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/internal/testkit/seedtest"
 )
 
 const (
@@ -21,9 +21,10 @@ const (
 func TestKill(t *testing.T) {
 	b := harness.Start(t, harness.Config{})
 	l := startLoad(t, b)
+	random := seedtest.Rand(t)
 	for range kills {
 		l.progress(t, 500)
-		time.Sleep(time.Duration(rand.IntN(500)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
 		b.Kill(t)
 		start := time.Now()
 		b.Up(t)

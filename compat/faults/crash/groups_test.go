@@ -3,7 +3,6 @@ package crash
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
+	"gregor/internal/testkit/seedtest"
 )
 
 const (
@@ -30,9 +30,10 @@ func TestKillUnderCommits(t *testing.T) {
 	w := &commitLoad{broker: b, adm: kadm.NewClient(b.Client(t, quickRetry())), topic: harness.Topic("committed"), stop: make(chan struct{})}
 	b.Create(t, perGroup, nil, w.topic)
 	w.start(t)
+	random := seedtest.Rand(t)
 	for range groupKills {
 		w.progress(t)
-		time.Sleep(time.Duration(rand.IntN(500)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
 		b.Kill(t)
 		b.Up(t)
 		w.verify(t)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/internal/testkit/seedtest"
 )
 
 var (
@@ -116,8 +116,9 @@ func (w workload) load(
 		}
 	}
 	span := int64(w.records) * 1000 / int64(w.perSecond)
+	random := seedtest.Rand(b)
 	for i := 0; i < w.records && (i%10_000 != 0 || !b.Failed()); i++ {
-		delay := rand.N(span)
+		delay := random.Int64N(span)
 		if delay < watched.Milliseconds() {
 			n++
 		}

@@ -16,6 +16,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
+	"gregor/internal/testkit/seedtest"
 )
 
 var kills = flag.Int("kills", 6, "how often TestKill kills the broker")
@@ -44,17 +45,23 @@ type sent struct {
 // ledger knows what was sent and what has arrived.
 type ledger struct {
 	t       *testing.T
+	random  *rand.Rand
 	mu      sync.Mutex
 	records []sent
 	arrived atomic.Int64
 }
 
+// upTo returns a random duration below limit.
+func (l *ledger) upTo(limit time.Duration) time.Duration {
+	return time.Duration(l.random.Int64N(int64(limit)))
+}
+
 // newRecord returns a record with the fixed delay or one of the headers, and a timestamp that must not matter.
 func (l *ledger) newRecord(topic string) *kgo.Record {
-	now, delay := time.Now(), rand.N(maxDelay).Truncate(time.Millisecond)
-	r := &kgo.Record{Topic: topic, Timestamp: now.Add(-rand.N(time.Hour))}
+	now, delay := time.Now(), l.upTo(maxDelay).Truncate(time.Millisecond)
+	r := &kgo.Record{Topic: topic, Timestamp: now.Add(-l.upTo(time.Hour))}
 	header := func(key, value string) { r.Headers = []kgo.RecordHeader{{Key: key, Value: []byte(value)}} }
-	switch rand.N(4) {
+	switch l.random.IntN(4) {
 	case 0:
 		delay = fixedDelay
 	case 1:
@@ -66,7 +73,8 @@ func (l *ledger) newRecord(topic string) *kgo.Record {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if r.Value = []byte(strconv.Itoa(len(l.records))); rand.N(2) == 0 {
+	r.Value = []byte(strconv.Itoa(len(l.records)))
+	if l.random.IntN(2) == 0 {
 		r.Key = r.Value
 	}
 	l.records = append(l.records, sent{notBefore: now.Add(delay).UnixMilli()})
@@ -164,11 +172,11 @@ func (l *ledger) write(client *kgo.Client, topic string, transactional bool) err
 			return err
 		}
 	}
-	records := make([]*kgo.Record, 1+rand.N(50))
+	records := make([]*kgo.Record, 1+l.random.IntN(50))
 	for i := range records {
 		records[i] = l.newRecord(topic)
 	}
-	commit := !transactional || rand.N(3) > 0
+	commit := !transactional || l.random.IntN(3) > 0
 	if !commit {
 		l.settle(aborted, records)
 	}
@@ -202,7 +210,7 @@ func TestKill(t *testing.T) {
 	b.Create(t, 3, waiting, "aligned")
 	b.Create(t, 2, waiting, "spread")
 
-	l, stop := &ledger{t: t}, make(chan struct{})
+	l, stop := &ledger{t: t, random: seedtest.Rand(t)}, make(chan struct{})
 	var producers, consumer sync.WaitGroup
 	t.Cleanup(producers.Wait)
 	t.Cleanup(consumer.Wait)
@@ -221,7 +229,7 @@ func TestKill(t *testing.T) {
 	for range *kills {
 		before := l.arrived.Load()
 		poll.True(t, "deliveries", func() bool { return l.arrived.Load() > before+200 })
-		time.Sleep(rand.N(400 * time.Millisecond))
+		time.Sleep(l.upTo(400 * time.Millisecond))
 		b.Kill(t)
 		b.Up(t)
 	}

@@ -17,6 +17,7 @@ import (
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/volume"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestPowerCutsWithWritesInFlight cuts the power while several producers keep frames of the commit log in flight, of
@@ -33,10 +34,11 @@ func TestPowerCutsWithWritesInFlight(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := volume.NewSlow(t, format, 1024)
 			b := harness.Start(t, harness.Config{Dir: filepath.Join(disk.Dir, "data")})
+			random := seedtest.Rand(t)
 			for cut := range cuts {
 				topic := fmt.Sprint("load", cut)
 				b.Create(t, loadPartitions, nil, topic)
-				acked := produceUntilCut(t, b, topic, 100+rand.IntN(200), func() { disk.Fail(t) })
+				acked := produceUntilCut(t, b, topic, random, func() { disk.Fail(t) })
 				b.Kill(t)
 				disk.Remount(t)
 				b.Up(t)
@@ -58,9 +60,10 @@ type position struct {
 	offset    int64
 }
 
-// produceUntilCut runs a producer for each partition, calls cut after the given number of acknowledgements, and returns
+// produceUntilCut runs a producer for each partition, calls cut after 100 to 300 acknowledgements, and returns
 // the values that were acknowledged.
-func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int, cut func()) map[position][]byte {
+func produceUntilCut(t *testing.T, b *harness.Broker, topic string, random *rand.Rand, cut func()) map[position][]byte {
+	records := 100 + random.IntN(200)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var mu sync.Mutex
@@ -73,7 +76,7 @@ func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int,
 		clients = append(clients, client)
 		producers.Go(func() {
 			for n := 0; ; n++ {
-				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+rand.IntN(7500))
+				value := bytes.Repeat(fmt.Appendf(nil, "%d %5d ", partition, n), 1+random.IntN(7500))
 				record := &kgo.Record{Topic: topic, Partition: partition, Value: value}
 				if client.ProduceSync(ctx, record).FirstErr() != nil {
 					return
@@ -88,7 +91,7 @@ func produceUntilCut(t *testing.T, b *harness.Broker, topic string, records int,
 	}
 	select {
 	case <-enough:
-		time.Sleep(rand.N(10 * time.Millisecond)) // or it would always follow a flush
+		time.Sleep(time.Duration(random.IntN(10_000)) * time.Microsecond) // or it would always follow a flush
 		cut()
 	case <-ctx.Done():
 		t.Error("too few records were acknowledged")

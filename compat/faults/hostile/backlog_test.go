@@ -3,13 +3,13 @@ package hostile
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
+	"gregor/internal/testkit/seedtest"
 )
 
 // franz-go puts its whole backlog into one request of up to Kafka's 100 MiB, and repeats that until it is taken.
@@ -25,7 +25,7 @@ func TestRequestLargerThanTheMemoryLimit(t *testing.T) {
 		}
 	}
 	value := make([]byte, 800<<10)
-	rand.Read(value)
+	seedtest.Noise(t).Read(value)
 	b.Create(t, partitions, nil, "backlog")
 	for _, transactional := range []bool{false, true} {
 		options := []kgo.Opt{kgo.ManualFlushing(), kgo.RecordPartitioner(kgo.ManualPartitioner())}

@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"gregor/compat/internal/volume"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 // TestLifeOfAnInstallation follows the procedures of the manual, one after the other, under the running application.
@@ -101,7 +101,7 @@ func (in *installation) renewPasswords() {
 func (in *installation) fillDisks() {
 	in.command("topic", "create", "bulk")
 	value := make([]byte, 900_000)
-	rand.Read(value)
+	seedtest.Noise(in.t).Read(value)
 	var records []*kgo.Record
 	for range 30 {
 		records = append(records, &kgo.Record{Topic: "bulk", Value: value})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"syscall"
 	"time"
 
@@ -185,7 +184,7 @@ func (l *load) startGroup(group string) {
 					m.newest[r.Partition] = r
 				}
 			}
-			if r := m.newest[rand.Int32N(partitionsPerTopic)]; r != nil && m.readBack(ctx) {
+			if r := m.newest[l.random.Int32N(partitionsPerTopic)]; r != nil && m.readBack(ctx) {
 				m.commit(r)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/internal/long"
+	"gregor/internal/testkit/seedtest"
 )
 
 // The topics of the load.
@@ -77,6 +78,7 @@ func loadPartitions() []partition {
 type load struct {
 	*history
 	cluster *cluster
+	random  *rand.Rand
 
 	writers, readers crew
 	aborting         context.Context // when it ends, writers no longer wait for responses
@@ -136,7 +138,7 @@ func startLoad(c *cluster, acksOnePace time.Duration) *load {
 		}
 		return nil
 	})
-	l := &load{history: newHistory(), cluster: c}
+	l := &load{history: newHistory(), cluster: c, random: seedtest.Rand(c.t)}
 	l.aborting, l.abort = context.WithCancel(context.Background())
 	l.startWriter("all-1", pace(), partitionsOf(plainTopic, movingTopic, compactedTopic), kgo.StopProducerOnDataLossDetected())
 	l.startWriter("all-2", pace(), partitionsOf(plainTopic), kgo.StopProducerOnDataLossDetected(),
@@ -187,7 +189,7 @@ func (l *load) awaitRecovery() time.Duration {
 }
 
 func value(writer string, number int) []byte {
-	return fmt.Appendf(nil, "%s %d %s", writer, number, strings.Repeat("x", rand.IntN(150)))
+	return fmt.Appendf(nil, "%s %d %s", writer, number, strings.Repeat("x", number*67%150))
 }
 
 // startWriter writes numbered records to each partition. One that is unavailable does not hold up the others.
@@ -196,7 +198,7 @@ func (l *load) startWriter(name string, interval time.Duration, partitions []par
 	// A slower writer has longer records, so that segments roll as often. Random letters do not compress.
 	padding := make([]byte, 100*(interval/fastPace-1))
 	for i := range padding {
-		padding[i] = 'a' + rand.N[byte](26)
+		padding[i] = 'a' + byte(l.random.IntN(26))
 	}
 	acknowledged := l.acknowledged
 	if name == acksOneWriter {
@@ -217,7 +219,7 @@ func (l *load) startWriter(name string, interval time.Duration, partitions []par
 				inFlight[i].Add(1)
 				began := time.Now()
 				r := &kgo.Record{Topic: p.topic, Partition: p.number, Value: append(value(name, number), padding...)}
-				r.Key = fmt.Append(nil, rand.IntN(keys))
+				r.Key = fmt.Append(nil, l.random.IntN(keys))
 				client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
 					inFlight[i].Add(-1)
 					if err == nil {

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
+	"gregor/internal/testkit/seedtest"
 )
 
 func killAndRestart(t *testing.T, nodes ...*harness.Broker) {
@@ -118,12 +118,14 @@ func TestKillDuringStop(t *testing.T) {
 			}
 			local, nodes := startGregors(t, count)
 			local.link(source)
+			random := seedtest.Rand(t)
 			for round := range rounds {
 				victims := nodes
 				if round%2 == 1 {
 					victims = nodes[round%count:][:1]
 				}
-				killDuringStop(t, local, fmt.Sprint("topic", round), victims, rand.N(100*time.Microsecond<<round))
+				delay := time.Duration(random.IntN(100<<round)) * time.Microsecond
+				killDuringStop(t, local, fmt.Sprint("topic", round), victims, delay)
 			}
 			local.run("mirror", "verify", "--source", source.file())
 		})

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/http"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"gregor/compat/harness"
 	"gregor/compat/internal/cluster"
 	"gregor/compat/internal/long"
+	"gregor/internal/testkit/seedtest"
 )
 
 func administration(_ *testing.T, b *browser) {
@@ -70,9 +70,10 @@ func TestMoves(t *testing.T) {
 	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 2, 1,
 		map[string]*string{"leader.replication.throttled.replicas": new("*")}, "orders")
 	check(t, err)
+	noise := seedtest.Noise(t)
 	for n := range 24 {
 		value := make([]byte, 500_000)
-		rand.Read(value)
+		noise.Read(value)
 		produce(t, client, &kgo.Record{Topic: "orders", Partition: int32(n % 2), Key: fmt.Append(nil, n), Value: value})
 	}
 

@@ -48,6 +48,8 @@ func exceptions() map[string]string {
 
 		"variable broker/internal/testkit/virtualtime/runtime.go:isIdleInSynctest": "belongs to the runtime",
 
+		"seed compat/faults/replication/campaign_test.go": "the long campaign picks a seed, and prints it",
+
 		// No condition tells these tests when to go on.
 		"sleep broker/internal/coordinator/integration/txncoord_crash_test.go": "lets a premature response arrive",
 		"sleep broker/internal/testkit/conformance/accessscript_test.go":       "only while recording Apache Kafka",
@@ -80,6 +82,7 @@ func TestPolicy(t *testing.T) {
 		{"no package variables", checkVariables, "use a constant, a function that returns the value, a field, or sync.OnceValue"},
 		{"tables are constant", findTables(files).checkAssignments, "change a copy"},
 		{"no sleeping tests", checkSleep, "wait for a channel, or use testing/synctest"},
+		{"tests are seeded", checkSeeds, "use Rand, Noise or a seed of internal/testkit/seedtest; for a key or a unique name, crypto/rand.Text"},
 		{"skips have reasons", checkSkips, "give Skip the reason"},
 		{"no exit", checkExit, "return an error; only main of a command may exit"},
 		{"nothing left to do", checkLeftovers, "do it, or file an issue and take the comment out"},

@@ -61,6 +61,7 @@ type App struct {
 	starts   int
 	schema   schema // of new orders
 	dropping atomic.Bool
+	dials    atomic.Uint64 // gives each connection a generator of its own
 	totals   Totals
 	running  *process // nil unless it has been started
 }

@@ -77,18 +77,20 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	return droppingConn{conn, &p.dropping}, nil
+	random := rand.New(rand.NewPCG(p.options.Seed, p.dials.Add(1)))
+	return droppingConn{conn, &p.dropping, random}, nil
 }
 
 // droppingConn can break after the broker has acted on a request.
 type droppingConn struct {
 	net.Conn
 	dropping *atomic.Bool
+	random   *rand.Rand
 }
 
 func (c droppingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.dropping.Load() && rand.IntN(20) == 0 {
+	if c.dropping.Load() && c.random.IntN(20) == 0 {
 		_ = c.Close()
 		return 0, io.EOF
 	}

@@ -8,9 +8,12 @@
 package seedtest
 
 import (
+	"encoding/binary"
 	"iter"
+	"math/rand/v2"
 	"os"
 	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -51,6 +54,32 @@ func RangeShort(tb testing.TB, count, short uint64) iter.Seq[uint64] {
 
 // One returns the seed of a test that needs only one.
 func One(tb testing.TB) uint64 { return lookup(tb, firstVariable, 1) }
+
+// Rand returns a generator with the seed of One. Every call begins the same sequence.
+func Rand(tb testing.TB) *rand.Rand { return New(One(tb)) }
+
+// New returns a generator that goroutines may share. Its lock orders them, so a test that looks for data races gives
+// each goroutine a generator of its own.
+func New(seed uint64) *rand.Rand { return rand.New(&lockedSource{source: rand.NewPCG(seed, 0)}) }
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
+}
+
+// Noise returns a source of bytes that do not compress, with the seed of One. Every call begins the same sequence.
+// Its Read never fails.
+func Noise(tb testing.TB) *rand.ChaCha8 {
+	var seed [32]byte
+	binary.LittleEndian.PutUint64(seed[:], One(tb))
+	return rand.NewChaCha8(seed)
+}
 
 func lookup(tb testing.TB, variable string, fallback uint64) uint64 {
 	text := os.Getenv(variable)

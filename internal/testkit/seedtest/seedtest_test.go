@@ -22,3 +22,14 @@ func TestEnvironmentChoosesSeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestGeneratorsFollowTheSeed(t *testing.T) {
+	draw := func(seed string) [2]uint64 {
+		t.Setenv(firstVariable, seed)
+		return [2]uint64{Rand(t).Uint64(), Noise(t).Uint64()}
+	}
+	first, again, other := draw("7"), draw("7"), draw("8")
+	if first != again || first[0] == other[0] || first[1] == other[1] {
+		t.Errorf("seed 7 gives %v and then %v, and seed 8 gives %v", first, again, other)
+	}
+}

@@ -2,7 +2,6 @@ package uncached
 
 import (
 	"bytes"
-	"crypto/rand"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/vfs"
 )
 
@@ -38,7 +38,7 @@ func cachedPages(t *testing.T, f *os.File, size int) []byte {
 func TestReadingLeavesThePageCacheAlone(t *testing.T) {
 	const half = 4 << 20
 	want := make([]byte, 2*half+123)
-	rand.Read(want)
+	seedtest.Noise(t).Read(want)
 	path := filepath.Join(t.TempDir(), "segment")
 	must(t, os.WriteFile(path, want, 0o600))
 	f, err := os.Open(path)

@@ -3,7 +3,6 @@ package node_test
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/seedtest"
 )
 
 func shortLog(c *node.Config) { c.SnapshotThreshold = 8 }
@@ -32,9 +32,10 @@ func compact(t *testing.T, leader *node.Node) {
 // createLarge writes more than rpc.MaxBody of data that cannot be compressed, and returns a check for it.
 func createLarge(t *testing.T, n *node.Node) (check func(*node.Node)) {
 	values := make([][]byte, 5)
+	noise := seedtest.Noise(t)
 	for i := range values {
 		values[i] = make([]byte, 1<<20)
-		rand.Read(values[i])
+		noise.Read(values[i])
 		must(t, n.Multi(t.Context(), meta.CreateOp(fmt.Sprint("/large", i), values[i], meta.Persistent)))
 	}
 	return func(n *node.Node) {

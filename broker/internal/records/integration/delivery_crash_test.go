@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/crashfs"
 )
@@ -193,13 +193,14 @@ func TestPowerCuts(t *testing.T) {
 	n.Kill()
 	n.clock.move(time.Hour)
 
+	random := seedtest.Rand(t)
 	for range cuts {
 		var left atomic.Int64
 		var after atomic.Pointer[crashfs.FS]
-		left.Store(1 + rand.Int64N(16))
+		left.Store(1 + random.Int64N(16))
 		n.intercept.Store(new(func(string) error {
 			if left.Add(-1) == 0 {
-				after.Store(disk.CrashClone(rand.New(rand.NewPCG(rand.Uint64(), 0)), crashfs.Random()))
+				after.Store(disk.CrashClone(random, crashfs.Random()))
 			}
 			return nil
 		}))

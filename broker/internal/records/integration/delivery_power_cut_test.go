@@ -2,11 +2,11 @@ package integration_test
 
 import (
 	"flag"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
 
+	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
@@ -27,17 +27,18 @@ func TestPowerCutsUnderLoad(t *testing.T) {
 			n.start().create(target, 3, "flush.messages", flushMessages, "segment.bytes", "20000")
 			n.create(source, 1, delivering("flush.messages", flushMessages, "gregor.deliver.after.ms", "3")...)
 			var sent []string
+			random := seedtest.Rand(t)
 			for range *cutsUnderLoad {
 				// The cut follows the first, second or third time that the target is seen to grow.
-				for seen, left := targetOffsets(n), 1+rand.N(3); left > 0; {
-					count := 1 + rand.N(8)
-					n.send(numbered(len(sent), count, []string{"", "5ms", "30ms"}[rand.N(3)])...)
+				for seen, left := targetOffsets(n), 1+random.IntN(3); left > 0; {
+					count := 1 + random.IntN(8)
+					n.send(numbered(len(sent), count, []string{"", "5ms", "30ms"}[random.IntN(3)])...)
 					sent = append(sent, numbered(len(sent), count, "")...)
 					if now := targetOffsets(n); now > seen {
 						seen, left = now, left-1
 					}
 				}
-				disk = disk.CrashClone(rand.New(rand.NewPCG(rand.Uint64(), 0)), crashfs.Random())
+				disk = disk.CrashClone(random, crashfs.Random())
 				n.Kill()
 				n.config.FS = disk
 				n.start()

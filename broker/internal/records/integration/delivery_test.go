@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"gregor/internal/keyhash"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -195,9 +195,10 @@ func TestBacklogIsCutToWhatTheTargetTakes(t *testing.T) {
 		var b batch.Builder
 		b.Reset(batch.Options{})
 		var sent []string
+		noise := seedtest.Noise(t)
 		for range 20 {
 			value := make([]byte, 4900)
-			_, _ = rand.Read(value)
+			_, _ = noise.Read(value)
 			b.Append(0, nil, value)
 			sent = append(sent, string(value))
 		}

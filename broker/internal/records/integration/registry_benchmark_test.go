@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 )
 
@@ -91,10 +91,11 @@ func BenchmarkManySchemas(b *testing.B) {
 	b.Run("lookup by id", func(b *testing.B) {
 		run(b, dir, "0", func(_ *kgo.Client, get func(int)) {
 			get(1)
+			random := seedtest.Rand(b)
 			var took []time.Duration
 			for b.Loop() {
 				began := time.Now()
-				get(1 + rand.IntN(manySchemas))
+				get(1 + random.IntN(manySchemas))
 				took = append(took, time.Since(began))
 			}
 			slices.Sort(took)
@@ -105,11 +106,12 @@ func BenchmarkManySchemas(b *testing.B) {
 
 // BenchmarkValidation sends batches of 160 records of 100 bytes to two topics in turn, with acks=1 and no sync.
 func BenchmarkValidation(b *testing.B) {
+	random := seedtest.Rand(b)
 	for name, codec := range map[string]batch.Codec{"none": batch.None, "lz4": batch.LZ4} {
 		var w batch.Builder
 		w.Reset(batch.Options{Codec: codec})
 		for range 160 {
-			w.Append(kafkatest.NowMillis(), nil, fmt.Appendf(nil, "%s%94d", framed(1), rand.Int64()))
+			w.Append(kafkatest.NowMillis(), nil, fmt.Appendf(nil, "%s%94d", framed(1), random.Int64()))
 		}
 		records, _ := w.Finish(nil)
 		b.Run(name, func(b *testing.B) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"gregor/internal/admin/inventory"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/apptest"
+	"gregor/internal/testkit/seedtest"
 )
 
 const (
@@ -88,9 +88,10 @@ func (d *disaster) strike(name string) {
 
 // impairStore makes every call to the store take time, and a share of them fail, hang, or take effect late or twice.
 func (r *run) impairStore(share float64) {
-	decide := memstore.Random(r.random.Uint64(), share)
+	seed := r.random.Uint64()
+	decide, delays := memstore.Random(seed, share), seedtest.New(seed+1)
 	r.store.SetFaults(func(op memstore.Op, key string) memstore.Fault {
-		time.Sleep(rand.N(maxStoreTime))
+		time.Sleep(time.Duration(delays.Int64N(int64(maxStoreTime))))
 		return decide(op, key)
 	})
 }

@@ -1,7 +1,6 @@
 package command_test
 
 import (
-	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/command/health"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/testkit/seedtest"
 )
 
 func TestDrainLogDir(t *testing.T) {
@@ -84,7 +84,7 @@ func TestWaitAndCancelAfterAnInterruptedDrainOfALogDir(t *testing.T) {
 	c, settings, transport := b.Command(cluster.Command), b.Command(configs.Command), admin.Transport{Client: b.Client()}
 	b.CreateTopic("t", 1)
 	value := make([]byte, 500_000)
-	rand.Read(value)
+	seedtest.Noise(t).Read(value)
 	for range 8 {
 		b.Produce(&kgo.Record{Topic: "t", Value: value})
 	}

@@ -3,7 +3,6 @@ package command_test
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -122,10 +122,11 @@ func TestReassignOnThreeNodes(t *testing.T) {
 // cancelStuckMove interrupts a move that cannot finish, and takes it back as another command would.
 func (c *threeNodes) cancelStuckMove(moves []placement.Move) {
 	t, ctx := c.t, c.t.Context()
+	noise := seedtest.Noise(t)
 	// At 1 kB/s, these records take hours.
 	for range 16 {
 		record := &kgo.Record{Topic: moves[0].Topic, Value: make([]byte, 900_000)}
-		_, _ = rand.Read(record.Value)
+		_, _ = noise.Read(record.Value)
 		clitest.Check(t, c.Client.ProduceSync(ctx, record).FirstErr())
 	}
 	clitest.Check(t, reassign.Throttle(ctx, c.Session, 1000, moves))

@@ -2,8 +2,8 @@ package volume
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,7 +58,7 @@ func TestVolume(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = disk.RemoveAll(parent) })
 	file, want := filepath.Join(v.Dir, "file"), make([]byte, 3*chunkSize+1)
-	_, _ = rand.Read(want)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(want)
 	_, before := v.Written()
 	if err := os.WriteFile(file, want, 0o600); err != nil {
 		t.Fatal(err)

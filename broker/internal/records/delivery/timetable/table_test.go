@@ -2,8 +2,9 @@ package timetable
 
 import (
 	"math"
-	"math/rand/v2"
 	"testing"
+
+	"gregor/internal/testkit/seedtest"
 )
 
 // computed is a log whose records are made up as they are read.
@@ -37,7 +38,8 @@ func admitting(n int) func(Entry) bool { return func(Entry) bool { n--; return n
 
 func TestRecordsThatAreNotDueSoonCostLittle(t *testing.T) {
 	const hour = 3_600_000
-	log := &computed{end: 100_000, due: func(int64) int64 { return hour + rand.Int64N(hour) }}
+	random := seedtest.Rand(t)
+	log := &computed{end: 100_000, due: func(int64) int64 { return hour + random.Int64N(hour) }}
 	table := New(Rule{}, Cursor{}, nil, 1<<20)
 	_ = table.Scan(log.tail, 0)
 	if table.window.bytes > 0 || len(table.blocks.all) > 400 || table.RefillAt() < hour-lookaheadMillis {
