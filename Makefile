@@ -1,6 +1,6 @@
 # `make help` lists the targets.
-.PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-build
-.PHONY: generate cross apidiff apidiff-record fuzz stress clean
+.PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-sample
+.PHONY: race-build generate cross apidiff apidiff-record fuzz stress clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -27,9 +27,9 @@ ARGS =
 export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false
 # Only the race detector needs cgo.
 export CGO_ENABLED ?= $(if $(filter 1 -race,$(GREGOR_RACE) $(ARGS)),1,0)
-race race-build bench-test: export CGO_ENABLED = 1
+race race-sample race-build bench-test: export CGO_ENABLED = 1
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-build test generate check policy unit unit-short simulation race race-build compat-check cross apidiff: export GOGC = 400
+build test generate check policy unit unit-short simulation race race-sample race-build compat-check cross apidiff: export GOGC = 400
 build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
@@ -120,14 +120,26 @@ RACE = $(patsubst ./%/,gregor/%,$(sort $(dir \
 SYNCTEST = $(shell go list -race -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' $(RACE) | \
 	awk '/testing\/synctest/ { print $$1 }')
 RACE_TEST = go test -race -short $(TESTFLAGS) -timeout 20m
+# $(call race_test,PACKAGES,FLAGS) notes a failure in the shell variable status.
+race_test = \
+	$(RACE_TEST) $(2) -cpu 1 $(filter $(SYNCTEST),$(1)) || status=$$?; \
+	$(RACE_TEST) $(2) $(filter-out $(SYNCTEST),$(1)) || status=$$?
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
-race: export GORACE = atexit_sleep_ms=0
+race race-sample: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
-	status=0; \
-	$(RACE_TEST) -cpu 1 $(SYNCTEST) || status=$$?; \
-	$(RACE_TEST) $(filter-out $(SYNCTEST),$(RACE)) && exit $$status
+	status=0; $(call race_test,$(RACE)); exit $$status
 
 race-core: race ## The same as race
+
+# The tests of whole brokers take four fifths of the time of race, and all of them start, load and stop the same
+# goroutines. The sample has those that are about concurrency, and by the length of their names a quarter of the rest.
+WHOLE_BROKERS = gregor/broker %/integration %/offline %/conformance %/filefaults %/internal/command
+SAMPLE = -run '^Test(....)*$$|Race|Concurren|AtOnce'
+race-sample: ## Like race, but with a quarter of the tests that run whole brokers
+	status=0; \
+	$(call race_test,$(filter $(WHOLE_BROKERS),$(RACE)),$(SAMPLE)); \
+	$(call race_test,$(filter-out $(WHOLE_BROKERS),$(RACE))); \
+	exit $$status
 
 # Compiles what race links.
 race-build:
