@@ -72,7 +72,7 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	if s.cfg.Pace != nil {
 		if d := s.cfg.Pace(l.name); d > 0 && !s.pause(d) {
 			s.leaveIP(ip)
-			nc.Close() //nolint:errcheck // the server stops
+			reset(nc) // the server stops
 			return false
 		}
 	}
@@ -93,15 +93,13 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	}
 	if s.admins == nil && !s.enter(l.name) {
 		s.leaveIP(ip)
-		nc.Close() //nolint:errcheck // the server stops
+		reset(nc) // the server stops
 		return false
 	}
 	c := newConn(s, nc, l)
 	c.placed.Store(placed)
+	c.setReset(true)
 	s.mu.Lock()
-	if s.gate != nil {
-		c.setReset(true)
-	}
 	if s.stopping.Load() || !slices.Contains(s.listeners, l) {
 		s.mu.Unlock()
 		c.leavePlaces()
@@ -192,4 +190,12 @@ func addrOf(a net.Addr) netip.Addr {
 		return t.AddrPort().Addr().Unmap().WithZone("")
 	}
 	return netip.Addr{}
+}
+
+// reset ends a connection that was never served in the way after which clients try again; see setReset.
+func reset(nc net.Conn) {
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		tcp.SetLinger(0) //nolint:errcheck // fails when closed
+	}
+	nc.Close() //nolint:errcheck // it ends either way
 }

@@ -109,6 +109,22 @@ func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	dialWithPriority(t, addr)
 }
 
+// A single broker and one on ZooKeeper have no gate.
+func TestShutdownResetsNewConnections(t *testing.T) {
+	s, addr := running(t, Config{Handler: handlerFunc(echo)})
+	silent, greeted, served := dial(t, addr), dial(t, addr), dial(t, addr)
+	greeted.send(frame(kmsg.NewPtrApiVersionsRequest(), 1))
+	greeted.recvIDs(1)
+	served.send(frame(kmsg.NewPtrMetadataRequest(), 1))
+	served.recvIDs(1)
+	if err := s.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	silent.wasReset()
+	greeted.wasReset()
+	served.closed()
+}
+
 func TestPriorityIsOnlyForTheEssentialKeys(t *testing.T) {
 	s, addr := gated(t, Config{}, patience)
 	s.Serve()

@@ -200,7 +200,7 @@ func TestTLSEndsWithCloseNotify(t *testing.T) {
 	s := prepared(t, Config{Handler: handlerFunc(echo)}, stallWindow)
 	socket := &tail{Conn: dial(t, protect(t, s, &Protection{TLS: server})).Conn}
 	c := client{t, tls.Client(socket, trusting)}
-	c.send(frame(kmsg.NewPtrApiVersionsRequest(), 1))
+	c.send(frame(kmsg.NewPtrMetadataRequest(), 1))
 	c.recvIDs(1)
 	before := socket.read
 	s.Shutdown(t.Context())
