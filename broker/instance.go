@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
@@ -53,6 +54,7 @@ type instance struct {
 	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
 	cluster     *cluster.Cache
 	listeners   *listeners.Set
+	protection  *protection.Guard
 	settings    *dynconfig.Manager
 	quotas      *quota.Manager
 	router      *api.Router
@@ -116,7 +118,8 @@ func newInstance(c Config) (*instance, error) {
 		Now:      b.now,
 		FS:       b.fs,
 	})
-	b.settings = dynconfig.New(conf, b.listeners, b.jobs, b.logger)
+	b.protection = protection.NewGuard(b.fs, b.logger)
+	b.settings = dynconfig.New(conf, b.listeners, b.protection, b.jobs, b.logger)
 	b.quotas = quotaapi.NewManager(conf)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)

@@ -78,6 +78,7 @@ func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mech
 }
 
 // EnsureUser creates a user as SetUser does, unless it exists. It reports whether the user then has this password.
+// A single broker then refuses to start with less protection than these settings give.
 func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
 	return m.tools().EnsureUser(ctx, name, password)
 }

@@ -77,6 +77,7 @@ func (b *instance) startSteps() []step {
 
 		// All routes and observers are in place, so the broker can be given partitions and requests.
 		b.listen,
+		b.rememberProtection,
 		b.joinCluster,
 		b.startMirrorControl,
 		b.startBackup,

@@ -15,6 +15,7 @@ func (b *instance) newStore() *bootstrap.Store {
 	return bootstrap.New(bootstrap.Config{
 		Initial:    b.conf,
 		Settings:   b.settings,
+		Protection: b.protection,
 		FS:         b.fs,
 		Replicas:   b.replicas,
 		Cluster:    b.cluster,

@@ -3,13 +3,17 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/credentialapi"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 // watchSecrets comes early in the start, because a node may wait for its cluster until it gets a new secret.
@@ -49,6 +53,7 @@ func (b *instance) serveACLs(ctx context.Context) (*authorizer.Authorizer, error
 		Jobs:        b.jobs,
 		Logger:      b.logger,
 		Now:         b.now,
+		Unenforced:  func() { b.checks.Add(b.unenforcedACLs) },
 	})
 	if acls != nil {
 		b.router.SetAuthorizer(acls)
@@ -59,6 +64,33 @@ func (b *instance) serveACLs(ctx context.Context) (*authorizer.Authorizer, error
 	}
 	b.router.Add(acls.Routes()...)
 	return acls, err
+}
+
+func (b *instance) unenforcedACLs() []problem.Problem {
+	return []problem.Problem{{
+		Kind: problem.ACLsNotEnforced, Subject: problem.Broker(b.store.NodeID),
+		Cause: fmt.Sprintf("ACLs exist and are not enforced, because broker %d has no authorizer", b.store.NodeID),
+		Fix:   "unless that is meant, set authorizer.class.name=" + config.StandardAuthorizer,
+	}}
+}
+
+// rememberProtection stores the protection of a single broker; in a cluster, each comparison of the settings does that.
+// It follows listen, so that settings with which the broker cannot start can be taken back.
+func (b *instance) rememberProtection(ctx context.Context, _ *services) error {
+	b.checks.Add(b.protection.Problems)
+	if b.conf.InCluster() {
+		return nil
+	}
+	ctx = context.WithoutCancel(ctx) // for later changes
+	b.settings.Subscribe(func(conf *config.Server) {
+		self := map[int32]protection.Broker{b.store.NodeID: {State: protection.Of(conf), Running: true}}
+		if err := b.protection.Update(ctx, b.store.Tree, b.store.NodeID, self); err != nil {
+			// A full disk must not stop the start, because retention may cure it.
+			b.logger.Warn("a start without the security settings may not be refused; free some disk space, and run "+
+				"gregor config reload", "error", err)
+		}
+	})
+	return nil
 }
 
 // checkSecretsEncrypted asks each area that stores secrets in the metadata.

@@ -34,8 +34,9 @@ func (b *instance) compareSettings(ctx context.Context, s *services) {
 			b.maintenance.ConfigChanged()
 			s.storage.disks.Wake()
 		},
-		Checks: &b.checks,
-		Jobs:   b.jobs,
-		Logger: b.logger,
+		Protection: b.protection,
+		Checks:     &b.checks,
+		Jobs:       b.jobs,
+		Logger:     b.logger,
 	}))
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -63,6 +64,7 @@ type Plan struct {
 
 	brokerSettings []controller.Entity // dynamic settings of this broker and of all brokers
 	security       kraft.Security
+	protection     protection.State
 	groupSettings  []controller.Entity
 	groupLevels    map[string]string // the feature levels that are not left to their defaults
 }

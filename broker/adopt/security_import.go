@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
 	"gregor/broker/kraft"
@@ -67,8 +68,10 @@ func (in *inspection) noteSecurity() error {
 				"topic to everyone; use gregor data meta import instead, or set it to false and add the ACLs again")
 		}
 	}
+	p.protection = protection.Imported(in.server, len(p.security.ACLs) > 0)
 	if !authorizer && len(p.security.ACLs) > 0 {
-		p.Notes = append(p.Notes, "the ACLs are enforced only if gregor runs with authorizer.class.name")
+		p.Notes = append(p.Notes, "the ACLs are enforced only if gregor runs with authorizer.class.name, "+
+			"so it does not start without that key")
 	}
 	return nil
 }
@@ -85,18 +88,21 @@ func ruleOf(a kraft.ACL) acl.Rule {
 	}
 }
 
-// securityNodes returns the operations that create the nodes of the ACLs and tokens.
+// securityNodes returns the operations that create the nodes of the ACLs, the tokens and the protection.
 func (p *Plan) securityNodes() (ops []meta.Op) {
-	if !p.KRaft {
-		return nil
-	}
 	entries := map[string][]acl.Entry{}
 	for _, a := range p.security.ACLs {
 		rule := ruleOf(a)
 		path := aclstore.Path(rule.Pattern)
 		entries[path] = append(entries[path], rule.Entry)
 	}
-	nodes := map[string][]byte{securityImportedPath: nil}
+	nodes := map[string][]byte{}
+	if p.KRaft {
+		nodes[securityImportedPath] = nil
+	}
+	if p.protection.Secured() {
+		nodes[protection.Path] = p.protection.Encode()
+	}
 	for path := range entries {
 		nodes[path] = aclstore.Encode(entries[path])
 	}

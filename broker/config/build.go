@@ -135,6 +135,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.temporaryData()
 	b.listenerSecurity()
 	b.unusedTLS()
+	b.ignoredProtection()
 	b.replication()
 	b.disk()
 	b.scrub()

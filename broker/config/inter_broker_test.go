@@ -42,9 +42,9 @@ func TestAccessRulesInAnOpenZooKeeper(t *testing.T) {
 
 func TestTLSSettingsWithoutATLSListener(t *testing.T) {
 	for text, want := range map[string]int{
-		"ssl.client.auth=required":                         1,
-		"listener.name.plaintext.ssl.client.auth=required": 1,
-		"ssl.client.auth=required\nlisteners=SSL://:1":     0,
+		"ssl.client.auth=required\nlisteners=PLAINTEXT://:1": 1,
+		"listener.name.plaintext.ssl.client.auth=required":   1,
+		"ssl.client.auth=required\nlisteners=SSL://:1":       0,
 	} {
 		if _, report, err := fromFile(t, text); len(report.Notes) != want || err != nil {
 			t.Errorf("%q: got %v, %v", text, report.Notes, err)

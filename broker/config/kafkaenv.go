@@ -30,6 +30,9 @@ func KafkaEnvironment(environ []string) (layer Layer, used, unknown []string) {
 		}
 		if brokerCatalog().byName[key] == nil && ofListener(key) == "" && !isProviderKey(key) {
 			unknown = append(unknown, name)
+			if !strings.HasPrefix(name, "KAFKA_TLS_") { // Bitnami's own
+				target.keepMistyped(key, strings.TrimSpace(value))
+			}
 			continue
 		}
 		target.Values[key] = strings.TrimSpace(value)

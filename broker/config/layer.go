@@ -61,11 +61,26 @@ func Environment(environ []string) (layer Layer, unknown []string) {
 		}
 		if key, ok := names[name]; ok {
 			layer.Values[key] = value
-		} else {
+			continue
+		}
+		key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environmentPrefix), "_", "."))
+		layer.keepMistyped(key, value)
+		if _, kept := layer.Values[key]; !kept {
 			unknown = append(unknown, name)
 		}
 	}
 	return layer, unknown
+}
+
+// keepMistyped adds the key of an unknown variable if it resembles a security key, so that NewServer gives that
+// protection or refuses it.
+func (l Layer) keepMistyped(name, value string) {
+	for _, spelling := range []string{name, "gregor." + name} {
+		if key, _ := intendedKey(spelling); key != "" && key != spelling {
+			l.Values[spelling] = value
+			return
+		}
+	}
 }
 
 func variable(name string) string {

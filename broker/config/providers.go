@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/internal/files/textfile"
 )
 
@@ -52,6 +53,9 @@ func (b *builder) resolveReferences() {
 		switch {
 		case err == nil:
 			b.static.Values[name], b.server.static.Values[name] = value, value
+			if strings.TrimSpace(value) == "" { // unlike an empty line, this gives up no protection
+				b.origin[name] += setting.EmptyReference
+			}
 		case WithoutEffect(name) == "" && !isPluginKey(name) || guardOf(name) != nil:
 			b.fail(name, err.Error())
 			delete(b.static.Values, name) // one error is enough

@@ -86,7 +86,7 @@ func TestPrefixDoesNotMakeAWaiverDynamic(t *testing.T) {
 
 func TestPrefixesThatNoLookupFinds(t *testing.T) {
 	for setting, want := range map[string]string{
-		"plain.ssl.client.auth=required":                "listener.name.sasl_ssl.ssl.client.auth",
+		"plain.ssl.client.auth=requested":               "listener.name.sasl_ssl.ssl.client.auth",
 		"plain.sasl.server.max.receive.size=100":        "listener.name.sasl_ssl.sasl.server.max.receive.size",
 		"oauth.sasl.oauthbearer.expected.issuer=a":      "OAUTH is not in sasl.enabled.mechanisms",
 		"scram_sha_512.connections.max.reauth.ms=1000":  "SCRAM_SHA_512 is not in sasl.enabled.mechanisms",

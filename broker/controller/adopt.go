@@ -52,7 +52,12 @@ func Adopt(ctx context.Context, tree meta.Tree, broker int32, a Adoption) error 
 			meta.CreateOp(meta.PartitionsPath(t.Name), nil, meta.Persistent))
 		ops = c.appendPartitions(ops, &t, 0)
 	}
-	ops = slices.Concat(ops, entityOps(a.Entities), a.More)
+	ops = append(ops, entityOps(a.Entities)...)
+	for _, op := range a.More {
+		if _, _, err := tree.Get(ctx, op.Path()); err != nil { // gregor security init may have been first
+			ops = append(ops, op)
+		}
+	}
 	if a.NextProducerID > math.MaxInt64-producerIDBlock {
 		return fmt.Errorf("producer ids are used up: the next one is %d", a.NextProducerID)
 	}

@@ -284,7 +284,8 @@ func loginFix(mechanism string) string {
 	case strings.HasPrefix(mechanism, "SCRAM"):
 		return "the username and password in " + jaas + " must be those of a " + mechanism + " user of the " +
 			"cluster, and the same on all nodes that have not joined it yet; correct them, or set the user's password " +
-			"with gregor security user create (on ZooKeeper, before the brokers start)"
+			"with gregor security user create (on ZooKeeper, before the brokers start); if the built-in quorum's " +
+			"password is lost, restart all nodes together with the new one and gregor.cluster.reset.password=true"
 	case mechanism == "PLAIN":
 		return "the username and password in " + jaas + " must match a user_NAME option in that broker's"
 	}

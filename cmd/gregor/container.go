@@ -63,7 +63,6 @@ func (o *options) addVolume(layers []config.Layer, container *kafkaenv.Container
 	if container == nil || o.dev && !o.kafkaEnv { // --dev then chooses a temporary directory
 		return layers
 	}
-	o.defaultVolume = logDirsOf(layers) == ""
 	values := map[string]string{"log.dirs": container.DataDir(o.kafkaEnv)}
 	layers = append(layers, config.Layer{Origin: "the image", Values: values})
 	if !o.dev {

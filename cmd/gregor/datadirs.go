@@ -24,12 +24,9 @@ func dataDirs(layers []config.Layer) []string {
 	return conf.LogDirs
 }
 
-// newBroker fails if the settings file or the disk of the data in dirs is not mounted. Under root, the broker creates
-// its files as the owner of that data.
-func (o *options) newBroker(c broker.Config, dirs, environ []string) (b *broker.Broker, err error) {
-	if err := o.checkMountedFile(c.Layers, dirs, environ); err != nil {
-		return nil, wrongSetting{err}
-	}
+// newBroker fails if the disk of the data in dirs is not mounted. Under root, the broker creates its files as the owner
+// of that data.
+func newBroker(c broker.Config, dirs, environ []string) (b *broker.Broker, err error) {
 	if c.FS, err = mounts.Guard(dirs, c.Logger); err != nil {
 		return nil, err
 	}

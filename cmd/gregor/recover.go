@@ -72,11 +72,7 @@ func restoreCommand(s streams) *cobra.Command {
 			question = "Restore this for a drill?"
 		}
 		return consent.run(s, question, func(confirm func() error) error {
-			if err := tools.Restore(ctx, o, s.out, confirm); err != nil {
-				return err
-			}
-			settings.noteMountedFile(tools.Layers, dirs, s.environ, tools.Logger)
-			return nil
+			return tools.Restore(ctx, o, s.out, confirm)
 		})
 	})
 	settings.AddFlags(c)

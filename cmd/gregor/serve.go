@@ -119,7 +119,7 @@ func runServe(o *options, s streams) error {
 	dirs := dataDirs(layers)
 	raiseFileLimit(logger)
 	status := &systemdStatus{notify: func(state string) { notifySystemd(state, logger) }}
-	b, err := o.newBroker(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show},
+	b, err := newBroker(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show},
 		dirs, s.environ)
 	if err != nil {
 		return err
@@ -140,7 +140,6 @@ func runServe(o *options, s streams) error {
 		stopReloads()
 		return classifyStart(err, layers)
 	}
-	o.noteMountedFile(layers, dirs, s.environ, logger)
 	stopSysmon := serve.CalmSysmon()
 	defer stopSysmon()
 	o.advice.aim(b.Addrs()[0], layers)

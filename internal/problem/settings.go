@@ -24,3 +24,15 @@ var UnsyncedTopics = Kind{Name: "unsynced_topics", Impact: Note, Page: "operatio
 var SettingMissing = Kind{
 	Name: "setting_missing", Impact: AtRisk, Page: "reference/settings.md#settings-that-differ", Strict: true,
 }
+
+// ProtectionDiffers means that a broker lacks a protection that another has.
+// Symptom: logins.
+// Fix: finish the rolling change, or correct that broker.
+var ProtectionDiffers = Kind{
+	Name: "protection_differs", Impact: AtRisk, Page: "reference/security.md#secured-data-stays-secured", Strict: true,
+}
+
+// ACLsNotEnforced means that ACLs exist, but a broker has no authorizer.
+// Symptom: logins.
+// Fix: unless that is meant, set `authorizer.class.name`.
+var ACLsNotEnforced = Kind{Name: "acls_not_enforced", Impact: Note, Page: "reference/acls.md#turning-acls-on"}

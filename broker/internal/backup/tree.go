@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )
@@ -73,7 +74,7 @@ func included(path string) bool {
 	return slices.ContainsFunc([]string{
 		meta.TopicsPath, meta.DeleteTopicsPath, meta.ProducerIDBlockPath, metatree.FoundedPath, "/config",
 		"/kafka-acl", "/kafka-acl-extended", "/gregor/acls", "/gregor/features", RetiredSchemaIDsNode,
-		"/gregor/declared-access", restoredNode,
+		"/gregor/declared-access", restoredNode, protection.Path,
 	}, func(root string) bool {
 		rest, ok := strings.CutPrefix(path, root)
 		return ok && (rest == "" || rest[0] == '/')

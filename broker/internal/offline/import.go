@@ -2,6 +2,7 @@ package offline
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/security/acl/aclstore"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -128,8 +131,24 @@ func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, d
 	if err := markSeed(ctx, local, i.conf.Cluster.Nodes); err != nil {
 		return done, err
 	}
+	if err := i.rememberProtection(ctx); err != nil {
+		return done, err
+	}
 	done.Plan, err = move.Carry(ctx)
 	return done, err
+}
+
+// rememberProtection adds to the metadata of Apache Kafka what gregor would have stored, so that the move carries it.
+func (i importer) rememberProtection(ctx context.Context) error {
+	if _, _, err := i.shared.Get(ctx, protection.Path); !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	acls, err := aclstore.Patterns(ctx, i.shared)
+	if err != nil {
+		return err
+	}
+	_, err = protection.Change(ctx, i.shared, protection.Imported(i.conf, len(acls) > 0).With)
+	return err
 }
 
 // importOnOtherBroker is the import on a broker other than the one through which the metadata was moved. It also clears

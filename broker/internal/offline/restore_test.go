@@ -237,8 +237,11 @@ func TestRestoreACLsNeedTheirAuthorizer(t *testing.T) {
 		q.StopAll()
 
 		s.wantText(restore.Run(t.Context(), s.config(t.TempDir())), "the old cluster enforced ACLs")
-		open := append(slices.Clone(secure), "allow.everyone.if.no.acl.found", "true")
-		s.wantText(restore.Run(t.Context(), s.config(t.TempDir(), open...)), "would open")
+		var out strings.Builder
+		open := s.config(t.TempDir(), append(slices.Clone(secure), "allow.everyone.if.no.acl.found", "true")...)
+		open.Out, open.Confirm = &out, func() error { return errors.New("dry run") }
+		s.wantText(restore.Run(t.Context(), open), "dry run")
+		s.wantText(out.String(), "these settings open it: they lack denial by default")
 		b := s.restore(secure...)
 		s.wantText(b.Dial().ScramUsers(), "alice")
 		found, err := kadm.NewClient(s.client(b)).DescribeACLs(t.Context(), rule)

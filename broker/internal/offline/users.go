@@ -9,7 +9,9 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/quorum/state"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -46,15 +48,28 @@ func (t Tools) SetUser(ctx context.Context, name, password string, mechanisms ..
 }
 
 // EnsureUser creates a user as SetUser does, unless it exists. It reports whether the user then has this password.
+// The metadata of a single broker also remembers the protection that the settings give.
 func (t Tools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
 	if name == "" || password == "" {
 		return false, errors.New("a user needs a name and a password")
 	}
 	err = t.withUsers(ctx, true, func(stored scram.Offline) (err error) {
-		same, err = stored.Ensure(ctx, name, password)
-		return err
+		if same, err = stored.Ensure(ctx, name, password); err != nil {
+			return err
+		}
+		return t.rememberProtection(ctx, stored.Tree)
 	})
 	return same, err
+}
+
+// rememberProtection guards a single broker from gregor security init on, and not only after its next start.
+func (t Tools) rememberProtection(ctx context.Context, tree meta.Tree) error {
+	conf, err := t.settings()
+	if err != nil || conf.InCluster() {
+		return err
+	}
+	_, err = protection.Change(ctx, tree, func(s protection.State) protection.State { return s.With(protection.Of(conf)) })
+	return err
 }
 
 // DeleteUser removes the SCRAM credentials of a user, and reports whether there were any.
@@ -101,7 +116,8 @@ func explainReadOnly(err error, n *node) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, whose users can be changed only while it runs: start the "+
-		"cluster, and run gregor security user with -b or -F in place of --config and --data-dir", n.dir)
+		"cluster, and run gregor security user with -b or -F in place of --config and --data-dir; if the nodes' own "+
+		"password is lost, start them all with the new one and %s=true", n.dir, setting.ResetPassword.Name)
 }
 
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which

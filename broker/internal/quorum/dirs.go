@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -150,7 +151,7 @@ func (d *lockedDirs) viewLocal(
 
 // CheckNoNode refuses to start a single broker, or one on ZooKeeper, on the directories of a cluster's node. It would
 // serve replicas that may be behind as if they were the only ones.
-func CheckNoNode(conf *config.Server) error {
+func CheckNoNode(ctx context.Context, conf *config.Server) error {
 	dir, err := store.Find(metadatadir.SearchPath(conf)...)
 	if dir == "" || err != nil {
 		return err
@@ -171,6 +172,12 @@ func CheckNoNode(conf *config.Server) error {
 	const text = "%s belongs to a node of a cluster with the built-in quorum: start it with --cluster %s"
 	switch {
 	case conf.ZooKeeper.Connect == "":
+		if err == nil {
+			remembered, _ := protection.Read(ctx, contents.Machine.ReadOnly()) // it only improves the advice
+			if lacking := remembered.Check(conf); lacking != nil {
+				return fmt.Errorf(text+" and its security settings: %w", dir, list, lacking)
+			}
+		}
 		return fmt.Errorf(text+", or use another data directory", dir, list)
 	case err == nil && contents.MovedTo != "":
 		return nil // whether the export is complete is in ZooKeeper

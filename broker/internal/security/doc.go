@@ -23,8 +23,8 @@
 //	acl/authorizer  keeps the stored ACLs in force, and serves the ACL requests
 //	audit           the log of logins, denials and changes of access
 //
-// Beside these, passwordencoder encrypts the secrets that are set at run time, and javaregexp reads the patterns in
-// the rules for user names.
+// Beside these, protection refuses settings that lack what the data was secured with, passwordencoder encrypts the
+// secrets that are set at run time, and javaregexp reads the patterns in the rules for user names.
 //
 // Package server/integration tests all of these in running brokers.
 package security

@@ -32,6 +32,7 @@ var machinePlaces = []string{
 	"/cluster/id", "/controller", "/controller_epoch", "/brokers/ids", "/brokers/seqid", "/config/brokers",
 	"/config/client-metrics", "/feature", "/gregor/brokers", "/gregor/cordoned", "/gregor/features", "/gregor/quorum",
 	"/gregor/group-protocols", "/gregor/scram-decoy-key", "/gregor/declared-access", "/gregor/broker-settings",
+	"/gregor/protection",
 	// Notifications, and work in progress.
 	"/admin", "/config/changes", "/isr_change_notification", "/log_dir_event_notification", "/kafka-acl-changes",
 	"/kafka-acl-extended-changes", "/delegation_token/token_changes", "/gregor/automatic-moves", "/gregor/deleted-topics",

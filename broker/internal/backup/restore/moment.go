@@ -84,6 +84,9 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 	if err := p.noteNewerTopics(newest); err != nil {
 		return err
 	}
+	if err := p.inheritProtection(newest); err != nil {
+		return err
+	}
 	if err := p.inheritBackupSettings(newest.Tree); err != nil {
 		return err
 	}

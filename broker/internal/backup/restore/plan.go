@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/meta"
 	"gregor/internal/protocol/mirrorapi"
@@ -25,6 +26,7 @@ import (
 // plan is a restore that has been worked out in memory.
 type plan struct {
 	*restorer
+	protection protection.State // what the data was secured with
 	made       time.Time
 	backup     *backup.Backup // changed into the state of the new cluster, but for the assignments
 	topics     []*topic       // sorted
@@ -116,6 +118,7 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 		p.resumeTransactions,
 		func() error { return p.replayState(ctx) },
 		p.keepPast, p.rewriteTopics, p.passLostEnds, p.rewindGroups, p.skipIDs, p.mergeUsers, p.noteFormerID,
+		p.keepProtection,
 		func() error { return p.findExpiring(ctx) },
 	} {
 		if err := step(); err != nil {

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strconv"
 
@@ -11,20 +10,6 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/meta"
 )
-
-// checkAuthorizer refuses settings under which the ACLs would protect less than they did.
-func (p *plan) checkAuthorizer() error {
-	old, now := p.backup, p.Settings.Authorization
-	switch {
-	case old.Authorizer && !now.Enabled:
-		return errors.New("the old cluster enforced ACLs, and with these settings every client could do everything; " +
-			"give --config a file with authorizer.class.name, super.users and the listeners' logins, such as " +
-			"gregor security init writes")
-	case old.Authorizer && now.AllowIfNoACL && !old.AllowIfNoACL:
-		return errors.New("allow.everyone.if.no.acl.found=true would open what the old cluster kept closed; remove it")
-	}
-	return nil
-}
 
 // expires reports whether a topic gets records that retention may delete.
 func (t *topic) expires() bool {

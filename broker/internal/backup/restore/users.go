@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
@@ -30,7 +31,7 @@ func readAddedUsers(ctx context.Context, tree meta.Tree) (users map[string]crede
 	for _, n := range nodes {
 		user, isUser := scram.UserAt(n.Path)
 		if !isUser {
-			nothingElse = nothingElse && slices.Contains([]string{"/", "/config", "/config/users"}, n.Path)
+			nothingElse = nothingElse && slices.Contains([]string{"/", "/config", "/config/users", "/gregor", protection.Path}, n.Path)
 			continue
 		}
 		keys, err := scram.Offline{Tree: tree}.Config(ctx, user)

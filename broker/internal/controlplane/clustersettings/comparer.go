@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
@@ -62,6 +63,7 @@ type Config struct {
 	OnSettingsChange func(func())
 	// RetentionChanged is called when something else may be deleted than before.
 	RetentionChanged func()
+	Protection       *protection.Guard
 	Checks           *health.Checks
 	Jobs             *jobs.Supervisor
 	Logger           *slog.Logger
@@ -127,7 +129,8 @@ func (w *worker) handle(ctx context.Context, event string) error {
 // compare stores what is new and applies the result. With ask, it also asks the brokers that store nothing themselves.
 // It reports whether the result holds until the next event.
 func (w *worker) compare(ctx context.Context, ask bool) (settled bool, err error) {
-	if err := errors.Join(w.watch(Path), w.watch(meta.BrokersPath), w.Metadata.SameCluster(ctx)); err != nil {
+	err = errors.Join(w.watch(Path), w.watch(meta.BrokersPath), w.watch(protection.Path), w.Metadata.SameCluster(ctx))
+	if err != nil {
 		return false, err
 	}
 	live, err := w.Metadata.Brokers(ctx)
@@ -143,6 +146,8 @@ func (w *worker) compare(ctx context.Context, ask bool) (settled bool, err error
 	fresh, describeErr := describeAll(ctx, w.Peers, older)
 	own, missing := w.settingsAndMissing()
 	fresh[w.NodeID] = staticValues(own.DescribeBroker(comparedKeys()))
+	secured := protection.Of(own)
+	fresh[w.NodeID][protectionKey] = string(secured.Encode())
 	for _, key := range retentionKeys() {
 		if value, ok := missing[key]; ok { // the other brokers may never have had the key
 			fresh[w.NodeID][key] = value
@@ -153,9 +158,15 @@ func (w *worker) compare(ctx context.Context, ask bool) (settled bool, err error
 		return false, err
 	}
 	agree := len(brokers) > 1 && len(differences(brokers, live)) == 0
-	applyErr := w.apply(own, brokers, live)
-	// The write comes last, because it fails on a full disk, which retention may cure.
-	return agree && len(older) == 0, errors.Join(applyErr, describeErr, writeStatic(ctx, w.Tree, fresh))
+	members := map[int32]bool{w.NodeID: true}
+	for _, id := range slices.AppendSeq(w.Members(), maps.Keys(live)) {
+		members[id] = true
+	}
+	applyErr := w.apply(own, members, brokers, live)
+	// The writes come last, because they fail on a full disk, which retention may cure.
+	writeErr := writeStatic(ctx, w.Tree, fresh)
+	protectionErr := w.Protection.Update(ctx, w.Tree, w.NodeID, protectionOf(secured, members, brokers, live, w.NodeID))
+	return agree && len(older) == 0, errors.Join(applyErr, describeErr, writeErr, protectionErr)
 }
 
 // readEffective returns the effective values of all brokers that have fresh or stored ones.
@@ -183,11 +194,9 @@ func (w *worker) readEffective(ctx context.Context, fresh map[int32]values) (map
 }
 
 // apply puts the values of the cluster's members into effect, and removes all others from brokers.
-func (w *worker) apply(own *config.Server, brokers map[int32]values, live map[int32]meta.BrokerNode) error {
-	members := map[int32]bool{w.NodeID: true}
-	for _, id := range slices.AppendSeq(w.Members(), maps.Keys(live)) {
-		members[id] = true
-	}
+func (w *worker) apply(
+	own *config.Server, members map[int32]bool, brokers map[int32]values, live map[int32]meta.BrokerNode,
+) error {
 	maps.DeleteFunc(brokers, func(id int32, _ values) bool { return !members[id] })
 
 	// If only one broker is wrong, the values of any second one are enough.

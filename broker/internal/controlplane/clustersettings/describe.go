@@ -18,8 +18,8 @@ import (
 
 const describeTimeout = 5 * time.Second
 
-// describeAll asks brokers for their static retention, and returns the answers that it got. Other keys are left out,
-// because Apache Kafka has other defaults for them.
+// describeAll asks brokers for their static retention and their authorizer, and returns the answers that it got. Other
+// keys are left out, because Apache Kafka has other defaults for them.
 func describeAll(ctx context.Context, client cluster.Client, ids []int32) (map[int32]values, error) {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
@@ -42,7 +42,7 @@ func describeAll(ctx context.Context, client cluster.Client, ids []int32) (map[i
 }
 
 func describe(ctx context.Context, client cluster.Client, id int32) (values, error) {
-	keys := retentionKeys()
+	keys := append(retentionKeys(), authorizer)
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = true
 	req.Resources = []kmsg.DescribeConfigsRequestResource{

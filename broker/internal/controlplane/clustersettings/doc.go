@@ -7,6 +7,8 @@
 //
 // A static retention that goes missing keeps counting, also on a single broker, until its key is given again.
 //
+// Each comparison also tells package protection how the brokers are secured.
+//
 // The only lock is memory.mu, which is held over calls of the [Ledger]. The goroutines are those of one metatree.Queue,
 // and one for each request in flight.
 package clustersettings

@@ -26,6 +26,7 @@ const (
 	diskPercent      = "gregor.disk.delete.percent"
 	diskKeepMs       = "gregor.disk.delete.keep.ms"
 	authorizer       = "authorizer.class.name"
+	allowIfNoACL     = "allow.everyone.if.no.acl.found"
 )
 
 // retentionKeys returns the keys that decide what is deleted.
@@ -44,7 +45,7 @@ func comparedKeys() []string {
 		"message.max.bytes", "compression.type", "log.message.timestamp.type",
 		"auto.create.topics.enable", "delete.topic.enable", "num.partitions", "default.replication.factor",
 		"group.min.session.timeout.ms", "group.max.session.timeout.ms", "transaction.max.timeout.ms",
-		authorizer, "allow.everyone.if.no.acl.found", "gregor.backup.scope",
+		authorizer, allowIfNoACL, "gregor.backup.scope",
 	)
 }
 

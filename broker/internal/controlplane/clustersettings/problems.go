@@ -19,6 +19,9 @@ import (
 func differences(brokers map[int32]values, live map[int32]meta.BrokerNode) (all []problem.Problem) {
 	ids := slices.Sorted(maps.Keys(brokers))
 	for _, key := range comparedKeys() {
+		if key == authorizer || key == allowIfNoACL { // package protection reports these
+			continue
+		}
 		deletes := slices.Contains(retentionKeys(), key)
 		byValue := groups{}
 		var down []int32

@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -38,7 +39,9 @@ type Config struct {
 	// Initial has the static settings. Settings has those in effect, and Open adds the dynamic ones to it.
 	Initial  *config.Server
 	Settings *dynconfig.Manager
-	FS       vfs.FS
+	// Protection is asked before any log is opened.
+	Protection *protection.Guard
+	FS         vfs.FS
 	// Open gives the stored topics to Replicas, and this broker to Cluster.
 	Replicas *replica.Manager
 	Cluster  *cluster.Cache
@@ -104,7 +107,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 		return err
 	}
 	if !s.config.Initial.InQuorum() {
-		if err := quorum.CheckNoNode(s.config.Initial); err != nil {
+		if err := quorum.CheckNoNode(ctx, s.config.Initial); err != nil {
 			return err
 		}
 	}
@@ -175,6 +178,9 @@ func (s *Store) planLogs(
 	if err != nil {
 		return err
 	}
+	if err := s.checkProtection(ctx); err != nil {
+		return err
+	}
 	if err := s.checkLostSettings(); err != nil {
 		return err
 	}
@@ -191,6 +197,16 @@ func (s *Store) planLogs(
 	}
 	s.findNewDisks(plan, d)
 	return nil
+}
+
+// checkProtection refuses settings that lack what the data was secured with.
+func (s *Store) checkProtection(ctx context.Context) error {
+	if s.ZooKeeper != nil { // its server may lag, whereas a node of the quorum has just caught up
+		if err := metatree.Sync(ctx, s.Tree); err != nil {
+			return err
+		}
+	}
+	return s.config.Protection.Admit(ctx, s.Tree, s.config.Settings.Current(), metadatadir.SearchPath(s.config.Initial))
 }
 
 // openTopics fills the catalog.

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
@@ -25,6 +26,8 @@ import (
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
+
+const authorizerKey = "authorizer.class.name"
 
 // Input is the broker to check.
 type Input struct {
@@ -79,6 +82,7 @@ func Run(ctx context.Context, in Input) Report {
 	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree, in.Declared) }); err != nil {
 		c.users = nil
 		c.explainUnread(err)
+		c.checkLostAuthorizer()
 		c.fail(c.checkAuthorizer(ctx, in.Empty))
 	}
 	c.checkKDC(ctx)
@@ -182,7 +186,30 @@ func (c *checker) readMetadata(ctx context.Context, tree meta.Tree, state *decla
 	if err := c.checkDynamicSettings(ctx, tree); err != nil {
 		return err
 	}
+	if err := c.checkProtection(ctx, tree); err != nil {
+		return err
+	}
 	return c.checkAuthorizer(ctx, tree)
+}
+
+// checkProtection returns an error only if the metadata cannot be read.
+func (c *checker) checkProtection(ctx context.Context, tree meta.Tree) error {
+	remembered, err := protection.Read(ctx, tree)
+	c.fail(remembered.Check(c.conf))
+	for _, gap := range remembered.Gaps(c.conf) {
+		if gap.Meant {
+			c.warnf("these settings open secured data: they give up %s", gap.What)
+		}
+	}
+	return err
+}
+
+// checkLostAuthorizer stands in for checkProtection while the broker runs, which is when its file is edited.
+func (c *checker) checkLostAuthorizer() {
+	if users := c.conf.Lookup("", "", "super.users"); users.Value != "" && !c.conf.Lookup("", "", authorizerKey).Given() {
+		c.fail(users.Errorf("needs an authorizer, whose line was probably lost; set %s=%s, or to allow every request, "+
+			"write %[1]s=", authorizerKey, config.StandardAuthorizer))
+	}
 }
 
 // checkDynamicSettings names the stored keys that make the file an incomplete picture.

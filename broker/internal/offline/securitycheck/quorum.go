@@ -43,7 +43,8 @@ func (c *checker) checkPeerLogin(ctx context.Context, stored scram.Offline) erro
 	if !known {
 		c.warnf("this node logs in at the others as %s, and its copy of the metadata has no such user with that "+
 			"password; unless the user has changed since the node stopped, correct sasl.jaas.config of listener %s, "+
-			"or run gregor security user create", own.User, c.conf.InterBrokerListener)
+			"or run gregor security user create; if the password is lost, see gregor.cluster.reset.password",
+			own.User, c.conf.InterBrokerListener)
 	}
 	return nil
 }

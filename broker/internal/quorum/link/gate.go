@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/authn"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/meta"
@@ -102,6 +103,9 @@ func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree,
 		}
 	}
 	conf := c.Settings.Current()
+	if err := g.checkProtection(ctx, conf, local); err != nil {
+		return nil, err
+	}
 	if err := g.loadACLs(ctx, conf, local); err != nil {
 		return nil, fmt.Errorf("reading the ACLs: %w", err)
 	}
@@ -116,6 +120,20 @@ func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree,
 	}
 	server.ServeOnly(earlyKeys()...)
 	return addr, nil
+}
+
+// checkProtection refuses an inter-broker listener that has lost its protection: it would open the metadata, and the
+// node would wait for the others in vain. The rest is checked against current metadata, because the cluster may have
+// given it up while this node was down.
+func (g *Gate) checkProtection(ctx context.Context, conf *config.Server, local meta.Tree) error {
+	if local == nil {
+		return nil
+	}
+	remembered, err := protection.Read(ctx, local)
+	if err != nil {
+		return err
+	}
+	return remembered.CheckListener(conf, conf.InterBrokerListener)
 }
 
 func hasCluster(ctx context.Context, tree meta.Tree) bool {

@@ -18,12 +18,14 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
+	"gregor/log/vfs"
 	"gregor/wire"
 )
 
@@ -60,7 +62,7 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 		Initial: conf, Settings: func() *config.Server { return c.Settings.Current() }, Cluster: new(cluster.Cache),
 		Audit: c.Audit, Jobs: jobs.NewSupervisor(c.Logger), Logger: c.Logger, Now: time.Now,
 	})
-	c.Settings = dynconfig.New(conf, c.Listeners, jobs.NewSupervisor(c.Logger), c.Logger)
+	c.Settings = dynconfig.New(conf, c.Listeners, protection.NewGuard(vfs.OS(), c.Logger), jobs.NewSupervisor(c.Logger), c.Logger)
 	n.Gate = NewGate(c)
 	n.server, err = wire.New(n.Wrap(wire.Config{MaxFrame: conf.SocketRequestMaxBytes, Listen: anyPort}))
 	must(t, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 )
@@ -50,7 +51,7 @@ func (g *Gate) SeedLogin(ctx context.Context, tree meta.Tree) error {
 			g.config.Logger.Info("the cluster has its users; you can remove the user_NAME options from the " +
 				"inter-broker listener's sasl.jaas.config")
 		}
-		return nil
+		return g.resetPassword(ctx, users, own.User, own.Password)
 	}
 	for user, password := range own.Passwords() {
 		same, err := users.Ensure(ctx, user, password)
@@ -65,5 +66,25 @@ func (g *Gate) SeedLogin(ctx context.Context, tree meta.Tree) error {
 				"password; correct the file, or run gregor security user create --replace", "user", user)
 		}
 	}
+	return nil
+}
+
+// resetPassword stores the nodes' password if the settings ask for that. The node has reached the quorum with it, so a
+// majority has it too.
+func (g *Gate) resetPassword(ctx context.Context, users scram.Offline, user, password string) error {
+	if !setting.ResetPassword.Of(g.config.Settings.Current()) {
+		return nil
+	}
+	if same, _ := users.Has(ctx, user, password); !same { // a credential that cannot be read is replaced too
+		err := users.Set(ctx, user, password, scram.Mechanisms())
+		if err != nil { // the other nodes do the same, and one of them may have been first
+			err = users.Set(ctx, user, password, scram.Mechanisms())
+		}
+		if err != nil {
+			return fmt.Errorf("resetting the password of %s: %w", user, err)
+		}
+	}
+	g.config.Logger.Warn("the cluster has the password of the inter-broker listener's sasl.jaas.config; remove "+
+		setting.ResetPassword.Name+", and log in as this user to set other lost passwords", "user", user)
 	return nil
 }

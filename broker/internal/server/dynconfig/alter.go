@@ -1,6 +1,7 @@
 package dynconfig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -59,6 +60,10 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		}
 		if err := m.listeners.CheckChange(next); err != nil {
 			return err
+		}
+		// A broker that has a gap already must not refuse every other change.
+		if err := m.guard.Check(next); err != nil && m.guard.Check(m.Current()) == nil {
+			return cmp.Or(m.listeners.Validate(next), error(kafkaerr.New(kerr.InvalidRequest, "%v", err)))
 		}
 		if validateOnly {
 			return m.listeners.Validate(next)

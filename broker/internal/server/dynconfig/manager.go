@@ -3,6 +3,7 @@ package dynconfig
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -11,6 +12,7 @@ import (
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/listeners"
 	"gregor/internal/admin/consequence"
 )
@@ -19,6 +21,7 @@ import (
 type Manager struct {
 	listeners *listeners.Set
 	secrets   *filewatch.Watcher
+	guard     *protection.Guard
 	logger    *slog.Logger
 	current   atomic.Pointer[config.Server]
 
@@ -30,8 +33,10 @@ type Manager struct {
 }
 
 // New returns a Manager that has only the static settings until Load.
-func New(static *config.Server, bound *listeners.Set, supervisor *jobs.Supervisor, logger *slog.Logger) *Manager {
-	m := &Manager{listeners: bound, logger: logger, secrets: filewatch.New(supervisor)}
+func New(
+	static *config.Server, bound *listeners.Set, guard *protection.Guard, supervisor *jobs.Supervisor, logger *slog.Logger,
+) *Manager {
+	m := &Manager{listeners: bound, guard: guard, logger: logger, secrets: filewatch.New(supervisor)}
 	m.current.Store(static)
 	m.secrets.Add(m.passwords()) // first, because the other files may need them
 	m.secrets.Add(bound.TLS().Source())
@@ -124,6 +129,9 @@ func (m *Manager) switchTo(ctx context.Context, next *config.Server, store func(
 		err := store()
 		if err == nil {
 			m.logDangerousChanges(next, consequence.Keys(consequence.Broker))
+			if !slices.Equal(next.Listeners, m.Current().Listeners) {
+				m.guard.LogOpened(next)
+			}
 			m.apply(next)
 		}
 		return err

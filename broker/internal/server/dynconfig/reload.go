@@ -41,6 +41,9 @@ func (m *Manager) Reload(ctx context.Context, layers ...config.Layer) (Reloaded,
 	if err := checkRetentionTypo(old, now, report.Notes); err != nil {
 		return Reloaded{}, err
 	}
+	if err := m.checkProtection(ctx, static); err != nil {
+		return Reloaded{}, err
+	}
 	changed := configsync.ChangedKeys(old, now)
 	var r Reloaded
 	for _, key := range changed {
@@ -70,6 +73,22 @@ func (m *Manager) Reload(ctx context.Context, layers ...config.Layer) (Reloaded,
 	m.LogWarnings(report.Warnings)
 	m.logDangerousChanges(read, r.Restart)
 	return r, nil
+}
+
+// checkProtection refuses a file with which the next start would be refused, including its keys that need a restart.
+func (m *Manager) checkProtection(ctx context.Context, static config.Layer) error {
+	if len(m.listeners.Addrs()) == 0 {
+		return errors.New("the broker has not started; reload after Start has returned")
+	}
+	stored, err := m.readDynamic(ctx)
+	if err != nil {
+		return err
+	}
+	next, _, err := stored.over(static)
+	if err != nil {
+		return nil // replaceStatic decides, with the old values of the keys that need a restart
+	}
+	return m.guard.Check(next)
 }
 
 // overrides returns the dynamic settings that hide a static key.
@@ -105,9 +124,6 @@ func checkRetentionTypo(old, now map[string]string, notes []config.Note) error {
 
 // replaceStatic returns the dynamic settings that it has combined the new static ones with.
 func (m *Manager) replaceStatic(ctx context.Context, static config.Layer) (dynamic, error) {
-	if len(m.listeners.Addrs()) == 0 {
-		return dynamic{}, errors.New("the broker has not started; reload after Start has returned")
-	}
 	stored, err := m.readDynamic(ctx)
 	if err != nil {
 		return dynamic{}, err

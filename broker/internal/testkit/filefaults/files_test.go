@@ -50,7 +50,6 @@ var files = []struct {
 	{"gregor-retention.ledger", staysWhole, "the cleanup settings that the metadata must have"},
 	{"gregor-revocations.json", staysWhole, "the revocation lists in effect, so that a start refuses older ones"},
 	{"gregor-kerberos.replay", staysWhole, "the recent Kerberos logins, which must not be accepted again"},
-	{"gregor-secured-by", staysWhole, "in the image: the settings file that has secured the data"},
 	{"gregor-scrub.json", staysWhole, "how far scrubbing is, and the segments that are damaged"},
 	{"gregor-handover.json", refusesStart, "the state at the last import or export"},
 	{"gregor-remote-store.json", staysWhole, "from an export until the next start: the claim to the remote store"},

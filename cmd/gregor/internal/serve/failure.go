@@ -20,7 +20,7 @@ func CausedBySettings(err error, layers []config.Layer) bool {
 	if cause, ok := errors.AsType[*net.OpError](err); ok {
 		return cause.Op == "listen" && errors.Is(cause, fs.ErrPermission)
 	}
-	if errors.Is(err, logdir.ErrIdentity) {
+	if errors.Is(err, logdir.ErrIdentity) || errors.As(err, new(interface{ WrongSetting() })) {
 		return true
 	}
 	ctx, cancel := context.WithCancel(context.Background())

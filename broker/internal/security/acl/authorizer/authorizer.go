@@ -30,6 +30,8 @@ type Config struct {
 	Jobs        *jobs.Supervisor
 	Logger      *slog.Logger
 	Now         func() time.Time
+	// Unenforced, if set, is called by Start if ACLs are stored and the settings ask for no authorizer.
+	Unenforced func()
 }
 
 // Authorizer implements api.Authorizer.

@@ -19,6 +19,9 @@ func warnIfUnenforced(ctx context.Context, c Config) error {
 	} else if len(patterns) > 0 {
 		c.Logger.Warn("the metadata has ACLs, but this broker has no authorizer and allows every request; "+
 			"set authorizer.class.name="+config.StandardAuthorizer, "resources", len(patterns))
+		if c.Unenforced != nil {
+			c.Unenforced()
+		}
 	}
 	return ctx.Err()
 }

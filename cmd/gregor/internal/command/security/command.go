@@ -15,8 +15,6 @@ type Settings interface {
 	// ContainerDataDirs returns the broker's log.dirs in gregor's image, and "" elsewhere. It warns if the folder for
 	// the command's output would be deleted with the container.
 	ContainerDataDirs(output string) (string, error)
-	// NoteSecured records, in gregor's image, that the settings file secures the data in dirs.
-	NoteSecured(dirs []string, file string) error
 }
 
 // Command returns "gregor security".

@@ -132,11 +132,6 @@ func (s *setup) run(ctx context.Context, nodes []node) (err error) {
 			return err
 		}
 	}
-	if len(s.brokers) == 0 { // the nodes of a cluster have other volumes
-		if err := s.settings.NoteSecured(s.dataDirs(nodes[0]), s.absolute(s.path(serverFile))); err != nil {
-			return err
-		}
-	}
 	if err := s.write(s.javaFile(), clientProperties(bootstrap, trusted, admin), secretMode, "for gregor's commands and Java"); err != nil {
 		return err
 	}

@@ -1,0 +1,120 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+)
+
+// This file refuses settings that ask for a protection which the broker would not give.
+
+const (
+	clientAuthKey  = "ssl.client.auth"
+	protocolMapKey = "listener.security.protocol.map"
+)
+
+// securityKeys returns the keys whose loss leaves a broker open although it starts.
+func securityKeys() []string {
+	return []string{
+		authorizerClass, allowIfNoACL, clientAuthKey, revocationListsKey, requireAuthentication, "listeners", protocolMapKey,
+		"security.inter.broker.protocol", "zookeeper.set.acl", "zookeeper.ssl.client.enable",
+	}
+}
+
+// intendedKey returns the security key of which an unknown name is probably a misspelling, or "". For a key of one
+// listener, it also returns the listener.
+func intendedKey(name string) (key, listener string) {
+	if len(name) > maxNameLength {
+		return "", ""
+	}
+	name = strings.ToLower(name)
+	if words := strings.SplitN(name, ".", 4); len(words) == 4 {
+		if levenshtein.ComputeDistance(words[0]+"."+words[1]+".", listenerPrefix) <= 2 {
+			listener, name = strings.ToUpper(words[2]), words[3]
+		}
+	}
+	key = Nearest(strings.NewReplacer("_", ".", "-", ".").Replace(name))
+	if !slices.Contains(securityKeys(), key) {
+		return "", ""
+	}
+	return key, listener
+}
+
+// isOff reports whether the broker lacks what a security key with this value would ask for.
+func (s *Server) isOff(key, listener, value string) bool {
+	value = strings.ToUpper(strings.TrimSpace(value))
+	concerned := func(lacks func(name string) bool) bool {
+		return slices.ContainsFunc(s.Listeners, func(l Listener) bool {
+			return (listener == l.Name || !hasListener(s.Listeners, listener)) && lacks(l.Name)
+		})
+	}
+	switch key {
+	case authorizerClass:
+		return value != "" && !s.Authorization.Enabled
+	case allowIfNoACL:
+		return value == "FALSE" && (!s.Authorization.Enabled || s.Authorization.AllowIfNoACL)
+	case clientAuthKey:
+		return value != "" && value != "NONE" &&
+			concerned(func(name string) bool { return s.Protocol(name).TLS() && !s.requiresCertificate(name) })
+	case revocationListsKey:
+		return value != "" && concerned(func(name string) bool { return s.Protocol(name).TLS() && !s.Lookup(name, "", key).Given() })
+	case "listeners", protocolMapKey, "security.inter.broker.protocol":
+		secure := strings.Contains(value, "SSL") || strings.Contains(value, "SASL")
+		return secure && !s.given(key) && concerned(func(name string) bool { return s.Protocol(name) == ProtocolPlaintext })
+	}
+	return value == "TRUE" && !s.boolean(key)
+}
+
+// ignoredProtection checks the static settings. Dynamic ones cannot weaken them, which protection sees to.
+func (b *builder) ignoredProtection() {
+	s := b.server
+	if len(s.layers) > 1 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.static.Values)) {
+		if _, known := b.static.Values[name]; known {
+			continue
+		}
+		key, listener := intendedKey(name)
+		if key == "" || key == name || !s.isOff(key, listener, s.static.Values[name]) {
+			continue
+		}
+		if listener != "" && strings.Contains(key, "ssl.") {
+			key = listenerPrefix + strings.ToLower(listener) + "." + key
+		}
+		b.fail(name, "is not a key of Kafka or gregor, so it would protect nothing; write "+key+", or remove it")
+	}
+	if s.given(allowIfNoACL) && !s.boolean(allowIfNoACL) && !s.given(authorizerClass) {
+		b.fail(allowIfNoACL, "would deny nothing, because there is no authorizer; set "+authorizerClass+"="+
+			StandardAuthorizer+", or to allow every request, write "+authorizerClass+"=")
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.static.Values)) {
+		if strings.EqualFold(strings.TrimSpace(b.static.Values[name]), "required") {
+			b.ignoredClientAuth(name)
+		}
+	}
+}
+
+// ignoredClientAuth refuses ssl.client.auth=required where it reaches no listener, and was probably meant for one.
+func (b *builder) ignoredClientAuth(name string) {
+	s := b.server
+	if name == clientAuthKey && !s.given("listeners") {
+		b.fail(name, "would let in clients without a certificate, because listeners is not set; "+
+			"set listeners=SSL://HOST:PORT, or remove this line")
+	}
+	owner := strings.ToUpper(ownerOf(name, clientAuthKey))
+	others := append([]string{"", "CONTROLLER", httpName, registryName}, b.controllers...)
+	if slices.Contains(others, owner) || (hasListener(s.Listeners, owner) && s.Protocol(owner).TLS()) {
+		return
+	}
+	for _, l := range s.Listeners {
+		decided := s.Lookup(l.Name, "", clientAuthKey).Scope == ScopeListener
+		if s.Protocol(l.Name).TLS() && !s.requiresCertificate(l.Name) && !decided {
+			b.fail(name, "names no listener with TLS, and "+l.Name+" would let in clients without a certificate; write "+
+				listenerPrefix+strings.ToLower(l.Name)+"."+clientAuthKey+", or remove this line")
+			return
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package clustersettings
+
+import (
+	"maps"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/protection"
+	"gregor/broker/meta"
+)
+
+// protectionKey is the entry among a broker's values with its protection.State. Release 0.6 replaces all its values, so
+// the entry does not outlast a downgrade.
+const protectionKey = "protection"
+
+// protectionOf returns what is known of the protection of each member.
+func protectionOf(
+	own protection.State, members map[int32]bool, brokers map[int32]values, live map[int32]meta.BrokerNode, self int32,
+) map[int32]protection.Broker {
+	all := map[int32]protection.Broker{}
+	for id := range members {
+		node, running := live[id]
+		state, _ := protection.Decode([]byte(brokers[id][protectionKey])) // the broker writes a damaged one again
+		if running && len(state.Listeners) == 0 {
+			state = inferProtection(own, brokers[id], node)
+		}
+		all[id] = protection.Broker{State: state, Running: running || id == self}
+	}
+	return all
+}
+
+// inferProtection is for Apache Kafka and release 0.6. What they do not tell is taken to be as on this broker, so that
+// it neither raises an alarm nor keeps the metadata from remembering.
+func inferProtection(own protection.State, v values, node meta.BrokerNode) protection.State {
+	s := protection.State{Authorizer: own.Authorizer, Deny: own.Deny, Listeners: maps.Clone(own.Listeners)}
+	if class, told := v[authorizer]; told {
+		s.Authorizer = class != ""
+	}
+	if allow, told := v[allowIfNoACL]; told {
+		s.Deny = allow != "true"
+	}
+	s.Deny = s.Deny && s.Authorizer
+	for _, e := range node.Endpoints {
+		protocol, _ := config.ParseSecurityProtocol(e.Protocol)
+		s.Listeners[e.Listener] = protection.Listener{
+			TLS: protocol.TLS(), SASL: protocol.SASL(), Certificates: protocol.TLS() && own.Listeners[e.Listener].Certificates,
+		}
+	}
+	return s
+}

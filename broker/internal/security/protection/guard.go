@@ -1,0 +1,115 @@
+package protection
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/meta"
+	"gregor/internal/problem"
+	"gregor/log/vfs"
+)
+
+const (
+	// markerFile is what the image of release 0.6 left in the data directories. It names the settings file that had
+	// secured them, but not how. It counts until the metadata remembers a protection.
+	markerFile    = "gregor-secured-by"
+	maxMarkerSize = 8 << 10
+)
+
+// Guard applies the rule to one broker. It is safe for concurrent use once Admit has returned.
+type Guard struct {
+	fs     vfs.FS
+	logger *slog.Logger
+
+	remembered  atomic.Pointer[State]
+	markers     atomic.Pointer[[]string] // paths; nil once they are removed
+	differences health.Latest
+}
+
+// NewGuard returns a guard that remembers nothing before Admit.
+func NewGuard(fsys vfs.FS, logger *slog.Logger) *Guard {
+	g := &Guard{fs: fsys, logger: logger}
+	g.remembered.Store(new(State))
+	return g
+}
+
+// Admit decides whether a broker may start on the data in dirs. The tree must be current.
+func (g *Guard) Admit(ctx context.Context, tree meta.Tree, conf *config.Server, dirs []string) error {
+	remembered, err := Read(ctx, tree)
+	if err != nil {
+		return err
+	}
+	g.remembered.Store(&remembered)
+	var markers []string
+	for _, dir := range dirs {
+		marker := filepath.Join(dir, markerFile)
+		text, err := vfs.ReadFile(g.fs, marker, maxMarkerSize)
+		if err != nil {
+			continue // a directory that cannot be read is taken offline later
+		}
+		markers = append(markers, marker)
+		if !remembered.Secured() && !Of(conf).Secured() && !givesUpMarker(conf) {
+			return Refusal(fmt.Sprintf("%s has secured the data in %s, but these settings secure nothing; mount it again "+
+				"with its security settings, or to open the data, delete %s",
+				strings.TrimPrefix(strings.TrimSpace(string(text)), "--config "), dir, marker))
+		}
+	}
+	g.markers.Store(&markers)
+	if err := remembered.Check(conf); err != nil {
+		return err
+	}
+	g.LogOpened(conf)
+	return nil
+}
+
+// givesUpMarker reports whether open settings are meant. Super users show that the authorizer's line was lost.
+func givesUpMarker(conf *config.Server) bool {
+	if written(conf.Lookup("", "", authorizerKey)) {
+		return true
+	}
+	return written(conf.Lookup("", "", listenersKey)) && !conf.Lookup("", "", "super.users").Given()
+}
+
+// Check refuses new settings of a running broker with which it could not start again.
+func (g *Guard) Check(conf *config.Server) error { return g.remembered.Load().Check(conf) }
+
+// LogOpened warns of each protection that the settings give up.
+func (g *Guard) LogOpened(conf *config.Server) {
+	for _, gap := range g.remembered.Load().Gaps(conf) {
+		g.logger.Warn("dangerous setting", "key", gap.Setting.Key, "what", "opens secured data: it gives up "+gap.What)
+	}
+}
+
+// Update compares the brokers of the cluster, of which self is this one, and stores what to remember of them.
+func (g *Guard) Update(ctx context.Context, tree meta.Tree, self int32, brokers map[int32]Broker) error {
+	g.differences.Set(differences(brokers))
+	remembered, err := Change(ctx, tree, func(s State) State { return s.next(brokers) })
+	if err != nil {
+		return fmt.Errorf("storing which protections the data has: %w", err)
+	}
+	if before := g.remembered.Swap(&remembered); remembered.Secured() && !before.equal(remembered) {
+		g.logger.Info("the data is secured, so a start with less protection will be refused",
+			"protection", string(remembered.Encode()))
+	}
+	if remembered.Secured() || !brokers[self].Secured() {
+		g.removeMarkers()
+	}
+	return nil
+}
+
+func (g *Guard) removeMarkers() {
+	if markers := g.markers.Swap(nil); markers != nil {
+		for _, marker := range *markers {
+			_ = g.fs.Remove(marker) // the next start tries again
+		}
+	}
+}
+
+// Problems is the health check for brokers that differ.
+func (g *Guard) Problems() []problem.Problem { return g.differences.Problems() }
