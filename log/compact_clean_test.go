@@ -168,8 +168,10 @@ func (m *cleanModel) clean() Cleaned {
 	m.t.Helper()
 	must(m.t, m.l.Flush())
 	m.point = m.l.RecoveryPoint()
+	before := fileNames(m.t, Options{FS: m.mem, Dir: testDir})
 	done, err := m.l.Clean(context.Background(), m.options())
 	must(m.t, err)
+	m.keepsSnapshots(before)
 	if done.Next < m.first || done.IndexBytes > m.index {
 		m.t.Fatalf("clean from %d went to %d with an index of %d bytes, at most %d", m.first, done.Next, done.IndexBytes, m.index)
 	}
@@ -290,6 +292,17 @@ func (m *cleanModel) producers(l *Log) {
 	for id, next := range m.seq {
 		if known[id] != next-1 {
 			m.t.Fatalf("last sequence of producer %d is %d, want %d", id, known[id], next-1)
+		}
+	}
+}
+
+// keepsSnapshots checks that each remaining segment has kept its producer snapshot, if it had one before.
+// The compacted batches no longer tell all of a producer's recent sequences.
+func (m *cleanModel) keepsSnapshots(before []string) {
+	m.t.Helper()
+	for _, s := range *m.l.list.Load() {
+		if _, err := m.mem.Stat(s.path(snapshotExt)); err != nil && slices.Contains(before, s.name(snapshotExt)) {
+			m.t.Fatalf("compaction has removed the snapshot of a segment: %v", err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
+	"gregor/log/producer"
 )
 
 // magicLog is a log with entries of several magics, and what is in it.
@@ -463,4 +464,22 @@ func TestEntriesDamage(t *testing.T) {
 	e.Release()
 	s.Release()
 	m.l.Abandon()
+}
+
+// A topic keeps its old messages when its format is raised, and the check of the transaction index reads past them.
+func TestAbortedTransactionAfterOldMessages(t *testing.T) {
+	for _, k := range allKinds() {
+		m := newMagicLog(t, 1)
+		m.add(k)
+		first := mustAppend(t, m.l, inTransaction(t, 1, 0)).BaseOffset
+		_, err := m.l.AppendMarker(producer.Marker{ProducerID: 1}, 5)
+		must(t, errors.Join(err, m.l.Close()))
+		removeFiles(t, m.o, txnExt)
+		l := mustOpen(t, reopened(m.o, m.l, true))
+		aborted, err := l.AbortedIn(0, l.EndOffset())
+		if err != nil || len(aborted) != 1 || aborted[0].FirstOffset != first {
+			t.Errorf("after %+v, aborted are %+v, want the one from %d: %v", k, aborted, first, err)
+		}
+		must(t, l.Close())
+	}
 }

@@ -3,6 +3,11 @@ package log
 import (
 	"errors"
 	"testing"
+	"time"
+
+	"gregor/log/batch"
+	"gregor/log/vfs"
+	"gregor/log/vfs/crashfs"
 )
 
 // zeroBatch overwrites batch i of a segment that has n of one size, and returns a function that puts the file back.
@@ -64,5 +69,57 @@ func TestRetentionGoesUpToADamagedSegment(t *testing.T) {
 	due, err := l.Retain(t.Context(), Retention{Ms: 1, Bytes: -1})
 	if !due || l.StartOffset() != 4 || !errors.As(err, new(*CorruptError)) {
 		t.Errorf("the log starts at %d, due is %t, and the error is %v", l.StartOffset(), due, err)
+	}
+}
+
+// A kill leaves records in the page cache. Once the next run has shown them to consumers, a power cut must keep them.
+func TestRecoveredSegmentsSurviveAPowerCut(t *testing.T) {
+	p := newTestLog(t, func(o *Options) { o.Config.SegmentBytes = 400 })
+	p.run(10, 100, time.Second)
+	killed := newFS(t)
+	must(t, killed.MkdirAll(testDir))
+	must(t, killed.SyncAll("/"))
+	for _, s := range *p.list.Load() {
+		records, err := vfs.ReadFile(p.mem, s.path(logExt), 1<<20)
+		must(t, err)
+		must(t, writeFile(killed, s.path(logExt), records))
+	}
+	l, _ := p.recover(killed, 0, p.EndOffset(), false)
+	must(t, l.Flush())
+	if l.HighWatermark() != p.EndOffset() {
+		t.Fatalf("the high watermark is %d, want %d", l.HighWatermark(), p.EndOffset())
+	}
+	p.recover(killed.CrashClone(rng(1), crashfs.LoseAll()), l.RecoveryPoint(), l.HighWatermark(), false)
+}
+
+// No checksum covers the offset of a batch. A wrong one in the last batch would move its records and the log end.
+func TestWrongOffsetBelowTheRecoveryPointMovesNoRecords(t *testing.T) {
+	for _, k := range allKinds() {
+		if k.magic < 2 && k.codec != batch.None {
+			continue // the header of such a message does not tell its first offset
+		}
+		m := newMagicLog(t, 1)
+		m.add(k)
+		m.add(k)
+		must(t, m.l.Flush())
+		end, s := m.l.EndOffset(), m.l.list.Load().active()
+		batches := readAllMagics(t, m.l, 0)
+		last := s.size.Load() - int64(len(batches[len(batches)-1]))
+		m.l.Abandon()
+
+		file, err := m.o.FS.Open(s.path(logExt))
+		must(t, err)
+		_, err = file.WriteAt([]byte{1}, last+6) // adds 256
+		must(t, errors.Join(err, file.Close()))
+		m.o.RecoveryPoint = end
+		l, err := Open(m.o)
+		if errors.As(err, new(*CorruptError)) {
+			continue
+		}
+		must(t, err)
+		if l.EndOffset() != end {
+			t.Errorf("magic %d, codec %v: the log ends at %d instead of %d", k.magic, k.codec, l.EndOffset(), end)
+		}
+		l.Abandon()
 	}
 }

@@ -351,3 +351,30 @@ func FuzzTierMark(f *testing.F) {
 		}
 	})
 }
+
+// A state that knew later batches would make a replica that starts from it drop them as duplicates.
+func TestProducersAtASegmentAreTheSameWithoutSnapshots(t *testing.T) {
+	p := newTieredLog(t)
+	list := *p.list.Load()
+	lastOffsets := func(base int64) (offsets []int64) {
+		state, err := p.producersAt(list, base)
+		must(t, err)
+		for _, e := range state.Entries() {
+			offsets = append(offsets, e.LastOffset)
+		}
+		slices.Sort(offsets)
+		return offsets
+	}
+	want := map[int64][]int64{}
+	for _, s := range list {
+		want[s.base] = lastOffsets(s.base)
+	}
+	if removeFiles(t, p.o, snapshotExt) == 0 {
+		t.Fatal("the log has no snapshots")
+	}
+	for _, s := range list {
+		if got := lastOffsets(s.base); !slices.Equal(got, want[s.base]) {
+			t.Errorf("at offset %d, the producers last wrote at %v, want %v", s.base, got, want[s.base])
+		}
+	}
+}

@@ -75,6 +75,10 @@ func TestReadKafka(t *testing.T) {
 				n := int(e.LastOffset - next + 1)
 				compare(t, file[:e.Size], next, want[:n])
 				checkEntry(t, e, name, want[:n])
+				var r Reader
+				if err := r.Reset(file[:e.Size], 1<<20); err != nil || (e.Magic < 2 && r.Header().ProducerID != -1) {
+					t.Fatalf("an old message has no producer, but its header is %+v: %v", r.Header(), err)
+				}
 				want, next, file = want[n:], next+int64(n), file[e.Size:]
 			}
 			if len(want) != 0 {

@@ -241,3 +241,14 @@ func TestAdviceOnce(t *testing.T) {
 		t.Errorf("advised twice: %v", twice)
 	}
 }
+
+// Without the file, recovery would keep the gaps of a power cut, and drop the retries of their records as duplicates.
+func TestNoPartitionIsCreatedBeforeTheRecoveryPoints(t *testing.T) {
+	fsys := faultfs.New(crashfs.New())
+	d := mustOpen(t, serial(fsys))
+	defer d.Abandon()
+	fsys.Add(faultfs.Rule{Kind: faultfs.Create, Path: checkpointNames()[recoveryPoints] + "*", Err: syscall.ENOSPC})
+	if _, err := d.Create(spec("a", 0)); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("Create returned %v", err)
+	}
+}

@@ -258,3 +258,18 @@ func TestFormerlyCompactedReplicaHasNoHoles(t *testing.T) {
 	shell(t, "rm a/gregor-manifest; cd a/t-0; mv ${z}1.log ${z}0.log; rm ${z}[01].*index ${z}3.*")
 	wantMissing(t, o, "")
 }
+
+// A topic that was created again must not begin at the end of its predecessor.
+func TestVanishedDirectoryIsReplacedOnlyForItsOwnTopic(t *testing.T) {
+	for id, want := range map[[16]byte]string{spec("t", 0).TopicID: "", {}: "", {9, 9, 9, 9}: "missing"} {
+		t.Run(fmt.Sprintf("%x", id), func(t *testing.T) {
+			o, _ := stoppedSet(t)
+			o.Expected = func() []TopicPartition { return []TopicPartition{{"t", 0}} }
+			o.TopicID = func(string) [16]byte { return id }
+			shell(t, "rm -r a/t-0")
+			if got := servedOffsets(t, o); got != want {
+				t.Errorf("the partition is %q, want %q", got, want)
+			}
+		})
+	}
+}
