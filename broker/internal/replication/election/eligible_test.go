@@ -2,6 +2,7 @@ package election_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"gregor/broker/internal/replication/election"
@@ -91,5 +92,34 @@ func TestEligibleReplicas(t *testing.T) {
 		if got := fmt.Sprint(next.Leader, next.ISR, next.ELR); got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
+	}
+}
+
+// Logs of the same length hold other records if their last epochs differ.
+func TestUnverifiedMemberStaysOnlyWithTheLeadersLog(t *testing.T) {
+	best := election.LogEnd{Epoch: 4, Offset: 9}
+	for other, want := range map[election.LogEnd]bool{
+		best:                  true,
+		{Epoch: 3, Offset: 9}: false,
+		{Epoch: 4, Offset: 8}: false,
+		{Epoch: election.UnknownEpoch, Offset: 9}: false,
+	} {
+		p, c := parse("123 x 12"), brokers("HH-")
+		p.Unverified = ids("2")
+		c.Logs = map[int32]election.LogEnd{1: best, 2: other}
+		next, _ := election.Failover(p, c)
+		if next.Leader != 1 || slices.Contains(next.ISR, 2) != want {
+			t.Errorf("with the log %+v, %d leads the ISR %v", other, next.Leader, next.ISR)
+		}
+	}
+}
+
+// The replicas outside the ISR are the only ones that can show that its lone member was restored from a backup.
+func TestLoneUnverifiedMemberIsComparedWithAllReplicas(t *testing.T) {
+	p := parse("123 x 12")
+	p.Unverified = ids("1")
+	got := election.Compare(p, brokers("H-H"))
+	if !got.Alone || !slices.Equal(got.Ask, ids("13")) || !slices.Equal(got.Absent, ids("2")) {
+		t.Errorf("the comparison is %+v", got)
 	}
 }
