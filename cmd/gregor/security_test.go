@@ -190,7 +190,7 @@ func TestSecurityCheckFindings(t *testing.T) {
 	sh.expect(1, check+"-s advertised.listeners=SASL_SSL://kafka1:9093", "kafka1, which is NOT in", "error: listener SASL_SSL")
 	sh.expect(1, check+"-s ssl.keystore.location=missing -s sasl.enabled.mechanisms=GSSAPI", "missing", "Kerberos", "2 errors")
 	sh.expect(0, check+"-s gregor.metrics.listener=:9404", "metrics listener is open")
-	sh.expect(0, check+"-s ssl.client.aut=required", "warning: ssl.client.aut")
+	sh.expect(1, check+"-s ssl.client.aut=required", "write ssl.client.auth,")
 	sh.expect(1, "security check secure/admin.properties", "settings of a client")
 
 	sh.write("jaas.conf", `KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="hunter2"; };`)

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/problem"
 )
 
 type creation = kmsg.CreateACLsRequestCreation
@@ -178,8 +179,9 @@ func TestRestartAndAudit(t *testing.T) {
 	b.Stop()
 
 	c, out = logged()
-	brokertest.New(t, c, dir).MustStart()
-	wantIn(t, out.String(), "the metadata has ACLs, but this broker has no authorizer")
+	b = brokertest.New(t, c, dir, "authorizer.class.name", "").MustStart()
+	wantIn(t, out.String(), "the metadata has ACLs, but this broker has no authorizer", "it gives up an authorizer")
+	b.AwaitStuck(problem.ACLsNotEnforced, "ACLs exist and are not enforced")
 }
 
 func TestAnUnreadableNodeDeniesUntilItIsDeleted(t *testing.T) {
