@@ -3,6 +3,7 @@
 package logdir
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"syscall"
@@ -271,5 +272,17 @@ func TestVanishedDirectoryIsReplacedOnlyForItsOwnTopic(t *testing.T) {
 				t.Errorf("the partition is %q, want %q", got, want)
 			}
 		})
+	}
+}
+
+// A partition on a disk that is not mounted must not look like one without records.
+func TestLookRejectsABrokenLinkToAPartition(t *testing.T) {
+	o, _ := stoppedSet(t)
+	shell(t, "ln -s ../unmounted a/notes")
+	_, err := Look(o.FS, "a")
+	must(t, err)
+	shell(t, "ln -s ../unmounted a/u-0")
+	if _, err := Look(o.FS, "a"); !errors.Is(err, errBrokenLink) {
+		t.Errorf("Look returned %v", err)
 	}
 }
