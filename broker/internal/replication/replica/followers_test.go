@@ -136,6 +136,7 @@ func TestMinISR(t *testing.T) {
 		n.setMinISR(p, 1)
 		p.CheckFollowers()
 		wantError(t, "after lowering the setting", p.CheckMinISR(), nil)
+		want(t, "under min ISR at the minimum", p.UnderMinISR(), false)
 		want(t, "high watermark", p.Log.HighWatermark(), 1)
 
 		n.setMinISR(p, 5)
