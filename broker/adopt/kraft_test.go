@@ -52,6 +52,9 @@ func TestInspectKRaft(t *testing.T) {
 	if len(p.Lost) != 1 || len(p.security.ACLs) != 1 || len(p.security.Credentials) != 1 || p.NextProducerID != 1000 {
 		t.Errorf("lost %q, next producer id %d", p.Lost, p.NextProducerID)
 	}
+	if !p.protection.Deny {
+		t.Error("the ACLs could be served without an authorizer")
+	}
 	if len(p.Quotas) != 1 || p.Quotas[0].Path != "/config/users/u1" || p.Quotas[0].Keys["producer_byte_rate"] != "1024" {
 		t.Errorf("quotas %+v", p.Quotas)
 	}
