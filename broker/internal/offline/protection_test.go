@@ -6,6 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/offline"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
@@ -67,5 +68,23 @@ func TestImportedACLsNeedAnAuthorizer(t *testing.T) {
 		if err != nil || !remembered.Deny {
 			t.Errorf("got %+v, %v", remembered, err)
 		}
+	})
+}
+
+// The manual's secured drill begins with gregor security init, which leaves a user and a protection in the directory.
+func TestRestoreAfterSecurityInit(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		secure := []string{"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:ANONYMOUS"}
+		s.startWith(t.TempDir(), "abc", secure...)
+		s.awaitBackup()
+		drill := s.config(dir, secure...)
+		drill.Force, drill.ReadOnly = false, true
+		tools := offline.Tools{Layers: []config.Layer{drill.Settings.Static()}}
+		_, err := tools.EnsureUser(t.Context(), "admin", "secret")
+		s.must(err)
+		s.must(restore.Run(t.Context(), drill))
+		s.wantText(s.startError(dir), "lack an authorizer")
+		s.wantText(s.read(s.start(dir, secure...)), "ab")
 	})
 }

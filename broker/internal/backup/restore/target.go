@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -110,8 +109,7 @@ func openTarget(ctx context.Context, conf *config.Server, nodeID int32) (t targe
 	}
 	if t.clusterID == "" {
 		t.clusterID = controller.FormatID(controller.NewID())
-		err = t.tree.Multi(ctx, meta.CreateOp(path.Dir(metamove.UnfinishedPath), nil, meta.Persistent),
-			meta.CreateOp(metamove.UnfinishedPath, []byte(metadatadir.RestoreName+t.clusterID), meta.Persistent))
+		err = metatree.Ensure(ctx, t.tree, metamove.UnfinishedPath, []byte(metadatadir.RestoreName+t.clusterID))
 	}
 	for _, dir := range conf.LogDirs {
 		if err == nil {
