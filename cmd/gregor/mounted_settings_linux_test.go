@@ -6,6 +6,16 @@ import (
 	"testing"
 )
 
+func TestConfigCheckWarnsOfALostAuthorizer(t *testing.T) {
+	sh := newShell(t)
+	sh.write("lost.properties", "super.users=User:admin\n")
+	sh.expect(0, "config check lost.properties", "warning: super.users", "probably lost")
+	sh.write("meant.properties", "super.users=User:admin\nauthorizer.class.name=\n")
+	if out := sh.expect(0, "config check meant.properties"); strings.Contains(out, "probably lost") {
+		t.Error(out)
+	}
+}
+
 func TestFirstStartAfterSecurityInitNeedsItsFile(t *testing.T) {
 	unmounted := []string{"IN_GREGOR_IMAGE=true", "KAFKA_DATA_DIR=" + t.TempDir()}
 	settings := t.TempDir()

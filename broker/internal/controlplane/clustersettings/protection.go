@@ -1,6 +1,7 @@
 package clustersettings
 
 import (
+	"context"
 	"maps"
 
 	"gregor/broker/config"
@@ -46,4 +47,24 @@ func inferProtection(own protection.State, v values, node meta.BrokerNode) prote
 		}
 	}
 	return s
+}
+
+// ProtectionBeforeUpgrade returns the authorizer that every broker had under release 0.6, which stored its settings
+// but remembered no protection. It is empty once all brokers are upgraded.
+func ProtectionBeforeUpgrade(ctx context.Context, tree meta.Tree) (protection.State, error) {
+	brokers, _, err := readStatic(ctx, tree)
+	common, older := protection.State{Authorizer: true, Deny: true}, false
+	for _, stored := range brokers {
+		v := stored.effective()
+		if _, told := v[allowIfNoACL]; !told { // Apache Kafka, or an earlier release
+			continue
+		}
+		older = older || v[protectionKey] == ""
+		common.Authorizer = common.Authorizer && v[authorizer] != ""
+		common.Deny = common.Deny && common.Authorizer && v[allowIfNoACL] != "true"
+	}
+	if !older {
+		return protection.State{}, err
+	}
+	return common, err
 }

@@ -114,3 +114,23 @@ func TestOlderBrokerIsAskedForItsAuthorizer(t *testing.T) {
 		b.AwaitStuck(problem.ProtectionDiffers, "broker 0 is more open than broker 1")
 	})
 }
+
+func TestFirstUpgradedBrokerKeepsItsAuthorizer(t *testing.T) {
+	const (
+		secured = `{"allow.everyone.if.no.acl.found":"false","authorizer.class.name":"` + config.StandardAuthorizer + `"}`
+		open    = `{"allow.everyone.if.no.acl.found":"false","authorizer.class.name":""}`
+	)
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll()
+		c.Brokers[0].Stop()
+		storedBy06 := func(other string) {
+			data := []byte(`{"0":` + secured + `,"1":` + other + `}`)
+			set := meta.SetOp("/gregor/broker-settings", data, meta.AnyVersion)
+			brokertest.Must(t, c.ZooKeeper.Multi(t.Context(), set))
+		}
+		storedBy06(secured)
+		wantNoAuthorizerRefused(t, c.New(0).Start(t.Context()))
+		storedBy06(open)
+		c.Start(0)
+	})
+}

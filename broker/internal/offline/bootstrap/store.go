@@ -14,6 +14,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/cluster"
@@ -206,7 +207,14 @@ func (s *Store) checkProtection(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.config.Protection.Admit(ctx, s.Tree, s.config.Settings.Current(), metadatadir.SearchPath(s.config.Initial))
+	earlier := protection.Earlier{Dirs: metadatadir.SearchPath(s.config.Initial)}
+	if s.config.Initial.InCluster() {
+		var err error
+		if earlier.State, err = clustersettings.ProtectionBeforeUpgrade(ctx, s.Tree); err != nil {
+			return err
+		}
+	}
+	return s.config.Protection.Admit(ctx, s.Tree, s.config.Settings.Current(), earlier)
 }
 
 // openTopics fills the catalog.

@@ -82,7 +82,7 @@ func Run(ctx context.Context, in Input) Report {
 	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree, in.Declared) }); err != nil {
 		c.users = nil
 		c.explainUnread(err)
-		c.checkLostAuthorizer()
+		c.fail(c.lostAuthorizer())
 		c.fail(c.checkAuthorizer(ctx, in.Empty))
 	}
 	c.checkKDC(ctx)
@@ -112,6 +112,9 @@ func (c *checker) loadListeners() {
 
 // checkOnlyFiles gives no advice, so that its errors are those of a start.
 func (c *checker) checkOnlyFiles() {
+	if err := c.lostAuthorizer(); err != nil {
+		c.warnf("%v", err)
+	}
 	c.logins.StayOffline()
 	if c.loadListeners(); c.stores != nil {
 		c.stores.LogWarnings()
@@ -204,12 +207,14 @@ func (c *checker) checkProtection(ctx context.Context, tree meta.Tree) error {
 	return err
 }
 
-// checkLostAuthorizer stands in for checkProtection while the broker runs, which is when its file is edited.
-func (c *checker) checkLostAuthorizer() {
-	if users := c.conf.Lookup("", "", "super.users"); users.Value != "" && !c.conf.Lookup("", "", authorizerKey).Given() {
-		c.fail(users.Errorf("needs an authorizer, whose line was probably lost; set %s=%s, or to allow every request, "+
-			"write %[1]s=", authorizerKey, config.StandardAuthorizer))
+// lostAuthorizer stands in for checkProtection where the metadata is not read, as while the broker runs.
+func (c *checker) lostAuthorizer() error {
+	users := c.conf.Lookup("", "", "super.users")
+	if users.Value == "" || c.conf.Lookup("", "", authorizerKey).Given() {
+		return nil
 	}
+	return users.Errorf("needs an authorizer, whose line was probably lost, and secured data does not start without "+
+		"it; set %s=%s, or to allow every request, write %[1]s=", authorizerKey, config.StandardAuthorizer)
 }
 
 // checkDynamicSettings names the stored keys that make the file an incomplete picture.

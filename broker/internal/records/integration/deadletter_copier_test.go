@@ -138,7 +138,7 @@ func TestCopierSurvivesARestart(t *testing.T) {
 	b.Kill()
 
 	// Without an authorizer, she may read everything.
-	newFixture(brokertest.Start(t, dir, quickShareGroups()...), 0).wantCopy()
+	newFixture(brokertest.Start(t, dir, append(quickShareGroups(), "authorizer.class.name", "")...), 0).wantCopy()
 }
 
 const (
@@ -211,7 +211,7 @@ func TestCopiesFromBeforeTheAuthorizerCannotBeRedirected(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	startSecured(t, dir).broker.Stop()
-	open := brokertest.Start(t, dir, quickShareGroups()...)
+	open := brokertest.Start(t, dir, append(quickShareGroups(), "authorizer.class.name", "")...)
 	open.Dial().CreateTopic("dlq.theirs", 1, acceptKey, "true")
 	configure(open.Dial(), "dlq.theirs", true)
 	open.Stop()

@@ -15,15 +15,20 @@ type Broker struct {
 }
 
 // next returns what to remember of a cluster. A protection comes when every broker has it. It goes when no running
-// broker has it, so that a broker which was down for that round can start with the same settings as the others.
+// broker has it, so that one which was down for that round can start with the same settings as the others. At least half
+// must have given it up, or one open broker would decide for all while the others restart.
 func (s State) next(brokers map[int32]Broker) State {
 	settle := func(remembered bool, has func(State) bool) bool {
-		all, kept := true, false
+		having, lacking, running := 0, 0, false
 		for _, b := range brokers {
-			all = all && has(b.State)
-			kept = kept || (b.Running && has(b.State))
+			if has(b.State) {
+				having++
+				running = running || b.Running
+			} else if len(b.Listeners) > 0 { // it has told its state
+				lacking++
+			}
 		}
-		return all || (remembered && kept)
+		return having == len(brokers) || (remembered && (running || having > lacking))
 	}
 	next := State{
 		Authorizer: settle(s.Authorizer, func(b State) bool { return b.Authorizer }),

@@ -19,6 +19,8 @@ const (
 	protocolsKey  = "listener.security.protocol.map"
 
 	defaultListener = "PLAINTEXT://127.0.0.1:9092"
+	// chartDir has the files that the Helm chart generates.
+	chartDir = "/etc/gregor/config/"
 )
 
 // Gap is a remembered protection that settings do not give.
@@ -42,7 +44,12 @@ func written(s config.Setting) bool {
 	}
 	// Up to release 0.6, the packages had this line. An upgrade keeps a file that was edited elsewhere.
 	packaged := s.Value == defaultListener && strings.HasSuffix(s.Origin, " line 9")
-	return s.Given() && !packaged && !strings.HasSuffix(s.Origin, setting.EmptyReference)
+	return s.Given() && !packaged && !fromChart(s) && !strings.HasSuffix(s.Origin, setting.EmptyReference)
+}
+
+// fromChart reports whether s has the protocols that the chart derives from its values.
+func fromChart(s config.Setting) bool {
+	return s.Key == protocolsKey && strings.HasPrefix(s.Origin, chartDir) && strings.HasPrefix(s.Value, "CLIENT:")
 }
 
 // hasOwnSettings is false after a forgotten --config, an empty file or a missing mount, and for the package's file.
@@ -155,6 +162,8 @@ func (g Gap) slip(conf *config.Server) string {
 	switch {
 	case s.Given() && s.Value == "":
 		return fmt.Sprintf("a variable for %s is empty (%s)", s.Key, s.Origin)
+	case fromChart(conf.Lookup("", "", protocolsKey)):
+		return "the chart's values have lost tls or auth"
 	case !hasOwnSettings(conf):
 		return "--config was forgotten, or its file is empty, replaced or not mounted"
 	case s.Origin == "flags":
@@ -176,25 +185,29 @@ func (Refusal) WrongSetting() {}
 // Check returns a Refusal for the gaps that nobody has meant.
 func (s State) Check(conf *config.Server) error {
 	var lacking, lines []string
-	slip, instead := "", ""
+	slip, where := "", "in the file or with --set"
 	for _, g := range s.Gaps(conf) {
 		if g.Meant {
 			continue
 		}
 		lacking = append(lacking, g.What)
+		if fromChart(g.Setting) { // its config does not take this key
+			g.Line = strings.Replace(g.Line, protocolsKey, "GREGOR_LISTENER_SECURITY_PROTOCOL_MAP", 1)
+			where = "keys in the chart's config, and variables in its extraEnv"
+		}
 		if !slices.Contains(lines, g.Line) {
 			lines = append(lines, g.Line)
 		}
 		slip = cmp.Or(slip, g.slip(conf))
 		if g.Setting.Origin == "flags" {
-			instead = ", in place of --listen"
+			where = "in the file or with --set, in place of --listen"
 		}
 	}
 	if lacking == nil {
 		return nil
 	}
 	return Refusal(fmt.Sprintf("the data is secured, but these settings lack %s; probably %s; correct that, or to open "+
-		"the data, write in the file or with --set%s: %s", and(lacking), slip, instead, strings.Join(lines, " ")))
+		"the data, write %s: %s", and(lacking), slip, where, strings.Join(lines, " ")))
 }
 
 // CheckListener is Check if the named listener has a gap that nobody has meant, and otherwise returns nil.

@@ -39,15 +39,22 @@ func NewGuard(fsys vfs.FS, logger *slog.Logger) *Guard {
 	return g
 }
 
-// Admit decides whether a broker may start on the data in dirs. The tree must be current.
-func (g *Guard) Admit(ctx context.Context, tree meta.Tree, conf *config.Server, dirs []string) error {
+// Earlier is what release 0.6 has left to tell how the data was secured.
+type Earlier struct {
+	State State
+	Dirs  []string // may have its marker
+}
+
+// Admit decides whether a broker may start. The tree must be current.
+func (g *Guard) Admit(ctx context.Context, tree meta.Tree, conf *config.Server, earlier Earlier) error {
 	remembered, err := Read(ctx, tree)
 	if err != nil {
 		return err
 	}
+	remembered = remembered.With(earlier.State)
 	g.remembered.Store(&remembered)
 	var markers []string
-	for _, dir := range dirs {
+	for _, dir := range earlier.Dirs {
 		marker := filepath.Join(dir, markerFile)
 		text, err := vfs.ReadFile(g.fs, marker, maxMarkerSize)
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode"
 
 	"gregor/broker/config"
 	"gregor/broker/meta"
@@ -92,6 +93,34 @@ func TestRefusalsAndTheirAdvice(t *testing.T) {
 	}
 }
 
+// The chart writes the protocols from its values, which an upgrade without -f forgets.
+func TestChartGivesNothingUp(t *testing.T) {
+	manifest, err := os.ReadFile("../../../../cmd/gregor/packaging/kubernetes/one-node.yaml")
+	must(t, err)
+	file := config.Layer{Origin: chartDir + "gregor-0.properties", Values: map[string]string{}}
+	for line := range strings.Lines(string(manifest)) {
+		if key, value, _ := strings.Cut(strings.TrimSpace(line), "="); key == listenersKey || key == protocolsKey {
+			file.Values[key] = value
+		}
+	}
+	if !strings.Contains(string(manifest), chartDir+"$(POD_NAME).properties") {
+		t.Errorf("the chart's files are not in %s", chartDir)
+	}
+	plain, _, err := config.NewServer(file)
+	must(t, err)
+	must(t, Of(plain).Check(plain))
+
+	encrypted := State{Listeners: map[string]Listener{"CLIENT": {TLS: true}, "INTERNAL": {TLS: true}}}
+	err = encrypted.Check(plain)
+	if err == nil || !strings.Contains(err.Error(), "extraEnv") {
+		t.Fatalf("got %v", err)
+	}
+	variable, _ := config.Environment([]string{err.Error()[strings.LastIndex(err.Error(), " ")+1:]})
+	said, _, err := config.NewServer(variable, file)
+	must(t, err)
+	must(t, encrypted.Check(said))
+}
+
 func TestAcceptedChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, after string
@@ -136,6 +165,31 @@ func TestStoredForm(t *testing.T) {
 	}
 }
 
+func TestRiseAndFall(t *testing.T) {
+	// A broker is secured (s) or open (o), in upper case if it runs. One that has told nothing is a question mark.
+	states := map[rune]State{'s': Of(settings(t, sasl+acls)), 'o': Of(settings(t, open))}
+	for _, c := range []struct {
+		brokers       string
+		before, after bool
+	}{
+		{"SSS", false, true}, {"SSs", false, true}, {"SSo", false, false}, {"SS?", false, false},
+		{"OOS", true, true}, {"Oss", true, true}, {"Oss??", true, true}, {"OOs", true, false}, {"Os", true, false},
+	} {
+		brokers := map[int32]Broker{}
+		for id, b := range c.brokers {
+			brokers[int32(id)] = Broker{State: states[unicode.ToLower(b)], Running: unicode.IsUpper(b)}
+		}
+		var remembered State
+		if c.before {
+			remembered = states['s']
+		}
+		next := remembered.next(brokers)
+		if next.Deny != c.after || next.Listeners["SASL_SSL"].SASL != c.after {
+			t.Errorf("%+v: got %+v", c, next)
+		}
+	}
+}
+
 func TestDifferences(t *testing.T) {
 	for _, c := range []struct{ first, second, want string }{
 		{open, "listeners=PLAINTEXT://:1,SASL_SSL://:2", ""},
@@ -165,7 +219,9 @@ func TestMarkerOfRelease06(t *testing.T) {
 	must(t, err)
 	defer tree.Close()
 	guard := NewGuard(vfs.OS(), slog.New(slog.DiscardHandler))
-	admit := func(text string) error { return guard.Admit(t.Context(), tree, settings(t, text), []string{dir}) }
+	admit := func(text string) error {
+		return guard.Admit(t.Context(), tree, settings(t, text), Earlier{Dirs: []string{dir}})
+	}
 
 	for _, slip := range []string{"", "flags|" + open, open + "super.users=User:a"} {
 		if err := admit(slip); err == nil || !strings.HasPrefix(err.Error(), "/a/server.properties has secured") {
