@@ -67,11 +67,18 @@ func (b *instance) serveACLs(ctx context.Context) (*authorizer.Authorizer, error
 }
 
 func (b *instance) unenforcedACLs() []problem.Problem {
-	return []problem.Problem{{
+	p := problem.Problem{
 		Kind: problem.ACLsNotEnforced, Subject: problem.Broker(b.store.NodeID),
 		Cause: fmt.Sprintf("ACLs exist and are not enforced, because broker %d has no authorizer", b.store.NodeID),
 		Fix:   "unless that is meant, set authorizer.class.name=" + config.StandardAuthorizer,
-	}}
+	}
+	// Undoing the round that added the authorizer removes both lines, so one alone was probably lost.
+	given := func(key string) bool { return b.conf.Lookup("", "", key).Given() }
+	if given("allow.everyone.if.no.acl.found") && !given("authorizer.class.name") {
+		p.Kind = problem.SettingMissing
+		p.Fix += "; otherwise remove allow.everyone.if.no.acl.found too, and restart it"
+	}
+	return []problem.Problem{p}
 }
 
 // rememberProtection stores the protection of a single broker; in a cluster, each comparison of the settings does that.

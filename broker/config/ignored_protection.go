@@ -35,7 +35,14 @@ func intendedKey(name string) (key, listener string) {
 			listener, name = strings.ToUpper(words[2]), words[3]
 		}
 	}
-	key = Nearest(strings.NewReplacer("_", ".", "-", ".").Replace(name))
+	name = strings.NewReplacer("_", ".", "-", ".").Replace(name)
+	key = Nearest(name)
+	switch { // a word too few or too many is too far for Nearest
+	case strings.HasPrefix(name, "authorizer.class"):
+		key = authorizerClass
+	case strings.HasPrefix(name, clientAuthKey):
+		key = clientAuthKey
+	}
 	if !slices.Contains(securityKeys(), key) {
 		return "", ""
 	}
@@ -78,6 +85,9 @@ func (b *builder) ignoredProtection() {
 			continue
 		}
 		key, listener := intendedKey(name)
+		if isKafkaAuthorizer(strings.TrimSpace(s.static.Values[name])) {
+			key = authorizerClass
+		}
 		if key == "" || key == name || !s.isOff(key, listener, s.static.Values[name]) {
 			continue
 		}
@@ -109,12 +119,20 @@ func (b *builder) ignoredClientAuth(name string) {
 	if slices.Contains(others, owner) || (hasListener(s.Listeners, owner) && s.Protocol(owner).TLS()) {
 		return
 	}
+	var meant []string
 	for _, l := range s.Listeners {
 		decided := s.Lookup(l.Name, "", clientAuthKey).Scope == ScopeListener
-		if s.Protocol(l.Name).TLS() && !s.requiresCertificate(l.Name) && !decided {
-			b.fail(name, "names no listener with TLS, and "+l.Name+" would let in clients without a certificate; write "+
-				listenerPrefix+strings.ToLower(l.Name)+"."+clientAuthKey+", or remove this line")
-			return
+		if !s.Protocol(l.Name).TLS() || s.requiresCertificate(l.Name) || decided {
+			continue
 		}
+		// With SASL nothing is open, and the line may be left from a listener that is gone.
+		resembles := levenshtein.ComputeDistance(owner, l.Name) <= 1 || strings.HasPrefix(owner, l.Name+".")
+		if resembles || !s.Protocol(l.Name).SASL() {
+			meant = append(meant, listenerPrefix+strings.ToLower(l.Name)+"."+clientAuthKey)
+		}
+	}
+	if meant != nil {
+		b.fail(name, "names no listener with TLS, so clients would need no certificate; write "+
+			strings.Join(meant, " or ")+", or remove this line")
 	}
 }

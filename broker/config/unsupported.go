@@ -68,6 +68,7 @@ func (b *builder) unsupported() {
 		switch {
 		case g == nil || value == "" || !g.matches(value):
 		case g.kraft && b.server.InQuorum():
+		case b.static.Values[name] == "" && reference().MatchString(value): // resolveReferences has reported it
 		case b.server.boolean(allowUnsupported):
 			b.warn(name, "is ignored because "+allowUnsupported+"=true: "+g.result)
 		case g.kraft && !b.server.InCluster():

@@ -18,7 +18,7 @@ var (
 // Fix: unless that is meant, set `flush.messages=1`.
 var UnsyncedTopics = Kind{Name: "unsynced_topics", Impact: Note, Page: "operations/configuration.md#durability"}
 
-// SettingMissing means that a broker's settings lack its earlier retention or backup.
+// SettingMissing means that a broker's settings lack its earlier retention, backup or authorizer.
 // Symptom: records.
 // Fix: check `--config`, and set the key again.
 var SettingMissing = Kind{

@@ -42,9 +42,12 @@ func inferProtection(own protection.State, v values, node meta.BrokerNode) prote
 	s.Deny = s.Deny && s.Authorizer
 	for _, e := range node.Endpoints {
 		protocol, _ := config.ParseSecurityProtocol(e.Protocol)
-		s.Listeners[e.Listener] = protection.Listener{
-			TLS: protocol.TLS(), SASL: protocol.SASL(), Certificates: protocol.TLS() && own.Listeners[e.Listener].Certificates,
+		var l protection.Listener
+		if protocol.TLS() { // a registration does not say whether clients need certificates
+			l = own.Listeners[e.Listener]
 		}
+		l.TLS, l.SASL = protocol.TLS(), protocol.SASL()
+		s.Listeners[e.Listener] = l
 	}
 	return s
 }

@@ -42,6 +42,7 @@ func (s State) next(brokers map[int32]Broker) State {
 				TLS:          settle(old.TLS, func(b State) bool { return b.Listeners[name].TLS }),
 				SASL:         settle(old.SASL, func(b State) bool { return b.Listeners[name].SASL }),
 				Certificates: settle(old.Certificates, func(b State) bool { return b.Listeners[name].Certificates }),
+				Exception:    settle(old.Exception, func(b State) bool { return b.Listeners[name].Exception }),
 			}
 		}
 	}

@@ -118,7 +118,7 @@ func (s State) listenerGaps(conf *config.Server, now State, l config.Listener) (
 	lost := was.Certificates && (was.SASL || !is.SASL)
 	notTakenOver := !known && !is.SASL && s.some(onlyCertificates)
 	if is.TLS && !is.Certificates && (lost || notTakenOver) {
-		gaps = append(gaps, certificateGap(conf, l))
+		gaps = append(gaps, certificateGap(conf, l, was))
 	}
 	return gaps
 }
@@ -147,12 +147,20 @@ func mapGap(conf *config.Server, what string, l config.Listener) Gap {
 	}
 }
 
-func certificateGap(conf *config.Server, l config.Listener) Gap {
+// asksLess reports whether a value of ssl.client.auth is given that lets clients in without a certificate.
+func asksLess(auth config.Setting) bool {
+	return auth.Given() && (strings.EqualFold(auth.Value, "none") || strings.EqualFold(auth.Value, "requested"))
+}
+
+func certificateGap(conf *config.Server, l config.Listener, was Listener) Gap {
 	auth := conf.Lookup(l.Name, "", clientAuthKey)
-	weaker := strings.EqualFold(auth.Value, "none") || strings.EqualFold(auth.Value, "requested")
+	own := "listener.name." + strings.ToLower(l.Name) + "." + clientAuthKey
+	if was.Exception && auth.Scope != config.ScopeListener {
+		auth = config.Setting{Key: own}
+	}
 	return Gap{
-		What: "client certificates on " + l.String(), Setting: auth, Meant: weaker && written(auth),
-		Line: "listener.name." + strings.ToLower(l.Name) + "." + clientAuthKey + "=none",
+		What: "client certificates on " + l.String(), Setting: auth, Meant: asksLess(auth) && written(auth),
+		Line: own + "=none",
 	}
 }
 

@@ -20,6 +20,7 @@ const (
 	open      = "listeners=PLAINTEXT://:1\n"
 	mutual    = "listeners=SSL://:1\nssl.client.auth=required\n"
 	mixed     = "listeners=PLAINTEXT://:1,SSL://:2\nssl.client.auth=required\n"
+	general   = "listeners=SSL://:1\nssl.client.auth=none\n"
 	disguised = open + protocolsKey + "=PLAINTEXT:SASL_SSL\n"
 )
 
@@ -74,6 +75,7 @@ func TestRefusalsAndTheirAdvice(t *testing.T) {
 		"that of release 0.6":  {sasl, strings.Repeat("#\n", 8) + "listeners=" + defaultListener, "PLAINTEXT://localhost:9092"},
 		"only partly secured":  {mixed, "", "logins on PLAINTEXT"},
 		"lost client auth":     {mixed, "listeners=PLAINTEXT://:1,SSL://:2", "client certificates on SSL://:2"},
+		"lost exception":       {general + "listener.name.ssl.ssl.client.auth=required", general, "ssl.ssl.client.auth was"},
 		"lost second factor":   {sasl + "listener.name.sasl_ssl.ssl.client.auth=required", sasl, "client certificates"},
 		"renamed listener":     {mutual, "listeners=A://:1\n" + protocolsKey + "=A:SSL", "listener.name.a.ssl.client.auth=none"},
 		"lost map":             {disguised, open, protocolsKey + "=PLAINTEXT:PLAINTEXT"},
@@ -155,8 +157,9 @@ func TestAcceptedChanges(t *testing.T) {
 
 func TestStoredForm(t *testing.T) {
 	const want = `{"authorizer":true,"deny":true,"listeners":{"PLAINTEXT":{},` +
-		`"SASL_SSL":{"tls":true,"sasl":true},"SSL":{"tls":true,"certificates":true}}}`
-	s := Of(settings(t, acls+"listeners=PLAINTEXT://:1,SSL://:2,SASL_SSL://:3\nssl.client.auth=required"))
+		`"SASL_SSL":{"tls":true,"sasl":true},"SSL":{"tls":true,"certificates":true,"exception":true}}}`
+	s := Of(settings(t, acls+"listeners=PLAINTEXT://:1,SSL://:2,SASL_SSL://:3\n"+
+		"ssl.client.auth=none\nlistener.name.ssl.ssl.client.auth=required"))
 	if got := string(s.Encode()); got != want || Path != "/gregor/protection" {
 		t.Errorf("got %s in %s", got, Path)
 	}

@@ -31,6 +31,9 @@ type Listener struct {
 	TLS          bool `json:"tls,omitempty"`
 	SASL         bool `json:"sasl,omitempty"`
 	Certificates bool `json:"certificates,omitempty"` // of clients
+	// Exception says that the listener's own line required them, against a general one that did not. That general line
+	// does not give them up.
+	Exception bool `json:"exception,omitempty"`
 }
 
 func (l Listener) encrypts() bool      { return l.TLS }
@@ -44,8 +47,10 @@ func Of(conf *config.Server) State {
 	for _, l := range conf.Listeners {
 		protocol, auth := conf.Protocol(l.Name), conf.Lookup(l.Name, "", clientAuthKey)
 		applies := protocol == config.ProtocolSSL || (protocol.TLS() && auth.Scope == config.ScopeListener) // KIP-684
+		required := applies && strings.EqualFold(auth.Value, "required")
 		s.Listeners[l.Name] = Listener{
-			TLS: protocol.TLS(), SASL: protocol.SASL(), Certificates: applies && strings.EqualFold(auth.Value, "required"),
+			TLS: protocol.TLS(), SASL: protocol.SASL(), Certificates: required,
+			Exception: required && asksLess(conf.Lookup("", "", clientAuthKey)),
 		}
 	}
 	return s

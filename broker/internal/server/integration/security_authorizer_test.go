@@ -182,6 +182,10 @@ func TestRestartAndAudit(t *testing.T) {
 	b = brokertest.New(t, c, dir, "authorizer.class.name", "").MustStart()
 	wantIn(t, out.String(), "the metadata has ACLs, but this broker has no authorizer", "it gives up an authorizer")
 	b.AwaitStuck(problem.ACLsNotEnforced, "ACLs exist and are not enforced")
+	b.Stop()
+
+	b = brokertest.Start(t, dir, "allow.everyone.if.no.acl.found", "true")
+	b.AwaitStuck(problem.SettingMissing, "ACLs exist and are not enforced")
 }
 
 func TestAnUnreadableNodeDeniesUntilItIsDeleted(t *testing.T) {
