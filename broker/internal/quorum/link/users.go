@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
@@ -75,14 +76,24 @@ func (g *Gate) resetPassword(ctx context.Context, users scram.Offline, user, pas
 	if !setting.ResetPassword.Of(g.config.Settings.Current()) {
 		return nil
 	}
-	if same, _ := users.Has(ctx, user, password); !same { // a credential that cannot be read is replaced too
-		err := users.Set(ctx, user, password, scram.Mechanisms())
-		if err != nil { // the other nodes do the same, and one of them may have been first
-			err = users.Set(ctx, user, password, scram.Mechanisms())
+	store := func() error {
+		if err := metatree.Sync(ctx, users.Tree); err != nil {
+			return err
 		}
+		if same, _ := users.Has(ctx, user, password); same { // a credential that cannot be read is replaced too
+			return nil
+		}
+		return users.Set(ctx, user, password, scram.Mechanisms())
+	}
+	// All nodes do this at once, and each may come between this one's read and write.
+	err := store()
+	for range g.config.Settings.Current().Cluster.Nodes {
 		if err != nil {
-			return fmt.Errorf("resetting the password of %s: %w", user, err)
+			err = store()
 		}
+	}
+	if err != nil {
+		return fmt.Errorf("resetting the password of %s: %w", user, err)
 	}
 	g.config.Logger.Warn("the cluster has the password of the inter-broker listener's sasl.jaas.config; remove "+
 		setting.ResetPassword.Name+", and log in as this user to set other lost passwords", "user", user)
