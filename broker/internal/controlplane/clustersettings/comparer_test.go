@@ -40,14 +40,13 @@ func server(t *testing.T, static, dynamic string) *config.Server {
 func compared(t *testing.T, dynamic string, files ...string) *worker {
 	own := server(t, files[0], dynamic)
 	w := &worker{Comparer: New(func() *config.Server { return own }, now), waitUntil: time.Now().Add(maxWait)}
-	w.Config = Config{
-		Members: func() []int32 { return []int32{0, 1} }, RetentionChanged: func() {}, Logger: slog.New(slog.DiscardHandler),
-	}
+	w.Config = Config{RetentionChanged: func() {}, Logger: slog.New(slog.DiscardHandler)}
 	brokers := map[int32]values{}
 	for id, file := range files {
 		brokers[int32(id)] = staticValues(server(t, file, dynamic).DescribeBroker(comparedKeys())).effective(keys(dynamic))
 	}
-	_ = w.apply(own, brokers, map[int32]meta.BrokerNode{0: {}, 1: {}}) // the tests check the effect
+	members := map[int32]bool{0: true, 1: true}
+	_ = w.apply(own, members, brokers, map[int32]meta.BrokerNode{0: {}, 1: {}}) // the tests check the effect
 	return w
 }
 
@@ -68,7 +67,7 @@ func TestDifferences(t *testing.T) {
 		{a: "log.retention.hours=720", dynamic: "log.retention.ms=1000"},
 		{a: "log.retention.hours=720", want: "2592000000 on broker 0, but 604800000 on broker 1"},
 		{a: "delete.topic.enable=FALSE", want: "false on broker 0, but true on broker 1"},
-		{a: authorizer + "=kafka.security.authorizer.AclAuthorizer", want: "set on broker 0, but empty on broker 1"},
+		{a: authorizer + "=kafka.security.authorizer.AclAuthorizer"}, // package protection reports it
 	} {
 		got := ""
 		for _, p := range compared(t, tc.dynamic, tc.a, tc.b).differences.Problems() {
@@ -150,7 +149,7 @@ func TestNothingExpiresWithoutAComparison(t *testing.T) {
 		}
 	}
 	alone.waitUntil = time.Time{}
-	if err := alone.apply(plain, map[int32]values{0: {}}, nil); err != nil || !alone.current().known {
+	if err := alone.apply(plain, map[int32]bool{0: true, 1: true}, map[int32]values{0: {}}, nil); err != nil || !alone.current().known {
 		t.Errorf("the wait does not end: %v", err)
 	}
 }
