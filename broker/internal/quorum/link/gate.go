@@ -103,10 +103,16 @@ func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree,
 		}
 	}
 	conf := c.Settings.Current()
-	if err := g.checkProtection(ctx, conf, local); err != nil {
+	remembered, err := rememberedIn(ctx, local)
+	if err != nil {
 		return nil, err
 	}
-	if err := g.loadACLs(ctx, conf, local); err != nil {
+	// An inter-broker listener that has lost its protection would open the metadata, and the node would wait for the
+	// others in vain. The rest is checked against current metadata, because the cluster may have given it up meanwhile.
+	if err := remembered.CheckListener(conf, conf.InterBrokerListener); err != nil {
+		return nil, err
+	}
+	if err := g.loadACLs(ctx, remembered.InterimAuthorization(conf), local); err != nil {
 		return nil, fmt.Errorf("reading the ACLs: %w", err)
 	}
 	server.SetLimits(listeners.Limits(conf, c.Logger))
@@ -122,18 +128,11 @@ func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree,
 	return addr, nil
 }
 
-// checkProtection refuses an inter-broker listener that has lost its protection: it would open the metadata, and the
-// node would wait for the others in vain. The rest is checked against current metadata, because the cluster may have
-// given it up while this node was down.
-func (g *Gate) checkProtection(ctx context.Context, conf *config.Server, local meta.Tree) error {
+func rememberedIn(ctx context.Context, local meta.Tree) (protection.State, error) {
 	if local == nil {
-		return nil
+		return protection.State{}, nil
 	}
-	remembered, err := protection.Read(ctx, local)
-	if err != nil {
-		return err
-	}
-	return remembered.CheckListener(conf, conf.InterBrokerListener)
+	return protection.Read(ctx, local)
 }
 
 func hasCluster(ctx context.Context, tree meta.Tree) bool {
@@ -144,15 +143,15 @@ func hasCluster(ctx context.Context, tree meta.Tree) bool {
 	return err == nil
 }
 
-func (g *Gate) loadACLs(ctx context.Context, conf *config.Server, local meta.Tree) error {
-	if !conf.Authorization.Enabled {
+func (g *Gate) loadACLs(ctx context.Context, policy config.Authorization, local meta.Tree) error {
+	if !policy.Enabled {
 		g.SetAuthorizer(nil)
 		return nil
 	}
 	if !hasCluster(ctx, local) {
 		local = nil
 	}
-	acls, err := authorizer.Interim(ctx, conf, local, g.config.Audit)
+	acls, err := authorizer.Interim(ctx, &config.Server{Authorization: policy}, local, g.config.Audit)
 	if err == nil {
 		g.SetAuthorizer(acls)
 	}

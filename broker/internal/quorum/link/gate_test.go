@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/internal/testkit/certtest"
@@ -128,6 +129,32 @@ func TestACLsBeforeAndAfterTheMetadata(t *testing.T) {
 	}
 	if n := strings.Count(to.log.String(), "msg=denied"); n == 0 || n > 10 {
 		t.Errorf("the audit log has %d denials", n)
+	}
+}
+
+func TestNodeThatLostItsAuthorizerKeepsUsersFromTheQuorum(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		settings []string
+		denied   bool
+	}{
+		{name: "another user", settings: []string{"super.users=User:admin"}, denied: true},
+		{name: "a super user", settings: []string{"super.users=User:admin; User:node"}},
+		{name: "given up", settings: []string{"super.users=User:admin", "authorizer.class.name="}},
+		{name: "given up while the node was down"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			local := newTree(t, map[string][]byte{
+				protection.Path: protection.State{Authorizer: true, Deny: true}.Encode(),
+			})
+			to := listen(t, local, withSCRAM("node", "secret", c.settings...)...)
+			err := listen(t, nil, withSCRAM("node", "secret")...).hello(to.address)
+			if c.denied {
+				wantNotSent(t, err, rpc.ErrDenied, "super.users")
+			} else {
+				must(t, err)
+			}
+		})
 	}
 }
 

@@ -228,6 +228,23 @@ func (s State) CheckListener(conf *config.Server, name string) error {
 	return nil
 }
 
+// InterimAuthorization returns whom a node lets into its quorum until it can check its settings against current
+// metadata. s is its own copy. A node that seems to have lost its authorizer keeps it for that time, provided that it
+// can still recognize the other nodes: it must catch up if the cluster has given the authorizer up meanwhile.
+func (s State) InterimAuthorization(conf *config.Server) config.Authorization {
+	lost := slices.ContainsFunc(s.Gaps(conf), func(g Gap) bool { return g.Setting.Key == authorizerKey && !g.Meant })
+	var superUsers []string
+	for principal := range strings.SplitSeq(conf.Lookup("", "", "super.users").Value, ";") {
+		if principal = strings.TrimSpace(principal); principal != "" {
+			superUsers = append(superUsers, principal)
+		}
+	}
+	if !lost || superUsers == nil || !Of(conf).Listeners[conf.InterBrokerListener].authenticates() {
+		return conf.Authorization
+	}
+	return config.Authorization{Enabled: true, SuperUsers: superUsers, AllowIfNoACL: !s.Deny}
+}
+
 func (s State) names() []string { return slices.Sorted(maps.Keys(s.Listeners)) }
 
 // and returns a text such as "a, b and c".
