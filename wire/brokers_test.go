@@ -59,6 +59,7 @@ func TestSilentConnectionOnTrialIsClosed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	silent := dial(t, addr.String()) // before the trial can begin, because its end would also fail a slow dial
 	s.Serve()
-	dial(t, addr.String()).closed()
+	silent.closed()
 }
