@@ -57,7 +57,8 @@ func TestEveryNodeIsDeclared(t *testing.T) {
 		t.Fatalf("the search has found only %v: %v", found, err)
 	}
 	partsOfPaths := []string{"/brokers", "/cluster", "/config", "/gregor", "/acl_changes_"}
-	delete(found, "/proc/net/route") // a file
+	delete(found, "/proc/net/route")    // a file
+	delete(found, "/etc/gregor/config") // the chart's folder
 	for node, dir := range found {
 		if _, declared := KindsAt(node); !declared && !slices.Contains(partsOfPaths, node) {
 			t.Errorf("%s has the node %s; declare in places.go whose state it holds", dir, node)
