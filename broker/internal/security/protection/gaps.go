@@ -42,7 +42,7 @@ func written(s config.Setting) bool {
 	case "environment", "KAFKA_ variables":
 		return s.Value != ""
 	}
-	// Up to release 0.6, the packages had this line. An upgrade keeps a file that was edited elsewhere.
+	// The file of the packages has this line, and an upgrade keeps one that was edited elsewhere.
 	packaged := s.Value == defaultListener && strings.HasSuffix(s.Origin, " line 9")
 	return s.Given() && !packaged && !fromChart(s) && !strings.HasSuffix(s.Origin, setting.EmptyReference)
 }
