@@ -59,7 +59,6 @@ func TestSilentConnectionOnTrialIsClosed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	silent := dial(t, addr.String()) // before the trial can begin, because its end would also fail a slow dial
 	s.Serve()
-	silent.closed()
+	staysSilent(t, addr.String())
 }

@@ -3,11 +3,13 @@ package wire
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -97,6 +99,22 @@ func dial(t testing.TB, addr string) client {
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(patience))
 	return client{t, nc}
+}
+
+// staysSilent connects and sends nothing until the server ends the connection. A short time limit may reset it before
+// the dial has returned.
+func staysSilent(t *testing.T, addr string) {
+	t.Helper()
+	nc, err := net.Dial("tcp", addr)
+	if errors.Is(err, syscall.ECONNRESET) {
+		return
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	nc.SetDeadline(time.Now().Add(patience))
+	client{t, nc}.closed()
 }
 
 // frame encodes a request with header.

@@ -103,7 +103,7 @@ func TestNothingIsServedBeforeTheLogin(t *testing.T) {
 func TestLoginHasATimeLimit(t *testing.T) {
 	s, p := passwordServer(t)
 	s.loginTimeout = time.Millisecond
-	dial(t, protect(t, s, p)).closed()
+	staysSilent(t, protect(t, s, p))
 	s.Shutdown(t.Context())
 	if closed := s.Stats().Closed; closed[reasonLoginTimeout.String()] != 1 {
 		t.Errorf("got %v", closed)

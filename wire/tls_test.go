@@ -250,7 +250,7 @@ func TestHandshakeHasATimeLimit(t *testing.T) {
 	log := newLines()
 	s := prepared(t, Config{Handler: handlerFunc(echo), Logger: log.logger()}, stallWindow)
 	s.handshakeTimeout = time.Millisecond
-	dial(t, protect(t, s, &Protection{TLS: server})).closed()
+	staysSilent(t, protect(t, s, &Protection{TLS: server}))
 	if line := log.next(t); !strings.Contains(line, reasonLoginTimeout.String()) {
 		t.Errorf("got %s", line)
 	}
