@@ -107,12 +107,12 @@ func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree,
 	if err != nil {
 		return nil, err
 	}
-	// An inter-broker listener that has lost its protection would open the metadata, and the node would wait for the
-	// others in vain. The rest is checked against current metadata, because the cluster may have given it up meanwhile.
-	if err := remembered.CheckListener(conf, conf.InterBrokerListener); err != nil {
+	// Catching up takes as long as the cluster lacks a majority, and the metadata must not be open meanwhile. The other
+	// protections are checked against current metadata, because the cluster may have given them up.
+	if err := remembered.CheckQuorumAccess(conf); err != nil {
 		return nil, err
 	}
-	if err := g.loadACLs(ctx, remembered.InterimAuthorization(conf), local); err != nil {
+	if err := g.loadACLs(ctx, conf.Authorization, local); err != nil {
 		return nil, fmt.Errorf("reading the ACLs: %w", err)
 	}
 	server.SetLimits(listeners.Limits(conf, c.Logger))

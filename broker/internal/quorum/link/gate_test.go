@@ -132,27 +132,31 @@ func TestACLsBeforeAndAfterTheMetadata(t *testing.T) {
 	}
 }
 
-func TestNodeThatLostItsAuthorizerKeepsUsersFromTheQuorum(t *testing.T) {
+func TestNodeThatLostItsAuthorizerDoesNotListen(t *testing.T) {
 	for _, c := range []struct {
 		name     string
+		denied   bool // by default, as the node remembers it
 		settings []string
-		denied   bool
+		refused  bool
 	}{
-		{name: "another user", settings: []string{"super.users=User:admin"}, denied: true},
-		{name: "a super user", settings: []string{"super.users=User:admin; User:node"}},
-		{name: "given up", settings: []string{"super.users=User:admin", "authorizer.class.name="}},
-		{name: "given up while the node was down"},
+		{name: "one line is lost", denied: true, settings: []string{"super.users=User:node"}, refused: true},
+		{name: "the super users are lost too", denied: true, refused: true},
+		{name: "the advice is followed", denied: true, settings: []string{"authorizer.class.name="}},
+		{name: "the round before has allowed everyone"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			local := newTree(t, map[string][]byte{
-				protection.Path: protection.State{Authorizer: true, Deny: true}.Encode(),
+				protection.Path: protection.State{Authorizer: true, Deny: c.denied}.Encode(),
 			})
-			to := listen(t, local, withSCRAM("node", "secret", c.settings...)...)
-			err := listen(t, nil, withSCRAM("node", "secret")...).hello(to.address)
-			if c.denied {
-				wantNotSent(t, err, rpc.ErrDenied, "super.users")
-			} else {
+			to, err := tryListen(t, local, withSCRAM("node", "secret", c.settings...)...)
+			if !c.refused {
 				must(t, err)
+				must(t, listen(t, nil, withSCRAM("node", "secret")...).hello(to.address))
+				return
+			}
+			refusal, _ := errors.AsType[protection.Refusal](err)
+			if !strings.HasSuffix(string(refusal), ": authorizer.class.name=") {
+				t.Errorf("got %v, want a refusal that names the line", err)
 			}
 		})
 	}

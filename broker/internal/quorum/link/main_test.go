@@ -45,6 +45,13 @@ type testNode struct {
 // listen starts a node up to Gate.Listen. The settings are key=value.
 func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 	t.Helper()
+	n, err := tryListen(t, local, pairs...)
+	must(t, err)
+	return n
+}
+
+func tryListen(t *testing.T, local meta.Tree, pairs ...string) (*testNode, error) {
+	t.Helper()
 	values := map[string]string{"gregor.cluster": "a,b,c", "listeners": "PLAINTEXT://127.0.0.1:1",
 		"connection.failed.authentication.delay.ms": "0"}
 	for _, pair := range pairs {
@@ -69,9 +76,11 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 	n.network = NewNetwork(func(context.Context, string) peers.Dialer { return c.Listeners.Dialer("test") })
 	t.Cleanup(n.stop)
 	addr, err := n.Listen(t.Context(), n.server, local, 1)
-	must(t, err)
+	if err != nil {
+		return nil, err
+	}
 	n.address = addr.String()
-	return n
+	return n, nil
 }
 
 // anyPort ignores the configured port, which must not be 0 in a cluster.

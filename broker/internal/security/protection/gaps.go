@@ -218,31 +218,19 @@ func (s State) Check(conf *config.Server) error {
 		"the data, write %s: %s", and(lacking), slip, where, strings.Join(lines, " ")))
 }
 
-// CheckListener is Check if the named listener has a gap that nobody has meant, and otherwise returns nil.
-func (s State) CheckListener(conf *config.Server, name string) error {
+// CheckQuorumAccess is Check for the gaps that would let others send a node the requests of the quorum: a lost
+// authorizer, or a weaker inter-broker listener. It returns nil if there is no such gap that nobody has meant.
+func (s State) CheckQuorumAccess(conf *config.Server) error {
+	gaps := slices.DeleteFunc(s.Gaps(conf), func(g Gap) bool { return g.Setting.Key != authorizerKey })
 	for _, l := range conf.Listeners {
-		if l.Name == name && slices.ContainsFunc(s.listenerGaps(conf, Of(conf), l), func(g Gap) bool { return !g.Meant }) {
-			return s.Check(conf)
+		if l.Name == conf.InterBrokerListener {
+			gaps = append(gaps, s.listenerGaps(conf, Of(conf), l)...)
 		}
+	}
+	if slices.ContainsFunc(gaps, func(g Gap) bool { return !g.Meant }) {
+		return s.Check(conf)
 	}
 	return nil
-}
-
-// InterimAuthorization returns whom a node lets into its quorum until it can check its settings against current
-// metadata. s is its own copy. A node that seems to have lost its authorizer keeps it for that time, provided that it
-// can still recognize the other nodes: it must catch up if the cluster has given the authorizer up meanwhile.
-func (s State) InterimAuthorization(conf *config.Server) config.Authorization {
-	lost := slices.ContainsFunc(s.Gaps(conf), func(g Gap) bool { return g.Setting.Key == authorizerKey && !g.Meant })
-	var superUsers []string
-	for principal := range strings.SplitSeq(conf.Lookup("", "", "super.users").Value, ";") {
-		if principal = strings.TrimSpace(principal); principal != "" {
-			superUsers = append(superUsers, principal)
-		}
-	}
-	if !lost || superUsers == nil || !Of(conf).Listeners[conf.InterBrokerListener].authenticates() {
-		return conf.Authorization
-	}
-	return config.Authorization{Enabled: true, SuperUsers: superUsers, AllowIfNoACL: !s.Deny}
 }
 
 func (s State) names() []string { return slices.Sorted(maps.Keys(s.Listeners)) }
