@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/invariants"
 )
 
 const (
@@ -126,7 +127,7 @@ func (e *expiry) run(ctx context.Context) error {
 			unused = append(unused, key)
 		}
 	}
-	if err := objectstore.DeleteAll(ctx, e.store, unused); err != nil {
+	if err := e.delete(ctx, unused); err != nil {
 		return err
 	}
 	e.objectCount = len(found.numbers) + len(found.keys) + deletionCost*len(unused)
@@ -134,6 +135,13 @@ func (e *expiry) run(ctx context.Context) error {
 		return err
 	}
 	return e.eraseLeftovers(ctx)
+}
+
+func (e *expiry) delete(ctx context.Context, keys []string) error {
+	if invariants.Enabled {
+		e.assertUnneeded(keys)
+	}
+	return objectstore.DeleteAll(ctx, e.store, keys)
 }
 
 // findUsed finds the oldest full index to keep. Apart from those in Resumed, later ones use only its objects and newer
@@ -222,14 +230,14 @@ func (e *expiry) sweepPacks(ctx context.Context) error {
 		}
 		e.objectCount++
 		if len(unused) == deletionsPerRequest {
-			if err := objectstore.DeleteAll(ctx, e.store, unused); err != nil {
+			if err := e.delete(ctx, unused); err != nil {
 				return err
 			}
 			unused = nil
 		}
 	}
 	e.lost = expected.Missing()
-	return objectstore.DeleteAll(ctx, e.store, unused)
+	return e.delete(ctx, unused)
 }
 
 // Expected has the packs that a listing has not shown yet, by key.

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/invariants"
 )
 
 // deleteBatch is how many segments one step deletes.
@@ -28,6 +29,9 @@ func (s *Session) Delete(ctx context.Context) (advanced bool, err error) {
 	var finished []segments.Record
 	deleted := 0
 	for _, segment := range s.toSweep(remote) {
+		if invariants.Enabled {
+			assertGivenUp(remote, segment)
+		}
 		settled := s.settled(segment)
 		if err = s.deleteObjects(ctx, remote.Partition.Name(segment)); err != nil {
 			break
@@ -59,6 +63,9 @@ func (s *Session) giveUp(state *plan.State) (records []segments.Record, err erro
 	}
 	if len(s.toSweep(remote)) < deleteBatch {
 		for _, segment := range s.obsolete(state) {
+			if invariants.Enabled {
+				s.assertObsolete(state, segment)
+			}
 			records = append(records, remote.Partition.Update(segment, segments.DeleteStarted))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/invariants"
 	"gregor/log"
 )
 
@@ -127,6 +128,9 @@ func (a *Archiver) step(ctx context.Context, j *job) (copier.Outcome, error) {
 		stored, err := a.store(ctx, j, r)
 		if err != nil {
 			return copier.Failed, a.failed(j, err)
+		}
+		if invariants.Enabled {
+			assertArchived(r, stored)
 		}
 		r.Next = stored.Next
 	}
