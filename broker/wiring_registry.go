@@ -21,6 +21,7 @@ func (b *instance) startRegistry(_ context.Context, s *services) error {
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
 		ClusterID: b.ClusterID(), Version: b.options.Version,
 	})
+	b.life.budgets = append(b.life.budgets, s.registry)
 	ambiguities := registry.NewAmbiguities(s.registry, b.logger)
 	b.checks.Add(ambiguities.Problems)
 	b.onStop(ambiguities.Start(b.jobs))

@@ -80,6 +80,12 @@ func (s *Service) Validator() *validation.Validator {
 	return s.validator
 }
 
+// AssertUnused is budget.Budget.AssertUnused for the memory of requests and parsers.
+func (s *Service) AssertUnused() {
+	s.api.AssertUnused()
+	s.comparer.AssertUnused()
+}
+
 // Register answers the questions of users and of other brokers.
 func (s *Service) Register(r *relay.Registry) {
 	relay.AnswerWaiting(r, question, s.answer)

@@ -9,7 +9,7 @@
 //
 // Until the first request there is only the listening socket: no routes, templates or sessions.
 //
-// Locks: connections.mu is a leaf.
+// Locks: connections.mu is a leaf. Server.responding serves only an assertion, which never waits for it.
 //
 // Goroutines: one that accepts, those of net/http for each connection, and one for each stream, which ends it when
 // its user may no longer be there. [Server.Shutdown] returns when no handler uses the broker any more.

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/console/login"
 	"gregor/broker/internal/operate/console/web"
+	"gregor/internal/invariants"
 )
 
 // response remembers whether a handler has begun to answer.
@@ -32,6 +33,10 @@ func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // respond runs a handler, and turns its error or panic into a response.
 func (h *handler) respond(writer http.ResponseWriter, request *http.Request, handle web.Handler) {
+	if invariants.Enabled {
+		h.responding.RLock()
+		defer h.responding.RUnlock()
+	}
 	memory := web.NewMemory(&h.memory, writer)
 	defer memory.Release()
 	w := &response{ResponseWriter: writer, memory: memory}

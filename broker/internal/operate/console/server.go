@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
 	"gregor/internal/sockerr"
 )
@@ -77,6 +78,7 @@ type Server struct {
 
 	connections       connections
 	memory            budget.Budget
+	responding        sync.RWMutex // only with invariants.Enabled: each request holds it for reading
 	requests, streams slots
 	stopping          context.Context // ends the streams
 	stop              context.CancelFunc
@@ -229,6 +231,11 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.requests.takeAll()
 	s.streams.takeAll()
 	s.serving.Wait()
+	// A request that is still writing its error has no slot, but has memory.
+	if invariants.Enabled && s.responding.TryLock() {
+		defer s.responding.Unlock()
+		s.memory.AssertUnused("the " + s.site.name)
+	}
 }
 
 // slots limits how many requests of one kind are in progress.

@@ -4,5 +4,5 @@
 // an allowance that ordinary ones stay within. Bytes beyond it come from a budget, and when that is used up the
 // connection is closed. Nothing waits, so large headers hinder only other large headers.
 //
-// Locks: conn.mu is a leaf.
+// Locks: conn.mu, then listener.mu.
 package headerlimit

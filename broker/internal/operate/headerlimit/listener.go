@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"sync"
 
+	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
 )
 
@@ -22,6 +23,9 @@ var errFull = errors.New("too many large request headers at once")
 type listener struct {
 	net.Listener
 	budget budget.Budget
+
+	mu   sync.Mutex
+	open int // connections; counted only with invariants.Enabled
 }
 
 // Listener wraps a TCP listener, below any TLS. The server's ConnState must call Track.
@@ -34,11 +38,15 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{Conn: c, lease: l.budget.Lease()}, nil
+	if invariants.Enabled {
+		l.countConnection(1)
+	}
+	return &conn{Conn: c, listener: l, lease: l.budget.Lease()}, nil
 }
 
 type conn struct {
 	net.Conn
+	listener *listener
 
 	mu       sync.Mutex // net/http also reads in the background
 	lease    budget.Lease
@@ -84,5 +92,8 @@ func Track(nc net.Conn, state http.ConnState) {
 	if state != http.StateActive {
 		c.lease.Release()
 		c.read = 0
+	}
+	if invariants.Enabled && (state == http.StateClosed || state == http.StateHijacked) {
+		c.listener.countConnection(-1)
 	}
 }

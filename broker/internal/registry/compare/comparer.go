@@ -37,6 +37,9 @@ func New(memory int64) *Comparer {
 	}
 }
 
+// AssertUnused is budget.Budget.AssertUnused.
+func (c *Comparer) AssertUnused() { c.parsing.AssertUnused("parsing schemas") }
+
 // inTurn runs one step of work. Between its steps, a long check lets others have their turn.
 func (c *Comparer) inTurn(ctx context.Context, work func() error) error {
 	select {

@@ -57,6 +57,9 @@ type Result struct {
 // rawText is a body that is not encoded.
 type rawText []byte
 
+// AssertUnused is budget.Budget.AssertUnused.
+func (a *API) AssertUnused() { a.working.AssertUnused("requests to the schema registry") }
+
 // ServeStatic answers a request that needs no state, and reports false for any other.
 func (a *API) ServeStatic(in registryapi.Request) (Result, bool) {
 	t, err := a.find(in)
