@@ -179,6 +179,37 @@ func TestDeletedPartitionIsNotReportedAsOffline(t *testing.T) {
 	})
 }
 
+// The first partition stays known to the commit log until a pass, while the name already leads to the third.
+func TestPartitionWithAReusedNameIsDeletedFromTheCommitLog(t *testing.T) {
+	withCommitLog(t, 2, func(t *testing.T, d *Dir, _ *faultfs.FS) {
+		s := spec("b", 0)
+		create := func() *Partition {
+			mustCreate(t, d, s)
+			all := d.Partitions()
+			return all[slices.IndexFunc(all, func(p *Partition) bool { return p.ID() == s.TopicPartition })]
+		}
+		write := func(p *Partition) {
+			appendOne(t, p.Log())
+			synctest.Wait()
+		}
+		write(create())
+		must(t, d.Delete(s.TopicPartition))
+		create()
+		must(t, d.Delete(s.TopicPartition))
+		third := create()
+		write(third)
+		<-d.commitLog.Drain(true)
+		write(third)
+		if !slices.Contains(d.commitLog.Unsynced(), s.String()) {
+			t.Fatal("the last append has not used the commit log")
+		}
+		must(t, d.Delete(s.TopicPartition))
+		if slices.Contains(d.commitLog.Unsynced(), s.String()) {
+			t.Error("the commit log still keeps the records of the deleted partition")
+		}
+	})
+}
+
 func TestDeletionThatIsNotDurableIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logged bytes.Buffer

@@ -57,6 +57,13 @@ func (p *Partition) assertBypassing() {
 	}
 }
 
+// assertNamed precedes a new entry. A deletion finds the entries of a partition only by its name.
+func (p *Partition) assertNamed() {
+	if p.log.partitions[p.name] != p {
+		invariants.Failf("commit log %s: %s takes an entry, but its name does not lead to it", p.log.path, p.name)
+	}
+}
+
 // assertContinues precedes a new entry. A replay cannot put back records that were truncated in between.
 func (p *Partition) assertContinues(at Place) {
 	if p.unsynced() && at.End <= p.end {

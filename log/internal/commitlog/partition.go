@@ -224,6 +224,7 @@ func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
 		return false
 	}
 	if invariants.Enabled {
+		p.assertNamed()
 		p.assertContinues(at)
 	}
 	l.extend(f, appendEntry(f.data, p.name, p.topicID, at, data))
@@ -303,11 +304,19 @@ func (p *Partition) Forget() {
 		return
 	}
 	p.first, p.inherited, p.missing, p.deleting = 0, nil, nil, false
-	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
-		delete(l.partitions, p.name)
+	p.forgotten = true
+	if !p.inFile() {
+		p.releaseName()
 	}
 	l.changed.Broadcast()
 	l.unstick()
+}
+
+// releaseName does nothing if the name leads to a later partition already. Log.mu must be held.
+func (p *Partition) releaseName() {
+	if p.log.partitions[p.name] == p {
+		delete(p.log.partitions, p.name)
+	}
 }
 
 var (

@@ -225,8 +225,9 @@ func (l *Log) prune() {
 		if p.unsynced() || p.inFile() {
 			continue
 		}
-		if delete(l.present, p); p.forgotten {
-			delete(l.partitions, p.name)
+		delete(l.present, p)
+		if p.forgotten {
+			p.releaseName()
 		}
 	}
 }
