@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
@@ -126,15 +127,19 @@ func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {
 		for id := range int32(3) {
 			c.Start(id)
 		}
-		topics := map[string]string{"short": "[a b c]", "empty": "[b c]"}
+		topics := map[string]string{"short": "[a b c]", "empty": "[b c]", "trimmed": "[a b c]"}
 		for topic := range topics {
 			c.CreateTopic(topic, []int32{1, 2})
 		}
 		s.put(c.WaitForISR("short", 0, 1, 2), "short", "a")
+		for _, value := range []string{"deleted", "a"} {
+			s.put(c.WaitForISR("trimmed", 0, 1, 2), "trimmed", value)
+		}
 		c.Brokers[2].Stop()
 		for topic := range topics {
 			s.put(c.WaitForISR(topic, 0, 1), topic, "b")
 		}
+		kafkatest.Do[kmsg.Response](c.Brokers[1].Dial(), 2, kafkatest.DeleteRecordsRequest("trimmed", 0, 1))
 		c.Brokers[1].Stop()
 		logged := logOf(c, 2)
 		c.Start(2)
@@ -142,7 +147,7 @@ func TestUncleanLeaderGetsWhatItLacksFromTheBucket(t *testing.T) {
 			s.put(c.WaitForISR(topic, 0, 2), topic, "c")
 			s.want(topic, s.values(c.Brokers[2], topic), want)
 		}
-		s.want("partitions that warn of a gap", skipWarnings(logged), "[empty-0 short-0]")
+		s.want("partitions that warn of a gap", skipWarnings(logged), "[empty-0 short-0 trimmed-0]")
 		c.Start(1)
 		for topic := range topics {
 			c.WaitForISR(topic, 0, 1, 2)

@@ -145,9 +145,24 @@ func (r *Refiller) catchUp(ctx context.Context, s source, t target) error {
 		}
 	}
 	if err == nil {
+		err = r.followStart(t, p)
+	}
+	if err == nil {
 		r.logFilled(s, t, p)
 	}
 	return err
+}
+
+// followStart deletes what the last leader had deleted, as the replica would have done if it had followed.
+func (r *Refiller) followStart(t target, p *seed.Plan) error {
+	if p.Stored == nil {
+		return nil
+	}
+	moved, err := t.follower.MoveStart(p.Stored.Start)
+	if !moved {
+		return err
+	}
+	return r.Dirs.CheckpointStartsOf(t.TopicPartition)
 }
 
 var errNoPrefix = errors.New("the log is not the beginning of the backup")
