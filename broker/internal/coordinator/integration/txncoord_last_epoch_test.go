@@ -270,7 +270,19 @@ func TestDroppedMarkerIsRecoveredFromAnotherBroker(t *testing.T) {
 		waittest.Until(t, func() error { return waittest.Equal(state.HighWatermark(), state.EndOffset()) })
 
 		coordinator.Kill()
-		awaitOutcome(c.Leader("more", 0), "more", 2, 0)
+		// The end is not checked, because a marker whose response is late is written again.
+		waittest.Until(t, func() error {
+			r := kafkatest.FetchRequest("more", 0, 0, 0)
+			r.IsolationLevel = 1
+			reader := c.Leader("more", 0).Dial()
+			defer reader.Conn.Close()
+			got := kafkatest.Do[*kmsg.FetchResponse](reader, 12, r).Topics[0].Partitions[0]
+			if got.ErrorCode != 0 || got.LastStableOffset < 2 || len(got.AbortedTransactions) > 0 {
+				return fmt.Errorf("error %d, stable below %d, aborted %+v; want a commit",
+					got.ErrorCode, got.LastStableOffset, got.AbortedTransactions)
+			}
+			return nil
+		})
 	})
 }
 
