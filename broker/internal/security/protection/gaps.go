@@ -221,7 +221,11 @@ func (s State) Check(conf *config.Server) error {
 // CheckQuorumAccess is Check for the gaps that would let others send a node the requests of the quorum: a lost
 // authorizer, or a weaker inter-broker listener. It returns nil if there is no such gap that nobody has meant.
 func (s State) CheckQuorumAccess(conf *config.Server) error {
-	gaps := slices.DeleteFunc(s.Gaps(conf), func(g Gap) bool { return g.Setting.Key != authorizerKey })
+	var gaps []Gap
+	// Without logins, an authorizer cannot tell the nodes from others anyway.
+	if Of(conf).Listeners[conf.InterBrokerListener].authenticates() {
+		gaps = slices.DeleteFunc(s.Gaps(conf), func(g Gap) bool { return g.Setting.Key != authorizerKey })
+	}
 	for _, l := range conf.Listeners {
 		if l.Name == conf.InterBrokerListener {
 			gaps = append(gaps, s.listenerGaps(conf, Of(conf), l)...)
