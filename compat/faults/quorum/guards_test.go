@@ -3,6 +3,7 @@ package quorum
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -129,6 +130,11 @@ func TestWithoutAMajorityChangesFailAndWipedNodesWait(t *testing.T) {
 	records.write(nodes...)
 	a.expectHealthy("1 2 3")
 	kill(b, c)
+	// Any node can become the first controller. None can replace it without a majority, so commands still go there.
+	want := "majority"
+	if strings.Contains(b.Log()+c.Log(), "this broker is the controller") {
+		want += "|broker [23] does not answer"
+	}
 	b.wipe()
 	c.wipe()
 	b.launch()
@@ -139,8 +145,8 @@ func TestWithoutAMajorityChangesFailAndWipedNodesWait(t *testing.T) {
 	}
 	// Only now, because a change that reaches a leader's log takes effect in a recovery although it has failed.
 	_, err := a.try("topic", "create", "other")
-	if err == nil || !strings.Contains(err.Error(), "majority") {
-		t.Errorf("creating a topic: got %v, want an error that names the missing majority", err)
+	if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+		t.Errorf("creating a topic: got %v, want an error that matches %q", err, want)
 	}
 
 	a.Kill(t)
