@@ -14,7 +14,8 @@ import (
 func (s *Session) assertObsolete(state *plan.State, segment segments.Segment) {
 	remote := state.Remote
 	if state.OnlyCopy(segment) {
-		invariants.Failf("%s gives up the only copy of the offsets %d to %d", remote.Partition, segment.Start, segment.End)
+		invariants.Failf("%s gives up the only copy of the offsets %d to %d",
+			remote.Partition, segment.Start, segment.End)
 	}
 	if segment.State != segments.CopyFinished || remote.Deleted || segment.End < state.Start {
 		return
