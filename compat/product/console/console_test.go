@@ -32,6 +32,7 @@ func TestConsole(t *testing.T) {
 	b.step("search by key", searchByKey)
 	b.step("live tail", func(t *testing.T, b *browser) { liveTail(t, b, broker.Client(t)) })
 	b.step("hostile records", hostileRecords)
+	b.step("dead letters", func(t *testing.T, b *browser) { deadLetters(t, b, broker) })
 	b.step("partitions", partitions)
 	b.step("settings", settings)
 	b.step("why", whyTopic)

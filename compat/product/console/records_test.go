@@ -21,14 +21,15 @@ func (b *browser) topRow(text string) {
 // expand opens the nth record of the table.
 func (b *browser) expand(n int) {
 	b.t.Helper()
-	eval[chromedp.Void](b, `document.querySelectorAll("#rows summary")[%s].click()`, n)
+	eval[chromedp.Void](b, `document.querySelectorAll("#rows td > details > summary")[%s].click()`, n)
 }
 
 func records(_ *testing.T, b *browser) {
 	b.open("/topics/orders?limit=12")
 	b.topRow("order-48599")
 	b.expand(1)
-	b.see(`"status": "shipped"`, "source: checkout")
+	b.see(`"status": "shipped"`)
+	b.seeHeader("source", "checkout")
 	b.audit("records")
 	b.waitFor(`(await (await fetch(probe.control("Download").href)).text()) === %s`, string(order(598).Value))
 	b.follow("Older")
@@ -108,7 +109,7 @@ func produceRecord(_ *testing.T, b *browser) {
 	b.submit("Search", "text", `"city": "Zürich"`)
 	b.topRow("Zürich")
 	b.expand(0)
-	b.see("by: console")
+	b.seeHeader("by", "console")
 	b.audit("sent-again")
 }
 
@@ -136,6 +137,7 @@ func hostileRecords(_ *testing.T, b *browser) {
 	for n := range 4 {
 		b.expand(n)
 	}
-	b.see(shownHostile+": "+shownHostile, "00 01 fe ff", "a tombstone", "Pending")
+	b.seeHeader(shownHostile, shownHostile)
+	b.see("00 01 fe ff", "a tombstone", "Pending")
 	b.audit("records-hostile")
 }

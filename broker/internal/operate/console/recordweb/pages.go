@@ -39,6 +39,7 @@ func newPages() pages {
 		"preview":      func(f protocol.Field) string { return oneLine(previewBytes, f) },
 		"partitioners": keyhash.All,
 		"formatValue":  formatValue,
+		"showHeader":   showHeader,
 		"shownField":   shownField,
 		"subjectURL":   ui.SubjectURL,
 		"schemaType":   func(t string) string { return ui.SchemaType(schema.Type(t)) },
