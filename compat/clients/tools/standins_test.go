@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,7 +23,7 @@ func TestGregorUnderTheToolsNames(t *testing.T) {
 	unsupported := regexp.MustCompile(`^\$ (\[4.4\] )?(share-)?groups |--verbose|--type|--delete-offsets|` +
 		`--replica-assignment|broker-loggers|client-metrics|` +
 		`--topic none --to-earliest`) // gregor fails, where Kafka prints a stack trace and exits with 0
-	for _, name := range []string{"topics", "configs", "consumer-groups", "group-protocols", "broker-api-versions"} {
+	for _, name := range []string{"topics", "configs", "consumer-groups", "group-protocols", "broker-api-versions", "standins/flags"} {
 		t.Run(name, func(t *testing.T) {
 			steps, _ := readScript(t, filepath.Join("testdata", name+".txt"))
 			kafka, gregor := newStage(t, shell, steps), newStage(t, nil, steps)
@@ -54,7 +55,8 @@ func newStage(t *testing.T, shell *jars.Shell, steps []step) *stage {
 
 // results returns the lines that are not warnings, sorted.
 func results(lines []string) []string {
-	return slices.Sorted(slices.Values(slices.DeleteFunc(lines, regexp.MustCompile(`^($|gregor: warning|Time: |Warn: )`).MatchString)))
+	warning := regexp.MustCompile(`^($|gregor: warning|Time: |Warn: |The consumer rebalance protocol)`)
+	return slices.Sorted(slices.Values(slices.DeleteFunc(lines, warning.MatchString)))
 }
 
 func standIn(t *testing.T, tool string, args []string) *exec.Cmd {
@@ -75,28 +77,70 @@ func TestGregorAsConsoleProducerAndConsumer(t *testing.T) {
 	args := func(topic, flags string) []string {
 		return strings.Fields("--bootstrap-server " + b.Addr() + " --topic " + topic + " " + flags)
 	}
-	const (
-		write = "--property parse.key=true --property parse.headers=true --property key.separator=| " +
-			"--property ignore.error=true --property null.marker=NIL --compression-codec"
-		read = "--from-beginning --max-messages 6 --formatter-property print.key=true --formatter-property print.offset=true " +
-			"--formatter-property print.headers=true --formatter-property print.partition=true"
-	)
-	roundTrip := func(producer, consumer *exec.Cmd) string {
-		producer.Stdin = strings.NewReader("a:1,b,c:NIL\tk|v|w\nalone\r\n\n|\nNIL\tNIL|NIL\nlast")
-		if err := producer.Run(); err != nil {
-			t.Fatal(err)
+	const read = "--partition 0 --from-beginning --formatter-property print.key=true --formatter-property print.offset=true " +
+		"--formatter-property print.headers=true --formatter-property print.partition=true "
+	for n, c := range []struct{ write, input, read string }{
+		{
+			write: "--property parse.key=true --property parse.headers=true --property key.separator=| " +
+				"--property ignore.error=true --property null.marker=NIL --compression-codec",
+			input: "a:1,b,c:NIL\tk|v|w\nalone\r\n\n|\nNIL\tNIL|NIL\nlast",
+			read:  "--max-messages 6",
+		},
+		{
+			write: "--property parse.headers=true --property headers.separator=[;,] --property ignore.error=true",
+			input: "a:1;b:2,\tv\r\tv\r\n,a:1,,\tv\n,\tv\r\rlast\r",
+			read:  "--max-messages 6 --formatter-property headers.separator=+ --formatter-property null.literal=-",
+		},
+		{
+			// The last line is one byte too long. Kafka's tool only logs that, so its exit status is not compared.
+			write: "--producer-property max.request.size=100 --producer-property enable.idempotence=false",
+			input: strings.Repeat("x", 15) + "\n" + strings.Repeat("y", 16),
+			read:  "--timeout-ms 5000",
+		},
+	} {
+		roundTrip := func(producer, consumer *exec.Cmd) string {
+			producer.Stdin = strings.NewReader(c.input)
+			if out, err := producer.CombinedOutput(); err != nil && !strings.Contains(string(out), "raise max.request.size") {
+				t.Fatalf("%v: %s", err, out)
+			}
+			out, err := consumer.Output()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(out)
 		}
-		out, err := consumer.Output()
-		if err != nil {
-			t.Fatal(err)
+		kafka, gregor := fmt.Sprint("kafka", n), fmt.Sprint("gregor", n)
+		want := roundTrip(
+			jars.Java(t.Context(), classPath, "org.apache.kafka.tools.ConsoleProducer", args(kafka, c.write)...),
+			jars.Java(t.Context(), classPath, "org.apache.kafka.tools.consumer.ConsoleConsumer", args(kafka, read+c.read)...))
+		got := roundTrip(standIn(t, "console-producer", args(gregor, c.write)), standIn(t, "console-consumer", args(gregor, read+c.read)))
+		if got != want || got == "" {
+			t.Errorf("%s\nKafka:\n%s\ngregor:\n%s", c.write, want, got)
 		}
-		return string(out)
 	}
-	want := roundTrip(
-		jars.Java(t.Context(), classPath, "org.apache.kafka.tools.ConsoleProducer", args("a", write)...),
-		jars.Java(t.Context(), classPath, "org.apache.kafka.tools.consumer.ConsoleConsumer", args("a", read)...))
-	got := roundTrip(standIn(t, "console-producer", args("b", write)), standIn(t, "console-consumer", args("b", read)))
-	if got != want || got == "" {
-		t.Errorf("Kafka:\n%s\ngregor:\n%s", want, got)
+}
+
+// TestGregorsToolsKnowEachClientSetting fails for a setting of Java's clients that nobody has classified.
+func TestGregorsToolsKnowEachClientSetting(t *testing.T) {
+	long.Only(t)
+	b, shell := harness.Start(t, harness.Config{}), jars.NewShell(t, "4.4.0")
+	anchor := regexp.MustCompile(`id="[a-z]+configs_([a-z0-9.]+)"`)
+	ofConnection := regexp.MustCompile(`^(ssl\.|sasl\.|security\.|config\.providers|bootstrap\.servers)`)
+	for _, class := range []string{"producer.ProducerConfig", "consumer.ConsumerConfig", "admin.AdminClientConfig"} {
+		var settings strings.Builder
+		manual := strings.Join(shell.Run("org.apache.kafka.clients."+class), "\n")
+		for _, match := range anchor.FindAllStringSubmatch(manual, -1) {
+			if !ofConnection.MatchString(match[1]) {
+				settings.WriteString(match[1] + "=60000\n")
+			}
+		}
+		file := filepath.Join(t.TempDir(), "client.properties")
+		if err := os.WriteFile(file, []byte(settings.String()), 0o600); err != nil || settings.Len() == 0 {
+			t.Fatalf("%s: error %v with the settings of\n%s", class, err, manual)
+		}
+		out, err := standIn(t, "topics", []string{"--bootstrap-server", b.Addr(), "--list", "--command-config", file}).CombinedOutput()
+		if err != nil || strings.Contains(string(out), "warning") {
+			t.Errorf("%s: %v: %s", class, err, out)
+		}
 	}
 }

@@ -39,6 +39,7 @@ func classes() map[string][2]string {
 		"topics":              {old + "TopicCommand", now + "TopicCommand"},
 		"configs":             {old + "ConfigCommand", now + "ConfigCommand"},
 		"consumer-groups":     {old + "ConsumerGroupCommand", now + "consumer.group.ConsumerGroupCommand"},
+		"console-consumer":    {"kafka.tools.ConsoleConsumer", now + "consumer.ConsoleConsumer"},
 		"share-groups":        {"", now + "consumer.group.ShareGroupCommand"},
 		"streams-groups":      {"", now + "streams.StreamsGroupCommand"},
 		"groups":              {"", now + "GroupsCommand"},

@@ -24,6 +24,8 @@ type Options struct {
 	ConfigFile string
 	// Overrides are client settings that take precedence over the file.
 	Overrides map[string]string
+	// ClientID is used if the client settings have none.
+	ClientID string
 	// Timeout limits the wait for a response.
 	Timeout time.Duration
 
@@ -120,7 +122,7 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 	dialTimeout := o.Timeout / 3 // leaves time for other seeds when a host drops packets
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(target.Servers...),
-		kgo.ClientID(cmp.Or(target.Config.ClientID, "gregor-cli")),
+		kgo.ClientID(cmp.Or(target.Config.ClientID, o.ClientID, "gregor-cli")),
 		kgo.DialTimeout(dialTimeout),
 		kgo.WithHooks(&o.dials, &o.unanswered),
 		kgo.DisableClientMetrics(),

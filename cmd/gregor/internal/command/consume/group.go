@@ -37,7 +37,7 @@ func (r *Reader) groupOptions() []kgo.Opt {
 	if r.ConsumerProtocol {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
-	return opts
+	return append(opts, r.GroupOptions...)
 }
 
 // resume applies --from to partitions without a committed offset, and sets the cursors.

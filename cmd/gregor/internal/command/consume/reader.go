@@ -40,6 +40,8 @@ type Selection struct {
 
 	// ConsumerProtocol lets the broker assign the partitions of Group (KIP-848). It excludes To.
 	ConsumerProtocol bool
+	// GroupOptions replace the Reader's own choices as a member of Group, such as its balancers.
+	GroupOptions []kgo.Opt
 	// Share is a share group. Of the other fields, only Topics, Patterns, Count and Ack can be used with it.
 	Share string
 	Ack   Acknowledgement

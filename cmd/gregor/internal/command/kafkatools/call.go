@@ -36,8 +36,13 @@ type call struct {
 	*admin.Session
 	command   *cobra.Command // holds the flags of gregor's own code
 	target    connect.Target
+	client    javaClient             // is zero for the admin client
+	settings  properties             // of the client, until the tool takes them
+	wait      time.Duration          // for the first broker, if a flag or setting limits that
 	cluster   *kmsg.MetadataResponse // without topics
 	outputErr error
+
+	movesUnknown bool // listing the reassignments has failed, and is not tried for further topics
 }
 
 func newCall(ctx context.Context, given arguments, streams terminal.Streams) *call {
@@ -58,6 +63,7 @@ func (c *call) configure() (err error) {
 		o.Servers = strings.Split(regexp.MustCompile(`[^,]*://`).ReplaceAllString(c.get("bootstrap-server"), ""), ",")
 	}
 	o.ConfigFile, o.Overrides = c.get("command-config"), c.properties("command-property")
+	o.ClientID = c.client.id
 	if c.has("command-config") && o.ConfigFile == "" {
 		return errors.New("--command-config is empty; give the path of a file")
 	}
@@ -71,17 +77,7 @@ func (c *call) configure() (err error) {
 	if ms, _ := strconv.ParseInt(c.target.Config.Get("default.api.timeout.ms"), 10, 32); ms > 0 {
 		o.Timeout = time.Duration(ms) * time.Millisecond
 	}
-	return nil
-}
-
-// refuseSettings fails if the client has one of these settings, which would change what is written or read.
-func (c *call) refuseSettings(keys ...string) error {
-	for _, key := range keys {
-		if c.target.Config.Get(key) != "" {
-			return unsupportedError("the client setting " + key)
-		}
-	}
-	return nil
+	return c.readSettings()
 }
 
 // connected waits for a broker, and calls do while the session has a client.
@@ -96,8 +92,13 @@ func (c *call) connected(ctx context.Context, do func(context.Context) error) er
 }
 
 // awaitBrokers sets c.cluster. It does not wait after a failure that waiting cannot cure, such as a wrong password.
+// Every tool connects through it, so this is where the settings that are left get checked.
 func (c *call) awaitBrokers(ctx context.Context, wanted int) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Connection.Timeout)
+	if err := c.checkSettings(); err != nil {
+		return err
+	}
+	limit := cmp.Or(c.wait, c.Connection.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var reason error
 	for {
@@ -118,7 +119,7 @@ func (c *call) awaitBrokers(ctx context.Context, wanted int) error {
 			reason = err
 		}
 		if backoff.Sleep(ctx, retryInterval) != nil {
-			return fmt.Errorf("after %v: %w", c.Connection.Timeout, reason)
+			return fmt.Errorf("after %v: %w", limit, reason)
 		}
 	}
 }

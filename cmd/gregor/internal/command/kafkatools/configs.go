@@ -19,8 +19,8 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-const configsFlags = connectionFlags + `describe alter all force entity-type= entity-name= entity-default add-config=
-	delete-config= topic= broker= group= user= client= ip= broker-defaults user-defaults client-defaults ip-defaults`
+const configsFlags = connectionFlags + `describe alter all force entity-type* entity-name* entity-default add-config*
+	delete-config* topic= broker= group= user= client= ip= broker-defaults user-defaults client-defaults ip-defaults`
 
 // entity is something that has settings. With neither a name nor isDefault, it stands for all of its kind.
 type entity struct {
@@ -67,28 +67,37 @@ func (c *call) configs(ctx context.Context) error {
 
 // entities pairs the types with the names, in their order. Only a user and a client can be combined.
 func (c *call) entities() ([]entity, error) {
-	var kinds []string
-	var named []entity
+	var entities, names, whole []entity
 	for _, o := range c.options {
 		kind, isDefault := strings.CutSuffix(o.name, "-defaults")
+		// Kafka takes an empty name for the default. With --alter, it is more likely a variable that is not set.
+		isDefault = isDefault || kind == "entity-default" || (o.value == "" && c.has("describe"))
 		switch kind {
 		case "entity-type":
-			kinds = append(kinds, strings.TrimSuffix(o.value, "s"))
+			entities = append(entities, entity{kind: strings.TrimSuffix(o.value, "s")})
 		case "entity-name", "entity-default":
-			named = append(named, entity{name: o.value, isDefault: kind == "entity-default"})
+			names = append(names, entity{name: o.value, isDefault: isDefault})
 		case "topic", "broker", "group", "user", "client", "ip":
-			kinds = append(kinds, kind)
-			named = append(named, entity{name: o.value, isDefault: isDefault})
+			whole = append(whole, entity{kind: kind, name: o.value, isDefault: isDefault})
 		}
 	}
-	if len(named) > len(kinds) || len(kinds) != 1 && !slices.Equal(slices.Sorted(slices.Values(kinds)), []string{"client", "user"}) {
+	hasSpareName := len(names) > len(entities)
+	for i := range min(len(names), len(entities)) {
+		entities[i].name, entities[i].isDefault = names[i].name, names[i].isDefault
+	}
+	// Kafka's output names the first entity, and has a name before a default and a client before a user.
+	slices.SortFunc(whole, func(a, b entity) int {
+		return cmp.Or(cmp.Compare(min(len(b.name), 1), min(len(a.name), 1)), cmp.Compare(a.kind, b.kind))
+	})
+	entities = append(entities, whole...)
+	has := func(kind string) bool {
+		return slices.ContainsFunc(entities, func(e entity) bool { return e.kind == kind })
+	}
+	isPair := len(entities) == 2 && has("user") && has("client")
+	if hasSpareName || (len(entities) != 1 && !isPair) {
 		return nil, errors.New("give one --entity-type, or users and clients, and at most one --entity-name for each")
 	}
-	entities := make([]entity, len(kinds))
-	copy(entities, named)
-	for i := range entities {
-		e := &entities[i]
-		e.kind = kinds[i]
+	for _, e := range entities {
 		switch resource, _ := e.resource(); {
 		case resource == 0 && !e.hasQuotas():
 			return nil, unsupportedError("--entity-type " + e.kind + "s")
@@ -107,7 +116,7 @@ func splitSettings(text string) (settings []string, err error) {
 			return nil, errors.New("--add-config must have the form KEY=VALUE,KEY=[VALUE,VALUE]")
 		}
 		if value = strings.TrimSpace(value); strings.HasPrefix(value, "[") && strings.HasSuffix(value, "]") {
-			value = value[1 : len(value)-1]
+			value = strings.TrimSpace(value[1 : len(value)-1])
 		}
 		settings = append(settings, strings.TrimSpace(key)+"="+value)
 	}
@@ -117,9 +126,14 @@ func splitSettings(text string) (settings []string, err error) {
 func (c *call) alterEntity(ctx context.Context, entities []entity) error {
 	set, err := splitSettings(strings.Join(c.all("add-config"), ","))
 	unset := strings.Fields(strings.ReplaceAll(strings.Join(c.all("delete-config"), " "), ",", " "))
+	both := slices.IndexFunc(unset, func(key string) bool {
+		return slices.ContainsFunc(set, func(setting string) bool { return strings.HasPrefix(setting, key+"=") })
+	})
 	e := entities[0]
 	switch {
 	case err != nil:
+	case both >= 0:
+		err = fmt.Errorf("%s is in both --add-config and --delete-config; choose one", unset[both])
 	case len(set)+len(unset) == 0:
 		err = errors.New("--alter needs --add-config or --delete-config")
 	case e.hasQuotas():

@@ -4,6 +4,10 @@
 // A tool takes its everyday flags, in the spellings of all versions of Kafka, and prints its results as Kafka 4.4 does.
 // Most errors have gregor's wording. Any other tool or flag fails, and names the command of gregor to use instead.
 //
+// What a tool accepts does what it does in Kafka, or cannot change the result. A few things that Kafka refuses are
+// accepted because the tool does all that they ask, such as a second --topic for the consumer. Client settings are
+// classified in settings.go, and one that is in no class gets a warning.
+//
 // The tools call gregor's own commands where those check or warn, and ask the broker directly for what they only print.
 // compat/clients/tools compares them with Kafka's.
 package kafkatools

@@ -11,6 +11,7 @@ import (
 // The marks that follow the names of a flag in its declaration.
 const (
 	needsValue    = "="
+	manyValues    = "*" // like needsValue, for a flag that can be repeated with other values
 	optionalValue = "?"
 	refused       = "!" // declared so that its abbreviation is not taken for another flag
 )
@@ -20,12 +21,14 @@ type flag struct {
 	mark  string
 }
 
+func (f flag) needsValue() bool { return f.mark == needsValue || f.mark == manyValues }
+
 type flagSet []flag
 
 // parseFlags reads declarations such as "list topic= include|whitelist=".
 func parseFlags(declarations string) (flags flagSet) {
 	for word := range strings.FieldsSeq(declarations) {
-		names := strings.TrimRight(word, needsValue+optionalValue+refused)
+		names := strings.TrimRight(word, needsValue+manyValues+optionalValue+refused)
 		flags = append(flags, flag{strings.Split(names, "|"), word[len(names):]})
 	}
 	return flags
@@ -34,7 +37,8 @@ func parseFlags(declarations string) (flags flagSet) {
 func (flags flagSet) String() string {
 	var text strings.Builder
 	for _, f := range flags {
-		if value, ok := map[string]string{"": "", needsValue: " VALUE", optionalValue: " [VALUE]"}[f.mark]; ok {
+		values := map[string]string{"": "", needsValue: " VALUE", manyValues: " VALUE", optionalValue: " [VALUE]"}
+		if value, ok := values[f.mark]; ok {
 			fmt.Fprintf(&text, "  --%s%s\n", strings.Join(f.names, ", --"), value)
 		}
 	}
@@ -67,7 +71,7 @@ func (flags flagSet) find(typed string) (flag, error) {
 
 // takesAttachedValue reports whether a flag can be written like -tVALUE.
 func (flags flagSet) takesAttachedValue(letter string) bool {
-	return slices.ContainsFunc(flags, func(f flag) bool { return f.mark == needsValue && slices.Contains(f.names, letter) })
+	return slices.ContainsFunc(flags, func(f flag) bool { return f.needsValue() && slices.Contains(f.names, letter) })
 }
 
 // parse follows Kafka's option parser, which takes one dash or two, and a value after a space or an equals sign.
@@ -92,11 +96,14 @@ func (flags flagSet) parse(args []string) (arguments, error) {
 		case err != nil:
 			return a, err
 		case hasValue || f.mark == "":
-		case i+1 < len(args) && (f.mark == needsValue || !strings.HasPrefix(args[i+1], "-")):
+		case i+1 < len(args) && (f.needsValue() || !strings.HasPrefix(args[i+1], "-")):
 			i++
 			value = args[i]
-		case f.mark == needsValue:
+		case f.needsValue():
 			return a, fmt.Errorf("--%s needs a value", typed)
+		}
+		if name := f.names[0]; f.mark != "" && f.mark != manyValues && a.has(name) && a.get(name) != value {
+			return a, fmt.Errorf("--%s is given twice; give it once, or run one command for each value", typed)
 		}
 		a.options = append(a.options, option{f.names[0], value})
 	}
@@ -155,6 +162,16 @@ func (a arguments) oneOf(names ...string) (string, error) {
 func (a arguments) exclude(name string, others ...string) error {
 	if i := slices.IndexFunc(others, a.has); i >= 0 && a.has(name) {
 		return fmt.Errorf("--%s cannot be used with --%s; leave one out", others[i], name)
+	}
+	return nil
+}
+
+// requireActions refuses a flag that the action would ignore. actionsOf has those to which a flag applies.
+func (a arguments) requireActions(action string, actionsOf map[string][]string) error {
+	for _, o := range a.options {
+		if actions, ok := actionsOf[o.name]; ok && !slices.Contains(actions, action) {
+			return fmt.Errorf("--%s needs --%s, and cannot be used with --%s", o.name, strings.Join(actions, " or --"), action)
+		}
 	}
 	return nil
 }

@@ -14,24 +14,22 @@ import (
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
 )
 
 const (
-	groupsFlags = connectionFlags + `list describe delete reset-offsets group= all-groups offsets members state? timeout=
-		topic= all-topics to-earliest to-latest to-current to-offset= to-datetime= by-duration= shift-by= dry-run execute
+	groupsFlags = connectionFlags + `list describe delete reset-offsets group* all-groups offsets members state? timeout=
+		topic* all-topics to-earliest to-latest to-current to-offset= to-datetime= by-duration= shift-by= dry-run execute
 		new-consumer delete-offsets! export! verbose! type!`
+
+	groupStates = "Empty Stable PreparingRebalance CompletingRebalance Assigning Reconciling Dead"
 
 	javaErrors = "org.apache.kafka.common.errors."
 )
 
 // groups exits with 0 for a group that is missing or still has members, as Kafka's tool does. Scripts rely on that.
 func (c *call) groups(ctx context.Context) error {
-	action, err := c.oneOf("list", "describe", "delete", "reset-offsets")
-	if err == nil && action != "list" {
-		_, err = c.oneOf("group", "all-groups")
-	}
-	err = cmp.Or(err, c.exclude("delete", "topic", "dry-run", "state"), c.exclude("execute", "dry-run"),
-		c.exclude("members", "state", "offsets"), c.exclude("state", "offsets", "reset-offsets"))
+	action, err := c.groupsAction()
 	if err != nil {
 		return err
 	}
@@ -51,7 +49,7 @@ func (c *call) groups(ctx context.Context) error {
 		case "delete":
 			return c.deleteGroups(ctx, names)
 		case "reset-offsets":
-			return c.resetGroups(names, listed)
+			return c.resetGroups(ctx, names, listed)
 		case "list":
 			c.listGroups(consumers, listed)
 			return nil
@@ -68,6 +66,37 @@ func (c *call) groups(ctx context.Context) error {
 	})
 }
 
+func (c *call) groupsAction() (string, error) {
+	action, err := c.oneOf("list", "describe", "delete", "reset-offsets")
+	if err == nil && action != "list" {
+		_, err = c.oneOf("group", "all-groups")
+	}
+	err = cmp.Or(err, c.requireActions(action, map[string][]string{
+		"group": {"describe", "delete", "reset-offsets"}, "topic": {"reset-offsets"},
+		"members": {"describe"}, "offsets": {"describe"}, "state": {"list", "describe"},
+	}))
+	err = cmp.Or(err, c.exclude("delete", "dry-run"), c.exclude("execute", "dry-run"),
+		c.exclude("members", "state", "offsets"), c.exclude("state", "offsets"), c.limitWait("--timeout", c.get("timeout")))
+	if err != nil {
+		return "", err
+	}
+	if action == "describe" && c.get("state") != "" {
+		return "", errors.New("--state takes no value with --describe; use --list --state to select groups by their state")
+	}
+	known := strings.Fields(groupStates)
+	for _, state := range c.states() {
+		if !slices.ContainsFunc(known, func(name string) bool { return strings.EqualFold(name, state) }) {
+			return "", fmt.Errorf("--state %q must be one of %s%s", state, strings.Join(known, ", "), usage.Suggest(state, known))
+		}
+	}
+	return action, nil
+}
+
+// states returns those of --state in lower case.
+func (c *call) states() []string {
+	return strings.Fields(strings.ReplaceAll(strings.ToLower(c.get("state")), ",", " "))
+}
+
 func (c *call) listGroups(names []string, listed kadm.ListedGroups) {
 	if !c.has("state") {
 		for _, name := range names {
@@ -75,7 +104,7 @@ func (c *call) listGroups(names []string, listed kadm.ListedGroups) {
 		}
 		return
 	}
-	states := strings.Fields(strings.ReplaceAll(strings.ToLower(c.get("state")), ",", " "))
+	states := c.states()
 	rows := [][]any{{"GROUP", "STATE"}}
 	for _, name := range names {
 		if state := listed[name].State; len(states) == 0 || slices.Contains(states, strings.ToLower(state)) {
@@ -106,9 +135,10 @@ type describedGroup struct {
 	Group, Type, State, Assignor string
 	Coordinator                  int32
 	Members                      []struct {
-		ID     string `json:"member_id"`
-		Client string `json:"client_id"`
-		Host   string
+		ID       string `json:"member_id"`
+		Client   string `json:"client_id"`
+		Host     string
+		Instance *string `json:"instance_id"`
 	}
 	Partitions []struct {
 		Topic     string
@@ -127,6 +157,8 @@ func (c *call) describeGroup(ctx context.Context, name string) error {
 	}
 	if len(g.Members) == 0 {
 		fmt.Fprintf(c.Err, "\nConsumer group '%s' has no active members.\n", terminal.Escape(name))
+	} else if g.State != "Stable" {
+		fmt.Fprintf(c.Err, "\nWarning: Consumer group '%s' is rebalancing.\n", terminal.Escape(name))
 	}
 	c.printf("\n")
 	switch {
@@ -162,9 +194,18 @@ func (c *call) printMembers(g describedGroup) {
 	for _, p := range g.Partitions {
 		assigned[p.Member]++
 	}
-	rows := [][]any{{"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS"}}
+	rows := [][]any{{"GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS"}}
+	hasStatic := false
 	for _, m := range g.Members {
-		rows = append(rows, []any{g.Group, m.ID, m.Host, m.Client, assigned[m.ID]})
+		rows = append(rows, []any{g.Group, m.ID, valueOr(m.Instance, ""), m.Host, m.Client, assigned[m.ID]})
+		hasStatic = hasStatic || m.Instance != nil
+	}
+	if hasStatic {
+		c.printTable(rows, 15, 15, 17, 15, 15, 0)
+		return
+	}
+	for i := range rows {
+		rows[i] = slices.Delete(rows[i], 2, 3)
 	}
 	c.printTable(rows, 15, 15, 15, 15, 0)
 }

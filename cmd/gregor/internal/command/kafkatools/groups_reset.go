@@ -2,9 +2,11 @@ package kafkatools
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,44 +19,105 @@ import (
 	changes "gregor/internal/admin"
 )
 
-func (c *call) resetGroups(names []string, listed kadm.ListedGroups) error {
+// resetStep is one run of gregor group reset. Without topics, it moves all in which the group has offsets.
+type resetStep struct {
+	position string
+	topics   []string
+}
+
+type newOffset struct {
+	Topic     string
+	Partition int32
+	Offset    int64 `json:"new_offset"`
+}
+
+func (c *call) resetGroups(ctx context.Context, names []string, listed kadm.ListedGroups) error {
 	position, err := c.resetPosition()
 	if _, errScope := c.oneOf("topic", "all-topics"); err != nil || errScope != nil {
 		return cmp.Or(err, errScope)
-	}
-	args := []string{position, fmt.Sprint("--dry-run=", !c.has("execute"))}
-	for _, topic := range c.all("topic") {
-		args = append(args, "--topic", topic)
 	}
 	if !c.has("execute") && !c.has("dry-run") {
 		c.Warnf("nothing is changed without --execute")
 	}
 	rows := [][]any{{"GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"}}
 	for _, name := range names {
-		if _, exists := listed[name]; !exists && c.has("all-topics") {
-			continue
+		steps, failure := []resetStep{{position, c.all("topic")}}, error(nil)
+		switch g := listed[name]; {
+		case g.State != "" && g.State != "Empty" && g.State != "Dead":
+			failure = kerr.NonEmptyGroup
+		case g.ProtocolType == "" || g.ProtocolType == "consumer":
+			steps, failure = c.planReset(ctx, name, position)
 		}
-		var result struct {
-			Changes []struct {
-				Topic     string
-				Partition int32
-				Offset    int64 `json:"new_offset"`
-			}
+		var moves []newOffset
+		if failure == nil {
+			moves, failure = c.runReset(name, steps)
 		}
-		failure := c.gregor(group.Command, &result, "reset", append(args, "--", name)...)
 		if errors.Is(failure, kerr.NonEmptyGroup) {
 			c.printf("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.\n",
 				terminal.Escape(name), listed[name].State)
 			continue
 		}
 		err = errors.Join(err, failure)
-		for _, move := range result.Changes {
+		for _, move := range moves {
 			rows = append(rows, []any{name, move.Topic, move.Partition, move.Offset})
 		}
 	}
 	c.printf("\n")
 	c.printTable(rows, 15, 15, 10, 0)
 	return err
+}
+
+// planReset treats partitions without a committed offset as Kafka does: --all-topics leaves them out, --to-current
+// moves them to the end, and --shift-by fails.
+func (c *call) planReset(ctx context.Context, name, position string) ([]resetStep, error) {
+	if !c.has("all-topics") && !c.has("to-current") && !c.has("shift-by") {
+		return []resetStep{{position, c.all("topic")}}, nil
+	}
+	offsets, err := c.Admin.FetchOffsets(ctx, name)
+	if err = cmp.Or(err, offsets.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("group %q: %w", name, err)
+	}
+	committed, others := resetStep{position: position}, resetStep{position: "--to=end"}
+	if c.has("all-topics") {
+		for _, o := range offsets.Sorted() {
+			if o.At >= 0 {
+				committed.topics = append(committed.topics, fmt.Sprint(o.Topic, ":", o.Partition))
+			}
+		}
+	} else {
+		partitions, err := c.Select(ctx, changes.ParseSelection(c.all("topic")))
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range partitions {
+			step := &committed
+			if o, ok := offsets.Lookup(p.Topic, p.Partition); !ok || o.At < 0 {
+				step = &others
+			}
+			if step == &others && c.has("shift-by") {
+				return nil, fmt.Errorf("--shift-by: group %q has no committed offset in %s-%d; "+
+					"use --all-topics, or name the other partitions as in --topic %[2]s:0,1", name, p.Topic, p.Partition)
+			}
+			step.topics = append(step.topics, fmt.Sprint(p.Topic, ":", p.Partition))
+		}
+	}
+	return slices.DeleteFunc([]resetStep{committed, others}, func(s resetStep) bool { return s.topics == nil }), nil
+}
+
+func (c *call) runReset(name string, steps []resetStep) (moves []newOffset, err error) {
+	for _, step := range steps {
+		args := []string{step.position, fmt.Sprint("--dry-run=", !c.has("execute"))}
+		for _, topic := range step.topics {
+			args = append(args, "--topic", topic)
+		}
+		var result struct{ Changes []newOffset }
+		err = c.gregor(group.Command, &result, "reset", append(args, "--", name)...)
+		moves = append(moves, result.Changes...)
+		if err != nil {
+			break
+		}
+	}
+	return moves, err
 }
 
 // resetPosition returns the flag of gregor group reset that says where the offsets go.

@@ -5,11 +5,12 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
+	"slices"
 	"strings"
 )
 
-const storageFlags = `config|c= cluster-id|t= ignore-formatted|g standalone|s no-initial-controllers|N
-	initial-controllers|I= release-version|r= feature|f= add-scram|S=`
+const storageFlags = `config|c* cluster-id|t* ignore-formatted|g standalone|s no-initial-controllers|N
+	initial-controllers|I* release-version|r* feature|f* add-scram|S*`
 
 // storage writes nothing, because a broker prepares its directories when it starts.
 func (c *call) storage(context.Context) error {
@@ -26,7 +27,18 @@ func (c *call) storage(context.Context) error {
 		return unsupportedError("commands other than random-uuid and format")
 	case c.get("config") == "" || c.get("cluster-id") == "":
 		return errors.New("format needs --config FILE and --cluster-id ID")
+	case slices.Contains(c.all("feature"), "group.version=0") || slices.Contains(c.all("feature"), "streams.version=0"):
+		return errors.New("--feature cannot turn off a group protocol; " +
+			"leave the protocol out of the broker's group.coordinator.rebalance.protocols instead")
 	default:
+		for _, name := range []string{"release-version", "feature"} {
+			if c.has(name) {
+				c.Warnf("--%s has no effect, because gregor starts with its own levels of all features", name)
+			}
+		}
+		if strings.Contains(c.get("initial-controllers"), ",") {
+			c.Warnf("--initial-controllers has no effect; list the nodes of a cluster in GREGOR_CLUSTER")
+		}
 		c.printf("Formatting is not needed: gregor prepares its directories and chooses a cluster id when it starts.\n")
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,9 +14,13 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-const topicsFlags = connectionFlags + `list create describe alter delete topic= partitions= replication-factor= config=
-	if-exists if-not-exists exclude-internal force topics-with-overrides under-replicated-partitions
-	unavailable-partitions under-min-isr-partitions at-min-isr-partitions replica-assignment! topic-id! delete-config!`
+const (
+	partitionFilters = "under-replicated-partitions unavailable-partitions under-min-isr-partitions at-min-isr-partitions"
+
+	topicsFlags = connectionFlags + `list create describe alter delete topic= partitions= replication-factor= config*
+		if-exists if-not-exists exclude-internal force topics-with-overrides replica-assignment! topic-id! delete-config! ` +
+		partitionFilters
+)
 
 func (c *call) topics(ctx context.Context) error {
 	action, err := c.topicsAction()
@@ -28,7 +31,11 @@ func (c *call) topics(ctx context.Context) error {
 		if action == "create" {
 			return c.createTopic()
 		}
-		topics, err := c.matchTopics(ctx, cmp.Or(c.get("topic"), ".*"))
+		expression := ".*"
+		if c.has("topic") {
+			expression = c.get("topic")
+		}
+		topics, err := c.matchTopics(ctx, expression)
 		if err != nil {
 			return err
 		}
@@ -50,25 +57,23 @@ func (c *call) topicFailure(message string) error {
 
 func (c *call) topicsAction() (string, error) {
 	action, err := c.oneOf("list", "create", "describe", "alter", "delete")
-	if !c.has("alter") && !c.has("delete") { // of the other actions, the last one counts
-		for _, o := range c.options {
-			if o.name == "list" || o.name == "create" || o.name == "describe" {
-				action, err = o.name, nil
-			}
-		}
-	}
 	switch {
-	case err != nil || action == "list" || action == "describe":
-		return action, err
-	case c.get("topic") == "":
+	case err != nil:
+		return "", err
+	case c.get("topic") == "" && action != "list" && action != "describe":
 		return "", fmt.Errorf("--%s needs --topic NAME", action)
-	case action != "create" && len(c.all("topic")) > 1:
-		return "", errors.New("--topic is given twice; separate the names with commas")
 	case action == "alter" && (!c.has("partitions") || c.has("config") || c.has("replication-factor")):
 		return "", errors.New("--alter changes only --partitions; use kafka-configs or gregor topic replicas")
 	}
-	return action, c.exclude("delete", "config", "partitions", "replication-factor", "topics-with-overrides",
-		"under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions")
+	actionsOf := map[string][]string{
+		"config": {"create"}, "replication-factor": {"create"}, "partitions": {"create", "alter"},
+		"topics-with-overrides": {"describe"},
+	}
+	filters := strings.Fields(partitionFilters)
+	for _, filter := range filters {
+		actionsOf[filter] = []string{"describe"}
+	}
+	return action, cmp.Or(c.requireActions(action, actionsOf), c.exclude("topics-with-overrides", filters...))
 }
 
 func (c *call) createTopic() error {
@@ -77,11 +82,14 @@ func (c *call) createTopic() error {
 		c.printf("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could " +
 			"collide. To avoid issues it is best to use either, but not both.\n")
 	}
-	args := []string{"--if-not-exists"}
-	for _, o := range c.options {
-		if o.name == "partitions" || o.name == "replication-factor" || o.name == "config" {
-			args = append(args, "--"+o.name, o.value)
-		}
+	partitions, errPartitions := c.number("partitions", 32)
+	replicas, errReplicas := c.number("replication-factor", 16)
+	if err := cmp.Or(errPartitions, errReplicas); err != nil {
+		return err
+	}
+	args := []string{"--if-not-exists", fmt.Sprint("--partitions=", partitions), fmt.Sprint("--replication-factor=", replicas)}
+	for _, setting := range c.all("config") {
+		args = append(args, "--config", setting)
 	}
 	var result struct{ Changes []any }
 	switch err := c.gregor(topic.Command, &result, "create", append(args, "--", name)...); {
@@ -117,10 +125,14 @@ func (c *call) actOnTopic(ctx context.Context, action string, t kmsg.MetadataRes
 	case "describe":
 		return c.describeTopic(ctx, t)
 	case "alter":
-		if c.get("partitions") == strconv.Itoa(len(t.Partitions)) {
+		partitions, err := c.number("partitions", 32)
+		if err != nil {
+			return err
+		}
+		if partitions == int64(len(t.Partitions)) {
 			return fmt.Errorf("topic %q already has %s", name, terminal.Count(len(t.Partitions), "partition"))
 		}
-		return c.gregor(topic.Command, new(any), "alter", "--partitions", c.get("partitions"), "--", name)
+		return c.gregor(topic.Command, new(any), "alter", fmt.Sprint("--partitions=", partitions), "--", name)
 	case "delete":
 		if (t.IsInternal || name == "_schemas") && name != c.get("topic") {
 			c.Warnf("the pattern leaves out %s, which holds state of the cluster", name)

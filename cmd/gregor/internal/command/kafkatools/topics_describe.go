@@ -8,14 +8,53 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
-type partition = kmsg.MetadataResponseTopicPartition
+// reassignmentsTimeout keeps a cluster without a controller from using up the time of a health check.
+const reassignmentsTimeout = 3 * time.Second
+
+type partition struct {
+	kmsg.MetadataResponseTopicPartition
+	adding, removing []int32 // during a reassignment
+}
+
+func (p partition) replicationFactor() int { return len(p.Replicas) - len(p.adding) }
+
+// partitionsOf returns sorted partitions. A reassignment ends when its new replicas are in sync, so the controller is
+// asked only about a topic with a replica that is not.
+func (c *call) partitionsOf(ctx context.Context, t kmsg.MetadataResponseTopic) []partition {
+	var partitions []partition
+	var behind kadm.TopicsSet
+	for _, p := range t.Partitions {
+		partitions = append(partitions, partition{MetadataResponseTopicPartition: p})
+		if len(p.ISR) < len(p.Replicas) {
+			behind.Add(*t.Topic, p.Partition)
+		}
+	}
+	slices.SortFunc(partitions, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	if len(behind) == 0 || c.movesUnknown {
+		return partitions
+	}
+	ctx, cancel := context.WithTimeout(ctx, reassignmentsTimeout)
+	defer cancel()
+	moves, err := c.Admin.ListPartitionReassignments(ctx, behind)
+	if err != nil {
+		c.movesUnknown = true
+		c.Warnf("the reassignments are unknown, so a new replica counts as one that is behind: %v", c.Connection.Explain(err))
+	}
+	for i, p := range partitions {
+		move := moves[*t.Topic][p.Partition]
+		partitions[i].adding, partitions[i].removing = move.AddingReplicas, move.RemovingReplicas
+	}
+	return partitions
+}
 
 func (c *call) describeTopic(ctx context.Context, t kmsg.MetadataResponseTopic) error {
 	name := terminal.Escape(*t.Topic)
@@ -31,17 +70,17 @@ func (c *call) describeTopic(ctx context.Context, t kmsg.MetadataResponseTopic) 
 	for _, s := range slices.DeleteFunc(settings, configs.Setting.IsDefault) {
 		overrides = append(overrides, s.Key+"="+valueOr(s.Value, "null"))
 	}
-	slices.SortFunc(t.Partitions, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	partitions := c.partitionsOf(ctx, t)
 	_, filtered := c.selects(partition{}, minISR)
 	if !filtered && len(t.Partitions) > 0 && (overrides != nil || !c.has("topics-with-overrides")) {
 		c.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
-			name, base64.RawURLEncoding.EncodeToString(t.TopicID[:]), len(t.Partitions), len(t.Partitions[0].Replicas),
+			name, base64.RawURLEncoding.EncodeToString(t.TopicID[:]), len(t.Partitions), partitions[0].replicationFactor(),
 			terminal.Escape(strings.Join(overrides, ",")))
 	}
 	if c.has("topics-with-overrides") {
 		return nil
 	}
-	for _, p := range t.Partitions {
+	for _, p := range partitions {
 		if selected, _ := c.selects(p, minISR); filtered && !selected {
 			continue
 		}
@@ -54,8 +93,12 @@ func (c *call) describeTopic(ctx context.Context, t kmsg.MetadataResponseTopic) 
 		if len(p.ISR) < min(minISR, len(p.Replicas)) || p.Leader < 0 {
 			eligible = "N/A"
 		}
-		c.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s\tElr: %s\tLastKnownElr: %s\n",
-			name, p.Partition, leader, joinIDs(p.Replicas), joinIDs(p.ISR), eligible, eligible)
+		move := ""
+		if len(p.adding)+len(p.removing) > 0 {
+			move = "\tAdding Replicas: " + joinIDs(p.adding) + "\tRemoving Replicas: " + joinIDs(p.removing)
+		}
+		c.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s%s\tElr: %s\tLastKnownElr: %s\n",
+			name, p.Partition, leader, joinIDs(p.Replicas), joinIDs(p.ISR), move, eligible, eligible)
 	}
 	return nil
 }
@@ -63,7 +106,7 @@ func (c *call) describeTopic(ctx context.Context, t kmsg.MetadataResponseTopic) 
 // selects reports whether a flag asks for partitions like p, and whether there is any flag that selects partitions.
 func (c *call) selects(p partition, minISR int) (selected, filtered bool) {
 	for name, matches := range map[string]bool{
-		"under-replicated-partitions": len(p.ISR) < len(p.Replicas),
+		"under-replicated-partitions": len(p.ISR) < p.replicationFactor(),
 		"unavailable-partitions":      p.Leader < 0,
 		"under-min-isr-partitions":    p.Leader < 0 || len(p.ISR) < minISR,
 		"at-min-isr-partitions":       len(p.ISR) == minISR,

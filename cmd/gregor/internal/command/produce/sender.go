@@ -60,7 +60,7 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 	}
 	opts = append(opts, s.rejections.ClientOptions(control)...)
 	opts = append(opts, kgo.ProducerBatchMaxBytes(int32(s.topic.batchBytes)), kgo.WithHooks(&s.responses))
-	if s.topic.oldFormat {
+	if s.topic.oldFormat || settings.NoIdempotence {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
 	if s.client, err = cluster.Client(ctx, opts...); err != nil {

@@ -14,6 +14,8 @@ import (
 type Settings struct {
 	Topic  string
 	Linger time.Duration // how long a batch waits for more records
+	// NoIdempotence writes without a producer id, whatever the acks are.
+	NoIdempotence bool
 
 	acks, compression string
 	manualPartitions  bool // each record names its partition

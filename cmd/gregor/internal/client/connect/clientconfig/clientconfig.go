@@ -3,6 +3,7 @@ package clientconfig
 import (
 	"cmp"
 	"crypto/tls"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -44,6 +45,32 @@ func Read(path string, getenv func(string) string) (Config, error) {
 
 // Get returns any setting of the file, or "".
 func (c Config) Get(key string) string { return c.source.get(key) }
+
+// Overridden returns the value that the file has for a key of the overrides, or "".
+func (c Config) Overridden(key string) string { return c.source.overridden[key] }
+
+// Others returns the settings that do not say how to connect.
+func (c Config) Others() map[string]string {
+	others := map[string]string{}
+	for key := range c.source.Values {
+		if !isOfConnection(key) && !hasAnyPrefix(key, "config.providers", "https.ca.") {
+			others[key] = c.Get(key)
+		}
+	}
+	return others
+}
+
+// Describe names a setting for a message. It gives only the line of a key that may be a part of a secret.
+func (c Config) Describe(key string) string {
+	line, inFile := c.source.Lines[key]
+	switch {
+	case !inFile:
+		return key
+	case c.Get(key) == "" || strings.Trim(key, "abcdefghijklmnopqrstuvwxyz._-") != "":
+		return fmt.Sprintf("%s line %d", c.source.path, line)
+	}
+	return c.source.place(key)
+}
 
 // ReadWith is Read with settings that take precedence over the file. If there are any, path may be empty.
 func ReadWith(path string, overrides map[string]string, getenv func(string) string) (Config, error) {

@@ -18,6 +18,7 @@ type file struct {
 	config.Properties
 	// written are the values as the file has them, with their references to config providers.
 	written     map[string]string
+	overridden  map[string]string // the values of the file that the command line has replaced
 	javaOptions string
 	getenv      func(string) string
 }
@@ -31,7 +32,9 @@ func readFile(path string, overrides map[string]string, getenv func(string) stri
 			return f, err
 		}
 	}
+	f.overridden = map[string]string{}
 	for key, value := range overrides {
+		f.overridden[key] = f.get(key)
 		f.Values[key] = value
 		delete(f.Lines, key)
 	}
