@@ -26,14 +26,17 @@ type limits struct {
 	minBytes  int
 }
 
-func (h *Handler) limitsOf(req api.Request, body *kmsg.ShareFetchRequest) limits {
+func (h *Handler) limitsOf(req api.Request, group string, body *kmsg.ShareFetchRequest) limits {
 	bytes := int(min(body.MaxBytes, h.config.Groups.Server().FetchMaxBytes))
 	if quotas := h.config.Quotas; quotas.Any(quota.Consume) {
 		bytes = int(min(float64(bytes), quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
 	}
+	// Version 1 cannot ask for an exact limit. A worker would get a producer's whole batch under one lock, and could
+	// not finish it in time. Other groups keep whole batches, which are sent only once.
+	limitedByQueue := body.Version < 2 && h.config.Groups.Share(group).DeadLetterTopic != ""
 	return limits{
 		records:   int(body.MaxRecords),
-		exact:     body.ShareAcquireMode == recordLimit,
+		exact:     body.ShareAcquireMode == recordLimit || limitedByQueue,
 		batchSize: int(body.BatchSize),
 		bytes:     bytes,
 		minBytes:  min(int(body.MinBytes), bytes),

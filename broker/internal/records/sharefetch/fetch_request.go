@@ -34,7 +34,7 @@ func (h *Handler) handleFetch(ctx context.Context, req api.Request) wire.Reply {
 		h.sessions.Close(turn.Session)
 	}
 	if r.fetching = len(turn.Partitions) > 0; r.fetching {
-		r.deadline, r.limits = deadline, h.limitsOf(req, body)
+		r.deadline, r.limits = deadline, h.limitsOf(req, turn.Group, body)
 		r.first = int(body.ShareSessionEpoch) % len(r.partitions) // so that a busy partition cannot starve the others
 		for i := range r.partitions {
 			if p := &r.partitions[i]; p.inSession {
