@@ -145,6 +145,9 @@ func (g *Store) place(p Partition, o Offset, place uint64) {
 	}
 	if commit := (grouphistory.Point{Offset: o.Offset, At: o.Committed}); e.has {
 		e.progress.Commit(e.stored.Offset, commit)
+		if o.Offset == e.stored.Offset && o.Metadata != e.stored.Metadata {
+			e.progress.Annotated = o.Committed
+		}
 	} else {
 		e.progress = grouphistory.NewTracker(commit)
 		g.stored++

@@ -13,8 +13,8 @@ func (p Problem) OfApplication() bool {
 // lagRank orders the kinds that follow from one fault, a group that does not keep up. It is negative for other kinds.
 func (p Problem) lagRank() int {
 	return slices.Index([]Kind{
-		GroupInactive, UnreadExpiring, GroupSlow, GroupRebalancing, GroupGone, GroupHoldsRecords, OffsetsExpiring,
-		GroupStuck, GroupNotReady, QueueNoWorker, UnreadDeleted,
+		GroupInactive, UnreadExpiring, GroupSlow, QueueLocksExpire, GroupRebalancing, GroupGone, GroupHoldsRecords,
+		OffsetsExpiring, GroupStuck, GroupNotReady, QueueNoWorker, UnreadDeleted,
 	}, p.Kind)
 }
 

@@ -2,9 +2,9 @@ package problem
 
 // Consumers and transactions.
 var (
-	// GroupStuck means that a consumer has stopped making progress.
+	// GroupStuck means that a consumer pauses for longer than usual, or hangs.
 	// Symptom: reads.
-	// Fix: run `gregor explain group GROUP`, and look for a record that the consumer cannot process.
+	// Fix: run `gregor explain group GROUP`, and read the consumer's log.
 	GroupStuck = Kind{Name: "group_stuck", Impact: WorkStalled, Page: "guides/groups.md#what-is-this-group-doing"}
 
 	// GroupGone means that a consumer has stopped, and records wait for it.

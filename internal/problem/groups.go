@@ -37,6 +37,11 @@ var (
 	// Fix: give that consumer another group, and run `gregor group delete GROUP`.
 	QueueGroupTaken = Kind{Name: "queue_group_taken", Impact: WorkStalled, Page: "reference/queues.md#the-list-of-queues"}
 
+	// QueueLocksExpire means that workers keep exceeding their locks, so jobs run again.
+	// Symptom: reads.
+	// Fix: take fewer jobs at a time, or allow longer locks.
+	QueueLocksExpire = Kind{Name: "queue_locks_expire", Impact: AtRisk, Page: "guides/job-queue.md#long-jobs"}
+
 	// QueueFailed means that a queue has dead letters.
 	// Symptom: reads.
 	// Fix: correct the cause and run `gregor queue replay`. With `--from end`, that discards them instead.

@@ -38,6 +38,8 @@ type Queue struct {
 type Backlog struct {
 	Queues   []Queue           `json:"queues,omitempty"`
 	Problems []problem.Problem `json:"problems,omitempty"`
+	// ExpiredLocks counts the locks of a share group that have expired lately, also if that is no problem yet.
+	ExpiredLocks int64 `json:"expired_locks,omitempty"`
 }
 
 // AcceptedLoss counts the deleted records that the brokers have stopped reporting.

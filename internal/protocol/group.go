@@ -60,6 +60,8 @@ func (v Verdict) Label() string {
 		return "affected by a problem"
 	case HeldBack:
 		return "held back"
+	case Stuck: // the broker cannot tell a pause from a hang
+		return "not advancing"
 	}
 	return string(v)
 }

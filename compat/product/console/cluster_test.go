@@ -31,7 +31,7 @@ func TestIncident(t *testing.T) {
 	b.step("overview", func(_ *testing.T, b *browser) {
 		b.open("/")
 		b.see("2 of 3", "gregor cluster drain ", " -b "+nodes[0].Addr())
-		b.waitUpTo(4*patience, `document.body.innerText.includes("has stopped making progress.")`)
+		b.waitUpTo(4*patience, `document.body.innerText.includes("has a consumer that is not advancing.")`)
 		b.waitUpTo(3*patience, `document.body.innerText.includes("has a slow consumer.")`)
 		b.miss("No measurements yet")
 		b.audit("incident-overview")
@@ -59,12 +59,12 @@ func TestIncident(t *testing.T) {
 
 func stuckGroup(t *testing.T, b *browser) {
 	b.follow("Groups")
-	b.see("Stuck", "Slow", "Healthy")
+	b.see("Not advancing", "Slow", "Healthy")
 	b.audit("incident-groups")
 	b.submit("Filter", "verdict", "stuck")
 	b.miss("billing")
 	b.follow("invoices")
-	b.see("invoices-1 is stuck.")
+	b.see("invoices-1 is not advancing.", "It may be pausing on purpose")
 	b.audit("stuck-group")
 	b.show(screen{360, 740, "light"})
 	b.waitFor(`document.querySelector(".tiles").getBoundingClientRect().bottom + scrollY <= innerHeight`)

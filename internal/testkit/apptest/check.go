@@ -57,7 +57,7 @@ func invariants() []invariant {
 		}},
 		{violation: ErrTable, holds: (*check).tableHasLastValues, explainedBy: []problem.Kind{problem.OldTransaction}},
 		{violation: ErrJobs, holds: (*check).jobsAreDone, explainedBy: []problem.Kind{
-			problem.GroupSlow, problem.QueueNoWorker, problem.DeadLettersWaiting,
+			problem.GroupSlow, problem.QueueLocksExpire, problem.QueueNoWorker, problem.DeadLettersWaiting,
 		}},
 		{violation: ErrReminders, holds: (*check).remindersComeOnce, onlyGregor: true,
 			explainedBy: []problem.Kind{problem.DeliveryStalled}},

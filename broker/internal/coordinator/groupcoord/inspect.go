@@ -32,12 +32,18 @@ type Commit struct {
 	grouphistory.Tracker
 	// InTransaction says that an open transaction has committed another offset.
 	InTransaction bool
+	// HasEpoch says that the commit has a leader epoch, which a client takes from the records that it has read.
+	HasEpoch bool
 }
 
 // Commits yields the committed offsets with their progress.
 func (v View) Commits(yield func(group.Partition, Commit) bool) {
 	for p, o := range v.m.AllCommitted {
-		if !yield(p, Commit{grouphistory.Point{Offset: o.Offset, At: o.Committed}, v.m.Progress(p), v.m.Unstable(p)}) {
+		commit := Commit{
+			Point: grouphistory.Point{Offset: o.Offset, At: o.Committed}, Tracker: v.m.Progress(p),
+			InTransaction: v.m.Unstable(p), HasEpoch: o.LeaderEpoch >= 0,
+		}
+		if !yield(p, commit) {
 			return
 		}
 	}

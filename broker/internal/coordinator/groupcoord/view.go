@@ -3,6 +3,7 @@ package groupcoord
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -20,6 +21,11 @@ type Member struct {
 	ClientID, Host string
 	// Assignment is empty in a classic group whose members are not consumers. Its partitions must not be modified.
 	Assignment []Assigned
+	// Unreadable says that the leader of a classic group has written the assignment in a form that is not known.
+	Unreadable bool
+	// Topics and Pattern are the subscription. They are empty in a streams group. Topics must not be modified.
+	Topics  []string
+	Pattern string
 }
 
 // Assigned is the partitions of one topic that a member has.
@@ -97,22 +103,58 @@ func classicMembers(g kmsg.DescribeGroupsResponseGroup) (members []Member, assig
 		if d.InstanceID != nil {
 			m.InstanceID = *d.InstanceID
 		}
-		var a kmsg.ConsumerMemberAssignment
-		if g.ProtocolType == "consumer" && a.ReadFrom(d.MemberAssignment) == nil {
-			for _, t := range a.Topics {
-				m.Assignment = append(m.Assignment, Assigned{t.Topic, t.Partitions})
-			}
+		if g.ProtocolType == "consumer" {
+			assignment, ok := readAssignment(d.MemberAssignment)
+			m.Assignment, m.Unreadable = assignment, !ok
+			m.Topics = readSubscription(d.ProtocolMetadata)
 		}
 		members = append(members, m)
 	}
 	return members, g.Protocol
 }
 
+// readAssignment reads the partitions of a classic consumer. It ignores what follows them, because older clients leave
+// out the user data.
+func readAssignment(encoded []byte) (assignment []Assigned, ok bool) {
+	if len(encoded) == 0 {
+		return nil, true
+	}
+	b := kbin.Reader{Src: encoded}
+	b.Int16() // the version
+	for n := b.ArrayLen(); n > 0 && b.Ok(); n-- {
+		a := Assigned{Topic: b.String()}
+		for n := b.ArrayLen(); n > 0 && b.Ok(); n-- {
+			a.Partitions = append(a.Partitions, b.Int32())
+		}
+		assignment = append(assignment, a)
+	}
+	if !b.Ok() {
+		return nil, false
+	}
+	return assignment, true
+}
+
+// readSubscription returns the topics of a classic consumer, or nothing if they cannot be read.
+func readSubscription(encoded []byte) (topics []string) {
+	b := kbin.Reader{Src: encoded}
+	b.Int16() // the version
+	for n := b.ArrayLen(); n > 0 && b.Ok(); n-- {
+		topics = append(topics, b.String())
+	}
+	if !b.Ok() {
+		return nil
+	}
+	return topics
+}
+
 func consumerMembers(g consumerDescription) (members []Member, assignor string) {
 	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost, Topics: d.SubscribedTopics}
 		if d.InstanceID != nil {
 			m.InstanceID = *d.InstanceID
+		}
+		if d.SubscribedTopicRegex != nil {
+			m.Pattern = *d.SubscribedTopicRegex
 		}
 		for _, t := range d.Assignment.TopicPartitions {
 			m.Assignment = append(m.Assignment, Assigned{t.Topic, t.Partitions})
@@ -124,7 +166,7 @@ func consumerMembers(g consumerDescription) (members []Member, assignor string) 
 
 func shareMembers(g shareDescription) (members []Member, assignor string) {
 	for _, d := range g.Members {
-		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost}
+		m := Member{ID: d.MemberID, ClientID: d.ClientID, Host: d.ClientHost, Topics: d.SubscribedTopicNames}
 		for _, t := range d.Assignment.TopicPartitions {
 			m.Assignment = append(m.Assignment, Assigned{t.Topic, t.Partitions})
 		}

@@ -20,7 +20,9 @@ import (
 // perMinute is the number of records that a busy topic gets.
 const perMinute = 4
 
-func dayTopics() []string { return []string{"old", "future", "expiring", "aborted"} }
+func dayTopics() []string {
+	return []string{"old", "future", "present", "retries", "expiring", "aborted"}
+}
 
 // day runs the applications a minute at a time.
 type day struct {
@@ -83,11 +85,16 @@ func (d *day) run(table []application, minutes []int, restart func()) {
 }
 
 func (d *day) produce(minute int) {
-	write := func(topic string, skew time.Duration) {
-		records := slices.Repeat([]kafkatest.Record{kafkatest.NewRecord("k", "v", d.now().Add(skew).UnixMilli())}, perMinute)
+	writeMany := func(topic string, skew time.Duration, n int) {
+		records := slices.Repeat([]kafkatest.Record{kafkatest.NewRecord("k", "v", d.now().Add(skew).UnixMilli())}, n)
 		kafkatest.WantCode(d.t, topic, d.toLeader.Produce(topic, 0, kafkatest.Batch(d.t, 0, records...)).ErrorCode, nil)
-		d.ends[topic] += perMinute
+		d.ends[topic] += int64(n)
 	}
+	write := func(topic string, skew time.Duration) { writeMany(topic, skew, perMinute) }
+	if n := failuresAt(minute); n > 0 {
+		writeMany("retries", 0, n)
+	}
+	write("present", 0)
 	write("old", -5*time.Hour)
 	write("future", 5*time.Hour)
 	if minute < restartAt {
@@ -136,6 +143,9 @@ type dayConsumer struct {
 	day    *day
 	member *kmsg.JoinGroupResponse // nil unless it has joined
 	offset int64
+
+	metadata string              // of its commits
+	rewrite  func([]byte) []byte // changes the form of its assignment, unless it is nil
 }
 
 // join joins or rejoins the group, and takes the topics.
@@ -152,7 +162,11 @@ func (c *dayConsumer) joinPartitions(partitions []int32, topics ...string) {
 	for _, topic := range topics {
 		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: topic, Partitions: partitions})
 	}
-	sync := kafkatest.SyncRequest(c.member, c.group, string(a.AppendTo(nil)))
+	assignment := a.AppendTo(nil)
+	if c.rewrite != nil {
+		assignment = c.rewrite(assignment)
+	}
+	sync := kafkatest.SyncRequest(c.member, c.group, string(assignment))
 	kafkatest.WantCode(c.day.t, c.group, kafkatest.Do[*kmsg.SyncGroupResponse](c.day.toCoordinator, 5, sync).ErrorCode, nil)
 }
 
@@ -172,6 +186,7 @@ func (c *dayConsumer) read(records int64) {
 
 func (c *dayConsumer) commit(topic string, offset int64) {
 	req := kafkatest.OffsetCommitRequest(c.group, topic, 0, offset)
+	req.Topics[0].Partitions[0].Metadata = &c.metadata
 	if c.member != nil {
 		req.MemberID, req.Generation = c.member.MemberID, c.member.Generation
 	}

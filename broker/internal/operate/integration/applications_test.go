@@ -43,14 +43,25 @@ func applications() []application {
 		{group: "experiment", topic: "expiring", act: leavesAt(5)},
 		{group: "deployed", topic: "old", act: isDeployed},
 		{group: "ends in an abort", topic: "aborted", act: commitsEvery(1)},
+		{group: "retry topic", topic: "retries", act: retriesWhenDue},
+		{group: "bookmark", topic: "old", act: renewsABookmark},
+		{group: "progress in metadata", topic: "old", act: commitsMetadata},
+		{group: "older assignment", topic: "old", act: assignsAs(withoutUserData)},
+		{group: "own assignment", topic: "old", act: assignsAs(asText)},
 		{group: "exempt", topic: "expiring", act: untilBroken(commitsEvery(1))},
 
 		{"stuck", "future", untilBroken(commitsEvery(1)), problem.GroupStuck, 4},
 		{"stuck sink", "old", untilBroken(commitsEvery(30)), problem.GroupStuck, 62},
+		{"stuck in the present", "present", untilBroken(commitsEvery(1)), problem.GroupStuck, 4},
+		{"stuck retries", "retries", untilBroken(retriesWhenDue), problem.GroupStuck, 122},
+		{"stuck metadata", "old", untilBroken(commitsMetadata), problem.GroupStuck, 4},
+		{"stuck older assignment", "old", untilBroken(assignsAs(withoutUserData)), problem.GroupStuck, 4},
+		{"stuck own assignment", "old", untilBroken(assignsAs(asText)), problem.GroupStuck, 4},
 		{"dead", "future", leavesAt(breakAt), problem.GroupGone, 4},
 		{"dead flink", "old", untilBroken(checkpoints), problem.GroupGone, 22},
 		{"dead job", "old", untilBroken(runsHourly), problem.GroupGone, 122},
 		{"falls behind", "future", slowsDown, problem.GroupSlow, 6},
+		{"falls behind the present", "present", slowsDown, problem.GroupSlow, 6},
 		{"dead listener", "future", losesAListener, problem.GroupGone, 4},
 		{"overtaken", "expiring", untilBroken(commitsEvery(5)), problem.UnreadDeleted, 1},
 		{"queue", "expiring", becomesAQueue, problem.UnreadDeleted, 1},
@@ -92,6 +103,56 @@ func checkpoints(c *dayConsumer, minute int) {
 		c.readAll()
 	}
 }
+
+// retriesWhenDue holds each record back for ten minutes.
+func retriesWhenDue(c *dayConsumer, minute int) {
+	if minute == 0 {
+		c.join(c.topic)
+	}
+	if minute >= 10 {
+		c.read(int64(failuresAt(minute - 10)))
+	}
+}
+
+// failuresAt returns how many records a retry topic gets: a trickle with a burst, and later single ones. Two of those
+// wait while the coordinator restarts.
+func failuresAt(minute int) int {
+	switch m := minute % 180; {
+	case m >= 40 && m < 50:
+		return 8
+	case m < 80, m == 95, m == 99, m == 130:
+		return 1
+	}
+	return 0
+}
+
+// renewsABookmark reads nothing. It commits the same offset again, so that it does not expire.
+func renewsABookmark(c *dayConsumer, minute int) {
+	if minute > 0 {
+		c.commit(c.topic, 1)
+	}
+}
+
+// commitsMetadata has one record that takes all day. It lists the later ones that it has finished in the metadata.
+func commitsMetadata(c *dayConsumer, minute int) {
+	if minute < 100 {
+		commitsEvery(1)(c, minute)
+		return
+	}
+	c.metadata = fmt.Sprint("finished up to ", c.day.ends[c.topic])
+	c.commit(c.topic, c.offset)
+}
+
+func assignsAs(rewrite func(assignment []byte) []byte) func(*dayConsumer, int) {
+	return func(c *dayConsumer, minute int) {
+		c.rewrite = rewrite
+		commitsEvery(1)(c, minute)
+	}
+}
+
+func withoutUserData(assignment []byte) []byte { return assignment[:len(assignment)-4] }
+
+func asText([]byte) []byte { return []byte(`{"old": [0]}`) }
 
 func runsHourly(c *dayConsumer, minute int) {
 	switch minute % 60 {

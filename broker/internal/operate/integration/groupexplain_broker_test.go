@@ -72,6 +72,14 @@ func await(b *brokertest.Broker, id string, texts ...string) (e groupexplain.Exp
 	return e
 }
 
+// commitAsReader commits with a leader epoch, as a client does that has read a record.
+func commitAsReader(c *kafkatest.Client, group, topic string, offset int64) {
+	c.T.Helper()
+	req := kafkatest.OffsetCommitRequest(group, topic, 0, offset)
+	req.Topics[0].Partitions[0].LeaderEpoch = 0
+	kafkatest.WantCode(c.T, group, kafkatest.Do[*kmsg.OffsetCommitResponse](c, 8, req).Topics[0].Partitions[0].ErrorCode, nil)
+}
+
 // awaitArrivals lets the coordinator see the records that wait for the groups, before a test moves the clock.
 func awaitArrivals(b *brokertest.Broker, groups ...string) {
 	for _, id := range groups {
@@ -168,7 +176,9 @@ func TestTransactionsAndTrouble(t *testing.T) {
 	f.ahead.Store(int64(time.Hour))
 	await(f.Broker, "stuck", "reading for the group: it has stopped committing")
 	kafkatest.WantCode(t, "the same offset", c.CommitOffset("stuck", "stuck", 0), nil)
-	await(f.Broker, "stuck", "stuck: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
+	await(f.Broker, "stuck", "may be a bookmark")
+	commitAsReader(c, "stuck", "stuck", 0)
+	await(f.Broker, "stuck", "not advancing: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
 	await(f.Broker, "aborted", "idle: it has nothing to read")
 	troubled, _, err := groupexplain.Troubled(t.Context(), callerOn(f.Broker, "admin"))
 	if err != nil || len(troubled) != 2 || troubled[0].Group != "stuck" || troubled[1].Problem != groupexplain.Inactive {
@@ -280,7 +290,7 @@ func TestSearchForTroubleAmongManyGroups(t *testing.T) {
 	for _, ahead := range []time.Duration{0, time.Hour} {
 		f.ahead.Store(int64(ahead))
 		for i := range n {
-			kafkatest.WantCode(t, "commit", c.CommitOffset(fmt.Sprint("g", i), "t", 0), nil)
+			commitAsReader(c, fmt.Sprint("g", i), "t", 0)
 		}
 		awaitArrivals(f.Broker, "g0")
 	}

@@ -74,7 +74,7 @@ func TestVerdictsInListsAndWarnings(t *testing.T) {
 		})
 		return body
 	}
-	if list := shows("/groups?verdict=stuck", `"badge bad">stuck<`); strings.Contains(list, "badge ok") {
+	if list := shows("/groups?verdict=stuck", `"badge bad">not advancing<`); strings.Contains(list, "badge ok") {
 		t.Errorf("a stuck group is green:\n%s", list)
 	}
 

@@ -195,16 +195,16 @@ func TestWarningsOfGroups(t *testing.T) {
 	commit(client, "left", "orders", 2)
 
 	clock.elapsed.Add(int64(3 * time.Minute))
-	commit(client, "<stuck>", "orders", 1)
+	commitAsReader(client, "<stuck>", "orders", 1)
 	await("group_stuck group_inactive")
 	waittest.For(t, func() bool { return sampledKinds(b) == "group_stuck group_inactive" })
-	c.Get("/").Want(200, "<h2>Applications", "has not committed while records wait.", "no members", `href="/groups/left"`)
+	c.Get("/").Want(200, "<h2>Applications", "has not advanced while records wait.", "no members", `href="/groups/left"`)
 	c.Get("/").Want(200, "has stayed at 1", `href="/groups/%3Cstuck%3E"`).Without("<stuck>", "/groups/done")
 
 	for range 2 {
 		clock.elapsed.Add(int64(3 * time.Minute))
 		for i := range 6 {
-			commit(client, fmt.Sprint("more", i), "orders", 0)
+			commitAsReader(client, fmt.Sprint("more", i), "orders", 0)
 		}
 	}
 	await(strings.Repeat("group_stuck ", 5) + "more_groups")

@@ -176,6 +176,7 @@ func (s *sharePartition) tick() {
 	}
 	effects := s.machine.Tick(now)
 	s.handler.counters.lockTimeouts.Add(effects.Expired)
+	s.handler.config.Losses.AddExpiredLocks(s.key.Group, s.partition, effects.Expired, s.settings.LockDuration)
 	s.apply(effects)
 	s.settle()
 }

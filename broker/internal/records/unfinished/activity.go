@@ -59,7 +59,7 @@ func (w *Watcher) addActivity(id string, s status) status {
 			}
 		}
 		for _, f := range s.findings {
-			if len(assigned) > 0 && !assigned[f.Topic] {
+			if len(assigned) > 0 && !assigned[f.Topic] && f.Locks == nil {
 				s.unreadTopic = max(s.unreadTopic, f.Topic) // the same one in every check
 			}
 		}

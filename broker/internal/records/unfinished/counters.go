@@ -80,6 +80,7 @@ type Count struct {
 // Counters count and log the records that groups have lost on this broker. They are safe for concurrent use.
 type Counters struct {
 	logger *slog.Logger
+	locks  lockHistory
 
 	mu       sync.Mutex
 	counters map[counterKey]*counter

@@ -6,7 +6,7 @@
 //     this broker leads. It stores nothing: a group holds every record until its coordinator says otherwise.
 //   - The [Watcher] lists the queues, and reports those without a worker or with failed jobs, and the groups whose
 //     unread records retention has deleted or soon will. It also reports the groups that have been away for about as
-//     long as their offsets are kept (absence.go).
+//     long as their offsets are kept (absence.go), and those whose locks keep expiring (locks.go).
 //
 // Each has its own question and interval, because retention must not wait for the Watcher's slower check. Both add the
 // records that are gone to the [Counters], for the log and the metrics.
@@ -25,7 +25,7 @@
 //   - Watcher.checking: held during a check
 //   - readerCache.turn: held while the coordinators are asked
 //   - store.mu: held while the reports are written
-//   - Watcher.mu, reports.mu, uncounted.mu: leaves
+//   - Watcher.mu, reports.mu, uncounted.mu, lockHistory.mu: leaves
 //
 // A Tracker has one goroutine, which [Tracker.Stop] ends. [Watcher.Start] starts two.
 package unfinished

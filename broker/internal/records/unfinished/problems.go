@@ -70,6 +70,7 @@ func (s status) problems(group string) (problems []problem.Problem) {
 		})
 	}
 	problems = append(problems, s.absenceProblems(group)...)
+	problems = append(problems, s.lockProblems(group)...)
 	for _, q := range s.queues {
 		problems = append(problems, q.problems()...)
 	}
@@ -88,6 +89,7 @@ func (s status) listed(group string) []problem.Problem {
 	for i := range problems {
 		switch p := &problems[i]; {
 		case p.Kind == problem.GroupHoldsRecords: // without its offsets, the group would hold even more
+		case p.Kind == problem.QueueLocksExpire: // this is not about records that it has left unread
 		case s.inactive && p.Kind != problem.OffsetsExpiring:
 			p.Kind, p.Command = problem.GroupInactive, ""
 			p.Fix = "start its consumers, or delete the group if nobody needs it"

@@ -80,6 +80,7 @@ func (w *Watcher) Describe(ctx context.Context, req api.Request, group protocol.
 	}
 	s, _, err := w.read(ctx, req, group.Name)
 	b := protocol.Backlog{Problems: s.problems(group.Name)}
+	b.ExpiredLocks, _ = s.sum(finding.expiredLocks)
 	for _, q := range s.queues {
 		b.Queues = append(b.Queues, q.Queue)
 	}

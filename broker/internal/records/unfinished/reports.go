@@ -24,6 +24,8 @@ type finding struct {
 	Deleted  int64  `json:"deleted,omitempty"`
 	Expiring int64  `json:"expiring,omitempty"`
 	absence
+	// Locks is set in a finding that is about expired locks, and about nothing else.
+	Locks *expiredLocks `json:"locks,omitempty"`
 }
 
 // reports holds what this broker has found as a leader. The zero value is empty.

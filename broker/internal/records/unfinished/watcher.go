@@ -223,7 +223,7 @@ func (w *Watcher) readFindings(ctx context.Context, only string) (all []finding,
 
 func (w *Watcher) answerFindings(ctx context.Context, only string) ([]finding, error) {
 	_ = w.store.load(ctx) // runSaves reports a failure
-	return w.reports.findings(w.Catalog, only, w.Now()), nil
+	return append(w.reports.findings(w.Catalog, only, w.Now()), w.Losses.locks.findings(only, time.Now())...), nil
 }
 
 func (w *Watcher) publish(groups map[string]status) {
@@ -235,7 +235,9 @@ func (w *Watcher) publish(groups map[string]status) {
 
 func (w *Watcher) answerForget(ctx context.Context, findings []finding) (records int64, _ error) {
 	for _, f := range findings {
-		if t := w.Catalog.ByName(f.Topic); t != nil {
+		if f.Locks != nil {
+			w.Losses.locks.forget(f.Group)
+		} else if t := w.Catalog.ByName(f.Topic); t != nil {
 			records += w.reports.forget(subscription{t, f.Group}.reportKey())
 		}
 	}

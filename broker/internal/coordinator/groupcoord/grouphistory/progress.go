@@ -13,6 +13,8 @@ type Tracker struct {
 	// Moved is the time of the last commit that changed the offset. If the offset has not changed since the first
 	// commit that the Tracker saw, it is the time of that one.
 	Moved int64
+	// Annotated is the time of the last commit that kept the offset and changed its metadata, or 0.
+	Annotated int64
 	// Base is an earlier commit to measure the rate from. While commits are frequent it is one to two Windows old.
 	Base   Point
 	Rhythm Rhythm

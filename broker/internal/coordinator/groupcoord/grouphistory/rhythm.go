@@ -24,6 +24,9 @@ type Rhythm struct {
 // Known reports whether the offset has moved often enough to have a rhythm.
 func (r Rhythm) Known() bool { return r.pauses >= minPauses }
 
+// Begun reports whether the offset has moved at all.
+func (r Rhythm) Begun() bool { return r.pauses > 0 }
+
 // Established reports whether the offset has kept moving for so long that this was not a single run or an experiment.
 func (r Rhythm) Established() bool { return r.Known() && r.span >= max(hour, 2*r.usual.length) }
 

@@ -37,17 +37,21 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 				}
 			}
 		case groupexplain.Inactive:
-			kind, symptom = problem.GroupInactive, "has not committed while records wait"
+			kind, symptom = problem.GroupInactive, "has not advanced while records wait"
 			fix = "check its consumers if they should be reading"
 		case "stuck":
-			kind, symptom = problem.GroupStuck, "has a consumer that has stopped making progress"
-			fix = "look in the consumer's log for a record that it cannot process"
+			kind, symptom = problem.GroupStuck, "has a consumer that is not advancing"
+			fix = "see in the consumer's log whether it pauses on purpose, hangs or fails on a record"
 		case "not_ready":
 			kind, symptom = problem.GroupNotReady, "of a Kafka Streams application gets no tasks"
 			fix = "create or correct the application's topics"
 		case "slow":
 			kind, symptom = problem.GroupSlow, "has a slow consumer"
 			fix = "make it faster or add consumers, up to one for each partition"
+			if t.Share {
+				symptom = "has workers that do not keep up"
+				fix = "make them faster or add workers, of which any number can share a partition"
+			}
 		}
 		all = append(all, problem.Problem{
 			Kind: kind, Subject: problem.Group(t.Group), Cause: fmt.Sprintf("group %.200q %s", t.Group, symptom),

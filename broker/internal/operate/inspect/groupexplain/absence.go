@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
 )
@@ -24,10 +25,14 @@ func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time
 	case quiet && worst.stalledIn != nil:
 		o := f.judgeAbsence(partitions, "it has stopped committing")
 		if o.verdict == Gone {
-			o.reason += ". It may also be stuck, since a consumer that is not a member sends no heartbeats"
+			o.reason += ". It may also pause or hang, since a consumer that is not a member sends no heartbeats"
 		}
 		return o
 	case quiet && worst.verdict == Healthy && !slices.ContainsFunc(partitions, isBehind):
+		if slices.ContainsFunc(f.uncommitted, mayHaveRecords) { // other consumers may read those partitions
+			return found(Idle, 0, "it has read the partitions in which it has an offset, and sends no heartbeats "+
+				"because it is not a member")
+		}
 		return found(Idle, 0, "it has nothing to read, and sends no heartbeats because it is not a member")
 	case quiet && worst.verdict == Healthy && !slices.ContainsFunc(partitions, f.isUsualPause):
 		return found(Unknown, 0, "it has nothing overdue to read, and sends no heartbeats because it is not a member")
@@ -49,8 +54,15 @@ func (f *facts) judgeEmpty(partitions []*groupview.Partition) finding {
 		return found(Idle, 0, "%s, and it has no offsets in a topic that you may describe", empty)
 	case slices.ContainsFunc(partitions, isBehind):
 		return f.judgeAbsence(partitions, empty)
-	case slices.ContainsFunc(partitions, func(p *groupview.Partition) bool { return p.Unmeasured > 0 }):
+	case slices.ContainsFunc(partitions, func(p *groupview.Partition) bool { return p.Unmeasured > 0 }),
+		slices.ContainsFunc(f.uncommitted, func(r lag.Reading) bool { return !r.Known }):
 		return found(Unknown, 0, "%s, and its lag cannot be measured, because a broker is not available", empty)
+	case slices.ContainsFunc(f.uncommitted, mayHaveRecords):
+		o := found(Unknown, 0, "%s, and it has no offset in some partitions that have records", empty)
+		if grouphistory.IsGenerated(f.view.ID) { // no consumer is expected back
+			o.verdict = Idle
+		}
+		return o
 	}
 	return found(Idle, 0, "%s, and there is nothing to read", empty)
 }
@@ -63,6 +75,14 @@ func (f *facts) unassigned(all []*groupview.Partition) []*groupview.Partition {
 	return slices.DeleteFunc(slices.Clone(all), func(p *groupview.Partition) bool {
 		return len(p.Members) > 0 || !isBehind(p)
 	})
+}
+
+// judgeUnassigned returns the verdict on the result of unassigned, which must not be empty.
+func (f *facts) judgeUnassigned(partitions []*groupview.Partition) finding {
+	if len(f.unreadable) > 0 { // one of those members may have the partitions
+		return f.judgePartitions(partitions)
+	}
+	return f.judgeAbsence(partitions, "it has offsets in "+partitions[0].Topic+" that no member reads")
 }
 
 // judgeAbsence returns the verdict on partitions that nobody reads, of which one must have lag. lead says who is absent.

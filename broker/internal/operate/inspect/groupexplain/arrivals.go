@@ -136,4 +136,5 @@ func (c Config) addFlows(ctx context.Context, caller relay.Caller, groups ...*fa
 		}
 		c.addUncommitted(ctx, caller, f)
 	}
+	c.measureFurther(ctx, groups)
 }

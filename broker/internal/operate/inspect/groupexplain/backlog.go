@@ -26,6 +26,10 @@ func backlogNotes(b protocol.Backlog) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s has %s.", q.DeadLetterTopic, prose.Count(*q.Failed, "dead letter")))
 		}
 	}
+	if b.ExpiredLocks > 0 && !hasProblem(b, problem.QueueLocksExpire) {
+		notes = append(notes, fmt.Sprintf("The group has let %s expire lately, so those jobs can run again.",
+			prose.Count(b.ExpiredLocks, "lock")))
+	}
 	return slices.Compact(notes)
 }
 

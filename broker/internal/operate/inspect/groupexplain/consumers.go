@@ -61,7 +61,7 @@ func (f *facts) judgeAll(names namer) []judged {
 		if !m.Parked && m.Silent < f.At.Timer-f.Loaded.Timer { // loading the group renews every session
 			c.LastHeartbeat = new(f.now().Add(-m.Silent).Truncate(time.Millisecond))
 		}
-		o := f.judgeMember(m, byMember[m.ID])
+		o := f.withSubscription(m.ID, f.judgeMember(m, byMember[m.ID]))
 		if o.verdict == Gone && slices.ContainsFunc(byMember[m.ID], f.isOverdue) {
 			o.urgency = warning
 		}
@@ -73,8 +73,7 @@ func (f *facts) judgeAll(names namer) []judged {
 	}
 	if unread := f.unassigned(all); len(unread) > 0 {
 		c := f.evidence(unread)
-		o := f.judgeAbsence(unread, "it has offsets in "+unread[0].Topic+" that no member reads")
-		consumers = append(consumers, f.conclude(&c, "a part of the group", o))
+		consumers = append(consumers, f.conclude(&c, "a part of the group", f.judgeUnassigned(unread)))
 	}
 	slices.SortStableFunc(consumers, func(a, b judged) int {
 		return cmp.Or(rank(b.Verdict)-rank(a.Verdict), cmp.Compare(valueOf(b.Lag), valueOf(a.Lag)))

@@ -3,7 +3,8 @@
 //
 // The state machines record each rebalance where they decide on it (package grouphistory), and this package only puts
 // the record into words. The verdicts compare the coordinator's memory of heartbeats and commits with the ends of the
-// partitions. They go by when records arrived ([Arrivals]) and by the rhythm of the group's commits.
+// partitions. They go by when records arrived ([Arrivals]), by the rhythm of the group's commits, and by how long the
+// records before them waited (waits.go).
 //
 // The user needs DESCRIBE on the group. Topics that the user may not describe are not named and count in no figure.
 //

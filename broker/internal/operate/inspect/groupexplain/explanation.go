@@ -10,6 +10,8 @@ type Trouble struct {
 	Partial bool `json:"partial,omitempty"`
 	// Topic is that topic, unless the reader may not see it.
 	Topic string `json:"topic,omitempty"`
+	// Share says that it is a share group, whose members need no partition of their own.
+	Share bool `json:"share,omitempty"`
 }
 
 // Inactive is the Problem of a group that does not read, which may be meant.

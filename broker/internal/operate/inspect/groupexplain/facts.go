@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
@@ -28,10 +29,18 @@ type facts struct {
 	// lastMoved has the commit of each topic that has moved last.
 	lastMoved map[string]groupcoord.Commit
 	// assigned has the ids of the members that have partitions, hidden or not.
-	assigned    map[string]bool
+	assigned map[string]bool
+	// unreadable has the ids of the members whose assignment cannot be read.
+	unreadable map[string]bool
+	// missing has the visible topics that a member subscribes to and that do not exist, and patterns has its regular
+	// expression. Both are by member id.
+	missing     map[string][]string
+	patterns    map[string]string
 	mayDescribe func(topic string) bool
 
 	// Other brokers have to be asked for these.
+	earlier      map[group.Partition]earlierWaits
+	uncommitted  []lag.Reading // in a group without members: the partitions of its topics that have no offset
 	holds        map[txnview.TopicPartition]txnview.Hold
 	holdsUnknown bool
 	aborted      int64               // offsets that were taken out of the lag
@@ -54,14 +63,19 @@ func key(p *groupview.Partition) group.Partition {
 }
 
 // newFacts copies what the coordinator knows about a locked group. The view has to be added.
-func newFacts(caller relay.Caller, v groupcoord.View) *facts {
+func (c Config) newFacts(caller relay.Caller, v groupcoord.View) *facts {
 	req := caller.Request()
 	f := &facts{
 		Activity: v.Activity(), commits: maps.Collect(v.Commits), assigned: make(map[string]bool),
+		unreadable: make(map[string]bool), missing: make(map[string][]string), patterns: make(map[string]string),
 		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
 	}
 	members, _ := v.Members()
 	for _, m := range members {
+		f.noteSubscription(m, c.Catalog)
+		if m.Unreadable {
+			f.unreadable[m.ID] = true
+		}
 		for _, a := range m.Assignment {
 			f.assigned[m.ID] = f.assigned[m.ID] || len(a.Partitions) > 0
 		}
@@ -72,7 +86,7 @@ func newFacts(caller relay.Caller, v groupcoord.View) *facts {
 // read collects what the coordinator knows about a group, and its lag. It checks the sender's rights.
 func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*facts, error) {
 	var f *facts
-	view, err := c.Source.Read(ctx, caller.Request(), id, func(v groupcoord.View) { f = newFacts(caller, v) })
+	view, err := c.Source.Read(ctx, caller.Request(), id, func(v groupcoord.View) { f = c.newFacts(caller, v) })
 	if err != nil {
 		return nil, err
 	}

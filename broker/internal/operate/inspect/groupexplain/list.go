@@ -75,7 +75,7 @@ func (c Config) Judge(ctx context.Context, caller relay.Caller, ids []string) []
 func (c Config) readAll(ctx context.Context, caller relay.Caller, ids []string) map[string]*facts {
 	byID := make(map[string]*facts, len(ids))
 	groups := c.Source.ReadAll(ctx, caller.Request(), ids, func(v groupcoord.View) {
-		byID[v.ID()] = newFacts(caller, v)
+		byID[v.ID()] = c.newFacts(caller, v)
 	})
 	all := make([]*facts, len(groups))
 	for i, g := range groups {

@@ -11,9 +11,19 @@ import (
 // maxNamedSuspects limits the partitions that the reason of a standstill names.
 const maxNamedSuspects = 3
 
+// pauseOrHang ends the reason of a standstill that is longer than usual.
+const pauseOrHang = "It may be pausing on purpose, as for a retry that is not due, or it may hang"
+
 // standstill returns the finding for a consumer that is stuck in a partition. locate writes the start of its reason.
 func (f *facts) standstill(p *groupview.Partition) finding {
 	return finding{verdict: Stuck, weight: f.flows[key(p)].waited, age: valueOf(p.Millis), urgency: warning, stalledIn: p}
+}
+
+// doubtfulStandstill returns the finding for a standstill that may be no fault, with a sentence that says why.
+func (f *facts) doubtfulStandstill(p *groupview.Partition, why string) finding {
+	o := f.standstill(p)
+	o.verdict, o.urgency, o.reason = Unknown, note, ". "+why
+	return o
 }
 
 // locate completes the worst standstill among a consumer's partitions.

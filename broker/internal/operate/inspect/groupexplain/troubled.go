@@ -177,7 +177,7 @@ func (f *facts) isFrequentJob() bool {
 func (f *facts) trouble() (Trouble, bool) {
 	n := narrator{f, newNamer(f.Members)}
 	worst := slices.MaxFunc(f.judgeAll(n.namer), func(a, b judged) int { return cmp.Compare(a.urgency, b.urgency) })
-	t := Trouble{Group: f.view.ID, Problem: "rebalancing"}
+	t := Trouble{Group: f.view.ID, Problem: "rebalancing", Share: f.view.Type == shareType}
 	switch unsettled := neverSettles(&f.Activity) && !f.isFrequentJob(); {
 	case f.isBlocked() && len(f.Members) > 0:
 		t.Problem, t.Text = "not_ready", f.whyNotReady()

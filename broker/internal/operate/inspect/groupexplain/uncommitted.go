@@ -2,11 +2,15 @@ package groupexplain
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
@@ -96,6 +100,59 @@ func (f *facts) judgeUncommitted(p *groupview.Partition, name string) finding {
 	o.urgency = note
 	if waited >= firstPatience {
 		o.verdict, o.urgency = Stuck, warning
+		o.reason += ". " + pauseOrHang
 	}
 	return o
+}
+
+// withoutOffset returns what to measure for a group without members: the partitions of its topics that have no offset.
+// No lag includes those, and no assignment shows them.
+func (c Config) withoutOffset(f *facts) (readings []lag.Reading) {
+	if len(f.Members) > 0 {
+		return nil
+	}
+	hasOffset := make(map[group.Partition]bool, len(f.view.Partitions))
+	for i := range f.view.Partitions {
+		p := &f.view.Partitions[i]
+		hasOffset[key(p)] = p.Offset != nil || p.Unmeasured > 0
+	}
+	for _, name := range f.view.Topics {
+		topic := c.Catalog.ByName(name)
+		if topic == nil {
+			continue
+		}
+		for _, p := range topic.Partitions() {
+			if !hasOffset[group.Partition{Topic: name, Number: p.Index}] && len(readings) < maxLookups {
+				readings = append(readings, lag.Reading{Position: lag.Position{Partition: p}})
+			}
+		}
+	}
+	return readings
+}
+
+func mayHaveRecords(r lag.Reading) bool { return !r.Known || r.Records > 0 }
+
+// uncommittedNotes tells of the records that a group without members may skip because it has no offset for them.
+func (f *facts) uncommittedNotes() []string {
+	var names []string
+	var records int64
+	for _, r := range f.uncommitted {
+		if r.Records > 0 {
+			names = append(names, fmt.Sprintf("%s-%d", r.Partition.Topic.Name, r.Partition.Index))
+			records += r.Records
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	where := strings.Join(names[:min(len(names), maxNamedSuspects)], ", ")
+	if more := len(names) - maxNamedSuspects; more > 0 {
+		where += " and " + prose.Count(more, "other partition")
+	}
+	setting := "auto.offset.reset"
+	if f.view.Type == shareType {
+		setting = "share." + setting
+	}
+	return []string{fmt.Sprintf("The group has no offset in %s, so its lag leaves out %s. With %s=latest, it skips "+
+		"what is there when it starts. To read that, set earliest.", where, prose.Count(records, "record"), setting)}
 }

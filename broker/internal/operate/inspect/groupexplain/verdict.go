@@ -44,7 +44,7 @@ const (
 	warning
 )
 
-// finding is a verdict with its reason, which continues a sentence such as "The consumer is stuck: ".
+// finding is a verdict with its reason, which continues a sentence such as "The consumer is slow: ".
 type finding struct {
 	verdict    Verdict
 	reason     string
@@ -94,12 +94,14 @@ func (f *facts) judgeMember(m *grouphistory.MemberStatus, partitions []*groupvie
 	case f.view.Type == "classic" && f.view.Protocol != "consumer":
 		return found(Unknown, 0, "it sends heartbeats, but the protocol %s does not show what it reads",
 			prose.Quote(f.view.Protocol))
+	case f.unreadable[m.ID]:
+		return found(Unknown, 0, "it sends heartbeats, but its assignment has a form that the broker cannot read")
 	case len(partitions) > 0:
 		return f.judgePartitions(partitions)
 	case f.assigned[m.ID]:
 		return found(Unknown, 0, "it sends heartbeats, but has no partition in a topic that you may describe")
 	}
-	return found(Healthy, 0, "it has no partitions and stands by")
+	return f.judgeSpare(m.ID)
 }
 
 func isBehind(p *groupview.Partition) bool { return valueOf(p.Records) > 0 }
@@ -156,13 +158,18 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 	switch {
 	case stalled >= patience && commit.InTransaction:
 		return found(HeldBack, still, "its new offset in %s is part of a transaction that is still open", name)
+	case stalled >= stuckAfter && f.waitsAsUsual(p):
+		return f.judgeUsualWait(p)
+	case min(stalled, active) >= stuckAfter && commit.Annotated > commit.Moved && f.since(commit.Annotated) < patience:
+		return f.doubtfulStandstill(p, "The metadata of its commits keeps changing, so it may keep its progress there")
+	case min(stalled, active) >= stuckAfter && len(f.Members) == 0 && !commit.Rhythm.Begun() && !commit.HasEpoch:
+		return f.doubtfulStandstill(p, "It is not a member and has never been seen to read, so the offset may be a bookmark")
 	case stalled >= patience && active >= patience:
-		return f.standstill(p)
-	case min(stalled, active) >= stuckAfter && !commit.Rhythm.Known():
 		o := f.standstill(p)
-		o.verdict, o.urgency = Unknown, note
-		o.reason = ". It has committed too seldom to tell whether that is usual"
+		o.reason = ". " + pauseOrHang
 		return o
+	case min(stalled, active) >= stuckAfter && !commit.Rhythm.Known():
+		return f.doubtfulStandstill(p, "It has committed too seldom to tell whether that is usual")
 	case stalled >= patience, still >= patience && f.flows[key(p)].unseen:
 		return found(Unknown, still, "its offset in %s has not moved yet, but it has had only %s to do so",
 			name, prose.Duration(min(active, stalled)))
@@ -194,6 +201,9 @@ func (f *facts) judgePace(p *groupview.Partition, delay, patience time.Duration)
 			return found(Healthy, 2, "it keeps up, and usually commits within %s", prose.Duration(pause))
 		}
 		return found(Healthy, 1, "it keeps up")
+	}
+	if f.waitsSteadily(p) {
+		return f.judgeUsualWait(p)
 	}
 	flow, record := f.flows[key(p)], "its next record"
 	if f.view.Type == shareType {

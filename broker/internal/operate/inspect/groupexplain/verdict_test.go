@@ -77,6 +77,10 @@ func producing(rate float64) func(*facts) {
 	}
 }
 
+func waited(last, base time.Duration) func(*facts) {
+	return func(f *facts) { f.earlier = map[group.Partition]earlierWaits{orders: {last: last, base: base}} }
+}
+
 func heldAt(offset int64, age time.Duration) func(*facts) {
 	return func(f *facts) {
 		f.holds = map[txnview.TopicPartition]txnview.Hold{{Topic: "orders"}: {
@@ -121,33 +125,39 @@ func TestVerdicts(t *testing.T) {
 		want  Verdict
 		text  string
 	}{
-		"keeps up":      {consumer(500, 5*s, 4*s), Healthy, "Its lag is 500 records and 5 s by their timestamps. Last heartbeat 1 s ago"},
-		"idle":          {consumer(0, 0, 50*m), Healthy, "it has read everything"},
-		"idle till now": {consumer(1, s, 50*m), Healthy, "it keeps up"},
-		"rare commits":  {consumer(9000, 90*s, 89*s), Healthy, "it keeps up"},
-		"stuck":         {consumer(9, 3*m, 4*m), Stuck, "orders-0 has stayed at 6000 for 4 min"},
-		"catching up":   {consumer(9000, 5*m, s, producing(25)), Healthy, "will catch up in about 2 min"},
-		"falls behind":  {consumer(9000, 5*m, s, producing(150)), Slow, "100 records a second while 150 arrive"},
-		"just started":  {consumer(9, 30*m, 30*m, restarting(10*s)), Unknown, "it has had only 10 s"},
-		"just loaded":   {consumer(9, 30*m, 30*m, func(f *facts) { f.Loaded = ago(5 * s) }), Unknown, "only 5 s"},
-		"crash loop":    {consumer(9, 30*m, 30*m, restarting(3*m, 2*m, m, 10*s)), Stuck, "stayed at 6000"},
-		"transaction":   {consumer(0, 0, 5*m, heldAt(6000, 5*m)), HeldBack, `transaction "pay", which has been open`},
-		"brief txn":     {consumer(0, 0, s, heldAt(6000, s)), Healthy, "it has read everything"},
-		"reads past it": {consumer(0, 0, s, heldAt(5000, 5*m)), Healthy, "it has read everything"},
-		"stops past it": {consumer(0, 0, 5*m, heldAt(5000, 5*m)), Unknown, "lag is measured only up to"},
-		"no commit":     {consumer(9, 0, 0, uncommitted), Unknown, "not committed an offset in orders-0"},
-		"not read yet":  {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Next = nil }), Unknown, "age"},
-		"silent":        {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},
-		"empty":         {consumer(9, m, m, empty), Gone, "it has no members"},
-		"no membership": {consumer(9, 5*m, 5*m, selfAssigned), Gone, "It may also be stuck"},
-		"same commit":   {consumer(9, 5*m, 5*m, selfAssigned, recommitted), Stuck, "stayed at 6000"},
-		"no sign":       {consumer(0, 0, 5*m, selfAssigned), Idle, "sends no heartbeats"},
-		"no sign yet":   {consumer(1, s, 5*m, selfAssigned), Unknown, "nothing overdue"},
-		"finished":      {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
-		"unmeasured":    {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
-		"share":         {consumer(9, 5*m, 0, share, producing(0), finishing(0)), Slow, "unfinished"},
-		"busy queue":    {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Healthy, "will catch up"},
-		"connect":       {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
+		"keeps up":          {consumer(500, 5*s, 4*s), Healthy, "Its lag is 500 records and 5 s by their timestamps. Last heartbeat 1 s ago"},
+		"idle":              {consumer(0, 0, 50*m), Healthy, "it has read everything"},
+		"idle till now":     {consumer(1, s, 50*m), Healthy, "it keeps up"},
+		"rare commits":      {consumer(9000, 90*s, 89*s), Healthy, "it keeps up"},
+		"stuck":             {consumer(9, 3*m, 4*m), Stuck, "orders-0 has stayed at 6000 for 4 min"},
+		"pause or hang":     {consumer(9, 3*m, 4*m), Stuck, "It may be pausing on purpose, as for a retry that is not due, or it may hang"},
+		"usual wait":        {consumer(9, 9*m, 30*m, waited(10*m, 0)), Healthy, "committed the one before at an age of 10 min"},
+		"longer wait":       {consumer(9, 12*m, 30*m, waited(10*m, 0)), Stuck, "stayed at 6000"},
+		"old records":       {consumer(9, 5*m, 5*m, waited(5*time.Hour, 0)), Stuck, "stayed at 6000"},
+		"burst, fixed wait": {consumer(9000, 5*m, s, producing(150), waited(5*m, 5*m)), Healthy, "at an age of 5 min"},
+		"growing wait":      {consumer(9000, 5*m, s, producing(150), waited(5*m, 5*m-20*s)), Slow, "150 arrive"},
+		"catching up":       {consumer(9000, 5*m, s, producing(25)), Healthy, "will catch up in about 2 min"},
+		"falls behind":      {consumer(9000, 5*m, s, producing(150)), Slow, "100 records a second while 150 arrive"},
+		"just started":      {consumer(9, 30*m, 30*m, restarting(10*s)), Unknown, "it has had only 10 s"},
+		"just loaded":       {consumer(9, 30*m, 30*m, func(f *facts) { f.Loaded = ago(5 * s) }), Unknown, "only 5 s"},
+		"crash loop":        {consumer(9, 30*m, 30*m, restarting(3*m, 2*m, m, 10*s)), Stuck, "stayed at 6000"},
+		"transaction":       {consumer(0, 0, 5*m, heldAt(6000, 5*m)), HeldBack, `transaction "pay", which has been open`},
+		"brief txn":         {consumer(0, 0, s, heldAt(6000, s)), Healthy, "it has read everything"},
+		"reads past it":     {consumer(0, 0, s, heldAt(5000, 5*m)), Healthy, "it has read everything"},
+		"stops past it":     {consumer(0, 0, 5*m, heldAt(5000, 5*m)), Unknown, "lag is measured only up to"},
+		"no commit":         {consumer(9, 0, 0, uncommitted), Unknown, "not committed an offset in orders-0"},
+		"not read yet":      {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Next = nil }), Unknown, "age"},
+		"silent":            {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},
+		"empty":             {consumer(9, m, m, empty), Gone, "it has no members"},
+		"no membership":     {consumer(9, 5*m, 5*m, selfAssigned), Gone, "It may also pause or hang"},
+		"same commit":       {consumer(9, 5*m, 5*m, selfAssigned, recommitted), Stuck, "stayed at 6000"},
+		"no sign":           {consumer(0, 0, 5*m, selfAssigned), Idle, "sends no heartbeats"},
+		"no sign yet":       {consumer(1, s, 5*m, selfAssigned), Unknown, "nothing overdue"},
+		"finished":          {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
+		"unmeasured":        {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
+		"share":             {consumer(9, 5*m, 0, share, producing(0), finishing(0)), Slow, "unfinished"},
+		"busy queue":        {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Healthy, "will catch up"},
+		"connect":           {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
 	} {
 		if e := tt.facts.explanation(); e.Verdict != tt.want || !strings.Contains(e.Summary[0], tt.text) {
 			t.Errorf("%s: got %s, want %s with %q: %s", name, e.Verdict, tt.want, tt.text, e.Summary[0])

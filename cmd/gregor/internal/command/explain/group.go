@@ -27,7 +27,7 @@ func groupCommand(s *admin.Session) *cobra.Command {
 		Short: "Say why a group rebalanced, and whether its consumers are slow, stuck or gone",
 		Long: `Says whether each consumer of a group is healthy, slow, stuck or gone, what caused
 the latest rebalances and whom they waited for. HEARTBEAT and COMMIT are the times
-since the last ones.`,
+since the last ones. A stuck consumer may be pausing on purpose, or may hang.`,
 		Example:           "  gregor explain group billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
