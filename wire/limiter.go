@@ -54,5 +54,9 @@ func (l *limiter) warn(r reason, msg string, attrs ...slog.Attr) {
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int64("suppressed", suppressed))
 	}
-	l.log.LogAttrs(context.Background(), slog.LevelWarn, msg, attrs...)
+	level := slog.LevelWarn
+	if r == reasonHandshakeLeft { // a load balancer may do this all day
+		level = slog.LevelInfo
+	}
+	l.log.LogAttrs(context.Background(), level, msg, attrs...)
 }

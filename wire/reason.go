@@ -29,6 +29,7 @@ const (
 	reasonNotAdmitted
 	reasonRestricted
 	reasonMaxConns
+	reasonHandshakeLeft
 	reasonCount
 )
 
@@ -81,6 +82,8 @@ func (r reason) String() string {
 		return "starting or stopping"
 	case reasonMaxConns:
 		return "connection limit"
+	case reasonHandshakeLeft:
+		return "left during the TLS handshake"
 	}
 	return fmt.Sprintf("reason %d", uint8(r))
 }

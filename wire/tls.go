@@ -44,6 +44,8 @@ type transport struct {
 	// handshaking says that the handshake has not ended, and handshakeBytes how much it has taken.
 	handshaking    bool
 	handshakeBytes int
+	// answered says that the server has sent something, so the client may have seen its certificate.
+	answered bool
 
 	in       *buffer
 	received []byte // the part of in that tls.Conn has not taken
@@ -84,8 +86,11 @@ func (c *conn) handshakeEnding(err error) *ending {
 		return nil
 	case c.base.Err() != nil:
 		return end(reasonShutdown, "during the TLS handshake")
-	case errors.Is(err, net.ErrClosed), c.first && (errors.Is(err, io.EOF) || errors.Is(err, sockerr.Reset)):
+	case errors.Is(err, net.ErrClosed), isHangup(err) && !c.tls.answered:
 		return end(reasonPeerClosed, "before the TLS handshake") // as health checks of the port do
+	case isHangup(err):
+		// No login was tried. Some clients leave like this, without an alert, when they reject the certificate.
+		return end(reasonHandshakeLeft, "the client is a check of the port, or it does not trust the broker's certificate: "+trustFix)
 	case errors.As(err, &notTLS) && notTLS.Conn != nil:
 		// No alert is sent: a Java client would read it as the length of a frame of 350 MB (KAFKA-4090).
 		if e := otherProtocol(notTLS.RecordHeader[:]); e != nil && e.reason == reasonHTTP {
@@ -93,10 +98,34 @@ func (c *conn) handshakeEnding(err error) *ending {
 		}
 		return end(reasonPlaintext, "the client does not use TLS: set its security.protocol to SSL or SASL_SSL, as the listener has it")
 	}
+	err = explainDistrust(err)
 	if c.guard.HandshakeFailed != nil {
 		c.guard.HandshakeFailed(&c.info, err)
 	}
 	return end(reasonHandshake, err.Error())
+}
+
+func isHangup(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, sockerr.Reset) || errors.Is(err, sockerr.Aborted)
+}
+
+const trustFix = "give it the certificate of the broker's authority, with ssl.truststore.location in Java or " +
+	"ssl.ca.location in librdkafka, and let it connect by a name that is in the broker's certificate"
+
+// explainDistrust adds the cause and the fix to the errors that a client causes by rejecting the broker's certificate.
+// Package tls does not export its alerts, so they are known by their texts.
+func explainDistrust(err error) error {
+	switch err.Error() {
+	case "local error: tls: bad record MAC":
+		// With TLS 1.3, OpenSSL sends its alert in the clear when the server already expects encryption.
+		return errors.New("the client has ended the handshake, most likely because it does not trust the broker's " +
+			"certificate: " + trustFix)
+	case "remote error: tls: unknown certificate authority", "remote error: tls: unknown certificate",
+		"remote error: tls: bad certificate":
+		return fmt.Errorf("the client does not trust the broker's certificate (%w): %s", err, trustFix)
+	}
+	return err
 }
 
 // Read gives tls.Conn at most the rest of one record. Its input buffer never shrinks, and would grow to several
@@ -187,6 +216,7 @@ func (t *transport) Write(records []byte) (int, error) {
 	} else if err := t.owner.writeSocket(records); err != nil {
 		return 0, err
 	}
+	t.answered = true
 	return len(records), nil
 }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/testkit/seedtest"
+
+	"gregor/internal/testkit/waittest"
 )
 
 // tlsPair returns the configurations of a server and of a client that trusts it.
@@ -242,6 +244,45 @@ func TestFailedHandshakeIsReported(t *testing.T) {
 	c.closed()
 	if err := <-failures; !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("got %v, want the missing certificate", err)
+	}
+}
+
+func TestPortProbeIsNoFailedHandshake(t *testing.T) {
+	server, trusting := tlsPair(t)
+	log := newLines()
+	s := prepared(t, Config{Handler: handlerFunc(echo), Logger: log.logger()}, stallWindow)
+	addr := protect(t, s, &Protection{TLS: server, HandshakeFailed: func(_ *ConnInfo, err error) { t.Error(err) }})
+	probe := dial(t, addr)
+	probe.Write([]byte("\n"))
+	probe.Close()
+	waittest.For(t, func() bool { return s.Stats().Closed[reasonPeerClosed.String()] == 1 })
+
+	leaving := dial(t, addr)
+	trusting.VerifyConnection = func(tls.ConnectionState) error { return leaving.Close() }
+	tls.Client(leaving.Conn, trusting).Handshake()
+	waittest.For(t, func() bool { return s.Stats().Closed[reasonHandshakeLeft.String()] == 1 })
+}
+
+func TestDistrustfulClientIsExplained(t *testing.T) {
+	server, trusting := tlsPair(t)
+	failures := make(chan error, 1)
+	s := prepared(t, Config{Handler: handlerFunc(echo)}, stallWindow)
+	addr := protect(t, s, &Protection{TLS: server, HandshakeFailed: func(_ *ConnInfo, err error) { failures <- err }})
+	for _, likeOpenSSL := range []bool{false, true} {
+		c, config := dial(t, addr), trusting.Clone()
+		config.VerifyConnection = func(tls.ConnectionState) error {
+			if likeOpenSSL {
+				c.Write([]byte{21, 3, 3, 0, 2, 2, 48}) // the alert unknown_ca, not encrypted
+			}
+			return io.ErrNoProgress
+		}
+		tls.Client(c.Conn, config).Handshake()
+		if err := <-failures; !strings.Contains(err.Error(), "does not trust the broker's certificate") {
+			t.Errorf("got %v", err)
+		}
+	}
+	if err := tls.Client(dial(t, addr).Conn, trusting).Handshake(); err != nil {
+		t.Errorf("with the authority: %v", err)
 	}
 }
 
