@@ -4,12 +4,15 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/records/workspace"
@@ -36,8 +39,9 @@ type serverParts struct {
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
 	groupKeys      *configsync.Resources
-	entityConfigs  *configsync.Mirror        // the quotas and credentials of users, clients and addresses
-	configChanges  *configapi.ChangeListener // applies what other brokers of a cluster change
+	entityConfigs  *configsync.Mirror             // the quotas and credentials of users, clients and addresses
+	configChanges  *configapi.ChangeListener      // applies what other brokers of a cluster change
+	backups        atomic.Pointer[backup.Service] // set after the listeners have opened
 }
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
@@ -163,6 +167,10 @@ func (b *instance) serveConfigs(ctx context.Context, s *services) error {
 	if err != nil {
 		return err
 	}
+	replaceAfter, err := automove.DefaultReplaceAfter(ctx, b.conf, b.store.Tree)
+	if err != nil {
+		return err
+	}
 	handlers := &configapi.Handlers{
 		NodeID:        b.store.NodeID,
 		Cluster:       b.cluster,
@@ -174,6 +182,9 @@ func (b *instance) serveConfigs(ctx context.Context, s *services) error {
 		ClientMetrics: s.server.telemetry.Subscriptions,
 		Levels:        b.loggers.Levels,
 		Logger:        b.logger,
+
+		BackupScope:         func() string { return s.server.backups.Load().Status().Scope },
+		DefaultReplaceAfter: replaceAfter,
 	}
 	b.router.Add(handlers.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)

@@ -30,6 +30,7 @@ func (b *instance) startBackup(_ context.Context, s *services) error {
 		c.Voters = b.quorum.Node.Voters
 	}
 	s.tiered.backups = backup.Start(c)
+	s.server.backups.Store(s.tiered.backups)
 	if s.tiered.refiller != nil {
 		s.tiered.refiller.Backups.Store(s.tiered.backups)
 	}

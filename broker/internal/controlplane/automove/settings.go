@@ -1,10 +1,15 @@
 package automove
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/meta"
 )
 
 const (
@@ -24,6 +29,20 @@ type settings struct {
 	interval     time.Duration
 	rate         int64
 	maxMoves     int
+}
+
+// DefaultReplaceAfter returns what is in force unless gregor.auto.replace.after.ms is set. 0 is off.
+func DefaultReplaceAfter(ctx context.Context, conf *config.Server, tree meta.Tree) (time.Duration, error) {
+	if !conf.InQuorum() {
+		return 0, nil
+	}
+	switch _, _, err := tree.Get(ctx, metatree.FoundedPath); {
+	case errors.Is(err, meta.ErrNoNode):
+		return 0, nil
+	case err != nil:
+		return 0, fmt.Errorf("reading %s: %w", metatree.FoundedPath, err)
+	}
+	return defaultReplaceAfter, nil
 }
 
 // settingsOf reads the keys, which package config has validated.

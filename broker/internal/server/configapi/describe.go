@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
@@ -68,7 +67,7 @@ func (h *Handlers) describeResource(
 		if err != nil {
 			return nil, err
 		}
-		return h.describeTopic(t.Overrides(), names), nil
+		return TopicInForce(t.Config(), h.describeTopic(t.Overrides(), names)), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if in.ResourceName == "" {
 			keys, err := h.Settings.Stored(ctx, dynconfig.AllBrokers)
@@ -112,16 +111,11 @@ func (h *Handlers) describeTopic(overrides map[string]string, names []string) []
 	return entries
 }
 
-// describeBroker describes this broker. A generated id is shown as if it had been configured.
+// describeBroker describes this broker.
 func (h *Handlers) describeBroker(names []string) []config.Entry {
 	current := h.Settings.Current()
 	entries := current.DescribeBroker(names)
-	for i := range entries {
-		if e := &entries[i]; current.NodeID < 0 && (e.Name == "broker.id" || e.Name == "node.id") {
-			id := controller.BrokerName(h.NodeID)
-			e.Value = &id
-		}
-	}
+	h.brokerInForce(current, entries)
 	return entries
 }
 

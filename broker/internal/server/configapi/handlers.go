@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,6 +33,10 @@ type Handlers struct {
 	Logger        *slog.Logger
 	// AwaitNoted returns when a restore of the metadata can no longer undo the changes so far unnoticed.
 	AwaitNoted func(context.Context)
+	// BackupScope returns the scope that the backup has, or "" while that is not known.
+	BackupScope func() string
+	// DefaultReplaceAfter is in force unless gregor.auto.replace.after.ms is set. 0 is off.
+	DefaultReplaceAfter time.Duration
 }
 
 // Routes returns the routes of the requests.

@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/configapi"
 )
 
 const settingsQuestion = relay.Question[string, configview.Settings]("topics.settings")
@@ -28,7 +29,7 @@ func (l *local) settings(_ context.Context, req api.Request, name string) (confi
 func (l *local) describeSettings(t *replica.Topic) configview.Settings {
 	server, overrides := l.Settings(), t.Overrides()
 	var items []configview.Setting
-	for _, e := range server.DescribeTopic(overrides, nil) {
+	for _, e := range configapi.TopicInForce(t.Config(), server.DescribeTopic(overrides, nil)) {
 		origin := server.TopicOrigin(overrides, e.Name)
 		s := configview.Setting{
 			Name: e.Name, Value: e.Value, Type: e.Type.String(), Description: e.Documentation,
