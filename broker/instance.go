@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/operate/console"
@@ -49,6 +50,7 @@ type instance struct {
 	loggers     *loggers
 	logger      *slog.Logger
 	audit       *audit.Log
+	refusals    *refusal.Log
 	checks      health.Checks
 	jobs        *jobs.Supervisor
 	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
@@ -105,6 +107,7 @@ func newInstance(c Config) (*instance, error) {
 	b.loggers = newLoggers(c.Logger)
 	b.logger = b.loggers.Logger(logOfBroker)
 	b.audit = audit.New(b.loggers.Logger(logOfAudit), b.now)
+	b.refusals = refusal.NewLog(b.logger, b.now)
 	b.jobs = jobs.NewSupervisor(b.logger)
 	b.clock = clustertime.New(b.now, conf.InCluster())
 	b.cluster = new(cluster.Cache)

@@ -79,6 +79,7 @@ func (b *instance) startGroupsAndTransactions(s *services) {
 		Cluster:             b.cluster,
 		Peers:               s.controlPlane.peers,
 		DiskAlarm:           s.storage.diskAlarm,
+		Refusals:            b.refusals,
 		KeepsID:             s.controlPlane.compared.KeepsTransactionalID,
 		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
 	})

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/debugview"
+	"gregor/broker/internal/operate/inspect/refusalview"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/security/credentialapi"
@@ -67,6 +68,9 @@ func (b *instance) startInspection(ctx context.Context, s *services) error {
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
 	b.checks.Add(s.inspection.tiered.Problems)
 	s.inspection.backlog = b.watchBacklog(s, questions)
+	refusals := refusalview.Config{NodeID: b.store.NodeID, Log: b.refusals, Catalog: b.replicas.Catalog(), Now: b.now}
+	refusalview.Register(questions, refusals)
+	b.checks.Add(refusals.Problems)
 	recorder, reporter := inspect.Register(questions, inspect.Parts{
 		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),

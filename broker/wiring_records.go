@@ -54,6 +54,7 @@ func (b *instance) serveProduce(s *services) *produce.Handler {
 		CountTraffic: b.countsTraffic(),
 		DiskAlarm:    s.storage.diskAlarm,
 		Disks:        s.storage.disks,
+		Refusals:     b.refusals,
 		Now:          b.clock.Stamp,
 		Workspace:    b.newWorkspace(),
 		Spill:        s.server.limits.Spill,

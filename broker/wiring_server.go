@@ -73,7 +73,7 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 		b.quorum = b.newQuorum()
 		c = b.quorum.Wrap(c)
 	}
-	limits := &listeners.LimitWatcher{Handler: c.Handler, Router: b.router}
+	limits := &listeners.LimitWatcher{Handler: c.Handler, Router: b.router, Refusals: b.refusals}
 	limits.Spill = workspace.SpillArea(b.conf)
 	s.server.limits, c.Handler = limits, limits
 	if b.conf.InCluster() {

@@ -48,6 +48,7 @@
 //	limits/pacing     limits bytes per second
 //	limits/lru        a cache that is limited by size
 //	limits/units      numbers with a unit, such as 7d
+//	limits/recent     the latest events that clients have caused
 //	sockerr           the errors of sockets and pipes, which differ on Windows
 //
 // Only tests use testkit:

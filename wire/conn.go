@@ -291,7 +291,11 @@ func (c *conn) frameSize(b []byte) *ending {
 		return c.loginFrameSize(size)
 	}
 	if size < minFrame || size > c.srv.cfg.MaxFrame && (!c.exempt || size > maxControlFrame) {
-		return end(reasonBadFrame, fmt.Sprintf("length %d, allowed are %d to %d (socket.request.max.bytes)", size, minFrame, c.srv.cfg.MaxFrame))
+		e := end(reasonBadFrame, fmt.Sprintf("length %d, allowed are %d to %d (socket.request.max.bytes)", size, minFrame, c.srv.cfg.MaxFrame))
+		if size >= minFrame {
+			c.noteOversized(e, b)
+		}
+		return e
 	}
 	return nil
 }

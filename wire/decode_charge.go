@@ -50,6 +50,9 @@ func (c *conn) checkDecodable(h header) *ending {
 		"or give the broker more memory (gregor.memory.limit.bytes)", c.frame.size, limit/times))
 }
 
+// lacksMemory tells a message set that is too large from a request that cannot be parsed.
+const lacksMemory = "there is memory to convert only"
+
 // checkConvertible refuses a Produce body with a message set that might not fit into memory. The sets are converted one
 // at a time, so only the largest counts.
 func (c *conn) checkConvertible(body []byte, version int16) error {
@@ -58,8 +61,8 @@ func (c *conn) checkConvertible(body []byte, version int16) error {
 		return nil
 	}
 	if _, largest, _ := countParts(body, version); int64(largest) > limit { // checkProduce has found no error
-		return fmt.Errorf("a message set has %d bytes, but there is memory to convert only %d; send smaller batches, "+
-			"or give the broker more memory (gregor.memory.limit.bytes)", largest, limit)
+		return fmt.Errorf("a message set has %d bytes, but %s %d; send smaller batches, "+
+			"or give the broker more memory (gregor.memory.limit.bytes)", largest, lacksMemory, limit)
 	}
 	return nil
 }

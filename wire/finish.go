@@ -23,6 +23,7 @@ func (c *conn) finish(e *ending) {
 	if c.guard != nil {
 		e = c.guard.close(e)
 	}
+	c.reportRefusal(e)
 	if c.info.Session != nil {
 		c.info.Session.Close()
 	}

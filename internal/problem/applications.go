@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// OfApplication reports whether a problem is one of a group, and not of the cluster.
+// OfApplication reports whether a problem is one of a group or a producer, and not of the cluster.
 func (p Problem) OfApplication() bool {
-	return p.Subject.Type == GroupType || p.Kind == MoreGroups || p.lagRank() >= 0
+	return p.Subject.Type == GroupType || p.Kind == MoreGroups || p.Kind == WritesRefused || p.lagRank() >= 0
 }
 
 // lagRank orders the kinds that follow from one fault, a group that does not keep up. It is negative for other kinds.

@@ -18,6 +18,9 @@ func Join(sources ...[]Problem) List {
 	list, index := List{}, map[key]int{}
 	for _, p := range all {
 		k := key{p.Kind.Name, p.String()}
+		if p.Kind == WritesRefused { // each leader of the topic reports it, with its own figures
+			k.text = p.Subject.Name + " " + p.Cause
+		}
 		switch i, seen := index[k]; {
 		case seen:
 			list[i].Fails = list[i].Fails || p.Fails

@@ -40,6 +40,8 @@ const (
 	BrokerType = "broker"
 	TopicType  = "topic"
 	GroupType  = "group"
+	// Only users who may describe the transactional id see the texts of such a problem.
+	TransactionalIDType = "transactional_id"
 )
 
 // Broker returns the subject for a broker.

@@ -19,6 +19,7 @@
 //	inspect/moveview      moves of replicas
 //	inspect/mirrorview    mirror links and their topics
 //	inspect/clientview    connected clients
+//	inspect/refusalview   the writes that were refused
 //	inspect/accessview    users, ACLs, denials and quotas
 //	inspect/debugview     profiles, metrics and recent warnings for a bug report
 //	inspect/history       the recent past, for charts

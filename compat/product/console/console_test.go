@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
 )
@@ -46,7 +47,7 @@ func TestConsole(t *testing.T) {
 	b.step("administration", administration)
 	b.step("schemas", func(t *testing.T, b *browser) { schemas(t, b, registry) })
 	b.step("decoded records", func(t *testing.T, b *browser) { decodedRecords(t, b, broker) })
-	b.step("clients", clients)
+	b.step("clients", func(t *testing.T, b *browser) { clients(t, b, broker) })
 	b.step("brokers", brokers)
 	b.step("missing page", missingPage)
 	b.step("theme", theme)
@@ -90,11 +91,29 @@ func transactions(_ *testing.T, b *browser) {
 	b.audit("transaction")
 }
 
-func clients(_ *testing.T, b *browser) {
+func clients(t *testing.T, b *browser, broker *harness.Broker) {
+	for id, topic := range map[string]string{"uploader": "orders", hostile + longest[:150]: longest} {
+		client := broker.Client(t, kgo.ClientID(id), kgo.SoftwareNameAndVersion(longest, "1.0"),
+			kgo.ProducerBatchMaxBytes(4<<20), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		if client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, 1500000)}).FirstErr() == nil {
+			t.Fatal("a record above max.message.bytes was accepted")
+		}
+	}
+	fits := func() {
+		t.Helper()
+		for _, width := range []int64{1100, 1280, 1400} {
+			b.show(screen{width, 900, "light"})
+			if cut := eval[int](b, `(e => e.scrollWidth - e.clientWidth)(document.querySelector(".scroll"))`); cut > 0 {
+				t.Errorf("%s: %d px of the table are cut off at %d px", eval[string](b, "location.pathname"), cut, width)
+			}
+		}
+		b.show(desktopLight)
+	}
 	b.follow("Clients")
 	b.see("storefront", "billing", shownHostile)
 	b.miss("billing-1")
 	b.audit("clients")
+	fits()
 	b.filter("billing")
 	b.miss("storefront")
 	b.follow("billing")
@@ -103,6 +122,11 @@ func clients(_ *testing.T, b *browser) {
 	b.follow("Connections")
 	b.see("storefront", "billing-1", shownHostile)
 	b.audit("connections")
+	fits()
+	b.follow("Refused writes")
+	b.see("uploader", shownHostile, "a batch is too large", "max.message.bytes=2097152")
+	b.audit("refused-writes")
+	fits()
 }
 
 func brokers(_ *testing.T, b *browser) {

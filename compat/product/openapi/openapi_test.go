@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -180,5 +181,8 @@ func (s session) useCluster() {
 	s.get("/clients?limit=1001", 400)
 	s.get("/clients/applications?sort=-connections", 200)
 	s.get("/clients/applications?limit=1001", 400)
+	s.dial().ProduceSync(s.t.Context(), &kgo.Record{Topic: "orders", Partition: 2, Timestamp: time.Now().AddDate(1, 0, 0)})
+	s.get("/clients/refusals?sort=-count", 200).want(200, "invalid_timestamp")
+	s.get("/clients/refusals?sort=colour", 400)
 	s.get("/stats/history?span=1y", 400)
 }

@@ -30,7 +30,7 @@ const (
 // are written only while the transaction includes their partition, which is the group's in __consumer_offsets.
 func (c *Coordinator) handleTxnOffsetCommit(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.TxnOffsetCommitRequest)
-	w := &pendingTxnCommit{request: r, wake: req.Wake, resp: kmsg.NewPtrTxnOffsetCommitResponse()}
+	w := &pendingTxnCommit{sender: req, request: r, wake: req.Wake, resp: kmsg.NewPtrTxnOffsetCommitResponse()}
 	denied := req.Check(api.Write, api.TransactionalID(r.TransactionalID))
 	if denied == nil {
 		denied = req.Check(api.Read, api.Group(r.Group))
@@ -51,6 +51,7 @@ func (c *Coordinator) handleTxnOffsetCommit(_ context.Context, req api.Request) 
 
 // pendingTxnCommit is a TxnOffsetCommit that waits for its guard, and then for its records to be durable.
 type pendingTxnCommit struct {
+	sender   api.Request // valid until the last Poll
 	request  *kmsg.TxnOffsetCommitRequest
 	wake     func()
 	resp     *kmsg.TxnOffsetCommitResponse
@@ -158,6 +159,7 @@ func (w *pendingTxnCommit) Poll(now time.Time) (wire.Reply, bool) {
 	r := w.result.Load()
 	switch {
 	case r != nil && r.Err != nil:
+		w.shard.c.config.Transactions.ReportRefusal(w.sender, r.Err)
 		w.setError(r.Err)
 	case r != nil:
 	case !now.Before(w.deadline):

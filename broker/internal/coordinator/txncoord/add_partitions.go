@@ -29,7 +29,9 @@ type (
 
 func (c *Coordinator) handleAddPartitionsToTxn(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.AddPartitionsToTxnRequest)
-	a := &pendingAdd{wake: req.Wake, version: r.Version, resp: kmsg.NewPtrAddPartitionsToTxnResponse()}
+	a := &pendingAdd{
+		coordinator: c, req: req, wake: req.Wake, version: r.Version, resp: kmsg.NewPtrAddPartitionsToTxnResponse(),
+	}
 	all := r.Transactions
 	if r.Version < addBatchedVersion {
 		a.client = clientOf(req)
@@ -135,10 +137,12 @@ func eachPartition(out *addResponseTxn, f func(at txn.Partition, code *int16)) {
 
 // pendingAdd is an AddPartitionsToTxn that waits for the results of its transactions.
 type pendingAdd struct {
-	wake    func()
-	version int16
-	client  Client // zero for a broker
-	resp    *kmsg.AddPartitionsToTxnResponse
+	coordinator *Coordinator
+	req         api.Request // valid until the last Poll
+	wake        func()
+	version     int16
+	client      Client // zero for a broker
+	resp        *kmsg.AddPartitionsToTxnResponse
 
 	deadline time.Time
 	results  []*addResult
@@ -191,6 +195,7 @@ func (a *pendingAdd) Poll(now time.Time) (wire.Reply, bool) {
 		if r := one.reply.Load(); r != nil {
 			err = r.Err
 		}
+		a.coordinator.ReportRefusal(a.req, err)
 		result := errorCode(err, a.version, addFencedVersion)
 		eachPartition(one.out, func(_ txn.Partition, code *int16) { *code = result })
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/twophase"
@@ -26,6 +27,7 @@ type Config struct {
 	Cluster   *cluster.Cache
 	Peers     cluster.Client
 	DiskAlarm *replica.DiskAlarm
+	Refusals  *refusal.Log
 	// KeepsID reports whether an expired transactional id must stay, given the time of its last change.
 	KeepsID func(updatedMs int64) bool
 	// AllocateProducerIDs reserves a block of ids that were never used before.

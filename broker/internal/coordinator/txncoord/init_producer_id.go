@@ -67,6 +67,7 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 	id := *r.TransactionalID
 	err := c.limits.CheckTimeout(init.Timeout)
 	if err != nil && !init.TwoPhase {
+		c.ReportRefusal(req, err)
 		return reject(err)
 	}
 	if init.Fresh, err = c.freshProducerID(ctx, id); err != nil {

@@ -18,7 +18,7 @@ func (c *Coordinator) submit(
 	req api.Request, id string, respond func(txn.Reply) kmsg.Response,
 	f func(*txn.Txn, txn.Instant, txn.Waiter) txn.Effects,
 ) wire.Reply {
-	a := &pendingReply{wake: req.Wake, respond: respond, client: clientOf(req)}
+	a := &pendingReply{coordinator: c, req: req, wake: req.Wake, respond: respond, client: clientOf(req)}
 	p, err := c.FindForWrite(id)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
@@ -30,11 +30,13 @@ func (c *Coordinator) submit(
 
 // pendingReply is a request that waits for the reply of a transactional id.
 type pendingReply struct {
-	wake     func()
-	respond  func(txn.Reply) kmsg.Response
-	client   Client
-	deadline time.Time
-	result   atomic.Pointer[txn.Reply]
+	coordinator *Coordinator
+	req         api.Request // valid until the last Poll
+	wake        func()
+	respond     func(txn.Reply) kmsg.Response
+	client      Client
+	deadline    time.Time
+	result      atomic.Pointer[txn.Reply]
 }
 
 func (a *pendingReply) sender() Client { return a.client }
@@ -53,6 +55,7 @@ func (a *pendingReply) Poll(now time.Time) (wire.Reply, bool) {
 		}
 		r = new(rejection(kerr.CoordinatorNotAvailable)) // a retry waits for the write, and then finds its result
 	}
+	a.coordinator.ReportRefusal(a.req, r.Err)
 	return wire.Reply{Body: wire.Message(a.respond(*r))}, true
 }
 

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
@@ -47,6 +48,7 @@ type Config struct {
 	Conversions  *conversion.Counter
 	DiskAlarm    *replica.DiskAlarm
 	Disks        *diskspace.Guard
+	Refusals     *refusal.Log
 	// Now is the wall clock for record timestamps.
 	Now func() time.Time
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
@@ -160,6 +162,7 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 			}
 			req.noteResult(in, &in.Partitions[j], appendErr)
 			if appendErr != nil {
+				h.report(req, in, in.Partitions[j].Records, appendErr)
 				setError(res, appendErr)
 				if r.Version < storageErrorVersion && res.ErrorCode == kerr.KafkaStorageError.Code {
 					res.ErrorCode = kerr.NotLeaderForPartition.Code // which old clients retry on

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"gregor/broker/internal/core/api"
+	"gregor/internal/limits/recent"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,8 +22,8 @@ type Log struct {
 	logger *slog.Logger
 	now    func() time.Time
 
-	logins, failures recent[loginKey, struct{}]
-	denials          recent[denialKey, Denial]
+	logins, failures recent.Events[loginKey, struct{}]
+	denials          recent.Events[denialKey, Denial]
 	denied           [resourceTypes][operations]atomic.Int64
 }
 
@@ -69,8 +70,8 @@ func (l *Log) Login(c Client, mechanism, principal string) {
 		return
 	}
 	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(principal), 0}
-	if u, ok := l.logins.add(key.user, key, struct{}{}, l.now()); ok {
-		l.logger.Info("login", u.appendTo([]any{"principal", key.user, "mechanism", key.mechanism,
+	if u, ok := l.logins.Add(key.user, key, struct{}{}, l.now()); ok {
+		l.logger.Info("login", u.AppendTo([]any{"principal", key.user, "mechanism", key.mechanism,
 			"listener", c.Listener, "host", key.host, "client", clip(c.ID)})...)
 	}
 }
@@ -81,10 +82,10 @@ func (l *Log) LoginFailed(c Client, mechanism, user, reason string) {
 	if l == nil {
 		return
 	}
-	reason = clipTo(reason, maxReason)
+	reason = recent.Clip(reason, maxReason)
 	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(user), reasonKind(reason)}
-	if u, ok := l.failures.add(key.host, key, struct{}{}, l.now()); ok {
-		l.logger.Warn("login failed", u.appendTo([]any{"user", key.user, "mechanism", key.mechanism,
+	if u, ok := l.failures.Add(key.host, key, struct{}{}, l.now()); ok {
+		l.logger.Warn("login failed", u.AppendTo([]any{"user", key.user, "mechanism", key.mechanism,
 			"listener", c.Listener, "host", key.host, "client", clip(c.ID), "reason", reason})...)
 	}
 }
@@ -139,9 +140,9 @@ func (l *Log) Denied(d Denial) {
 		l.denied[d.ResourceType][d.Operation].Add(1)
 	}
 	d.Principal, d.ResourceName, d.Client.ID = clip(d.Principal), clip(d.ResourceName), clip(d.Client.ID)
-	d.Reason = clipTo(d.Reason, maxReason)
+	d.Reason = recent.Clip(d.Reason, maxReason)
 	key := denialKey{d.Principal, d.Client.Host(), d.ResourceName, d.Operation, d.ResourceType}
-	u, ok := l.denials.add(key.source(), key, d, l.now())
+	u, ok := l.denials.Add(key.source(), key, d, l.now())
 	if !ok {
 		return
 	}
@@ -153,7 +154,7 @@ func (l *Log) Denied(d Denial) {
 		level = slog.LevelError
 		attrs = append(attrs, "fix", "if this is a broker, add its principal to super.users")
 	}
-	l.logger.Log(context.Background(), level, "denied", u.appendTo(attrs)...)
+	l.logger.Log(context.Background(), level, "denied", u.AppendTo(attrs)...)
 }
 
 // RecentDenial is the last of Count denials of the same principal, host, operation and resource.
@@ -168,8 +169,8 @@ func (l *Log) RecentDenials() (denials []RecentDenial) {
 	if l == nil {
 		return nil
 	}
-	for _, e := range l.denials.entries() {
-		denials = append(denials, RecentDenial{e.value, e.last, e.count})
+	for _, e := range l.denials.All() {
+		denials = append(denials, RecentDenial{e.Value, e.Last, e.Count})
 	}
 	return denials
 }
@@ -194,12 +195,4 @@ func (l *Log) DenialCounts(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, i
 // The bytes that are kept of a name and of a reason.
 const maxName, maxReason = 256, 1024
 
-func clip(text string) string { return clipTo(text, maxName) }
-
-// clipTo returns a copy of text of limited length. The text itself may point into a request's buffer.
-func clipTo(text string, limit int) string {
-	if len(text) <= limit {
-		return strings.Clone(text)
-	}
-	return strings.ToValidUTF8(text[:limit], "") + "..."
-}
+func clip(text string) string { return recent.Clip(text, maxName) }

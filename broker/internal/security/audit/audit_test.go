@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/limits/recent"
 )
 
 func newLog() (*Log, *strings.Builder, *time.Time) {
@@ -42,7 +44,7 @@ func TestRepeatsAreCounted(t *testing.T) {
 
 func TestAFloodIsLimitedAndHidesNoOtherKind(t *testing.T) {
 	l, out, now := newLog()
-	for i := range 3 * linesPerMinute {
+	for i := range 3 * recent.LinesPerMinute {
 		d := denial("t")
 		d.Principal = fmt.Sprint("User:", i)
 		l.Denied(d)
@@ -52,15 +54,15 @@ func TestAFloodIsLimitedAndHidesNoOtherKind(t *testing.T) {
 	*now = now.Add(time.Minute)
 	l.Denied(denial("last"))
 	got := out.String()
-	if n := strings.Count(got, "\n"); n != linesPerMinute+3 || !strings.HasSuffix(got, "others_not_logged=2000\n") {
+	if n := strings.Count(got, "\n"); n != recent.LinesPerMinute+3 || !strings.HasSuffix(got, "others_not_logged=2000\n") {
 		t.Errorf("got %d lines, ending in %s", n, got[len(got)-200:])
 	}
-	if recent := l.RecentDenials(); len(recent) != remembered || recent[0].ResourceName != "last" {
-		t.Errorf("got %d denials, the latest %+v", len(recent), recent[0])
+	if all := l.RecentDenials(); len(all) != recent.Remembered || all[0].ResourceName != "last" {
+		t.Errorf("got %d denials, the latest %+v", len(all), all[0])
 	}
 	var total int64
 	l.DenialCounts(func(_ kmsg.ACLResourceType, _ kmsg.ACLOperation, n int64) { total += n })
-	if total != 3*linesPerMinute+1 {
+	if total != 3*recent.LinesPerMinute+1 {
 		t.Errorf("counted %d denials", total)
 	}
 }
@@ -77,10 +79,10 @@ func TestAnotherReasonIsNoRepeat(t *testing.T) {
 		t.Errorf("want a line for each of four reasons, got:\n%s", got)
 	}
 
-	for i := range 3 * remembered {
+	for i := range 3 * recent.Remembered {
 		l.LoginFailed(from(1), "OAUTHBEARER", "", "unknown key "+string(rune('一'+i)))
 	}
-	if kept, lines := len(l.failures.entries()), strings.Count(out.String(), "\n"); kept > remembered || lines > linesPerMinute {
+	if kept, lines := len(l.failures.All()), strings.Count(out.String(), "\n"); kept > recent.Remembered || lines > recent.LinesPerMinute {
 		t.Errorf("reasons that a client chooses left %d entries and %d lines", kept, lines)
 	}
 }
@@ -117,7 +119,7 @@ func TestOneClientCannotSilenceOthers(t *testing.T) {
 		l.Denied(d)
 	}
 	flood := func(prefix string) {
-		for i := range 2 * linesPerMinute {
+		for i := range 2 * recent.LinesPerMinute {
 			name := fmt.Sprint(prefix, i)
 			deny(from(1), "User:a", name)
 			deny(from(1), "User:ANONYMOUS", name)

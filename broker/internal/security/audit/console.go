@@ -3,6 +3,8 @@ package audit
 import (
 	"fmt"
 	"log/slog"
+
+	"gregor/internal/limits/recent"
 )
 
 // ConsoleChange records a change that was attempted in the console or the HTTP API, and its error, if any. Attrs are
@@ -27,10 +29,10 @@ func (l *Log) attemptedChange(message string, by slog.Attr, change string, err e
 	}
 	line := []any{by, "change", change}
 	for _, attr := range attrs {
-		line = append(line, clipTo(fmt.Sprint(attr), maxReason))
+		line = append(line, recent.Clip(fmt.Sprint(attr), maxReason))
 	}
 	if err != nil {
-		l.logger.Info(message+" failed", append(line, "error", clipTo(err.Error(), maxReason))...)
+		l.logger.Info(message+" failed", append(line, "error", recent.Clip(err.Error(), maxReason))...)
 		return
 	}
 	l.logger.Info(message, line...)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/refusal"
 	"gregor/broker/peers"
 	"gregor/internal/limits/spill"
 	"gregor/internal/problem"
@@ -28,7 +29,8 @@ const (
 // up a limit of connections.
 type LimitWatcher struct {
 	wire.Handler
-	Router *api.Router
+	Router   *api.Router
+	Refusals *refusal.Log
 	// Spill is nil without a memory limit.
 	Spill *spill.Area
 
@@ -41,6 +43,15 @@ func (w *LimitWatcher) SpillArea() *spill.Area { return w.Spill }
 // WatchLimits is called by wire.New.
 func (w *LimitWatcher) WatchLimits(counted func() (wire.Limits, []wire.Connection)) {
 	w.counted = counted
+}
+
+// ProduceRefused is called by package wire for a request that it has not passed on.
+func (w *LimitWatcher) ProduceRefused(req *wire.Request, tooLarge bool, detail string) {
+	r := refusal.Refusal{Reason: refusal.BadRequest, Error: detail}
+	if tooLarge {
+		r.Reason = refusal.RequestTooLarge
+	}
+	w.Refusals.Add(w.Router.Identify(req), r)
 }
 
 // MayBeFromAdmin reports whether a request is from one of gregor's commands, and its user may describe the cluster. The

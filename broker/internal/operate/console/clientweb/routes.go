@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/clientview"
+	"gregor/broker/internal/operate/inspect/refusalview"
 )
 
 //go:embed templates
@@ -20,8 +21,10 @@ func Routes() []web.Route {
 	return []web.Route{
 		web.Get(web.API+"/clients", asJSON(connections)),
 		web.Get(web.API+"/clients/applications", asJSON(applications)),
+		web.Get(web.API+"/clients/refusals", asJSON(refusals)),
 		web.Get("/clients", p.applications),
 		web.Get("/clients/connections", p.connections),
+		web.Get("/clients/refusals", p.refusals),
 	}
 }
 
@@ -50,6 +53,24 @@ func (p pages) connections(w http.ResponseWriter, r *web.Request) error {
 	return p.templates.Render(w, r, "connections.html", ui.Page{
 		Title: "Clients", Section: ui.Clients, Silent: list.Silent, Refresh: true, Data: list,
 	})
+}
+
+func (p pages) refusals(w http.ResponseWriter, r *web.Request) error {
+	list, err := refusals(r)
+	if err != nil {
+		return err
+	}
+	return p.templates.Render(w, r, "refusals.html", ui.Page{
+		Title: "Clients", Section: ui.Clients, Silent: list.Silent, Refresh: true, Data: list,
+	})
+}
+
+func refusals(r *web.Request) (refusalview.Listed, error) {
+	q, err := r.List()
+	if err != nil {
+		return refusalview.Listed{}, err
+	}
+	return refusalview.List(r.Context(), r.Caller, q)
 }
 
 func applications(r *web.Request) (clientview.Applications, error) {

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/problem"
 )
 
 // shownTopics is the length of the lists of the busiest and the largest topics.
@@ -114,6 +115,8 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 // whereToLook returns the link to the page that has the details of a warning.
 func whereToLook(w brokerview.Warning) ui.Link {
 	switch {
+	case w.Kind == problem.WritesRefused.Name:
+		return ui.Link{Text: "Refused writes", URL: "/clients/refusals"}
 	case w.Group != nil:
 		return ui.Link{Text: *w.Group, URL: ui.GroupURL(*w.Group)}
 	case w.Topic != "":

@@ -15,6 +15,8 @@ func visibleTo(req api.Request, problems []problem.Problem) []problem.Problem {
 			resource, name = api.Topic(p.Subject.Name), "topic"
 		case problem.GroupType:
 			resource, name = api.Group(p.Subject.Name), "group"
+		case problem.TransactionalIDType:
+			resource, name = api.TransactionalID(p.Subject.Name), "transactional id"
 		}
 		if !req.May(api.Describe, resource) {
 			problems[i] = p.Redacted("the details need DESCRIBE on the " + name)

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/mirrorview"
+	"gregor/broker/internal/operate/inspect/refusalview"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
@@ -22,7 +23,8 @@ const (
 	MaxSegments = 200
 )
 
-// Explain says why the segments of a topic are still there. It needs DESCRIBE and DESCRIBE_CONFIGS on the topic.
+// Explain says why the segments of a topic are still there, and which writes it has refused. It needs DESCRIBE and
+// DESCRIBE_CONFIGS on the topic.
 func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.TopicExplanation, error) {
 	set := partitionSet{Topic: q.Name}
 	if q.Partition != nil {
@@ -37,19 +39,23 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	}
 
 	var held txnview.Report
-	var mirror []string
+	var mirror, refused []string
 	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
+		func() (err error) {
+			refused, err = refusalview.Explain(ctx, c, refusalview.Scope{Topic: q.Name})
+			return err
+		},
 	); err != nil {
 		return protocol.TopicExplanation{}, err
 	}
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	summarize(&e, held)
-	e.Summary = slices.Insert(e.Summary, 0, mirror...)
+	e.Summary = slices.Concat(mirror, refused, e.Summary)
 	return e, nil
 }
 

@@ -41,7 +41,7 @@ func Register(r *relay.Registry, c Config) {
 		})
 	relay.AnswerWaiting(r, protocol.ExplainTxn, func(ctx context.Context, req api.Request, q Query) (Report, error) {
 		if q.Name == "" {
-			return Holding(ctx, r.Caller(req), Scope{})
+			return explainAll(ctx, r.Caller(req))
 		}
 		return Explain(ctx, r.Caller(req), q.Name)
 	})

@@ -13,7 +13,27 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/refusalview"
 )
+
+// explainAll reports on all transactions that hold something back, and on all transactional ids that were refused.
+func explainAll(ctx context.Context, c relay.Caller) (Report, error) {
+	return withRefusals(ctx, c, refusalview.Scope{Transactions: true},
+		func() (Report, error) { return Holding(ctx, c, Scope{}) })
+}
+
+// withRefusals adds the refused writes of a scope to the summary of a report.
+func withRefusals(
+	ctx context.Context, c relay.Caller, scope refusalview.Scope, report func() (Report, error),
+) (r Report, err error) {
+	var refused []string
+	err = relay.Together(
+		func() (err error) { r, err = report(); return err },
+		func() (err error) { refused, err = refusalview.Explain(ctx, c, scope); return err },
+	)
+	r.Summary = append(r.Summary, refused...)
+	return r, err
+}
 
 // Explain reports on one transactional id, which comes first in the report. It is followed by the hanging transactions
 // of the same producer, and by the older transactions that hold back its partitions.
@@ -21,6 +41,11 @@ func Explain(ctx context.Context, c relay.Caller, id string) (Report, error) {
 	if err := c.Request().Check(api.Describe, api.TransactionalID(id)); err != nil {
 		return Report{}, err
 	}
+	return withRefusals(ctx, c, refusalview.Scope{TransactionalID: id},
+		func() (Report, error) { return explainOne(ctx, c, id) })
+}
+
+func explainOne(ctx context.Context, c relay.Caller, id string) (Report, error) {
 	s := newSearch(c)
 	// FindCoordinator would create __transaction_state in a cluster that has never had a transaction.
 	all, err := s.coordinators(ctx, coordinatorQuery{ID: []byte(id)})

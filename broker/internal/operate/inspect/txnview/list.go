@@ -21,7 +21,7 @@ type Listed struct {
 // List returns one page of what Holding finds in all topics, by default the oldest first. The search looks at the
 // transactional id, the producer id, the status, the client and the topics.
 func List(ctx context.Context, c relay.Caller, q listing.Query) (Listed, error) {
-	r, err := Holding(ctx, c, Scope{})
+	r, err := explainAll(ctx, c)
 	if err != nil {
 		return Listed{}, err
 	}

@@ -24,7 +24,7 @@ func txnCommand(s *admin.Session) *cobra.Command {
 		Long: `Says which transaction holds back read_committed consumers in each partition,
 whose it is and how it will end. STABLE is the last stable offset, at which they
 wait. With an ID, it explains that transactional ID and whatever else holds back
-its partitions.`,
+its partitions. It also names the producers that were fenced in the last day.`,
 		Example: `  gregor explain txn
   gregor explain txn payments-1`,
 		Args:              usage.Args,

@@ -1,25 +1,30 @@
-package audit
+package recent
 
 import (
 	"container/list"
+	"strings"
 	"sync"
 	"time"
 )
 
+// The limits of each Events.
 const (
-	interval       = time.Minute
-	linesPerMinute = 1000
-	remembered     = 1000 // different events of one kind
+	LinesPerMinute = 1000
+	Remembered     = 1000 // different events
+)
+
+const (
+	interval = time.Minute
 	// share is how many lines and remembered events a source can count on, whatever one other source does.
 	share = 10
 )
 
-// recent remembers the latest different events of one kind and decides which are written. Events with the same key K
+// Events remembers the latest different events of one kind and decides which are written. Events with the same key K
 // are repeats, and V is what else is kept of the last one. The zero value is ready to use.
 //
 // One request can name thousands of resources. So that its sender cannot crowd out the others, each event has a source,
 // which is a part of its key that the client is not free to choose.
-type recent[K comparable, V any] struct {
+type Events[K comparable, V any] struct {
 	mu       sync.Mutex
 	byKey    map[K]*entry[K, V]
 	order    list.List             // of *entry[K, V], the latest first
@@ -39,10 +44,11 @@ type entry[K comparable, V any] struct {
 	repeats           int64 // since it was written
 }
 
-// unwritten is what a line says of the events that have no line of their own.
-type unwritten struct{ repeats, dropped int64 }
+// Unwritten is what a line says of the events that have no line of their own.
+type Unwritten struct{ repeats, dropped int64 }
 
-func (u unwritten) appendTo(attrs []any) []any {
+// AppendTo adds it to the attributes of the line.
+func (u Unwritten) AppendTo(attrs []any) []any {
 	if u.repeats > 0 {
 		attrs = append(attrs, "repeats", u.repeats)
 	}
@@ -52,22 +58,34 @@ func (u unwritten) appendTo(attrs []any) []any {
 	return attrs
 }
 
-// add records an event and reports whether to write a line for it.
-func (r *recent[K, V]) add(source string, key K, value V, now time.Time) (unwritten, bool) {
+// Add records an event and reports whether to write a line for it.
+func (r *Events[K, V]) Add(source string, key K, value V, now time.Time) (Unwritten, bool) {
+	return r.Update(source, key, now, func(kept *V) bool {
+		*kept = value
+		return true
+	})
+}
+
+// Update is Add for a value that sums up the repeats. The function runs under the lock, and reports whether the event
+// deserves a line.
+func (r *Events[K, V]) Update(source string, key K, now time.Time, update func(*V) bool) (Unwritten, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.touch(source, key)
-	e.value, e.last = value, now
+	e.last = now
 	e.count++
+	if !update(&e.value) {
+		return Unwritten{}, false
+	}
 	if within(e.written, now) {
 		e.repeats++
-		return unwritten{}, false
+		return Unwritten{}, false
 	}
 	if !r.lines.take(source, now) {
 		r.dropped++
-		return unwritten{}, false
+		return Unwritten{}, false
 	}
-	u := unwritten{e.repeats, r.dropped}
+	u := Unwritten{e.repeats, r.dropped}
 	e.written, e.repeats, r.dropped = now, 0, 0
 	return u, true
 }
@@ -76,7 +94,7 @@ func (r *recent[K, V]) add(source string, key K, value V, now time.Time) (unwrit
 func within(start, now time.Time) bool { return now.Sub(start).Abs() < interval }
 
 // touch returns the entry of a key as the latest.
-func (r *recent[K, V]) touch(source string, key K) *entry[K, V] {
+func (r *Events[K, V]) touch(source string, key K) *entry[K, V] {
 	if e := r.byKey[key]; e != nil {
 		r.order.MoveToFront(e.inOrder)
 		r.bySource[e.source].MoveToFront(e.inSource)
@@ -93,13 +111,13 @@ func (r *recent[K, V]) touch(source string, key K) *entry[K, V] {
 	if r.size(source) > r.size(r.largest) {
 		r.largest = source
 	}
-	if r.order.Len() > remembered {
+	if r.order.Len() > Remembered {
 		r.forgetOne()
 	}
 	return e
 }
 
-func (r *recent[K, V]) size(source string) int {
+func (r *Events[K, V]) size(source string) int {
 	if entries := r.bySource[source]; entries != nil {
 		return entries.Len()
 	}
@@ -107,7 +125,7 @@ func (r *recent[K, V]) size(source string) int {
 }
 
 // forgetOne forgets the oldest event of the largest source, or the oldest of all if that has only its share.
-func (r *recent[K, V]) forgetOne() {
+func (r *Events[K, V]) forgetOne() {
 	from := &r.order
 	if r.size(r.largest) > share {
 		from = r.bySource[r.largest]
@@ -121,13 +139,21 @@ func (r *recent[K, V]) forgetOne() {
 	r.dropped += e.repeats
 }
 
-// entries returns what is remembered, the latest first.
-func (r *recent[K, V]) entries() []entry[K, V] {
+// Event is what is remembered of Count events with one key.
+type Event[V any] struct {
+	Value V
+	Last  time.Time
+	Count int64
+}
+
+// All returns what is remembered, the latest first.
+func (r *Events[K, V]) All() []Event[V] {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := make([]entry[K, V], 0, r.order.Len())
+	all := make([]Event[V], 0, r.order.Len())
 	for element := r.order.Front(); element != nil; element = element.Next() {
-		all = append(all, *element.Value.(*entry[K, V]))
+		e := element.Value.(*entry[K, V])
+		all = append(all, Event[V]{e.value, e.last, e.count})
 	}
 	return all
 }
@@ -143,10 +169,18 @@ func (b *lineBudget) take(source string, now time.Time) bool {
 	if b.bySource == nil || !within(b.began, now) {
 		*b = lineBudget{began: now, bySource: map[string]int{}}
 	}
-	if b.used == linesPerMinute || b.used >= linesPerMinute/2 && b.bySource[source] >= share {
+	if b.used == LinesPerMinute || b.used >= LinesPerMinute/2 && b.bySource[source] >= share {
 		return false
 	}
 	b.used++
 	b.bySource[source]++
 	return true
+}
+
+// Clip returns a copy of text of limited length. The text itself may point into a request's buffer.
+func Clip(text string, limit int) string {
+	if len(text) <= limit {
+		return strings.Clone(text)
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "..."
 }

@@ -1,0 +1,172 @@
+package refusalview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/refusal"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/broker/internal/replication/replica"
+)
+
+const askRefusals = relay.Question[Scope, []Refusal]("writes.refused")
+
+// Config is what the answers read.
+type Config struct {
+	NodeID  int32
+	Log     *refusal.Log
+	Catalog *replica.Catalog
+	Now     func() time.Time // the clock of Log
+}
+
+// Register makes this broker answer the question about its refusals.
+func Register(r *relay.Registry, c Config) { relay.Answer(r, askRefusals, c.answer) }
+
+// Scope selects refusals. The zero Scope selects all.
+type Scope struct {
+	Topic string `json:"topic,omitempty"`
+	// Transactions selects those of transactional ids, and TransactionalID those of one.
+	Transactions    bool   `json:"transactions,omitempty"`
+	TransactionalID string `json:"transactional_id,omitempty"`
+}
+
+func (s Scope) selects(r *Refusal) bool {
+	return (s.Topic == "" || s.Topic == r.Topic) && (!s.Transactions || r.TransactionalID != "") &&
+		(s.TransactionalID == "" || s.TransactionalID == r.TransactionalID)
+}
+
+// Refusal sums up the writes of one client that were refused for one reason. What the user may not see is empty.
+type Refusal struct {
+	Reason          refusal.Reason `json:"reason"`
+	Topic           string         `json:"topic"`
+	TransactionalID string         `json:"transactional_id"`
+	Principal       string         `json:"principal"`
+	Host            string         `json:"host"`
+	ClientID        string         `json:"client_id"`
+	Count           int64          `json:"count"`
+	LargestBytes    int            `json:"largest_bytes"`
+	// Time, AgeMs and Error are those of the last one.
+	Time    time.Time `json:"time"`
+	AgeMs   int64     `json:"age_ms"`
+	Error   string    `json:"error"`
+	Cause   string    `json:"cause"`
+	Fix     string    `json:"fix"`
+	Command string    `json:"command,omitempty"`
+}
+
+func refusalOf(s refusal.Summary, now time.Time) Refusal {
+	return Refusal{
+		Reason: s.Reason, Topic: s.Topic, TransactionalID: s.TransactionalID,
+		Principal: s.Principal, Host: s.Host, ClientID: s.ClientID, Count: s.Count, LargestBytes: s.Size,
+		Time: s.Last.UTC(), AgeMs: max(now.Sub(s.Last).Milliseconds(), 0), Error: s.Error,
+	}
+}
+
+func (c Config) answer(_ context.Context, req api.Request, scope Scope) (all []Refusal, _ error) {
+	now := c.Now()
+	for _, s := range c.Log.Recent() {
+		r := refusalOf(s, now)
+		// The scope comes second, so that it cannot be used to guess a hidden name.
+		if r.restrictTo(req) && scope.selects(&r) {
+			r.Cause = r.Reason.Cause()
+			r.Fix, r.Command = r.Reason.Fix(r.Topic, r.LargestBytes)
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// restrictTo removes what the user may not see, and reports whether the rest may be shown.
+func (r *Refusal) restrictTo(req api.Request) bool {
+	ofCluster := r.Topic == "" && r.TransactionalID == ""
+	mayDescribeCluster := req.May(api.Describe, api.Cluster())
+	if r.Topic != "" && !req.May(api.Describe, api.Topic(r.Topic)) {
+		r.Topic, r.Error = "", ""
+	}
+	if r.TransactionalID != "" && !req.May(api.Describe, api.TransactionalID(r.TransactionalID)) {
+		r.TransactionalID = ""
+	}
+	isOwn := req.Authenticated && r.Principal == req.Principal.String()
+	if !mayDescribeCluster && !isOwn {
+		// An error can name the user, or a setting.
+		r.Principal, r.Host, r.ClientID, r.Error = "", "", "", ""
+	}
+	return r.Topic != "" || r.TransactionalID != "" || (ofCluster && mayDescribeCluster)
+}
+
+func (r *Refusal) name() string {
+	return fmt.Sprintf("%q %q %s %q %q %s", r.Topic, r.TransactionalID, r.Reason, r.ClientID, r.Principal, r.Host)
+}
+
+// gather returns the refusals of all brokers, the latest first.
+func gather(ctx context.Context, c relay.Caller, scope Scope) ([]Refusal, []relay.Unreachable, error) {
+	replies, silent, err := relay.AskAll(ctx, c, askRefusals, scope)
+	var all []Refusal
+	for _, reply := range replies {
+		all = append(all, reply.Value...)
+	}
+	slices.SortStableFunc(all, func(a, b Refusal) int { return cmp.Compare(a.AgeMs, b.AgeMs) })
+	var sums []Refusal
+	for _, group := range groupBy(all, (*Refusal).name) {
+		sums = append(sums, sum(group))
+	}
+	return sums, silent, err
+}
+
+// groupBy keeps the order of the items, and puts each group where its first item is.
+func groupBy[T any, K comparable](items []T, key func(*T) K) (groups [][]T) {
+	index := map[K]int{}
+	for i := range items {
+		k := key(&items[i])
+		if _, seen := index[k]; !seen {
+			index[k] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], items[i])
+	}
+	return groups
+}
+
+// sum returns the first of some refusals, with the figures of all.
+func sum(group []Refusal) Refusal {
+	total := group[0]
+	for _, r := range group[1:] {
+		total.Count += r.Count
+		if r.LargestBytes > total.LargestBytes {
+			total.LargestBytes, total.Command = r.LargestBytes, r.Command
+		}
+	}
+	return total
+}
+
+// Listed is a page of the refusals of all brokers.
+type Listed struct {
+	listing.Page[Refusal]
+	Silent []relay.Unreachable `json:"silent_brokers"`
+}
+
+// List returns a page of the refusals that the user may see, by default the latest first.
+func List(ctx context.Context, c relay.Caller, q listing.Query) (Listed, error) {
+	all, silent, err := gather(ctx, c, Scope{})
+	if err != nil {
+		return Listed{}, err
+	}
+	q.Sort = cmp.Or(q.Sort, "-time")
+	page, err := listing.Table[Refusal]{
+		Name: (*Refusal).name,
+		Searched: func(r *Refusal) string {
+			return strings.Join([]string{r.Topic, r.TransactionalID, string(r.Reason), r.ClientID, r.Principal, r.Host}, "\n")
+		},
+		Columns: map[string]func(*Refusal) listing.Value{
+			"time":  func(r *Refusal) listing.Value { return listing.Number(r.Time.UnixMicro()) },
+			"count": func(r *Refusal) listing.Value { return listing.Number(r.Count) },
+		},
+	}.Page(all, q)
+	return Listed{page, silent}, err
+}
