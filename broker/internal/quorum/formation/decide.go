@@ -189,7 +189,7 @@ func (s situation) decideToJoin(members []answer) decision {
 		members = same
 	}
 	if len(members) == 0 {
-		return waitf("%s", noLeader(self.Quorum, nil))
+		return waitf("%s", s.noLeader(self.Quorum, nil))
 	}
 	newest := slices.MaxFunc(members, func(a, b answer) int { return cmp.Compare(a.Quorum.Generation, b.Quorum.Generation) })
 	q := newest.Quorum
@@ -210,7 +210,7 @@ func (s situation) decideToJoin(members []answer) decision {
 	}
 	leader := leaderAmong(members)
 	if leader == (rpc.Server{}) {
-		return waitf("%s", noLeader(q, members))
+		return waitf("%s", s.noLeader(q, members))
 	}
 	return decision{action: join, quorum: q, leader: leader}
 }

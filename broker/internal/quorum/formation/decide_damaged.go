@@ -23,7 +23,8 @@ func (s situation) decideAsDamaged(members []answer) decision {
 		return d
 	}
 	if len(members) == 0 {
-		d.reason = "no node with intact metadata answers: start the other nodes; if none has any, restore " +
+		d.reason = s.unreachable() +
+			"no node with intact metadata answers: start the other nodes; if none has any, restore " +
 			store.DirName + " on one node from a backup and run gregor cluster recover there; without a backup, move " +
 			store.DirName + " and every gregor-meta.* out of the directories of a node that has all partitions, and " +
 			"start it without --cluster to have its topics found again, without their settings"

@@ -1,8 +1,10 @@
 package formation
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -278,5 +280,28 @@ func TestDeposedLeaderDoesNotHideTheCurrentOne(t *testing.T) {
 	current := with(leaderOf("x", 1), func(a *answer) { a.History.Term = 2 })
 	if d := decide(situationOf(empty, leaderOf("x", 1), current)); d.leader.Address != "c" {
 		t.Errorf("the node applies to %+v", d.leader)
+	}
+}
+
+func TestUnreachableNodesAreExplainedBeforeLostData(t *testing.T) {
+	for want, err := range map[string]error{
+		"the lookup of the name finds no address": &net.DNSError{Err: "no such host", IsNotFound: true},
+		"the name server fails":                   &net.DNSError{Err: "read udp 10.0.0.1:40312: connection refused"},
+		"no route to host":                        errors.New("dial tcp 10.0.0.2:9093: connect: no route to host"),
+		"check the route and the firewall":        context.DeadlineExceeded,
+		"the connection is refused":               rpc.ErrRefused,
+		"does not let this node in":               rpc.ErrDenied,
+	} {
+		silent := down(fmt.Errorf("%w: %w", rpc.ErrNotSent, err))
+		member := situationOf(memberOf("x", 1), silent, silent)
+		for name, d := range map[string]decision{
+			"a member":      member.whyNotReady(decide(member)),
+			"an empty node": decide(situationOf(empty, memberOf("x", 1), silent)),
+			"a new cluster": decide(situationOf(empty, empty, silent)),
+		} {
+			if before, _, _ := strings.Cut(d.reason, "lost their data"); !strings.Contains(before, want) {
+				t.Errorf("%s does not begin with %q: %s", name, want, d.reason)
+			}
+		}
 	}
 }

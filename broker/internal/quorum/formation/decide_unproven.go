@@ -113,9 +113,9 @@ func (s situation) describeMissing(voter rpc.Server) string {
 }
 
 func (s situation) awaitVoters(missing []string) decision {
-	d := blockedf("%s, so it does not vote until all voters answer: start %s, and list every voter's current address "+
+	d := blockedf("%s%s, so it does not vote until all voters answer: start %s, and list every voter's current address "+
 		"in --cluster; if their data is lost for good, run gregor cluster recover on the node with the newest metadata",
-		s.doubt(), strings.Join(missing, " and "))
+		s.unreachable(), s.doubt(), strings.Join(missing, " and "))
 	// Without its mark, the copy of a whole cluster would call the original.
 	if s.self.Copied && !s.self.listsOnlyNewAddresses() {
 		d.reason += "; if the directory was only moved and the node has not run since it was copied, " +

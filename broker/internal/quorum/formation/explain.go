@@ -1,8 +1,10 @@
 package formation
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -14,8 +16,47 @@ import (
 const startTogether = "they must not wait for this node to be ready (on Kubernetes, set podManagementPolicy: " +
 	"Parallel and publishNotReadyAddresses: true)"
 
+// whySilent says why a question has failed. Lookups get fixed texts, because their errors name a new port each time,
+// and a node asks again at once whenever its reason for waiting has changed.
+func whySilent(err error) string {
+	lookup, failedLookup := errors.AsType[*net.DNSError](err)
+	switch {
+	case failedLookup && lookup.IsNotFound:
+		return "the lookup of the name finds no address"
+	case failedLookup:
+		return "the name server fails, or cannot be reached"
+	case errors.Is(err, rpc.ErrDenied):
+		return fmt.Sprintf("it does not let this node in: %v", err)
+	case errors.Is(err, rpc.ErrRefused):
+		return "the connection is refused"
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Sprintf("%v; check the route and the firewall, and the name server", err)
+	}
+	return err.Error()
+}
+
+// describeSilent lists the addresses that have not answered, each with the reason. It is empty if there are none.
+func describeSilent(answers []answer) string {
+	var list []string
+	for _, a := range answers {
+		if a.err != nil {
+			list = append(list, fmt.Sprintf("%s (%s)", a.asked, whySilent(a.err)))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// unreachable begins a message that suggests lost data, because nodes that cannot be reached may be sound.
+func (s situation) unreachable() string {
+	silent := describeSilent(s.answers)
+	if silent == "" {
+		return ""
+	}
+	return "this node cannot reach " + silent + "; "
+}
+
 // noLeader explains why a quorum, of which members have answered, has no leader.
-func noLeader(q rpc.Quorum, members []answer) string {
+func (s situation) noLeader(q rpc.Quorum, members []answer) string {
 	var missing []string
 	for _, a := range members {
 		for _, server := range a.Servers {
@@ -26,9 +67,9 @@ func noLeader(q rpc.Quorum, members []answer) string {
 		}
 	}
 	slices.Sort(missing)
-	text := fmt.Sprintf("cluster %s has no leader", q.Cluster)
+	text := fmt.Sprintf("%scluster %s has no leader", s.unreachable(), q.Cluster)
 	if missing != nil {
-		text += ", and these voters are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
+		text += ", and these voters are cut off, are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
 	}
 	text += "; start a majority of the voters; " + startTogether +
 		"; if their data is lost for good, stop a node that still has its own"
@@ -54,7 +95,7 @@ func (s situation) whyNotReady(d decision) decision {
 		return s.noLeaderAfterMove()
 	}
 	members := filter(s.answers, func(a answer) bool { return a.Quorum == self.Quorum && a.Process != self.Process })
-	return waitf("%s", noLeader(self.Quorum, append(members, answer{hello: self, asked: self.Address})))
+	return waitf("%s", s.noLeader(self.Quorum, append(members, answer{hello: self, asked: self.Address})))
 }
 
 // unanswered explains which nodes have not answered.
@@ -69,7 +110,7 @@ func unanswered(silent []answer) decision {
 		}
 	}
 	return waitf("a new cluster needs all listed nodes, and there is no answer from %s: start them with the same "+
-		"--cluster, or correct the list (%v); %s", addresses(silent), silent[0].err, startTogether)
+		"--cluster, or correct the list; %s", describeSilent(silent), startTogether)
 }
 
 func notAccepted(leader rpc.Server, err error) decision {
