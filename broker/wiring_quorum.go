@@ -12,7 +12,7 @@ import (
 	"gregor/internal/problem"
 )
 
-func (b *instance) newQuorum() *quorum.Node {
+func (b *instance) newQuorum(s *services) *quorum.Node {
 	return quorum.New(quorum.Config{
 		Gate: link.GateConfig{
 			Router:    b.router,
@@ -26,6 +26,7 @@ func (b *instance) newQuorum() *quorum.Node {
 		FS:           b.fs,
 		Logger:       b.loggers.Logger(logOfController),
 		Separating:   owner.Suspend,
+		CheckNew:     func(ctx context.Context) error { return b.checkBucketVacant(ctx, s) },
 		Progress:     b.reportProgress,
 		CheckSecrets: checkSecretsEncrypted,
 	})

@@ -70,7 +70,7 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 		c.Observe = b.monitor.ObserveRequest
 	}
 	if b.conf.InQuorum() {
-		b.quorum = b.newQuorum()
+		b.quorum = b.newQuorum(s)
 		c = b.quorum.Wrap(c)
 	}
 	limits := &listeners.LimitWatcher{Handler: c.Handler, Router: b.router, Refusals: b.refusals}

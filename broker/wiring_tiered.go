@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/refill"
+	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/bucket"
@@ -30,7 +31,7 @@ type tieredParts struct {
 }
 
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
-// so that gregor backup restore accepts it. An empty node of a cluster may be joining, which only the metadata tells.
+// so that gregor backup restore accepts it. An empty node of a cluster may be joining, so the quorum checks it later.
 func (b *instance) openBucket(ctx context.Context, s *services) error {
 	if !setting.Tiering.Of(b.conf) {
 		return nil
@@ -47,11 +48,19 @@ func (b *instance) openBucket(ctx context.Context, s *services) error {
 	if err := b.restoreIfEmpty(ctx, s.tiered.bucket); err != nil {
 		return err
 	}
-	if b.conf.InCluster() || !b.bucketMayHoldCluster() || !b.hasEmptyDisk() {
+	if b.conf.InCluster() || !b.hasEmptyDisk(ctx) {
+		return nil
+	}
+	return b.checkBucketVacant(ctx, s)
+}
+
+// checkBucketVacant refuses to begin a new cluster beside the bucket of another.
+func (b *instance) checkBucketVacant(ctx context.Context, s *services) error {
+	if s.tiered.bucket == nil || !b.bucketMayHoldCluster() {
 		return nil
 	}
 	if err := owner.CheckVacant(ctx, objectstore.Retrying(s.tiered.bucket, b.reportWaitForBucket)); err != nil {
-		return fmt.Errorf("gregor.remote.url=%s: %w", location, err)
+		return fmt.Errorf("gregor.remote.url=%s: %w", setting.RemoteStore.Of(b.conf), err)
 	}
 	return nil
 }
@@ -61,12 +70,10 @@ func (b *instance) bucketMayHoldCluster() bool {
 	return !setting.RemoteStore.Of(b.conf).FromPlugin || setting.RemoteBackup.Of(b.conf)
 }
 
-func (b *instance) hasEmptyDisk() bool {
-	if metadatadir.First(b.fs, b.conf) != "" {
-		return false
-	}
+// hasEmptyDisk does not count users, which may be added before the first start.
+func (b *instance) hasEmptyDisk(ctx context.Context) bool {
 	empty, _ := metadatadir.Empty(b.fs, metadatadir.SearchPath(b.conf)) // openStore reports the error
-	return empty
+	return empty && (metadatadir.First(b.fs, b.conf) == "" || restore.HasOnlyUsers(ctx, b.conf))
 }
 
 func (b *instance) reportWaitForBucket(cause error) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +31,55 @@ func TestEmptyDiskBesideAFullBucket(t *testing.T) {
 		old := s.startWith(t.TempDir(), "abc")
 		s.awaitBackup()
 		old.Kill()
+		s.wantText(s.startError(dir), "run gregor backup restore")
+		s.must(restore.Run(t.Context(), s.config(dir)))
+		s.wantText(s.read(s.start(dir)), "ab")
+	})
+}
+
+func TestRefusedClusterLeavesItsDirectoriesEmpty(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s := newSite(t)
+		old := s.startWith(t.TempDir(), "abc")
+		s.awaitBackup()
+		old.Kill()
+
+		q := brokertest.NewCluster(t, 3, s.settings()...)
+		refusals := make(chan error)
+		for id := range int32(3) {
+			node := q.New(id)
+			go func() { refusals <- node.Broker.Start(t.Context()) }()
+		}
+		for range 3 {
+			s.wantText(<-refusals, "run gregor backup restore")
+		}
+		for _, dir := range q.Dirs {
+			if entries, err := os.ReadDir(dir); len(entries) > 0 {
+				t.Fatalf("the refused node has left %v (%v)", entries, err)
+			}
+		}
+
+		c := s.config(q.Dirs[0], "gregor.cluster", strings.Join(q.Addrs, ","), "node.id", "0")
+		c.NodeIDs = []int32{0, 1, 2}
+		s.must(restore.Run(t.Context(), c))
+		s.wantText(s.read(q.StartAll().Brokers[0]), "ab")
+	})
+}
+
+// A broker with logins gets its first users before it starts.
+func TestRefusedBrokerWithUsersCanBeRestored(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newSite(t), t.TempDir()
+		old := s.startWith(t.TempDir(), "abc")
+		s.awaitBackup()
+		old.Kill()
+		tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
+		s.must(err)
+		for _, path := range []string{"/config", "/config/users"} {
+			s.must(tree.Multi(t.Context(), meta.CreateOp(path, nil, meta.Persistent)))
+		}
+		s.must(tree.Close())
+
 		s.wantText(s.startError(dir), "run gregor backup restore")
 		s.must(restore.Run(t.Context(), s.config(dir)))
 		s.wantText(s.read(s.start(dir)), "ab")

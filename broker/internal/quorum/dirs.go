@@ -22,18 +22,21 @@ import (
 	"gregor/log/vfs"
 )
 
+// lockFile is Kafka's name for the file that logdir.Lock creates.
+const lockFile = ".lock"
+
 // lockedDirs are the log directories of a node that has not opened its logs yet.
 type lockedDirs struct {
 	fs        vfs.FS
 	conf      *config.Server
 	metadata  metadatadir.Location // where the quorum directory is, or will be
 	hasQuorum bool
-	locks     []io.Closer
+	locks     map[string]io.Closer // by directory
 }
 
 // lockDirs locks the log directories that exist, and the one for the quorum, which it creates if necessary.
 func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedDirs, err error) {
-	d := &lockedDirs{fs: fsys, conf: conf}
+	d := &lockedDirs{fs: fsys, conf: conf, locks: map[string]io.Closer{}}
 	defer func() {
 		if err != nil {
 			d.unlock()
@@ -56,7 +59,7 @@ func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedD
 	for _, dir := range metadatadir.Existing(fsys, all) {
 		switch lock, err := logdir.Lock(fsys, dir); {
 		case err == nil:
-			d.locks = append(d.locks, lock)
+			d.locks[dir] = lock
 		case dir == d.metadata.Dir || errors.Is(err, logdir.ErrInUse): // any other is taken offline later
 			return nil, err
 		}
@@ -99,6 +102,15 @@ func makeDir(fsys vfs.FS, dir string) error {
 		return err
 	}
 	return fsys.SyncDir(parent)
+}
+
+// removeLoneLocks empties the directories that have nothing but their lock files, as after a refused first start.
+func (d *lockedDirs) removeLoneLocks() {
+	for dir := range d.locks {
+		if entries, _ := d.fs.List(dir); len(entries) == 1 && entries[0].Name() == lockFile {
+			_ = d.fs.Remove(filepath.Join(dir, lockFile)) // if it stays, it does no harm
+		}
+	}
 }
 
 func (d *lockedDirs) unlock() {

@@ -30,8 +30,9 @@ type Config struct {
 	Progress func(step string)
 	// CheckSecrets refuses a single broker's metadata if it has secrets in the clear, which a cluster must not store.
 	CheckSecrets func(context.Context, meta.Tree) error
-	// Separating is that of [formation.Config].
+	// Separating and CheckNew are those of [formation.Config].
 	Separating func(context.Context, meta.Tree) error
+	CheckNew   func(context.Context) error
 }
 
 // Node is a broker's part of the quorum. The broker calls, in this order: New, Wrap, Start, SetAuthorizer,
@@ -69,7 +70,7 @@ func (n *Node) SetAuthorizer(acls api.Authorizer) { n.gate.SetAuthorizer(acls) }
 //
 // The log directories are locked meanwhile. They are released on return, for the broker to open them; from then on
 // the lock of the raft log keeps a second process out.
-func (n *Node) Start(ctx context.Context, server *wire.Server) error {
+func (n *Node) Start(ctx context.Context, server *wire.Server) (err error) {
 	if err := n.findVoters(ctx); err != nil {
 		return err
 	}
@@ -81,7 +82,12 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	if err != nil {
 		return err
 	}
-	defer dirs.unlock()
+	defer func() {
+		if err != nil {
+			dirs.removeLoneLocks()
+		}
+		dirs.unlock()
+	}()
 	n.Dir = dirs.metadata.Dir
 	listeners := route.NewListeners(conf.InterBrokerListener, conf.Cluster.Nodes)
 	err = dirs.viewLocal(ctx, n.config.CheckSecrets, func(local meta.Tree, nodeID int32) error {
@@ -112,6 +118,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 		ElectionTimeout: conf.Cluster.ElectionTimeout,
 		SessionTimeout:  conf.Cluster.SessionTimeout,
 		Separating:      n.config.Separating,
+		CheckNew:        n.config.CheckNew,
 		Waiting:         n.config.Progress,
 		Logger:          n.config.Logger,
 	})

@@ -72,6 +72,12 @@ func checkTarget(ctx context.Context, conf *config.Server) (found contents, err 
 	return found, nil
 }
 
+// HasOnlyUsers reports whether the directories have no more than the users that were added before a first start.
+func HasOnlyUsers(ctx context.Context, conf *config.Server) bool {
+	found, err := checkTarget(ctx, conf)
+	return err == nil && found.clusterID == ""
+}
+
 func readContents(ctx context.Context, location metadatadir.Location) (found contents, err error) {
 	tree, err := location.Open(vfs.OS())
 	if err != nil {

@@ -35,6 +35,13 @@ func (s situation) decideToFound() decision {
 	return decision{action: found, quorum: rpc.Quorum{Cluster: self.Cluster, Generation: self.Ended + 1}}
 }
 
+// allEmpty reports whether every node has answered, and none has more than users. A cluster of them would be a new one.
+func (s situation) allEmpty() bool {
+	return s.damaged == nil && !slices.ContainsFunc(s.answers, func(a answer) bool {
+		return a.err != nil || a.inQuorum() || a.Metadata || a.Partitions || a.Cluster != ""
+	})
+}
+
 // chooseFounder prefers the node with metadata, then one with users, then the first.
 func chooseFounder(all []answer) answer {
 	if i := slices.IndexFunc(all, func(a answer) bool { return a.Metadata }); i >= 0 {

@@ -55,6 +55,8 @@ type Config struct {
 	// Separating, if not nil, makes the metadata of a copied cluster give up what belongs to the original. It is called
 	// at least once, on the leader, before any node's Start returns.
 	Separating func(context.Context, meta.Tree) error
+	// CheckNew, if not nil, may refuse to form a cluster of empty nodes. Nothing has been written by then.
+	CheckNew func(context.Context) error
 }
 
 // starter is the state of one Start. Once raft runs, it belongs to the goroutine of the Member.
@@ -76,6 +78,9 @@ type starter struct {
 	confirmed bool // the leader has said that it is a member, at this address
 	isNew     bool // its member was created by this Start
 	caughtUp  bool // its start has ended
+
+	checkedNew bool  // CheckNew has been called
+	refusedNew error // its result
 }
 
 // Start returns once this node is a member of a quorum, has a session and has caught up. It waits for as long as
@@ -130,6 +135,15 @@ func (s *starter) form(ctx context.Context) error {
 			s.diverged = nil // the original's leader is not this node's
 			s.greeter.update(func(h *hello) { h.Copied, h.Diverged = true, "" })
 			continue
+		}
+		if now.allEmpty() && s.CheckNew != nil && !s.checkedNew {
+			s.refusedNew = s.CheckNew(ctx)
+			s.checkedNew = true
+			continue // the others may have founded the cluster meanwhile, and so have caused the refusal
+		}
+		if now.allEmpty() && s.refusedNew != nil {
+			_ = backoff.Sleep(ctx, lingerPeriod)
+			return s.refusedNew
 		}
 		needsAnswer := now.unproven()
 		if !needsAnswer {
