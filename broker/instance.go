@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/refusal"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/operate/console"
@@ -101,6 +102,7 @@ func newInstance(c Config) (*instance, error) {
 		testHook: c.TestHook,
 		life:     newLifecycle(),
 	}
+	b.fs.SetCapacity(setting.DiskCapacity.Of(conf))
 	if b.now == nil {
 		b.now = time.Now
 	}

@@ -22,6 +22,8 @@ type disk struct {
 	fs   *FS
 	path string // empty for the quorum's log
 
+	capacity capacity
+
 	short, long lane
 	probes      lane                  // apart, so that slow probes are no reason for more probes
 	failure     atomic.Pointer[error] // the latest, until a probe succeeds

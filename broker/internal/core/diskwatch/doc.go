@@ -12,6 +12,7 @@
 // far behind, it reports that it is [Lagging].
 //
 // [FS.Fence] keeps the broker away from the path of a log directory that was removed or replaced.
+// [FS.SetCapacity] makes a log directory look smaller than its file system.
 //
 // There are no locks.
 //

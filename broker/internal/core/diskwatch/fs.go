@@ -131,9 +131,14 @@ func (f *FS) Lock(name string) (io.Closer, error) { return f.inner.Lock(name) }
 
 // Usage implements vfs.FS.
 func (f *FS) Usage(dir string) (vfs.Usage, error) {
-	op := f.diskOf(dir).begin(long) // producers wait for it, and it hangs with a network file system
+	d := f.diskOf(dir)
+	op := d.begin(long) // producers wait for it, and it hangs with a network file system
 	defer op.end(nil)
-	return unlessFenced(f, dir, f.inner.Usage)
+	usage, err := unlessFenced(f, dir, f.inner.Usage)
+	if err != nil {
+		return usage, err
+	}
+	return d.limit(usage), nil
 }
 
 // OpenSync implements vfs.SyncOpener.
