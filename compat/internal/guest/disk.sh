@@ -5,8 +5,7 @@ trap 'rm -rf --one-file-system "$root"' EXIT
 chmod 755 "$root"
 
 mmdebstrap --quiet --variant=minbase trixie "$root" \
-	--include=linux-image-amd64,systemd-sysv,udev,dbus,sudo,iproute2,procps,kcat,apparmor \
-	--include=docker.io,docker-cli,docker-buildx,docker-compose,busybox-static,bash-static
+	--include=linux-image-amd64,systemd-sysv,udev,dbus,sudo,iproute2,procps,kcat,apparmor,busybox-static
 
 # Debian's installer maps the host name to 127.0.1.1.
 echo guest >"$root/etc/hostname"

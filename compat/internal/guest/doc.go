@@ -1,4 +1,4 @@
-// Package guest runs a command or a test as root in a throwaway Debian machine with systemd, Docker and Compose.
+// Package guest runs a command or a test as root in a throwaway Debian machine with systemd.
 //
 // The guest runs under qemu, with KVM if that is available. Without it, a boot takes about a minute, so a test should
 // put many cases into one. The guest has no network: whatever it needs goes into a folder that it mounts at [Share].

@@ -1,7 +1,6 @@
 package image
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,36 +10,33 @@ import (
 	"time"
 
 	"gregor/compat/harness"
-	"gregor/compat/internal/guest"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/machine"
+	"gregor/compat/internal/poll"
 )
 
 // TestDocker runs each script in testdata/docker. They publish the ports that the manual names, so they take turns.
 func TestDocker(t *testing.T) {
 	long.Only(t)
 	image := fmt.Sprint("gregor-test-", os.Getpid())
-	dir := guest.Share
-	switch {
-	case guest.Inside():
-		output(t, exec.Command("sh", "-eu", "guest-build.sh", image))
-	case exec.Command("docker", "info").Run() == nil:
+	var dir string
+	command := func(args ...string) *exec.Cmd { return exec.Command(args[0], args[1:]...) }
+	if command("docker", "info").Run() == nil {
 		dir = collectFiles(t)
-		output(t, exec.Command("docker", "build", "--tag", image, filepath.Dir(harness.CompatDir(t))))
-		t.Cleanup(func() { output(t, exec.Command("docker", "rmi", image)) })
-	default:
-		guest.Require(t)
-		guest.Rerun(t, collectFiles(t))
-		return
+		output(t, command("docker", "build", "--tag", image, filepath.Dir(harness.CompatDir(t))))
+		t.Cleanup(func() { output(t, command("docker", "rmi", image)) })
+	} else {
+		machine.Require(t)
+		dir = collectFiles(t)
+		command = startDocker(t, dir).Command
+		output(t, command("env", "--chdir", dir, "sh", "-eu", "machine-build.sh", image))
 	}
 
 	scripts, err := os.ReadDir(filepath.Join(dir, "docker"))
 	must(t, err)
 	for _, script := range scripts {
 		t.Run(strings.TrimSuffix(script.Name(), ".sh"), func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-			defer cancel()
-			cmd := exec.CommandContext(ctx, "bash", "scenario.sh", image, "docker/"+script.Name())
-			cmd.Dir = dir
+			cmd := command("env", "--chdir", dir, "timeout", "10m", "bash", "scenario.sh", image, "docker/"+script.Name())
 			cmd.WaitDelay = time.Second
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
@@ -49,7 +45,16 @@ func TestDocker(t *testing.T) {
 	}
 }
 
-// collectFiles returns a folder with all that the scripts need, since a guest has neither Go nor the checkout.
+// startDocker returns a machine that runs Docker, and has the folder at the same path.
+func startDocker(t *testing.T, dir string) *machine.Machine {
+	m := machine.New(t, "docker", dir, dir)
+	m.PowerOn()
+	m.Serve("dockerd")
+	poll.Until(t, poll.Limit, func() error { return m.Command("docker", "info").Run() })
+	return m
+}
+
+// collectFiles returns a folder with all that the scripts need, since a machine has neither Go nor the checkout.
 func collectFiles(t *testing.T) string {
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-euc", `

@@ -1,5 +1,5 @@
-# Builds the Dockerfile in the guest as the image $1, without buildx. The guest has no network and no Go, so BusyBox
-# stands in for both base images, and the binary comes from the host.
+# Builds the Dockerfile in the namespaces of a machine as the image $1, without buildx. It has no network and no Go, so
+# BusyBox stands in for both base images, and the binary comes from the host.
 base=$(mktemp -d)
 chmod 755 "$base"
 mkdir -p "$base/bin" "$base/etc" "$base/usr/bin" "$base/usr/sbin"

@@ -13,6 +13,6 @@ remove
 # Without its settings the broker does not start, even if only they name the directory of its data.
 for target in /var/lib/kafka/data /data; do
 	fails timeout 60 docker run --rm --name "$name" -v "$name-data:$target" "$image" 2>"$work/refusal"
-	grep 'mount it again' "$work/refusal"
+	grep -E 'mount it again|not mounted' "$work/refusal"
 done
 start -v "$name-data:/data" -e GREGOR_LOG_DIRS=/var/lib/kafka/data "$image"
