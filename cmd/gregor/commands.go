@@ -62,7 +62,7 @@ func addCommands(root *cobra.Command, s streams) {
 		apply.Command(t), profile.Command(t))
 
 	if container := kafkaenv.InImage(s.environ); container != nil {
-		root.AddCommand(containerHealthCommand(container))
+		root.AddCommand(containerHealthCommand(container), containerZoneCommand(s))
 	}
 
 	// A command has one parent, so each further place needs a copy.

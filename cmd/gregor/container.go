@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +26,37 @@ func containerHealthCommand(container *kafkaenv.Container) *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE:   func(*cobra.Command, []string) error { return serve.CheckContainer(container.AddressFile()) },
+	}
+}
+
+// containerZoneCommand is the init container of the chart. If it finds no zone, it warns and succeeds, because a
+// broker without a rack is better than none.
+func containerZoneCommand(s streams) *cobra.Command {
+	const attempts, pause = 3, 2 * time.Second
+	return &cobra.Command{
+		Use:    "container-zone MACHINE CREDENTIALS FILE",
+		Short:  "Write the zone of a Kubernetes machine to a file",
+		Hidden: true,
+		Args:   cobra.ExactArgs(3),
+		RunE: func(c *cobra.Command, args []string) error {
+			machine, credentials, file := args[0], args[1], args[2]
+			server := net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
+			for attempt := 1; ; attempt++ {
+				zone, err := serve.Zone(c.Context(), server, credentials, machine)
+				if err == nil {
+					return os.WriteFile(file, []byte(zone), 0o644)
+				}
+				if attempt == attempts {
+					fmt.Fprintf(s.err, "warning: the broker gets no rack: %v, and then delete the pod\n", err)
+					return nil
+				}
+				select {
+				case <-time.After(pause): // the network of a new pod may take a moment
+				case <-c.Context().Done():
+					return c.Context().Err()
+				}
+			}
+		},
 	}
 }
 

@@ -17,10 +17,12 @@ func Helm(ctx context.Context) (string, error) {
 	return filepath.Join(bin, "helm"), err
 }
 
-// Kubernetes returns a folder with kube-apiserver, kube-controller-manager and etcd: from PATH, or conda-forge's builds
+// Kubernetes returns a folder with the programs of Kubernetes, etcd and CoreDNS: from PATH, or conda-forge's builds
 // in the cache.
 func Kubernetes(ctx context.Context) (string, error) {
-	return conda(ctx, []string{"kube-apiserver", "kube-controller-manager", "etcd"}, "kubernetes-server=1.34.3", "etcd=3.4.16")
+	programs := strings.Fields("kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl etcd coredns")
+	return conda(ctx, programs,
+		"kubernetes-server=1.34.3", "kubernetes-node=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16", "coredns=1.8.4")
 }
 
 // conda returns a folder of PATH that has all the programs, or else installs the packages that have them.

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/release"
 	"gregor/compat/peer"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/testkit/apptest"
@@ -71,14 +71,14 @@ func (s *site) startKafka() *peer.Kafka {
 // The application keeps running while one node after the other is replaced.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	long.Only(t)
-	upgradeFrom(t, buildRelease(t, "ff6d3a52"), func(*apptest.Options) {})
+	upgradeFrom(t, release.Build(t, "ff6d3a52"), func(*apptest.Options) {})
 }
 
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	long.Only(t)
-	for release, commit := range map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5"} {
-		t.Run(release, func(t *testing.T) {
-			upgradeFrom(t, buildRelease(t, commit), func(o *apptest.Options) { o.OlderRelease = release == "0.3" })
+	for version, commit := range map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5"} {
+		t.Run(version, func(t *testing.T) {
+			upgradeFrom(t, release.Build(t, commit), func(o *apptest.Options) { o.OlderRelease = version == "0.3" })
 		})
 	}
 }
@@ -104,23 +104,4 @@ func upgradeFrom(t *testing.T, released string, adjust func(*apptest.Options)) {
 			s.nodes.Kill(t)
 		})
 	}
-}
-
-// buildRelease builds a commit from the history of this clone, once.
-func buildRelease(t *testing.T, commit string) (binary string) {
-	const script = `git archive "$0" | tar -x -C "$1" && go -C "$1" build -o "$2" ./cmd/gregor`
-	err := harness.Once("release-"+commit, func(cache string) error {
-		binary = filepath.Join(cache, "bin", "release-"+commit)
-		if _, err := os.Stat(binary); err == nil {
-			return nil
-		}
-		build := exec.CommandContext(t.Context(), "sh", "-c", script, commit, t.TempDir(), binary)
-		build.Dir = filepath.Dir(harness.CompatDir(t))
-		build.Stderr = t.Output()
-		return build.Run()
-	})
-	if err != nil {
-		t.Fatalf("building %s: %v; in a shallow clone, run git fetch --unshallow", commit, err)
-	}
-	return binary
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
+	"gregor/compat/internal/release"
 )
 
 // The releases have different versions of the commit log. Each crashes while only that file has its last records, and
@@ -19,7 +20,7 @@ func TestCrashesBetweenVersionsOfTheCommitLog(t *testing.T) {
 	long.Only(t)
 	const topic = "crashes"
 	current := harness.Config{Dir: t.TempDir()}
-	released := harness.Config{Dir: current.Dir, Binary: buildRelease(t, "2426d46f")}
+	released := harness.Config{Dir: current.Dir, Binary: release.Build(t, "2426d46f")}
 	var want strings.Builder
 	crash := func(b *harness.Broker) {
 		client := b.Client(t, kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))

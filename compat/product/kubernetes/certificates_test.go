@@ -25,8 +25,10 @@ func issue(t *testing.T, ca *identity, name string, hosts ...string) *identity {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
+	// The API server has these, the last of them as a Service.
+	addresses := []net.IP{net.IPv4(127, 0, 0, 1), net.ParseIP(bridge), net.IPv4(10, 96, 0, 1)}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, DNSNames: hosts, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		Subject: pkix.Name{CommonName: name}, DNSNames: hosts, IPAddresses: addresses,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
 		IsCA: ca == nil, BasicConstraintsValid: true,
 	}

@@ -28,13 +28,19 @@ func packaged(t *testing.T, name string) string {
 	return filepath.Join(harness.CompatDir(t), "..", "cmd", "gregor", "packaging", "kubernetes", name)
 }
 
-// helm runs helm on the chart with the values in a YAML text. It never sees the user's own clusters or settings.
+// helm runs helm on the chart with the values in a YAML text.
 func helm(t *testing.T, kubeconfig, values string, args ...string) (string, error) {
+	t.Helper()
+	return runHelm(t, kubeconfig, values, append(args, packaged(t, "chart"), "--values", "-")...)
+}
+
+// runHelm never lets helm see the user's own clusters or settings.
+func runHelm(t *testing.T, kubeconfig, input string, args ...string) (string, error) {
 	t.Helper()
 	path, err := deps.Helm(t.Context())
 	must(t, err)
-	cmd := exec.CommandContext(t.Context(), path, append(args, packaged(t, "chart"), "--values", "-")...)
-	cmd.Env, cmd.Stdin = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}, strings.NewReader(values)
+	cmd := exec.CommandContext(t.Context(), path, args...)
+	cmd.Env, cmd.Stdin = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}, strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -86,6 +92,9 @@ func TestWrongValuesNameTheFix(t *testing.T) {
 	for values, want := range map[string]string{
 		"replicas: 2":                              "use 1, or 3 or more",
 		"extraVolumes: [{name: tls}]":              "choose another",
+		"drill: true":                              "set replicas=1",
+		"stopped: [3]":                             "the numbers 0 to 2",
+		"fullnameOverride: Kafka":                  "begins with a letter",
 		"replica: 3":                               "replica",
 		"storage: {size: 10GB}":                    "size",
 		"auth: {secretName: a}":                    "set tls.secretName",

@@ -13,9 +13,9 @@ import (
 	"gregor/compat/internal/long"
 )
 
-// upgrade installs or upgrades the release.
+// upgrade installs or upgrades the release. No controller would run the Job of a hook.
 func (c *cluster) upgrade(values string) (string, error) {
-	return helm(c.t, c.kubeconfig, values, "upgrade", "--install", "--namespace", namespace, "gregor")
+	return helm(c.t, c.kubeconfig, values, "upgrade", "--install", "--no-hooks", "--namespace", namespace, "gregor")
 }
 
 func (c *cluster) mustUpgrade(values string) {
@@ -66,10 +66,7 @@ func (c *cluster) gregor(command string) {
 	var client string
 	if _, err := os.Stat(filepath.Join(p.dir, "volumes", "auth")); err == nil {
 		args = append(args, "-F", "/dev/stdin")
-		client = `security.protocol=SASL_SSL
-ssl.truststore.location=/etc/gregor/tls
-sasl.mechanism=SCRAM-SHA-512
-sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="` + adminPassword + `";`
+		client = adminFile
 	}
 	await(c.t, "gregor "+command, func() error {
 		r, w, err := os.Pipe()
@@ -95,8 +92,9 @@ func (c *cluster) remove(resource string, numbers ...int) {
 	}
 }
 
-func (c *cluster) applySecrets(commonName string) {
-	id := issue(c.t, c.ca, commonName, service, "*."+service, "gregor-console."+namespace+".svc.cluster.local", "*.example.test")
+func (c *controlPlane) applySecrets(commonName string) {
+	id := issue(c.t, c.ca, commonName, service, "*."+service, bootstrap, drill,
+		"gregor-console."+namespace+".svc.cluster.local", "*.example.test")
 	c.apply(core("secrets/tls"), fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: tls}, type: kubernetes.io/tls,
   stringData: {tls.crt: %q, tls.key: %q, ca.crt: %q}}`, id.certText, id.keyText, c.ca.certText))
 	c.apply(core("secrets/passwords"), `{apiVersion: v1, kind: Secret, metadata: {name: passwords},
@@ -140,6 +138,8 @@ func TestRolloutsUnderLoad(t *testing.T) {
 	l := c.startLoad(c.connection(service+":9092", true), 20_000)
 	c.checkConsole()
 	c.refuseUpgrade("minReadySeconds: 0", "cannot be added to or removed from a running cluster")
+	c.refuseUpgrade(values+"fullnameOverride: other", "would replace it with an empty one")
+	c.refuseUpgrade(values+"fullnameOverride: gregor\nnameOverride: other", "set it to gregor")
 
 	values += outside
 	c.mustUpgrade(values)
@@ -168,6 +168,8 @@ func TestRolloutsUnderLoad(t *testing.T) {
 		}
 		return nil
 	})
+	c.mustUpgrade(values + "\nstopped: [1]") // neither of these replaces a pod
+	c.mustUpgrade(values)
 	c.full.Store(false)
 	c.awaitRollout("the evicted pod", 10)
 
@@ -197,7 +199,7 @@ func TestScaling(t *testing.T) {
 	}
 	c := startCluster(t)
 	c.applySecrets("first")
-	other := secure + "storage: {ephemeral: true}\nantiAffinity: preferred\n" +
+	other := secure + "storage: {ephemeral: true}\nantiAffinity: preferred\nnetworkPolicy: {enabled: true}\n" +
 		"external: {enabled: true, type: NodePort, host: nodes.example.test, port: 30094}"
 	c.validate(other)
 	replicas := func(n int) string { return fmt.Sprint(secure, outside, "replicas: ", n) }
@@ -255,6 +257,7 @@ func eachObject(manifest string, visit func(path, object string)) {
 	paths := map[string]string{
 		"ConfigMap": core("configmaps"), "Service": core("services"), "StatefulSet": grouped("apps/v1", "statefulsets"),
 		"PodDisruptionBudget": grouped("policy/v1", "poddisruptionbudgets"),
+		"NetworkPolicy":       grouped("networking.k8s.io/v1", "networkpolicies"),
 	}
 	for _, object := range strings.Split("\n"+manifest, "\n---\n")[1:] {
 		visit(paths[regexp.MustCompile(`(?m)^kind: (.*)`).FindStringSubmatch(object)[1]], object)
@@ -271,7 +274,9 @@ func testManifest(t *testing.T, name string, pods ...int) {
 	c := startCluster(t)
 	manifest, err := os.ReadFile(packaged(t, name))
 	must(t, err)
-	eachObject(string(manifest), func(path, object string) { c.apply(path+"/gregor", object) })
+	eachObject(string(manifest), func(path, object string) {
+		c.apply(path+"/"+regexp.MustCompile(`(?m)^  name: (.*)`).FindStringSubmatch(object)[1], object)
+	})
 	c.awaitRollout("the pods", len(pods))
 	c.gregor("topic create " + topic + " -p 3")
 	connection := c.connection(service+":9092", false)

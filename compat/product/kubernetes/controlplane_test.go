@@ -2,9 +2,11 @@ package kubernetes
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,12 +21,13 @@ import (
 )
 
 const (
-	isolated  = "GREGOR_COMPAT_ISOLATED"
-	apiServer = "https://127.0.0.1:6443" // in the test's own network namespace
-	token     = "token-of-the-test"
-	bridge    = "10.88.0.1"
-	patience  = 10 * time.Minute
-	tick      = 200 * time.Millisecond
+	isolated     = "GREGOR_COMPAT_ISOLATED"
+	apiServer    = "https://" + bridge + ":6443" // in the test's own network namespace
+	token        = "token-of-the-test"
+	bridge       = "10.88.0.1"
+	serviceRange = "10.96.0.0/24"
+	patience     = 10 * time.Minute
+	tick         = 200 * time.Millisecond
 )
 
 // isolate runs the test again in new network, mount and process namespaces, so that it reaches nothing else and leaves
@@ -83,9 +86,17 @@ type controlPlane struct {
 	ca         *identity
 	kubeconfig string
 	http       *http.Client
+	// dial connects to a Service or a pod by its name. Whoever runs the pods sets it.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-func startControlPlane(t *testing.T) *controlPlane {
+// startControlPlane starts all controllers if there will be kubelets, and otherwise only a few.
+func startControlPlane(t *testing.T, kubelets bool) *controlPlane {
+	controllers := "statefulset,disruption,endpointslice,serviceaccount"
+	unwanted := "StorageObjectInUseProtection" // no controller would remove its finalizers
+	if kubelets {
+		controllers, unwanted = "*", ""
+	}
 	c := &controlPlane{t: t, dir: t.TempDir(), ca: issue(t, nil, "authority")}
 	c.http = &http.Client{Transport: &http.Transport{TLSClientConfig: c.ca.trust("127.0.0.1")}, Timeout: time.Minute}
 	server := issue(t, c.ca, "kube-apiserver")
@@ -95,16 +106,15 @@ func startControlPlane(t *testing.T) *controlPlane {
   contexts: [{name: test, context: {cluster: test, user: test}}]}`, apiServer, c.file("ca.crt", c.ca.certText), token))
 	c.start("etcd", "--data-dir", filepath.Join(c.dir, "etcd"), "--unsafe-no-fsync",
 		"--listen-client-urls", "http://127.0.0.1:2379", "--advertise-client-urls", "http://127.0.0.1:2379")
-	c.start("kube-apiserver", "--etcd-servers", "http://127.0.0.1:2379", "--bind-address", "127.0.0.1",
-		"--advertise-address", bridge, "--service-cluster-ip-range", "10.96.0.0/24",
+	c.start("kube-apiserver", "--etcd-servers", "http://127.0.0.1:2379", "--bind-address", bridge,
+		"--advertise-address", bridge, "--service-cluster-ip-range", serviceRange,
 		"--tls-cert-file", c.file("server.crt", server.certText), "--tls-private-key-file", key,
 		"--service-account-key-file", key, "--service-account-signing-key-file", key, "--service-account-issuer", apiServer,
 		"--token-auth-file", c.file("tokens", token+",test,1,system:masters\n"), "--authorization-mode", "RBAC",
-		"--disable-admission-plugins", "StorageObjectInUseProtection") // no controller would remove its finalizers
+		"--disable-admission-plugins="+unwanted, "--kubelet-preferred-address-types", "InternalIP")
 	await(t, "the API server", func() error { return c.call("GET", "/readyz", "", nil) })
 	c.start("kube-controller-manager", "--kubeconfig", c.kubeconfig, "--leader-elect=false", "--secure-port", "0",
-		"--controllers", "statefulset,disruption,endpointslice,serviceaccount")
-	c.apply("/api/v1/nodes/machine", "{apiVersion: v1, kind: Node, metadata: {name: machine}}")
+		"--controllers", controllers, "--root-ca-file", filepath.Join(c.dir, "ca.crt"), "--node-monitor-grace-period", "30s")
 	return c
 }
 

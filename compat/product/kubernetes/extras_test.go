@@ -27,7 +27,7 @@ func TestExtrasReachThePod(t *testing.T) {
 	out := mustRender(t, extras+"config: {ssl.truststore.location: /etc/extra/ca.pem}")
 	for _, want := range []string{
 		"- name: SHOP_PASSWORD", "secretName: extra", "mountPath: /etc/extra", "mountPath: /etc/gregor/encoder",
-		"password.encoder.secret=${dir:/etc/gregor/encoder:", "--apply, /etc/gregor/config/state.yaml", "name: orders",
+		"password.encoder.secret=${dir:/etc/gregor/encoder:", "--apply, /etc/gregor/pod/state.yaml", "name: orders",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the manifests lack %s", want)

@@ -31,7 +31,9 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T) *cluster {
-	c := &cluster{controlPlane: startControlPlane(t), binary: harness.Binary(t)}
+	c := &cluster{controlPlane: startControlPlane(t, false), binary: harness.Binary(t)}
+	c.dial = c.dialEndpoint
+	c.apply("/api/v1/nodes/machine", "{apiVersion: v1, kind: Node, metadata: {name: machine}}")
 	c.createNamespace()
 	must(t, os.Mkdir(filepath.Join(c.dir, "dns"), 0o755))
 	c.running.Go(func() {
@@ -51,7 +53,7 @@ func startCluster(t *testing.T) *cluster {
 }
 
 // report fails the test from any goroutine, unless it is over.
-func (c *cluster) report(err error) {
+func (c *controlPlane) report(err error) {
 	if err != nil && c.t.Context().Err() == nil && !c.t.Failed() {
 		c.t.Error(err)
 	}
@@ -173,8 +175,8 @@ func (c *cluster) syncNames() error {
 	return errors.Join(os.WriteFile(file+".new", []byte(text), 0o644), os.Rename(file+".new", file))
 }
 
-// dial connects to a Service or a pod by its name.
-func (c *cluster) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+// dialEndpoint connects to a Service or a pod by its name.
+func (c *cluster) dialEndpoint(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	c.mu.Lock()
 	targets := c.routes[address]
 	c.mu.Unlock()

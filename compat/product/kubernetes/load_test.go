@@ -18,9 +18,13 @@ const (
 	topic         = "orders"
 	adminPassword = "password-of-admin"
 	service       = "gregor." + namespace + ".svc.cluster.local"
+	adminFile     = `security.protocol=SASL_SSL
+ssl.truststore.location=/etc/gregor/tls
+sasl.mechanism=SCRAM-SHA-512
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="` + adminPassword + `";`
 )
 
-func (c *cluster) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+func (c *controlPlane) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := c.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
@@ -31,7 +35,7 @@ func (c *cluster) dialTLS(ctx context.Context, network, address string) (net.Con
 }
 
 // connection returns the options of a client that begins at address.
-func (c *cluster) connection(address string, secured bool) []kgo.Opt {
+func (c *controlPlane) connection(address string, secured bool) []kgo.Opt {
 	if !secured {
 		return []kgo.Opt{kgo.SeedBrokers(address), kgo.Dialer(c.dial)}
 	}
@@ -46,7 +50,7 @@ type position struct {
 
 // load writes numbered records of 1,000 bytes with acks=all, and remembers where each was acknowledged.
 type load struct {
-	cluster *cluster
+	cluster *controlPlane
 	client  *kgo.Client
 	stop    func()
 
@@ -58,7 +62,7 @@ type load struct {
 func value(n int) string { return fmt.Sprintf("%01000d", n) }
 
 // startLoad writes some records at once, and then 50 in a second.
-func (c *cluster) startLoad(connection []kgo.Opt, first int) *load {
+func (c *controlPlane) startLoad(connection []kgo.Opt, first int) *load {
 	client, err := kgo.NewClient(append(connection, kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(time.Second),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.UnknownTopicRetries(-1))...)

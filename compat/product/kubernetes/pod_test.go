@@ -20,7 +20,7 @@ import (
 type podObject struct {
 	Metadata metadata
 	Spec     struct {
-		InitContainers, Containers    []container
+		Containers                    []container
 		Volumes                       []volume
 		TerminationGracePeriodSeconds seconds
 		SecurityContext               struct{ RunAsUser, RunAsGroup, FSGroup int }
@@ -46,6 +46,7 @@ type container struct {
 }
 
 type probe struct {
+	Exec                          struct{ Command []string }
 	HTTPGet                       struct{ Path, Port string }
 	PeriodSeconds, TimeoutSeconds seconds
 	FailureThreshold              int
@@ -57,6 +58,9 @@ type volume struct {
 	Secret    struct {
 		SecretName  string
 		DefaultMode os.FileMode
+	}
+	DownwardAPI struct {
+		Items []struct{ Path string }
 	}
 	PersistentVolumeClaim struct{ ClaimName string }
 }
@@ -86,11 +90,6 @@ func (p *pod) run(deleted context.Context) error {
 		return err
 	}
 	defer log.Close()
-	for _, c := range p.Spec.InitContainers {
-		if out, err := p.command(deleted, c, slices.Concat(c.Command, c.Args)).CombinedOutput(); err != nil {
-			return fmt.Errorf("init container of %s: %w: %s", p.Metadata.Name, err, out)
-		}
-	}
 	c := p.Spec.Containers[0]
 	cmd := p.command(deleted, c, slices.Concat(c.Command, c.Args))
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = log, log, p.Spec.TerminationGracePeriodSeconds.duration()
@@ -116,8 +115,8 @@ func (p *pod) prepare() error {
 	err := runShell(`
 		ip netns add $1; ip link add $1 type veth peer name eth0 netns $1; ip link set $1 master pods up
 		ip -n $1 link set lo up; ip -n $1 address add $2/16 dev eth0; ip -n $1 link set eth0 up
-		mkdir -p "$3/root" "$3/volumes"; cd "$3/root"; mkdir -p usr/local/bin etc/dns proc dev lib lib64
-		touch usr/local/bin/gregor dev/null; ln -s dns/hosts etc/hosts; ln -s /proc/self/fd/0 dev/stdin`, p.netns, p.ip, p.dir)
+		mkdir -p "$3/root" "$3/volumes"; cd "$3/root"; mkdir -p opt/bin etc/dns proc dev/shm bin usr lib lib64
+		mkdir -m 1777 ../shm; touch opt/bin/gregor dev/null; ln -s dns/hosts etc/hosts; ln -s /proc/self/fd/0 dev/stdin`, p.netns, p.ip, p.dir)
 	for _, v := range p.Spec.Volumes {
 		claim := struct{ Metadata metadata }{metadata{UID: p.Metadata.UID + v.Name}}
 		if name := v.PersistentVolumeClaim.ClaimName; name != "" {
@@ -135,6 +134,9 @@ func (p *pod) prepare() error {
 func (p *pod) project() (err error) {
 	for _, v := range p.Spec.Volumes {
 		object := struct{ Data map[string]string }{map[string]string{}}
+		for _, item := range v.DownwardAPI.Items {
+			object.Data[item.Path] = p.Metadata.Annotations["gregor/"+item.Path]
+		}
 		if name := v.ConfigMap.Name; name != "" {
 			err = p.cluster.call("GET", core("configmaps/"+name), "", &object)
 		} else if name := v.Secret.SecretName; name != "" {
@@ -166,12 +168,13 @@ func (p *pod) project() (err error) {
 }
 
 // enter is the container runtime. Its arguments are the pod's directory, the binary, the user, the further group, the
-// pairs of a volume and its path, "--" and the command. Only the volume "data" is writable.
+// pairs of a volume and its path, "--" and the command. Only the volume "data" and /dev/shm are writable.
+// The host lends its shell and tools.
 const enter = `
 	cd "$1"; binary=$2 user=$3 group=$4; shift 4
-	mount --bind root root; mount --bind "$binary" root/usr/local/bin/gregor; mount --bind ../dns root/etc/dns
-	mount -t proc proc root/proc; mount --bind /dev/null root/dev/null
-	for dir in /lib /lib64; do test ! -d $dir || mount --bind -o ro $dir root$dir; done
+	mount --bind root root; mount --bind "$binary" root/opt/bin/gregor; mount --bind ../dns root/etc/dns
+	mount -t proc proc root/proc; mount --bind /dev/null root/dev/null; mount --bind shm root/dev/shm
+	for dir in /bin /usr /lib /lib64; do test ! -d $dir || mount --bind -o ro $dir root$dir; done
 	while [ "$1" != -- ]; do
 		mode=ro; test "$1" != data || mode=rw
 		mkdir -p "root$2"; mount --bind -o $mode "volumes/$1/" "root$2"; shift 2
@@ -189,7 +192,7 @@ func (p *pod) command(ctx context.Context, c container, args []string) *exec.Cmd
 	for _, mount := range c.VolumeMounts {
 		line = append(line, mount.Name, mount.MountPath)
 	}
-	env := []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	env := []string{"PATH=/opt/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	fields := map[string]string{"metadata.name": p.Metadata.Name, "metadata.namespace": p.Metadata.Namespace}
 	var references []string
 	for _, e := range c.Env {
@@ -239,6 +242,14 @@ func (p *pod) supervise(ctx context.Context, c container) error {
 
 // probe returns the failures in a row, given those before.
 func (p *pod) probe(c container, what probe, failures int) int {
+	if command := what.Exec.Command; command != nil {
+		ctx, cancel := context.WithTimeout(p.cluster.t.Context(), what.TimeoutSeconds.duration())
+		defer cancel()
+		if p.command(ctx, c, command).Run() != nil {
+			return failures + 1
+		}
+		return 0
+	}
 	client := http.Client{Timeout: what.TimeoutSeconds.duration(), Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, port := range c.Ports {
 		if port.Name != what.HTTPGet.Port {

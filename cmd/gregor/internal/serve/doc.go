@@ -5,7 +5,7 @@
 //   - [LogWriter] keeps an output that hangs from stopping the broker.
 //   - [Journal] gives log lines their priorities, and [CausedBySettings] tells systemd when a retry is useless.
 //   - [ListenForReloads] and [RequestReload] carry gregor config reload to the running broker.
-//   - [CheckContainer] is the image's health check.
+//   - [CheckContainer] is the image's health check, and [Zone] finds the rack of a pod.
 //   - [PaceGC] and [CalmSysmon] save CPU that Go's runtime would take.
 //
 // Package mounts keeps the broker off the mount points of absent disks.

@@ -3,6 +3,17 @@
 # 1 for a single broker, or 3 or more for a cluster. Read the manual before you lower it.
 replicas: 3
 
+# The numbers of the pods that stay up without their brokers, for a restore, a recovery or a repair, such as [0, 1, 2].
+stopped: []
+# For a release that tries a backup, restored with --read-only. Such a broker may have no advertised.listeners.
+drill: false
+
+# These cannot change after the installation.
+nameOverride: "" # in place of "gregor" in names and labels
+fullnameOverride: "" # the name of the StatefulSet, with which all other names begin
+
+commonLabels: {} # of every object and pod. A change restarts the pods one by one.
+
 # Build the image from the Dockerfile, and push it to your registry.
 image:
   repository: gregor
@@ -16,11 +27,12 @@ config: {}
 # Topics, queues, schemas, users, ACLs and quotas, as in a file for gregor apply. A change restarts the pods one by one.
 state: {}
 
-# Kubernetes does not let these change after the installation.
+# Kubernetes does not let these change after the installation. The manual says how to grow the volumes.
 storage:
   size: 10Gi
   className: "" # the default class
   # Use an emptyDir. A replaced pod then copies its replicas again, and losing all pods at once loses everything.
+  # The brokers refuse producers before they reach size.
   ephemeral: false
 
 # gregor sizes its buffers by the memory limit. The page cache counts towards it too.
@@ -71,8 +83,34 @@ external:
   sourceRanges: [] # the networks that a load balancer admits
   allowUnauthenticated: false
 
+# Makes the zone of each pod its broker.rack, unless config or extraEnv has one.
+rack:
+  # Without further rights, this works where Kubernetes copies the label topology.kubernetes.io/zone to pods.
+  enabled: true
+  # Elsewhere, read the label from the machine. This adds a ClusterRole that may get nodes.
+  readNodes: false
+
+# For the Prometheus Operator, whose CRDs these need. labels are those by which your Prometheus selects them.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  interval: "" # that of Prometheus
+prometheusRule:
+  enabled: false
+  labels: {}
+  job: "" # the label of the metrics, if you do not use serviceMonitor
+
+# Admits only the brokers to their own port. The lists have the peers of a NetworkPolicy, such as a namespaceSelector.
+networkPolicy:
+  enabled: false
+  clientsFrom: [] # for clients, the console and the registry; by default, the pods of this namespace
+  metricsFrom: [] # by default, the pods of all namespaces
+
 # "required" never puts two pods on one machine. Use "preferred" to try a cluster on fewer machines.
 antiAffinity: required
+affinity: {} # in Kubernetes' own form; the terms of antiAffinity are added to it
+# In place of the chart's own, which prefers an even spread over zones. The default labelSelector is that of the pods.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -3,7 +3,7 @@
 {{- $name := include "gregor.name" . }}
 {{- $replicas := int .Values.replicas }}
 {{- if or (gt (len $name) 48) (not (regexMatch "^[a-z][a-z0-9-]*$" $name)) }}
-  {{- fail (printf "%s cannot name the Services: choose a release name of up to 41 characters that begins with a letter and has no dot" $name) }}
+  {{- fail (printf "%s cannot name the Services: choose a release name of up to 41 characters, or a fullnameOverride of up to 48, that begins with a letter and has no dot" $name) }}
 {{- end }}
 {{- if eq $replicas 2 }}
   {{- fail "replicas is 2, and a quorum of two survives no failure: use 1, or 3 or more" }}
@@ -44,20 +44,49 @@
 {{- end }}
 
 {{- range .Values.extraVolumes }}
-  {{- if has .name (list "data" "config" "tls" "auth" "remote" "encoder") }}
+  {{- if has .name (list "data" "config" "tls" "auth" "remote" "encoder" "gregor-pod" "gregor-api") }}
     {{- fail (printf "extraVolumes has %s, which is the name of one of the chart's volumes: choose another" .name) }}
   {{- end }}
 {{- end }}
 
+{{- if and .Values.drill (or (gt $replicas 1) .Values.external.enabled) }}
+  {{- fail "drill is set, and a drill is a single broker without outside addresses: set replicas=1 and external.enabled=false" }}
+{{- end }}
+{{- range .Values.stopped | default list }}
+  {{- if ge (int .) $replicas }}
+    {{- fail (printf "stopped has %d, and the pods have the numbers 0 to %d: correct it" (int .) (sub $replicas 1)) }}
+  {{- end }}
+{{- end }}
+
 {{- /* lookup finds nothing in helm template. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and .Release.IsUpgrade (not $set) }}
+  {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+    {{- $labels := .metadata.labels | default dict }}
+    {{- $chart := dig "metadata" "annotations" "gregor/chart" (get $labels "app.kubernetes.io/name") . }}
+    {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq $chart $.Chart.Name) }}
+      {{- fail (printf "the cluster is named %s, and the name %s would replace it with an empty one: keep nameOverride and fullnameOverride as they were" .metadata.name $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- with $set }}
+  {{- $selected := get .spec.selector.matchLabels "app.kubernetes.io/name" }}
+  {{- if ne $selected ($.Values.nameOverride | default "gregor") }}
+    {{- fail (printf "nameOverride cannot change, because the Services would lose their pods: set it to %s" $selected) }}
+  {{- end }}
   {{- $running := int .spec.replicas }}
   {{- if and (gt $running 1) (eq $replicas 1) }}
     {{- fail (printf "replicas is 1, and the cluster has %d nodes, whose data a single broker cannot open: keep 3 or more" $running) }}
   {{- end }}
   {{- /* A rollout that is stuck, and a cluster that has never started, can be corrected without the flag. */}}
   {{- $ready := int .status.readyReplicas }}
-  {{- if and (gt $ready 0) (lt $ready $running) (eq (toString .status.currentRevision) (toString .status.updateRevision)) (not $.Values.allowUnreadyUpgrade) }}
+  {{- /* Nor does an upgrade need it that only stops or starts brokers. */}}
+  {{- $wasStopped := list }}
+  {{- range $file, $_ := (lookup "v1" "ConfigMap" $.Release.Namespace $name).data }}
+    {{- if hasSuffix ".stopped" $file }}{{ $wasStopped = append $wasStopped $file }}{{ end }}
+  {{- end }}
+  {{- $onlyStops := and (or $wasStopped $.Values.stopped) (not (include "gregor.changesPods" $)) }}
+  {{- if and (gt $ready 0) (lt $ready $running) (eq (toString .status.currentRevision) (toString .status.updateRevision)) (not $onlyStops) (not $.Values.allowUnreadyUpgrade) }}
     {{- fail (printf "only %d of %d pods are ready, and a rollout would stop another: wait for them, or set allowUnreadyUpgrade=true" $ready $running) }}
   {{- end }}
   {{- $mounted := dict }}
@@ -70,5 +99,13 @@
   {{- if gt (sub $running $replicas) 2 }}
     {{- fail (printf "replicas is %d, and stopping that many of %d nodes at once can cost the quorum its majority: drain and remove two at a time" $replicas $running) }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if this upgrade replaces, adds or removes pods. */}}
+{{- define "gregor.changesPods" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gregor.name" .) }}
+  {{- $checksum := dig "metadata" "annotations" "checksum/pod" "" . }}
+  {{- if or (ne (int .spec.replicas) (int $.Values.replicas)) (ne $checksum (include "gregor.pod" $ | sha256sum)) }}true{{ end }}
 {{- end }}
 {{- end }}

@@ -1,12 +1,23 @@
 {{/* The name of the StatefulSet and of its headless Service. It is part of every node's address. */}}
 {{- define "gregor.name" -}}
-{{ if contains "gregor" .Release.Name }}{{ .Release.Name }}{{ else }}{{ .Release.Name }}-gregor{{ end }}
+{{- $chart := .Values.nameOverride | default "gregor" -}}
+{{ .Values.fullnameOverride | default (ternary .Release.Name (print .Release.Name "-" $chart) (contains $chart .Release.Name)) }}
 {{- end }}
 
 {{/* No label has a version, because selectors and claim templates cannot change. */}}
-{{- define "gregor.labels" -}}
-app.kubernetes.io/name: gregor
+{{- define "gregor.selector" -}}
+app.kubernetes.io/name: {{ .Values.nameOverride | default "gregor" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{/* The labels of every object, with those in .extra. None of the user's replaces one that selectors need. */}}
+{{- define "gregor.labels" -}}
+{{ merge (include "gregor.selector" . | fromYaml) (.extra | default dict) (.Values.commonLabels | default dict) | toYaml }}
+{{- end }}
+
+{{/* The label job of the metrics. The alert rules need one for each cluster. */}}
+{{- define "gregor.job" -}}
+{{ .Release.Namespace }}/{{ include "gregor.name" . }}
 {{- end }}
 
 {{/* The broker fills in the namespace, so that rendered manifests work in any. */}}
@@ -22,5 +33,8 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 
 {{/* The port of pod .n for clients outside. */}}
 {{- define "gregor.externalPort" -}}
-{{ add .Values.external.port (ternary .n 0 (eq .Values.external.type "NodePort")) }}
+{{- if ne .Values.external.type "NodePort" }}{{ int .Values.external.port }}
+{{- else if kindIs "string" .n }}{port}
+{{- else }}{{ add .Values.external.port .n }}
+{{- end }}
 {{- end }}

@@ -1,8 +1,13 @@
-{{/* The server.properties of pod .n in a cluster of .size nodes. */}}
+{{/*
+The server.properties of pod .n in a cluster of .size nodes. If .n is "{n}", they are those of any pod: files/start.sh
+fills in the number, and adds the list of nodes.
+*/}}
 {{- define "gregor.properties" -}}
 {{- $name := include "gregor.name" . }}
 {{- $domain := include "gregor.domain" . }}
-{{- $host := printf "%s-%d.%s" $name .n $domain }}
+{{- $anyPod := kindIs "string" .n }}
+{{- $pod := ternary "${env:POD_NAME}" (print $name "-" .n) $anyPod }}
+{{- $host := print $pod "." $domain }}
 {{- $protocol := "PLAINTEXT" }}
 {{- if .Values.auth.secretName }}{{ $protocol = "SASL_SSL" }}{{ else if .Values.tls.secretName }}{{ $protocol = "SSL" }}{{ end }}
 {{- $listeners := list "CLIENT://:9092" "INTERNAL://:9093" }}
@@ -21,11 +26,16 @@ node.id={{ .n }}
 {{- /* The root of the volume may have a lost+found, and belongs to root. */}}
 log.dirs=/var/lib/kafka/data/gregor
 listeners={{ join "," $listeners }}
+{{- if not .Values.drill }}
 advertised.listeners={{ join "," $advertised }}
+{{- end }}
 listener.security.protocol.map={{ join "," $protocols }}
 inter.broker.listener.name=INTERNAL
 gregor.metrics.listener=:9404
-{{- if gt .size 1 }}
+{{- if and .Values.storage.ephemeral (not (hasKey (.Values.config | default dict) "gregor.disk.capacity.bytes")) }}
+gregor.disk.capacity.bytes={{ include "gregor.bytes" .Values.storage.size }}
+{{- end }}
+{{- if and (gt .size 1) (not $anyPod) }}
 gregor.cluster={{ range $i := until .size }}{{ if $i }},{{ end }}\
   {{ $name }}-{{ $i }}.{{ $domain }}:9093{{ end }}
 {{- end }}
@@ -51,7 +61,7 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
 {{- end }}
 {{- /* The headless Service leads to every port of a pod, and gives each pod a name. */}}
-{{- $services := list $name (printf "%s-%d.%s" $name .n $name) }}
+{{- $services := list $name (print $pod "." $name) }}
 {{- if include "gregor.hasRegistry" . }}
   {{- $services = append $services (print $name "-registry") }}
 gregor.registry.listener={{ include "gregor.consoleScheme" . }}://:8081
@@ -97,4 +107,17 @@ gregor.http.allowed.hosts={{ join "," $hosts }}
 {{/* The console has TLS of its own if it takes passwords and no proxy ends TLS. */}}
 {{- define "gregor.consoleScheme" -}}
 {{ if and .Values.auth.secretName (not .Values.console.behindTLSProxy) }}https{{ else }}http{{ end }}
+{{- end }}
+
+{{/* The bytes of a size that the schema allows. */}}
+{{- define "gregor.bytes" -}}
+{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 }}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Z]i?$" .)) | int64 }}
+{{- end }}
+
+{{/* Where broker.rack comes from: "node", "label", or nothing. Values that are reused from an older chart lack rack. */}}
+{{- define "gregor.rackSource" -}}
+{{- if and (ne (toString (.Values.rack).enabled) "false") (kindIs "invalid" (index (.Values.config | default dict) "broker.rack")) }}
+  {{- if (.Values.rack).readNodes }}node{{ else }}label{{ end }}
+{{- end }}
 {{- end }}

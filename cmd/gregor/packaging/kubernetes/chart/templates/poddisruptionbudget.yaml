@@ -8,4 +8,4 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      {{- include "gregor.labels" . | nindent 6 }}
+      {{- include "gregor.selector" . | nindent 6 }}

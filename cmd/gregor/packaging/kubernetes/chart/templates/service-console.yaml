@@ -9,7 +9,7 @@ spec:
   # A login is valid on one broker only.
   sessionAffinity: ClientIP
   selector:
-    {{- include "gregor.labels" . | nindent 4 }}
+    {{- include "gregor.selector" . | nindent 4 }}
   ports:
     - {name: console, port: 9308, targetPort: console, appProtocol: {{ include "gregor.consoleScheme" . }} }
 {{- end }}

@@ -22,7 +22,7 @@ spec:
   loadBalancerSourceRanges: {{ toJson $external.sourceRanges }}
   {{- end }}
   selector:
-    {{- include "gregor.labels" $ | nindent 4 }}
+    {{- include "gregor.selector" $ | nindent 4 }}
     statefulset.kubernetes.io/pod-name: {{ include "gregor.name" $ }}-{{ $n }}
   ports:
     - name: external

@@ -7,7 +7,7 @@ metadata:
     {{- include "gregor.labels" . | nindent 4 }}
 spec:
   selector:
-    {{- include "gregor.labels" . | nindent 4 }}
+    {{- include "gregor.selector" . | nindent 4 }}
   ports:
     - {name: registry, port: 8081, targetPort: registry, appProtocol: {{ include "gregor.consoleScheme" . }} }
 {{- end }}

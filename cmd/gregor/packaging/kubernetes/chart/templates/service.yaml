@@ -9,7 +9,7 @@ spec:
   # The nodes must find each other before they are ready, and one that is catching up may already lead partitions.
   publishNotReadyAddresses: true
   selector:
-    {{- include "gregor.labels" . | nindent 4 }}
+    {{- include "gregor.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 9092, targetPort: client}
     - {name: internal, port: 9093, targetPort: internal}
