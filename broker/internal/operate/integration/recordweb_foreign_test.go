@@ -46,9 +46,14 @@ func TestWhatIsShownOfARecordFindsIt(t *testing.T) {
 		for _, place := range [][2]string{
 			{"key", `"mono key">(.*?)</td>`}, {"key", `<span class="mono">(.*?)</span>`},
 			{"text", `<summary class="mono">(.*?)</summary>`}, {"text", `<pre[^>]*>\n(.*?)\n?</pre>`},
-			{"header", `<dd class="mono"><div>(.*?)</div>`},
+			// A header is folded, a number beside its bytes, or plain text.
+			{"header", `</dt>\s*<dd(?: class="folded">.*?<pre[^>]*>\n| class="number">.*?"muted">|><bdi>)` +
+				`(.*?)\n?</(?:pre|span|bdi)>`},
 		} {
 			pasted := strings.ReplaceAll(copied(p, place[1]), "\n", `\n`) // as records.js does
+			if place[0] == "header" {
+				pasted = "h=" + pasted
+			}
 			found := f.Get("/topics/t?" + place[0] + "=" + url.QueryEscape(pasted)).Want(200).Body
 			if !strings.Contains(found, fmt.Sprint("again=0-", offset)) || strings.Count(found, "again=") != 1 {
 				t.Errorf("%s=%s does not find just offset %d", place[0], pasted, offset)

@@ -37,7 +37,8 @@ func showHeader(f protocol.Field) headerValue {
 	count := strings.Count(strings.TrimSuffix(lines, "\n"), "\n") + 1
 	if f.Size <= maxHeaderTextBytes && count <= maxHeaderLines && !f.Cut() {
 		if strings.ContainsAny(lines, "\n\t") {
-			return headerValue{Text: ui.Multiline(lines)}
+			// Carriage returns stay, so that a search for what is shown finds the record.
+			return headerValue{Text: ui.Multiline(text)}
 		}
 		return headerValue{Text: oneLine(f.Size, f)}
 	}
